@@ -5,10 +5,10 @@
 //!                 └─▶ append_to_buffer
 //! ```
 
+use crate::Log;
 use crate::checkpoint::non_retriable;
 use crate::names::{self, segment_file};
-use crate::segment::{ActiveSegment, remove_files, remove_segment};
-use crate::{Log, recovery_rewrite};
+use crate::segment::{ActiveSegment, remove_segment};
 use bytes::Bytes;
 use model::{LogEnd, Offset, Timestamp};
 use records::batch::{BatchHeader, crc32c};
@@ -120,7 +120,6 @@ impl<D: Disk> Log<D> {
 
     async fn prepare_segment(&mut self, summary: &AppendSummary) -> Result<(), DiskError> {
         self.truncate_partial_write().await?;
-        self.replace_if_sync_unreliable().await?;
         if self.must_roll(summary) {
             self.roll_at(self.base_for(summary)).await?;
         } else if self.active.indexes.offsets.tail().len() >= ENTRIES_IN_MEMORY_MAX {
@@ -237,22 +236,6 @@ impl<D: Disk> Log<D> {
         i64::from(hash) % max_jitter
     }
 
-    /// Replaces the file of an empty active segment if an fsync of it is unreliable. A segment with batches
-    /// is rolled instead.
-    pub(crate) async fn replace_if_sync_unreliable(&mut self) -> Result<(), DiskError> {
-        if self.active.sync_unreliable && self.active.size == 0 {
-            // Index files left by a killed process have unknown content. The next sync makes their removal
-            // durable.
-            let indexes = [names::OFFSET_INDEX, names::TIME_INDEX];
-            remove_files(&self.disk, &self.dir, self.active.base, &indexes).await?;
-            self.active.file =
-                Some(recovery_rewrite::replace_by_empty(&self.disk, &self.dir, self.active.base).await?);
-            self.active.sync_unreliable = false;
-            self.durability.file_created();
-        }
-        Ok(())
-    }
-
     /// Kafka's `LogSegment.shouldRoll`. A segment ages by the wall clock if its first batch has no timestamp,
     /// as in Kafka, and also if the new batches have none.
     fn must_roll(&self, summary: &AppendSummary) -> bool {
@@ -269,8 +252,7 @@ impl<D: Disk> Log<D> {
             _ => (active.indexes.first_append, summary.now),
         };
         let waited_ms = since.zip(until).map_or(0, |(since, until)| until.0.saturating_sub(since.0));
-        active.sync_unreliable
-            || active.size + summary.bytes > u64::from(self.config.segment_bytes)
+        active.size + summary.bytes > u64::from(self.config.segment_bytes)
             || waited_ms > self.config.segment_ms - self.jitter_ms()
             || active.indexes.is_full(&self.config)
             || summary.last.0 - active.base.0 > i64::from(i32::MAX)
@@ -305,13 +287,9 @@ impl<D: Disk> Log<D> {
         assert!(base >= self.end.0, "cannot roll to {base}, which is below the log end");
         self.truncate_partial_write().await?;
         self.seal(Some(base)).await?;
-        if self.active.sync_unreliable {
-            // Stale index files may have had the same names. If a crash restored them next to a later
-            // segment, recovery would trust them.
-            self.disk.sync_dir(&self.dir).await.map_err(non_retriable)?;
-        }
         let next = ActiveSegment::create(&self.disk, &self.dir, base).await?;
         self.durability.file_created();
+        self.durability.snapshot.rolled();
         let sealed = std::mem::replace(&mut self.active, next);
         if sealed.size == 0 {
             // The next batch was too far ahead for this segment. An empty segment after a gap would look

@@ -8,8 +8,8 @@ use model::{LeaderEpoch, Offset};
 use records::batch::{BatchError, BatchHeader, HEADER_LEN, check_crc};
 use runtime::{DiskError, File};
 
-/// Size of one read in bytes.
-const CHUNK_LEN: usize = 256 << 10;
+/// Sizes of the first and the largest read in bytes. Many scans need only a header or two.
+const CHUNK_LEN: (usize, usize) = (16 << 10, 256 << 10);
 
 /// The reason why the bytes at a position are not a valid next batch of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -133,7 +133,8 @@ impl<F: File> BatchScanner<F> {
                 return Ok(self.chunk.slice(skip..skip + len));
             }
         }
-        let ahead = len.max(CHUNK_LEN).min((self.limit - position) as usize);
+        let chunk_len = (4 * self.chunk.len()).clamp(CHUNK_LEN.0, CHUNK_LEN.1);
+        let ahead = len.max(chunk_len).min((self.limit - position) as usize);
         self.chunk = self.file.read_at(position, ahead).await?;
         self.chunk_at = position;
         Ok(self.chunk.slice(..len.min(self.chunk.len())))

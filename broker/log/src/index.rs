@@ -90,13 +90,7 @@ impl<E: IndexEntry> Index<E> {
         exact: bool,
     ) -> Result<D::File, DiskError> {
         let path = crate::names::segment_file(dir, self.base, E::SUFFIX);
-        if self.persisted == 0 {
-            // An existing file is stale or from another process, and an fsync of it may have failed.
-            match disk.remove_file(&path).await {
-                Err(error) if error.kind != DiskErrorKind::NotFound => return Err(error),
-                _ => {}
-            }
-        }
+        // A stale file is emptied and not replaced, because a crash could restore it after the fsync.
         let mode = if self.persisted == 0 { OpenMode::Truncate } else { OpenMode::Write };
         let file = disk.open(&path, mode).await?;
         let end = u64::from(self.persisted) * E::LEN as u64;

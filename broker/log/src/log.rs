@@ -182,7 +182,8 @@ impl<D: Disk> Log<D> {
             return None;
         }
         let active = self.buffered_write(AfterWrite::Sync);
-        Some(self.durability.begin(&self.dir, self.end, active, &self.epochs))
+        let snapshot = self.begin_snapshot();
+        Some(self.durability.begin(&self.dir, self.end, active, &self.epochs, snapshot))
     }
 
     /// Closes the active segment's file until the next write, and returns whether it is closed. A file with
@@ -211,15 +212,12 @@ impl<D: Disk> Log<D> {
         }
         self.truncate_partial_write().await?;
         let end = self.end.0;
-        // The next start trusts a cleanly closed log, and appends to its last file.
-        self.replace_if_sync_unreliable().await?;
-        if self.active.sync_unreliable {
-            self.roll_at(end).await?;
-        }
+        self.durability.snapshot.discard();
         self.seal((end > self.start).then_some(end)).await?;
         self.durability.file_created();
         self.sync_now().await?;
         assert_eq!(self.recovery_point(), self.end.0, "the closed log is not fully durable");
+        self.mark_closed_indexes().await?;
         // A token that a crash restores is harmless, because the segments have all of its entries.
         self.remove_tokens().await?;
         Ok(self.recovery_point())

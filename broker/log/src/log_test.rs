@@ -298,7 +298,7 @@ fn recovery_truncates_log_at_gap_between_segments() {
 }
 
 #[test]
-fn recovery_copies_only_batches_above_recovery_point() {
+fn recovery_rewrites_only_batches_above_recovery_point() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);
     (0..4).for_each(|_| append(&mut log, 0, 0, b"x"));
@@ -308,8 +308,8 @@ fn recovery_copies_only_batches_above_recovery_point() {
     let recovery = Recovery { recovery_point: Offset(3), ..Recovery::default() };
     let (log, found) = try_open(&disk, &LogConfig::default(), recovery).unwrap();
     assert_eq!((found.rewritten_bytes, found.truncated_bytes), (one, 0));
-    assert_eq!(logs(&disk), ["", "3"]);
-    assert_eq!((read(&log, 0, 1000, false).len() as u64, log.end()), (3 * one, LogEnd(Offset(4))));
+    assert_eq!(logs(&disk), [""]);
+    assert_eq!((read(&log, 0, 1000, false).len() as u64, log.end()), (4 * one, LogEnd(Offset(4))));
     drop(log);
     let recovery = Recovery { recovery_point: Offset(4), ..Recovery::default() };
     let (_, found) = try_open(&disk, &LogConfig::default(), recovery).unwrap();
@@ -317,16 +317,15 @@ fn recovery_copies_only_batches_above_recovery_point() {
 }
 
 #[test]
-fn undone_truncation_does_not_expose_batches_that_recovery_moved() {
+fn undone_truncation_does_not_expose_batches_of_the_next_segment() {
     for clean in [true, false] {
         let disk = MemoryDisk::default();
         let mut log = fresh(&disk);
-        (0..4).for_each(|at| append(&mut log, 0, at, b"x"));
-        sync(&disk, &mut log);
+        (0..3).for_each(|at| append(&mut log, 0, at, b"x"));
+        finish(log.roll()).unwrap();
+        append(&mut log, 0, 3, b"x");
         let one = log.size_bytes() / 4;
-        drop(log);
         let at = |recovery_point| Recovery { recovery_point: Offset(recovery_point), ..Recovery::default() };
-        let (log, _) = try_open(&disk, &LogConfig::default(), at(3)).unwrap();
         assert_eq!(logs(&disk), ["", "3"]);
         finish(log.close()).unwrap();
         // Restore the file's length from before the truncation, with other data in the freed blocks.

@@ -72,8 +72,6 @@ struct Inode {
     /// Changes since the last fsync, whether it succeeded or failed.
     dirty: Vec<Change>,
     modified_ms: i64,
-    /// Whether an fsync has failed since the last power loss. Later fsyncs succeed but persist nothing.
-    sync_failed: bool,
     unreadable: bool,
 }
 
@@ -196,12 +194,13 @@ impl State {
         self.fail_syncs = self.fail_syncs.saturating_sub(1);
         let inode = self.inodes.get_mut(&inode).expect("an inode");
         let dirty = std::mem::take(&mut inode.dirty);
-        inode.sync_failed |= fails;
-        if !inode.sync_failed {
+        // A failed fsync clears the dirty data. It stays readable, and becomes durable only if it is written
+        // again. A truncation is metadata, which the next fsync stores.
+        if fails {
+            inode.dirty.extend(dirty.into_iter().filter(|change| matches!(change, Change::SetLen(_))));
+        } else {
             dirty.iter().for_each(|change| apply(&mut inode.durable, change));
         }
-        // A failed fsync clears the dirty data. It stays readable but never becomes durable, and neither do
-        // later writes.
         !fails
     }
 
@@ -210,9 +209,10 @@ impl State {
             self.fail_writes -= 1;
             return Err(DiskErrorKind::Io);
         }
-        let writable = self.space.map_or(bytes.len(), |space| bytes.len().min(space as usize));
+        let overwritten = self.inodes[&inode].visible.len().saturating_sub(at as usize).min(bytes.len());
+        let writable = self.space.map_or(bytes.len(), |space| bytes.len().min(overwritten + space as usize));
         if let Some(space) = &mut self.space {
-            *space -= writable as u64;
+            *space -= (writable - overwritten) as u64;
         }
         let full = writable < bytes.len();
         let change = Change::Write(at as usize, bytes.slice(..writable));
@@ -282,7 +282,6 @@ impl MemoryDisk {
                 }
             }
             inode.visible = inode.durable.clone();
-            inode.sync_failed = false;
         }
         for change in std::mem::take(&mut state.dirty_names) {
             if seed == 1 || (seed > 1 && rng.below(2) == 0) {
@@ -310,7 +309,7 @@ impl MemoryDisk {
         self.state().stop_after = operations;
     }
 
-    /// Limits the bytes that may be written. `None` removes the limit. At zero, file creation fails too.
+    /// Limits the bytes by which files may grow. `None` removes the limit. At zero, file creation fails too.
     pub(crate) fn set_space(&self, bytes: Option<u64>) {
         self.state().space = bytes;
     }

@@ -75,6 +75,41 @@ impl Model {
                 self.disk.set_space(None);
                 self.restart(cut);
             }
+            Step::PrepareSnapshot { free_bytes } => {
+                self.disk.set_space(free_bytes.map(u64::from));
+                let high_watermark = self.high_watermark;
+                let prepared = finish(self.log().prepare_snapshot(high_watermark));
+                assert!(matches!(prepared, Ok(()) | Err(AppendError::NoSpace(_))), "{prepared:?}");
+                self.disk.set_space(None);
+            }
+            Step::Snapshot => {
+                self.step(Step::PrepareSnapshot { free_bytes: None });
+                self.step(Step::Sync { free_bytes: None });
+                self.step(Step::Checkpoint);
+            }
+            Step::CrashInSnapshot { after, power_loss: cut } => {
+                self.disk.stop_after(Some(after.into()));
+                let log = self.log();
+                drop(run(async {
+                    log.prepare_snapshot(Offset::ZERO).await.expect("enough space");
+                    log.sync_now().await
+                }));
+                self.disk.stop_after(None);
+                self.restart(cut);
+            }
+            Step::CrashInTruncation { back, after, power_loss: cut } => {
+                let to = Offset((self.end().0 - i64::from(back)).max(self.start.0));
+                let end = finish(self.log().end_after_truncation(to));
+                if end < self.start {
+                    return;
+                }
+                (self.recovery_point, self.durable) = (self.recovery_point.min(end), self.durable.min(end));
+                self.high_watermark = self.high_watermark.min(end);
+                self.disk.stop_after(Some(after.into()));
+                drop(run(self.log().truncate(to)));
+                self.disk.stop_after(None);
+                self.restart(cut);
+            }
             Step::Roll => finish(self.log().roll()).expect("rolls"),
             Step::Checkpoint => {
                 self.recovery_point = self.log().recovery_point();

@@ -155,6 +155,7 @@ impl Model {
         self.restore_high_watermark();
         self.check_epochs();
         self.check_producers();
+        self.check_search(Timestamp(found.end.0.0 * 37 % 500));
     }
 
     /// Restarts from a checkpointed high watermark, which lags.

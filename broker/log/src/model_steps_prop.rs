@@ -27,6 +27,21 @@ pub(super) enum Step {
         after: u8,
         power_loss: Option<u64>,
     },
+    /// Prepares a snapshot, which the next sync stores.
+    PrepareSnapshot {
+        free_bytes: Option<u16>,
+    },
+    /// Stores a snapshot, and checkpoints the recovery point.
+    Snapshot,
+    CrashInSnapshot {
+        after: u8,
+        power_loss: Option<u64>,
+    },
+    CrashInTruncation {
+        back: u16,
+        after: u8,
+        power_loss: Option<u64>,
+    },
     Roll,
     Checkpoint,
     Truncate {
@@ -100,12 +115,16 @@ pub(super) fn steps() -> impl Strategy<Value = Vec<Step>> {
             .prop_map(|(batches, epoch_up)| Step::Append { batches, epoch_up })
     };
     let step = prop_oneof![
-        6 => append(),
+        9 => append(),
         3 => free_bytes().prop_map(|free_bytes| Step::Sync { free_bytes }),
         1 => Just(Step::SyncDuringAppend),
         1 => Just(Step::FailedSync),
         1 => (any::<u16>(), prop::option::of(0u8..4)).prop_map(|(free_bytes, names)| Step::Full { free_bytes: free_bytes % 2000, names }),
         1 => (0u16..3000, 0u8..12, power_loss()).prop_map(|(free_bytes, after, power_loss)| Step::CrashInAppend { free_bytes, after, power_loss }),
+        2 => free_bytes().prop_map(|free_bytes| Step::PrepareSnapshot { free_bytes }),
+        4 => Just(Step::Snapshot),
+        1 => (0u8..30, power_loss()).prop_map(|(after, power_loss)| Step::CrashInSnapshot { after, power_loss }),
+        1 => (0u16..12, 0u8..30, power_loss()).prop_map(|(back, after, power_loss)| Step::CrashInTruncation { back, after, power_loss }),
         1 => Just(Step::Roll),
         2 => Just(Step::Checkpoint),
         1 => (any::<u16>(), free_bytes()).prop_map(|(back, free_bytes)| Step::Truncate { back: back % 12, free_bytes }),
@@ -127,11 +146,15 @@ pub(super) fn steps() -> impl Strategy<Value = Vec<Step>> {
             .prop_map(|(from, max_bytes, at_least_one)| Step::Read { from, max_bytes, at_least_one }),
         1 => (-1i16..520).prop_map(|timestamp| Step::Search { timestamp }),
     ];
-    prop::collection::vec(step, 1..40)
+    prop::collection::vec(step, 1..50)
 }
 
 pub(super) fn configs() -> impl Strategy<Value = LogConfig> {
-    let bytes = (400u32..6000, prop_oneof![Just(0u32), 1u32..2000, Just(4096)], 36u32..400);
+    let bytes = (
+        prop_oneof![400u32..6000, Just(40_000)],
+        prop_oneof![Just(0u32), 1u32..2000, Just(4096)],
+        36u32..400,
+    );
     (bytes, 1i64..600, 0i64..700).prop_map(|(bytes, segment_ms, segment_jitter_ms)| {
         let (segment_bytes, index_interval_bytes, segment_index_bytes) = bytes;
         LogConfig {

@@ -14,7 +14,7 @@ pub(crate) const TIME_INDEX: &str = ".timeindex";
 pub(crate) const TRANSACTION_INDEX: &str = ".txnindex";
 /// A snapshot of the producer state below an offset.
 pub(crate) const PRODUCERS: &str = ".snapshot";
-/// A segment that recovery or the cleaner is writing. Kafka also deletes such files at startup.
+/// A file that recovery or the cleaner is writing. Kafka also deletes such files at startup.
 pub(crate) const CLEANED: &str = ".cleaned";
 /// A checkpoint being written.
 pub(crate) const TEMPORARY: &str = ".tmp";

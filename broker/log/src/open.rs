@@ -14,6 +14,8 @@ use crate::names::{self, FileName, segment_file};
 use crate::offset_index::OffsetEntry;
 use crate::producers::files::{self, ProducerState};
 use crate::producers::replay::ProducerFiles;
+use crate::recovery::FoundFiles;
+use crate::recovery::index_mark::{self, IndexMark};
 use crate::reset::OldFiles;
 use crate::segment::{ActiveSegment, SealedSegment};
 use crate::sync::Durability;
@@ -78,7 +80,7 @@ pub struct Recovered {
     pub clean: bool,
     /// Bytes truncated after the last valid batch, including removed segments.
     pub truncated_bytes: u64,
-    /// Bytes copied to a new file, because an earlier process may have failed to fsync them.
+    /// Bytes that were written again, because an earlier process may have failed to fsync them.
     pub rewritten_bytes: u64,
 }
 
@@ -128,6 +130,7 @@ impl<D: Disk> Log<D> {
             has_epochs,
             is_corrupt,
             journal_tokens,
+            index_marks,
         } = list_files(&disk, &dir, entries).await?;
         let dir: Arc<Path> = dir.into();
         // If an earlier start found corruption, never truncate, however the previous process stopped.
@@ -140,6 +143,9 @@ impl<D: Disk> Log<D> {
             snapshots.clear();
             segments = vec![ListedSegment { base: at, size: 0, offset_index: None, time_index: None }];
         }
+        // Validate the whole last segment of a log that is known to be corrupt.
+        let last = segments.last().filter(|_| !is_corrupt);
+        let mut mark = index_mark::select(&disk, &dir, index_marks, last).await?;
         if segments.is_empty() {
             for snapshot in snapshots {
                 files::remove(&disk, &dir, snapshot).await?;
@@ -164,6 +170,7 @@ impl<D: Disk> Log<D> {
             && let Some(epochs) = epochs.clone()
             && let Some(mut log) = open_clean(&disk, &dir, &config, &recovery, &segments, epochs).await?
         {
+            log.durability.snapshot.mark = mark;
             log.load_producers(ProducerFiles { snapshots, transaction_indexes, unindexed }, &recovery)
                 .await?;
             log.durability.journal.tokens = journal_tokens;
@@ -171,8 +178,8 @@ impl<D: Disk> Log<D> {
             return Ok((log, found));
         }
         let (disk_handle, at) = (disk.clone(), dir.clone());
-        let recovered =
-            recovery::recover(disk, dir, config, recovery, segments, epochs, &mut snapshots).await;
+        let files = FoundFiles { segments, epochs, snapshots: &mut snapshots, mark: &mut mark };
+        let recovered = recovery::recover(disk, dir, config, recovery, files).await;
         let failed = recovered.as_ref().err();
         if failed.is_some() {
             remove_temp_files(&disk_handle, &at).await;
@@ -186,6 +193,7 @@ impl<D: Disk> Log<D> {
             _ => {}
         }
         let (mut log, found) = recovered?;
+        log.durability.snapshot.mark = mark;
         log.durability.journal.tokens = journal_tokens;
         log.load_producers(ProducerFiles { snapshots, transaction_indexes, unindexed }, &recovery).await?;
         Ok((log, found))
@@ -254,12 +262,13 @@ struct DirListing {
     /// Whether an earlier start left a corruption marker.
     is_corrupt: bool,
     journal_tokens: Vec<u64>,
+    index_marks: Vec<IndexMark>,
 }
 
 /// Classifies the directory's entries, and removes files left by interrupted operations.
 async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Result<DirListing, OpenError> {
     let (mut reset_markers, mut has_epochs, mut is_corrupt) = (Vec::new(), false, false);
-    let (mut logs, mut journal_tokens) = (BTreeMap::new(), Vec::new());
+    let (mut logs, mut journal_tokens, mut index_marks) = (BTreeMap::new(), Vec::new(), Vec::new());
     let (mut offset_indexes, mut time_indexes) = (BTreeMap::new(), BTreeMap::new());
     let (mut snapshots, mut transaction_indexes) = (BTreeSet::new(), Vec::new());
     if swap::recover(disk, dir, &entries).await? {
@@ -273,7 +282,10 @@ async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> R
             FileName::TimeIndex(base) => drop(time_indexes.insert(base, len)),
             FileName::Producers(end) => drop(snapshots.insert(end)),
             FileName::ResetMarker(at) => reset_markers.push(at),
-            FileName::Leftover => disk.remove_file(&dir.join(entry.name)).await?,
+            FileName::Leftover => match IndexMark::parse(&entry.name) {
+                Some(mark) => index_marks.push(mark),
+                None => disk.remove_file(&dir.join(entry.name)).await?,
+            },
             FileName::Other => {
                 if entry.name.ends_with(names::TRANSACTION_INDEX) {
                     transaction_indexes.extend(names::first_offset(&entry.name));
@@ -303,6 +315,7 @@ async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> R
         has_epochs,
         is_corrupt,
         journal_tokens,
+        index_marks,
     })
 }
 

@@ -6,75 +6,102 @@
 //! its segment, and a gap between two segments ends the log, because later data may be writes that a power
 //! loss tore or reordered. After a kill without a power loss the rules are stricter. See `corruption`.
 //!
-//! Batches above the recovery point may be only in the page cache. The previous process may also have failed
-//! to fsync them, which makes later fsyncs of that file unreliable. So they are copied to new files and
-//! fsynced there (see `rewrite`). On return the durable end always equals the log end.
+//! In the last segment, the scan starts at an fsynced index entry near the recovery point if there is one
+//! (see `start`).
 //!
-//! Recovery can be repeated after a crash: files are replaced by renaming fsynced copies, and nothing is
-//! removed before the preceding data is durable.
+//! Batches above the recovery point may be only in the page cache, so they are written again and fsynced (see
+//! `recovery_rewrite`). On return the durable end always equals the log end.
+//!
+//! Recovery can be repeated after a crash: it changes no valid batch, and removes nothing before the
+//! preceding data is durable. Earlier releases moved the batches above the recovery point to a new segment,
+//! so a segment may also have batches of the next one. Those are truncated.
 //!
 //! Most logs are idle when their process is killed. They end at their recovery point and need no repair. If
 //! everything was made durable at startup ([`Recovery::settled`]), recovery neither writes nor fsyncs them.
+
+pub(crate) mod index_mark;
+pub(crate) mod snapshot;
+mod start;
 
 use crate::append::GAP_MIN;
 use crate::batch_scanner::{BatchScanner, InvalidBatch, OrderValidator, ScanStep};
 use crate::checkpoint::non_retriable;
 use crate::cleaner::Compaction;
 use crate::epochs::{self, LeaderEpochCache};
-use crate::index::{encode_all, last_on_file};
+use crate::index::{IndexEntry, encode_all, last_on_file};
 use crate::names::{self, segment_file};
 use crate::offset_index::OffsetEntry;
 use crate::open::{ListedSegment, without_records};
 use crate::producers::files::ProducerState;
-use crate::recovery_rewrite::RecoveredSegment;
+use crate::recovery_rewrite::SegmentRewrite;
 use crate::reset::OldFiles;
 use crate::segment::{ActiveSegment, Indexes, SealedSegment, remove_files, remove_segment};
 use crate::staged_files::StagedFiles;
 use crate::sync::Durability;
 use crate::time_index::TimeEntry;
 use crate::{Log, LogConfig, OpenError, Recovered, Recovery, corruption, recovery_rewrite, reset};
+use index_mark::IndexMark;
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{Disk, DiskError, File, OpenMode};
+use start::ScanStart;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
 /// The result of validating one segment.
-pub(crate) struct ValidatedSegment {
-    /// The segment's base offset.
-    pub(crate) base: Offset,
+struct ValidatedSegment<F> {
     /// The file's size in bytes.
-    pub(crate) size: u64,
+    size: u64,
     /// Bytes of valid batches that belong to this segment.
-    pub(crate) valid: u64,
-    /// Bytes of valid batches that are entirely below the recovery point.
-    pub(crate) trusted: u64,
-    /// The base offset for the valid batches after `trusted`, if there are any. It is the end offset of the
-    /// trusted batches, even if compaction left a gap there. Otherwise the new segment would appear to follow
-    /// lost data.
-    pub(crate) suffix_base: Option<Offset>,
+    valid: u64,
     /// The offset after the last valid batch.
-    pub(crate) end: Offset,
+    end: Offset,
     /// The defect that stopped the validation before the end of the file.
     defect: Option<InvalidBatch>,
-    /// Indexes of the trusted batches.
-    pub(crate) indexes: Indexes,
+    /// Indexes of the valid batches.
+    indexes: Indexes,
+    /// The valid batches above the recovery point.
+    rewrite: SegmentRewrite<F>,
 }
 
-/// Validates, repairs and opens the log. Removes from `snapshots` the producer snapshots that it deletes.
+impl<F: File> ValidatedSegment<F> {
+    /// Durably truncates the segment after its valid batches, and makes those durable. Returns the indexes,
+    /// and the number of rewritten bytes.
+    async fn keep_valid(self) -> Result<(Indexes, u64), DiskError> {
+        let truncate_to = (self.size > self.valid).then_some(self.valid);
+        Ok((self.indexes, self.rewrite.finish(truncate_to).await?))
+    }
+}
+
+/// A segment that recovery keeps.
+struct RecoveredSegment {
+    listed: ListedSegment,
+    size: u64,
+    indexes: Indexes,
+}
+
+/// The files of a log that needs recovery.
+pub(crate) struct FoundFiles<'a> {
+    pub(crate) segments: Vec<ListedSegment>,
+    /// The leader epoch checkpoint, if it is usable.
+    pub(crate) epochs: Option<LeaderEpochCache>,
+    /// The producer snapshots. Recovery removes those that it deletes.
+    pub(crate) snapshots: &'a mut BTreeSet<Offset>,
+    /// The index mark of the last segment. Recovery lowers it to the entries that it keeps.
+    pub(crate) mark: &'a mut Option<IndexMark>,
+}
+
+/// Validates, repairs and opens the log.
 pub(crate) async fn recover<D: Disk>(
     disk: D,
     dir: Arc<Path>,
     config: LogConfig,
     recovery: Recovery,
-    segments: Vec<ListedSegment>,
-    epochs: Option<LeaderEpochCache>,
-    snapshots: &mut BTreeSet<Offset>,
+    FoundFiles { segments, epochs, snapshots, mark }: FoundFiles<'_>,
 ) -> Result<(Log<D>, Recovered), OpenError> {
     let recovery_point = recovery.recovery_point;
-    // A killed recovery may have left a directory entry only in the page cache. Make it durable before
-    // truncating batches that were moved to that segment.
+    // A killed process may have left the creation or the removal of a file only in the page cache.
     if !recovery.settled {
         disk.sync_dir(&dir).await?;
     }
@@ -83,14 +110,22 @@ pub(crate) async fn recover<D: Disk>(
         Some(_) => segments.partition_point(|segment| segment.base <= recovery_point).saturating_sub(1),
         None => 0,
     };
+    // After a clean shutdown, recovery runs only if the files are inconsistent.
+    let may_skip = epochs.is_some() && first + 1 == segments.len() && !recovery.clean;
+    let (from, kept_mark) = match mark.filter(|_| may_skip) {
+        Some(mark) => ScanStart::find(&disk, &dir, mark, recovery_point).await?.unzip(),
+        None => (None, None),
+    };
+    index_mark::lower(&disk, &dir, mark, kept_mark).await?;
+    let from = from.unwrap_or_else(|| ScanStart::beginning(segments[first].base));
     let mut repair = Repair::new(&disk, &dir, &config);
     let mut sealed = repair.seal_below_recovery_point(&segments[..=first]).await?;
     let stored = epochs.clone();
     // If all segments are read, any earlier epoch belongs to the log before a reset. See `reset`.
-    let mut epochs = epochs.filter(|_| first > 0).unwrap_or_default();
+    let mut epochs = epochs.filter(|_| first > 0 || from.position > 0).unwrap_or_default();
     // Later epochs are rebuilt from the batches that are kept.
-    epochs.truncate_from_end(segments[first].base);
-    let (end, dropped) = repair.validate_and_repair(&segments[first..], &recovery, &mut epochs).await?;
+    epochs.truncate_from_end(from.offset);
+    let (end, dropped) = repair.validate_and_repair(&segments[first..], from, &recovery, &mut epochs).await?;
     if end < recovery_point {
         return Err(OpenError::Lost { end, reached: recovery_point });
     }
@@ -98,7 +133,8 @@ pub(crate) async fn recover<D: Disk>(
     let Repair { mut staged, truncated, rewritten, mut kept, .. } = repair;
 
     if recovery.log_start > end {
-        let bases: Vec<Offset> = sealed.iter().map(|s| s.base).chain(kept.iter().map(|k| k.base)).collect();
+        let bases: Vec<Offset> =
+            sealed.iter().map(|s| s.base).chain(kept.iter().map(|k| k.listed.base)).collect();
         // All stored records are below the log start offset, so they have been deleted.
         let old = OldFiles { segments: &bases, snapshots };
         let active = reset::replace(&disk, &dir, old, recovery.log_start).await.map_err(DiskError::from)?;
@@ -113,8 +149,8 @@ pub(crate) async fn recover<D: Disk>(
         && (truncated, rewritten, dropped.len()) == (0, 0, 0)
         && kept.is_empty()
         && sealed.iter().copied().eq(unvalidated);
-    for RecoveredSegment { base, size, indexes, .. } in kept {
-        sealed.push(store_indexes(&disk, &dir, base, size, indexes, &mut staged).await?);
+    for RecoveredSegment { listed, size, indexes } in kept {
+        sealed.push(store_indexes(&disk, &dir, listed.base, size, indexes, &mut staged).await?);
     }
     staged.finish().await?;
     let start = recovery.log_start.max(segments[0].base);
@@ -171,26 +207,37 @@ async fn open_active<D: Disk>(
     last: RecoveredSegment,
     is_unchanged: bool,
 ) -> Result<ActiveSegment<D>, OpenError> {
-    let file = disk.open(&segment_file(dir, last.base, names::LOG), OpenMode::Write).await?;
-    // The active segment's indexes are in memory. Stale index files with its name are removed before they
-    // could be trusted. See `roll_at`.
+    let RecoveredSegment { listed: ListedSegment { base, offset_index, time_index, .. }, size, indexes } =
+        last;
+    let file = disk.open(&segment_file(dir, base, names::LOG), OpenMode::Write).await?;
     if !is_unchanged {
         // Truncated bytes and removed segments must not reappear, and directory entries may be only in the
         // page cache.
         file.sync().await.map_err(non_retriable)?;
-        remove_files(disk, dir, last.base, &[names::OFFSET_INDEX, names::TIME_INDEX]).await?;
+        truncate_index::<D, OffsetEntry>(disk, dir, base, offset_index, indexes.offsets.persisted()).await?;
+        truncate_index::<D, TimeEntry>(disk, dir, base, time_index, indexes.times.persisted()).await?;
         disk.sync_dir(dir).await?;
     }
-    let RecoveredSegment { base, size, indexes, is_original_file: sync_unreliable } = last;
-    Ok(ActiveSegment {
-        base,
-        size,
-        torn: false,
-        truncated: false,
-        sync_unreliable,
-        file: Some(file),
-        indexes,
-    })
+    // An unchanged log may keep stale index entries. They are overwritten before they could be trusted.
+    Ok(ActiveSegment { base, size, torn: false, truncated: false, file: Some(file), indexes })
+}
+
+/// Truncates an index file of `len` bytes to its first `entries`, or removes it if there are none.
+async fn truncate_index<D: Disk, E: IndexEntry>(
+    disk: &D,
+    dir: &Path,
+    base: Offset,
+    len: Option<u64>,
+    entries: u32,
+) -> Result<(), DiskError> {
+    let kept = u64::from(entries) * E::LEN as u64;
+    match len {
+        Some(_) if entries == 0 => remove_files(disk, dir, base, &[E::SUFFIX]).await,
+        Some(len) if len > kept => {
+            disk.open(&segment_file(dir, base, E::SUFFIX), OpenMode::Write).await?.set_len(kept).await
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Whether records are missing between the end of a segment and the base of the next. A new segment starts at
@@ -204,7 +251,7 @@ struct Repair<'a, D: Disk> {
     disk: &'a D,
     dir: &'a Path,
     config: &'a LogConfig,
-    /// Copies that replace their originals. A crash may safely leave either version.
+    /// Rebuilt indexes. A crash may safely leave either version.
     staged: StagedFiles<'a, D>,
     kept: Vec<RecoveredSegment>,
     truncated: u64,
@@ -244,17 +291,18 @@ impl<'a, D: Disk> Repair<'a, D> {
         Ok(sealed)
     }
 
-    /// Validates and repairs `segments` up to the first gap. Returns the log end offset, and the segments
-    /// after the gap.
+    /// Validates and repairs `segments` up to the first gap, starting at `from` in the first one. Returns the
+    /// log end offset, and the segments after the gap.
     async fn validate_and_repair<'s>(
         &mut self,
         segments: &'s [ListedSegment],
+        from: ScanStart,
         recovery: &Recovery,
         epochs: &mut LeaderEpochCache,
     ) -> Result<(Offset, &'s [ListedSegment]), OpenError> {
         let Repair { disk, dir, config, .. } = *self;
         let Recovery { recovery_point, clean_to, killed, .. } = *recovery;
-        let mut end = segments[0].base;
+        let (mut end, mut from) = (segments[0].base, Some(from));
         for (index, segment) in segments.iter().enumerate() {
             // Apache Kafka's cleaner leaves gaps between segments.
             if is_unexpected_gap(end, segment.base) && segment.base > recovery_point.max(clean_to) {
@@ -264,8 +312,9 @@ impl<'a, D: Disk> Repair<'a, D> {
                 return Ok((end, &segments[index..]));
             }
             let next = segments.get(index + 1).map(|next| next.base);
+            let from = from.take().unwrap_or_else(|| ScanStart::beginning(segment.base));
             let validated =
-                validate_segment(disk, dir, config, segment, recovery_point, next, epochs).await?;
+                validate_segment(disk, dir, config, (segment, from), recovery_point, next, epochs).await?;
             end = validated.end;
             // No record is missing if the next segment starts where the valid batches end.
             if let Some(defect) = validated.defect
@@ -282,12 +331,16 @@ impl<'a, D: Disk> Repair<'a, D> {
                     return Err(OpenError::Changed { path, position, flaw: defect });
                 }
             }
-            self.repair_segment(validated).await?;
+            let size = validated.valid;
+            let (indexes, rewritten) = validated.keep_valid().await?;
+            self.truncated += segment.size - size;
+            self.rewritten += rewritten;
+            self.kept.push(RecoveredSegment { listed: *segment, size, indexes });
         }
         Ok((end, &[]))
     }
 
-    /// Finishes the staged copies, and then removes `segments`, the last one first.
+    /// Finishes the staged indexes, and then removes `segments`, the last one first.
     async fn remove_segments(&mut self, segments: &[ListedSegment]) -> Result<(), OpenError> {
         self.staged.finish().await?;
         for segment in segments.iter().rev() {
@@ -296,71 +349,29 @@ impl<'a, D: Disk> Repair<'a, D> {
         }
         Ok(())
     }
-
-    /// Keeps the valid part of a segment and makes it durable.
-    async fn repair_segment(&mut self, validated: ValidatedSegment) -> Result<(), OpenError> {
-        self.truncated += validated.size - validated.valid;
-        let suffix = validated.suffix_base;
-        if let Some(suffix_base) = suffix {
-            let staged = &mut self.staged;
-            let new = recovery_rewrite::copy_suffix(
-                self.disk,
-                self.dir,
-                self.config,
-                &validated,
-                suffix_base,
-                staged,
-            )
-            .await?;
-            self.rewritten += new.size;
-            if validated.trusted > 0 {
-                recovery_rewrite::truncate_to_trusted(self.disk, self.dir, &validated).await?;
-                self.kept.push(RecoveredSegment {
-                    base: validated.base,
-                    size: validated.trusted,
-                    indexes: validated.indexes,
-                    is_original_file: true,
-                });
-            }
-            self.kept.push(new);
-            return Ok(());
-        }
-        if validated.size > validated.trusted {
-            recovery_rewrite::truncate_to_trusted(self.disk, self.dir, &validated).await?;
-        }
-        self.kept.push(RecoveredSegment {
-            base: validated.base,
-            size: validated.trusted,
-            indexes: validated.indexes,
-            is_original_file: true,
-        });
-        Ok(())
-    }
 }
 
 /// Validates a segment: only the headers below the recovery point, and whole batches from there on. Adds the
-/// epochs that it finds to `epochs`.
+/// epochs that it finds to `epochs`, and begins to rewrite the batches above the recovery point.
 async fn validate_segment<D: Disk>(
     disk: &D,
     dir: &Path,
     config: &LogConfig,
-    segment: &ListedSegment,
+    (segment, from): (&ListedSegment, ScanStart),
     recovery_point: Offset,
     next_base: Option<Offset>,
     epochs: &mut LeaderEpochCache,
-) -> Result<ValidatedSegment, OpenError> {
-    let file = disk.open(&segment_file(dir, segment.base, names::LOG), OpenMode::Read).await?;
-    let mut scanner = BatchScanner::new(file, 0, segment.size);
+) -> Result<ValidatedSegment<D::File>, OpenError> {
+    let file = disk.open(&segment_file(dir, segment.base, names::LOG), OpenMode::Write).await?;
+    let mut scanner = BatchScanner::new(file.clone(), from.position, segment.size);
     let mut order = OrderValidator::new(segment.base);
     let mut validated = ValidatedSegment {
-        base: segment.base,
         size: segment.size,
-        valid: 0,
-        trusted: 0,
-        suffix_base: None,
-        end: segment.base,
+        valid: from.position,
+        end: from.offset,
         defect: None,
-        indexes: Indexes::new(segment.base),
+        indexes: from.indexes,
+        rewrite: SegmentRewrite::new(file),
     };
     loop {
         let at = match scanner.next().await? {
@@ -371,7 +382,7 @@ async fn validate_segment<D: Disk>(
                 return Ok(validated);
             }
         };
-        // These batches belong to the next segment. A crash undid their truncation or interrupted a rewrite.
+        // These batches belong to the next segment. A crash undid their truncation or interrupted their move.
         if next_base.is_some_and(|next| at.header.base_offset >= next) {
             return Ok(validated);
         }
@@ -380,17 +391,17 @@ async fn validate_segment<D: Disk>(
             validated.defect = Some(defect);
             return Ok(validated);
         }
-        if !trusted && let Err(error) = scanner.read_verified(&at).await? {
-            validated.defect = Some(InvalidBatch::Batch(error));
-            return Ok(validated);
+        if !trusted {
+            match scanner.read_verified(&at).await? {
+                Ok(batch) => validated.rewrite.push(at.position, &batch).await?,
+                Err(error) => {
+                    validated.defect = Some(InvalidBatch::Batch(error));
+                    return Ok(validated);
+                }
+            }
         }
         validated.valid = scanner.position();
-        if trusted {
-            validated.trusted = validated.valid;
-            validated.indexes.add_batch(&at.header, at.position, config);
-        } else {
-            validated.suffix_base.get_or_insert(validated.end);
-        }
+        validated.indexes.add_batch(&at.header, at.position, config);
         validated.end = at.header.next_offset();
         let epoch = at.header.leader_epoch;
         if epoch.0 >= 0 && epochs.latest().is_none_or(|latest| epoch > latest) {
@@ -399,9 +410,8 @@ async fn validate_segment<D: Disk>(
     }
 }
 
-/// Truncates a segment that extends beyond the next segment's base offset. An earlier recovery moved those
-/// batches, and the fsync of its truncation may have been ineffective after a failed fsync of that file (see
-/// `rewrite`). Returns `None` if the indexes also extend too far, because their truncation is never fsynced.
+/// Truncates a segment that extends beyond the next segment's base offset, because a crash has undone a
+/// truncation. Returns `None` if the indexes also extend too far.
 async fn truncate_moved_batches<D: Disk>(
     disk: &D,
     dir: &Path,
@@ -435,8 +445,8 @@ async fn truncate_moved_batches<D: Disk>(
     Ok(Some(SealedSegment { size: end, ..sealed }))
 }
 
-/// Rebuilds the missing indexes of a segment below the recovery point. Truncates batches that an interrupted
-/// rewrite has already moved to the next segment.
+/// Rebuilds the missing indexes of a segment below the recovery point. Truncates batches that belong to the
+/// next segment.
 async fn rebuild_indexes<D: Disk>(
     disk: &D,
     dir: &Path,
@@ -446,19 +456,18 @@ async fn rebuild_indexes<D: Disk>(
     staged: &mut StagedFiles<'_, D>,
 ) -> Result<SealedSegment, OpenError> {
     let mut ignored_epochs = LeaderEpochCache::default();
-    let all = Offset(i64::MAX);
+    let (whole, all) = ((segment, ScanStart::beginning(segment.base)), Offset(i64::MAX));
     let validated =
-        validate_segment(disk, dir, config, segment, all, Some(next_base), &mut ignored_epochs).await?;
+        validate_segment(disk, dir, config, whole, all, Some(next_base), &mut ignored_epochs).await?;
     if let Some(defect) = validated.defect
         && validated.end < next_base
     {
         let path = segment_file(dir, segment.base, names::LOG);
         return Err(OpenError::Damaged { path, position: validated.valid, flaw: defect });
     }
-    if validated.size > validated.valid {
-        recovery_rewrite::truncate_to_trusted(disk, dir, &validated).await?;
-    }
-    Ok(store_indexes(disk, dir, segment.base, validated.valid, validated.indexes, staged).await?)
+    let size = validated.valid;
+    let (indexes, _) = validated.keep_valid().await?;
+    Ok(store_indexes(disk, dir, segment.base, size, indexes, staged).await?)
 }
 
 /// Completes the indexes of a sealed segment and stages their files in `staged`.

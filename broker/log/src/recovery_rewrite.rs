@@ -1,110 +1,76 @@
-//! Replaces segment files with new, fsynced ones during recovery.
+//! Makes the files that a recovery keeps durable.
 //!
-//! ```text
-//! before   base.log  [ trusted | suffix | garbage ]
-//! after    base.log  [ trusted ]   suffix-base.log  [ suffix ]        if some batches are trusted
-//!          base.log  [ suffix ]                                       if none are
-//! ```
-//!
-//! A new file is written as `.cleaned`, fsynced and renamed. Until the rename is durable, the old file has
-//! all of the bytes. Afterwards, the next segment's base offset identifies the old copy, which is truncated.
-//! The old segment's indexes are durably removed before the rename, so a segment that has both indexes needs
-//! no truncation.
+//! After a failed writeback the kernel treats the pages as clean. They read back correctly, and no fsync
+//! writes them. A later process cannot detect that, so recovery writes the valid batches above the recovery
+//! point again, in place, and then fsyncs them. That needs no free space, and a crash cannot harm the batches
+//! that are on the device, because they are overwritten with the same bytes.
 
-use crate::batch_scanner::{BatchScanner, InvalidBatch, ScanStep};
 use crate::checkpoint::non_retriable;
-use crate::names::{self, segment_file};
-use crate::recovery::ValidatedSegment;
-use crate::segment::{Indexes, remove_files};
+use crate::names::segment_file;
 use crate::staged_files::StagedFiles;
-use crate::temp_segment::{TempSegment, temp_path};
-use crate::{LogConfig, OpenError};
+use crate::temp_segment::temp_path;
 use bytes::Bytes;
 use model::Offset;
 use runtime::{Disk, DiskError, File, OpenMode};
 use std::path::Path;
 
-/// A segment that recovery keeps.
-pub(crate) struct RecoveredSegment {
-    pub(crate) base: Offset,
-    pub(crate) size: u64,
-    /// Its indexes, all in memory.
-    pub(crate) indexes: Indexes,
-    /// Whether it still uses the original file and not a copy.
-    pub(crate) is_original_file: bool,
+/// Size of one write in bytes.
+const WRITE_LEN: usize = 1 << 20;
+/// Maximum number of unsynced bytes. A copy-on-write file system needs this much free space.
+const UNSYNCED_MAX: u64 = 32 << 20;
+
+/// Writes consecutive batches of a segment again.
+pub(crate) struct SegmentRewrite<F> {
+    file: F,
+    /// The batches that have not been written yet, and the position after them.
+    buffer: Vec<u8>,
+    end: u64,
+    written: u64,
+    synced: u64,
 }
 
-/// Copies the valid batches above the recovery point to a new segment file. If the copy replaces the whole
-/// old file, it is staged in `staged`. If it takes over only a suffix, it is made durable at once. The
-/// batches are validated again during the copy, because a second read may return different bytes.
-pub(crate) async fn copy_suffix<D: Disk>(
-    disk: &D,
-    dir: &Path,
-    config: &LogConfig,
-    validated: &ValidatedSegment,
-    suffix_base: Offset,
-    staged: &mut StagedFiles<'_, D>,
-) -> Result<RecoveredSegment, OpenError> {
-    // Without trusted batches, the new file replaces the segment under the same name.
-    let base = if validated.trusted == 0 { validated.base } else { suffix_base };
-    let source_path = segment_file(dir, validated.base, names::LOG);
-    let source = disk.open(&source_path, OpenMode::Read).await?;
-    let mut target = TempSegment::create(disk, dir, base).await?;
-
-    let mut scanner = BatchScanner::new(source, validated.trusted, validated.valid);
-    loop {
-        let position = scanner.position();
-        let corrupt = |flaw| OpenError::Damaged { path: source_path.clone(), position, flaw };
-        let at = match scanner.next().await? {
-            ScanStep::Batch(at) => at,
-            ScanStep::End => break,
-            ScanStep::InvalidBatch(flaw) => return Err(corrupt(flaw)),
-        };
-        let batch = scanner.read_verified(&at).await?.map_err(|error| corrupt(InvalidBatch::Batch(error)))?;
-        target.push(&at.header, &batch, config).await?;
+impl<F: File> SegmentRewrite<F> {
+    pub(crate) fn new(file: F) -> SegmentRewrite<F> {
+        SegmentRewrite { file, buffer: Vec::new(), end: 0, written: 0, synced: 0 }
     }
-    target.flush().await?;
-    let size = target.size();
-    assert_eq!(size, validated.valid - validated.trusted, "the copy has a different length");
-    if validated.trusted > 0 {
-        remove_indexes(disk, dir, validated.base).await?;
+
+    /// Adds the verified batch at `position`. These bytes are written and not a second read, because the
+    /// kernel may evict the pages at any time.
+    pub(crate) async fn push(&mut self, position: u64, batch: &[u8]) -> Result<(), DiskError> {
+        if self.buffer.len() >= WRITE_LEN {
+            self.flush().await?;
+        }
+        if self.written - self.synced >= UNSYNCED_MAX {
+            self.file.sync().await.map_err(non_retriable)?;
+            self.synced = self.written;
+        }
+        assert!(self.buffer.is_empty() || position == self.end, "the batches are not consecutive");
+        self.buffer.extend_from_slice(batch);
+        self.end = position + batch.len() as u64;
+        Ok(())
     }
-    staged.add(target.file, target.path, segment_file(dir, base, names::LOG)).await?;
-    if validated.trusted > 0 {
-        staged.finish().await?;
+
+    async fn flush(&mut self) -> Result<(), DiskError> {
+        let bytes = Bytes::from(std::mem::take(&mut self.buffer));
+        let len = bytes.len() as u64;
+        if len > 0 {
+            self.file.write_at(self.end - len, vec![bytes]).await?;
+            self.written += len;
+        }
+        Ok(())
     }
-    Ok(RecoveredSegment { base, size, indexes: target.indexes, is_original_file: false })
-}
 
-async fn remove_indexes<D: Disk>(disk: &D, dir: &Path, base: Offset) -> Result<(), DiskError> {
-    remove_files(disk, dir, base, &[names::OFFSET_INDEX, names::TIME_INDEX]).await?;
-    disk.sync_dir(dir).await
-}
-
-/// Durably truncates a segment after its trusted batches, so that neither invalid bytes nor a moved suffix
-/// can reappear.
-pub(crate) async fn truncate_to_trusted<D: Disk>(
-    disk: &D,
-    dir: &Path,
-    validated: &ValidatedSegment,
-) -> Result<(), DiskError> {
-    let file = disk.open(&segment_file(dir, validated.base, names::LOG), OpenMode::Write).await?;
-    file.set_len(validated.trusted).await?;
-    file.sync().await.map_err(non_retriable)
-}
-
-/// Replaces the file of an empty segment with a new one. Until the directory is fsynced, a crash may safely
-/// leave either file.
-pub(crate) async fn replace_by_empty<D: Disk>(
-    disk: &D,
-    dir: &Path,
-    base: Offset,
-) -> Result<D::File, DiskError> {
-    let temp = temp_path(dir, base, names::LOG);
-    let file = disk.open(&temp, OpenMode::Truncate).await?;
-    file.sync().await.map_err(non_retriable)?;
-    disk.rename(&temp, &segment_file(dir, base, names::LOG)).await?;
-    Ok(file)
+    /// Makes the batches durable, and a truncation of the file to `truncate_to`. Returns their size.
+    pub(crate) async fn finish(mut self, truncate_to: Option<u64>) -> Result<u64, DiskError> {
+        if let Some(len) = truncate_to {
+            self.file.set_len(len).await?;
+        }
+        self.flush().await?;
+        if self.written > 0 || truncate_to.is_some() {
+            self.file.sync().await.map_err(non_retriable)?;
+        }
+        Ok(self.written)
+    }
 }
 
 /// Stages a replacement for an index file.

@@ -46,7 +46,7 @@ pub(crate) fn sync(disk: &MemoryDisk, log: &mut TestLog) {
     log.finish_sync(done);
 }
 
-fn check(log: &TestLog, durable: i64) {
+pub(crate) fn check(log: &TestLog, durable: i64) {
     assert!(log.end().0 >= Offset(durable), "durable up to {durable}, found {}", log.end());
     let bytes: usize = (0..log.end().0.0).map(|base| batch(base).head.len()).sum();
     assert_eq!(log.size_bytes(), bytes as u64, "the segments contain extra bytes");
@@ -190,12 +190,46 @@ fn killed_recovery_is_not_reported_as_corruption() {
 #[test]
 fn recovery_on_full_disk_removes_its_temporary_files() {
     let disk = disk_after_kill();
-    disk.set_space(Some(100));
+    disk.set_space(Some(10));
     let opened = finish(Log::open(disk.clone(), PathBuf::from("t-0"), config(), point(5)));
     assert!(matches!(opened.err(), Some(OpenError::Disk(error)) if error.kind == DiskErrorKind::NoSpace));
     assert!(!disk.paths().iter().any(|path| path.ends_with(".cleaned")), "{:?}", disk.paths());
     disk.set_space(None);
     check(&open(&disk, point(5)), 10);
+}
+
+#[test]
+fn recovery_of_active_segment_needs_no_space() {
+    let disk = MemoryDisk::default();
+    let mut log = open(&disk, point(0));
+    append(&mut log, 1);
+    sync(&disk, &mut log);
+    append(&mut log, 2);
+    drop(log);
+    disk.set_space(Some(0));
+    assert_eq!(open(&disk, point(0)).segments(), 1);
+    disk.power_loss(0);
+    check(&open(&disk, point(3)), 3);
+}
+
+/// Those releases copied the batches above the recovery point to a `.cleaned` file, removed the old segment's
+/// indexes, renamed the copy to a new segment, and then truncated the old one.
+#[test]
+fn recovery_completes_interrupted_copy_of_earlier_release() {
+    let copy = [batch(1).head, batch(2).head].concat();
+    for (name, len) in [("log.cleaned", 700), ("log.cleaned", copy.len()), ("log", copy.len())] {
+        for recovery_point in [1, 3] {
+            let disk = MemoryDisk::default();
+            let mut log = open(&disk, point(0));
+            append(&mut log, 3);
+            sync(&disk, &mut log);
+            drop(log);
+            disk.put(format!("t-0/00000000000000000001.{name}"), &copy[..len]);
+            check(&open(&disk, Recovery { killed: true, ..point(recovery_point) }), 3);
+            disk.power_loss(0);
+            check(&open(&disk, point(3)), 3);
+        }
+    }
 }
 
 /// Even the stale indexes are left in place. They must not reappear next to a later segment.

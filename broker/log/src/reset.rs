@@ -42,7 +42,9 @@ impl<D: Disk> Log<D> {
         }
         assert!(!self.removing, "reset during a segment removal");
         self.empty_buffer().await?;
+        self.durability.snapshot.discard();
         self.leave_journal().await?;
+        self.remove_index_mark().await?;
         self.compaction.truncated(at);
         let bases: Vec<Offset> =
             self.sealed.iter().map(|segment| segment.base).chain([self.active.base]).collect();

@@ -44,14 +44,13 @@ pub(crate) struct Indexes {
 impl Indexes {
     /// The indexes of an empty segment.
     pub(crate) fn new(base: Offset) -> Indexes {
-        Indexes {
-            offsets: Index::new(base),
-            times: Index::new(base),
-            since_entry: 0,
-            highest: None,
-            first_timestamp: None,
-            first_append: None,
-        }
+        Indexes::on_file(Index::new(base), Index::new(base))
+    }
+
+    /// Indexes that continue with the batch of their last offset entry.
+    pub(crate) fn on_file(offsets: Index<OffsetEntry>, times: Index<TimeEntry>) -> Indexes {
+        let highest = times.last();
+        Indexes { offsets, times, since_entry: 0, highest, first_timestamp: None, first_append: None }
     }
 
     /// Indexes the batch at `position`. As in Kafka, it gets an entry if more than the index interval was
@@ -95,14 +94,16 @@ impl Indexes {
         self.offsets.entries() >= max_bytes / 8 || self.times.entries() + 1 >= max_bytes / 12
     }
 
-    /// Writes out the entries that are in memory, unless the disk is full. The offset index is never written
-    /// without the time index: [`ActiveSegment::load`] reads no timestamp before the last offset entry.
+    /// Writes out the entries that are in memory. The offset index is never written without the time index:
+    /// [`ActiveSegment::load`] reads no timestamp before the last offset entry.
+    pub(crate) async fn write_out<D: Disk>(&mut self, disk: &D, dir: &Path) -> Result<(), DiskError> {
+        self.times.write_out(disk, dir, false).await?;
+        self.offsets.write_out(disk, dir, false).await.map(drop)
+    }
+
+    /// As [`Indexes::write_out`], but on a full disk the entries stay in memory.
     pub(crate) async fn spill<D: Disk>(&mut self, disk: &D, dir: &Path) -> Result<(), DiskError> {
-        let written = async {
-            self.times.write_out(disk, dir, false).await?;
-            self.offsets.write_out(disk, dir, false).await
-        };
-        match written.await {
+        match self.write_out(disk, dir).await {
             Err(error) if error.kind != DiskErrorKind::NoSpace => Err(error),
             _ => Ok(()),
         }
@@ -111,8 +112,9 @@ impl Indexes {
     /// Completes the indexes and writes them out. Returns their files, for an fsync.
     pub(crate) async fn seal<D: Disk>(&mut self, disk: &D, dir: &Path) -> Result<[D::File; 2], DiskError> {
         self.complete();
-        let offsets = self.offsets.write_out(disk, dir, true).await?;
+        // In the same order as in `write_out`, because the disk may be full after the first.
         let times = self.times.write_out(disk, dir, true).await?;
+        let offsets = self.offsets.write_out(disk, dir, true).await?;
         Ok([offsets, times])
     }
 }
@@ -127,9 +129,6 @@ pub(crate) struct ActiveSegment<D: Disk> {
     pub(crate) torn: bool,
     /// Whether such bytes were truncated. A crash can restore them until the file is fsynced.
     pub(crate) truncated: bool,
-    /// Whether an earlier process may have failed to fsync the file. By the disk's crash contract, later
-    /// fsyncs of it then guarantee nothing, so appends go to a new file.
-    pub(crate) sync_unreliable: bool,
     /// Its file, unless [`Log::close_file`](crate::Log::close_file) has closed it.
     pub(crate) file: Option<D::File>,
     pub(crate) indexes: Indexes,
@@ -145,7 +144,6 @@ impl<D: Disk> ActiveSegment<D> {
             size: 0,
             torn: false,
             truncated: false,
-            sync_unreliable: false,
             file: Some(file),
             indexes: Indexes::new(base),
         })
@@ -182,14 +180,10 @@ impl<D: Disk> ActiveSegment<D> {
         if (last_offset.is_none() && offset_entries > 0) || (last_time.is_none() && time_entries > 0) {
             return Ok(None);
         }
-        let mut indexes = Indexes {
-            offsets: Index::on_file(base, offset_entries, last_offset),
-            times: Index::on_file(base, time_entries, last_time),
-            since_entry: 0,
-            highest: last_time,
-            first_timestamp: None,
-            first_append: None,
-        };
+        let mut indexes = Indexes::on_file(
+            Index::on_file(base, offset_entries, last_offset),
+            Index::on_file(base, time_entries, last_time),
+        );
         if size > 0 {
             let bytes = file.read_at(0, HEADER_LEN).await?;
             let Ok(first) = BatchHeader::parse(&bytes) else { return Ok(None) };
@@ -223,15 +217,7 @@ impl<D: Disk> ActiveSegment<D> {
         if scanner.position() != size || beyond {
             return Ok(None);
         }
-        let active = ActiveSegment {
-            base,
-            size,
-            torn: false,
-            truncated: false,
-            sync_unreliable: false,
-            file: Some(file),
-            indexes,
-        };
+        let active = ActiveSegment { base, size, torn: false, truncated: false, file: Some(file), indexes };
         Ok(Some((active, order.expected)))
     }
 }

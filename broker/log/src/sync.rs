@@ -11,13 +11,15 @@
 //! the epoch checkpoint if the epochs changed. On a full disk the epoch checkpoint is removed instead. Only
 //! one ticket is outstanding at a time, because the success of a second could hide the failure of the first.
 //!
-//! A ticket first writes the buffered batches. If the disk has no space for them, it has no effect.
+//! A ticket first writes the buffered batches. If the disk has no space for them, it has no effect. It last
+//! stores a prepared snapshot (see `recovery::snapshot`).
 
 use crate::Log;
 use crate::checkpoint::non_retriable;
 use crate::epochs::{self, LeaderEpochCache};
 use crate::join_all::join_all;
 use crate::journal::{self, JournalState};
+use crate::recovery::snapshot::{self, SnapshotJob, SnapshotState};
 use crate::write_buffer::WriteTicket;
 use bytes::Bytes;
 use model::{DurableEnd, LogEnd, Offset};
@@ -25,9 +27,9 @@ use runtime::{AfterWrite, Disk, DiskError, DiskErrorKind, File, FileWrite};
 use std::path::Path;
 use std::sync::Arc;
 
-/// Maximum number of logs whose directories and epoch checkpoints are synced concurrently. Each waits for the
-/// device several times.
-const CONCURRENT_LOGS_MAX: usize = 16;
+/// Maximum number of directories, epoch checkpoints, indexes and snapshots that are synced concurrently. Each
+/// of their logs waits for the device several times.
+const CONCURRENT_FILES_MAX: usize = 16;
 
 /// Tracks which parts of a log are durable.
 pub(crate) struct Durability<D: Disk> {
@@ -36,6 +38,7 @@ pub(crate) struct Durability<D: Disk> {
     /// Records below it are durable in the segments.
     synced: Offset,
     pub(crate) journal: JournalState,
+    pub(crate) snapshot: SnapshotState,
     /// Sealed segments that no finished sync has covered, oldest first. Their indexes were synced when
     /// sealed.
     sealed: Vec<D::File>,
@@ -65,6 +68,7 @@ impl<D: Disk> Durability<D> {
             end,
             synced: end.0,
             journal: JournalState::default(),
+            snapshot: SnapshotState::default(),
             sealed: Vec::new(),
             names: 0,
             names_synced: 0,
@@ -163,6 +167,7 @@ impl<D: Disk> Durability<D> {
             || !self.sealed.is_empty()
             || self.names_synced < self.names
             || self.epochs_synced < self.epochs
+            || self.snapshot.is_prepared()
     }
 
     /// Whether a ticket is needed and may be issued.
@@ -176,6 +181,7 @@ impl<D: Disk> Durability<D> {
         end: LogEnd,
         active: Option<(FileWrite<D::File>, WriteTicket)>,
         epochs: &LeaderEpochCache,
+        snapshot: Option<SnapshotJob>,
     ) -> SyncTicket<D> {
         self.ticket_outstanding = true;
         let (write, written) = active.unzip();
@@ -199,6 +205,7 @@ impl<D: Disk> Durability<D> {
                 token: self.journal.next_token.take(),
                 written,
                 no_space: None,
+                snapshot: snapshot.map(Box::new),
             },
         }
     }
@@ -261,6 +268,7 @@ pub struct SyncDone {
     /// The part of the active segment that it covers, unless the file is closed.
     written: Option<WriteTicket>,
     no_space: Option<DiskError>,
+    snapshot: Option<Box<SnapshotJob>>,
 }
 
 impl SyncDone {
@@ -289,7 +297,12 @@ impl<D: Disk> SyncTicket<D> {
 
     /// Whether fsyncing the files completes the ticket.
     fn is_done(&self) -> bool {
-        !self.names && self.epochs.is_none() && self.done.token.is_none()
+        !self.names && self.epochs.is_none() && self.done.token.is_none() && self.done.snapshot.is_none()
+    }
+
+    /// The number of files that `sync_metadata` may have open at a time.
+    fn descriptors(&self) -> usize {
+        if self.done.snapshot.is_some() { snapshot::DESCRIPTORS } else { 1 }
     }
 
     /// Creates the journal token, unless the disk is full.
@@ -318,6 +331,9 @@ impl<D: Disk> SyncTicket<D> {
             let stored = epochs::store(disk, &self.done.dir, content).await?;
             self.done.epochs_missing = Some(!stored);
         }
+        if let Some(job) = &mut self.done.snapshot {
+            job.run(disk, &self.done.dir).await?;
+        }
         Ok(self.done)
     }
 
@@ -344,7 +360,11 @@ pub async fn group_commit<D: Disk>(
     while tickets.peek().is_some() {
         // Few tickets need more work, except after a broker failure, when every partition with a new leader
         // starts an epoch.
-        let chunk: Vec<_> = tickets.by_ref().take(CONCURRENT_LOGS_MAX).collect();
+        let (mut chunk, mut left) = (Vec::new(), CONCURRENT_FILES_MAX);
+        while let Some(ticket) = tickets.next_if(|ticket| ticket.descriptors() <= left) {
+            left -= ticket.descriptors();
+            chunk.push(ticket);
+        }
         if chunk.iter().all(SyncTicket::is_done) {
             results.extend(chunk.into_iter().map(|ticket| ticket.done));
             continue;
@@ -386,7 +406,8 @@ async fn write_and_sync<D: Disk>(disk: &D, tickets: &mut [SyncTicket<D>]) -> Res
 /// The number of files that [`group_commit`] opens at a time for these tickets.
 #[doc(hidden)]
 pub fn group_commit_descriptors<D: Disk>(tickets: &[SyncTicket<D>]) -> usize {
-    tickets.iter().filter(|ticket| !ticket.is_done()).take(CONCURRENT_LOGS_MAX).count()
+    let unfinished = tickets.iter().filter(|ticket| !ticket.is_done());
+    unfinished.map(SyncTicket::descriptors).sum::<usize>().min(CONCURRENT_FILES_MAX)
 }
 
 impl<D: Disk> Log<D> {
@@ -412,6 +433,9 @@ impl<D: Disk> Log<D> {
         let is_current = done.no_space.is_none() && done.truncations == self.durability.truncations;
         if let Some(written) = done.written.take().filter(|_| is_current) {
             self.written(written);
+        }
+        if let Some(job) = done.snapshot.take() {
+            self.finish_snapshot(*job);
         }
         let end = self.durability.finish(done);
         self.assert_invariants();

@@ -20,7 +20,6 @@ const UNSYNCED_MAX: u64 = 32 << 20;
 /// A new segment's batches, and its indexes in memory.
 pub(crate) struct TempSegment<D: Disk> {
     pub(crate) base: Offset,
-    pub(crate) path: PathBuf,
     pub(crate) file: D::File,
     pub(crate) indexes: Indexes,
     /// Bytes in the file.
@@ -33,10 +32,9 @@ pub(crate) struct TempSegment<D: Disk> {
 impl<D: Disk> TempSegment<D> {
     /// Creates the file, and overwrites any leftover with the same name.
     pub(crate) async fn create(disk: &D, dir: &Path, base: Offset) -> Result<TempSegment<D>, DiskError> {
-        let path = temp_path(dir, base, names::LOG);
-        let file = disk.open(&path, OpenMode::Truncate).await?;
+        let file = disk.open(&temp_path(dir, base, names::LOG), OpenMode::Truncate).await?;
         let indexes = Indexes::new(base);
-        Ok(TempSegment { base, path, file, indexes, written: 0, synced: 0, buffer: Vec::new() })
+        Ok(TempSegment { base, file, indexes, written: 0, synced: 0, buffer: Vec::new() })
     }
 
     /// The size in bytes, including buffered batches.

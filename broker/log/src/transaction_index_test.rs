@@ -6,6 +6,7 @@ use crate::recovery_tests::{TestLog, open, point, sync};
 use crate::transactions_fixture::Step::{self, Abort, Commit, Write};
 use crate::transactions_fixture::{append, listed};
 use crate::{OpenError, Recovery};
+use records::batch::split;
 
 /// Producer 1 aborts 0..=3 and commits 5..=6; producer 2 aborts 1..=4 and 7..=8.
 const HISTORY: [Step; 9] =
@@ -197,12 +198,17 @@ fn entries_are_truncated_on_a_full_disk() {
 }
 
 #[test]
-fn entry_that_recovery_moves_to_a_later_segment_survives_a_power_loss_at_every_step() {
+fn entry_whose_marker_has_moved_to_a_later_segment_survives_a_power_loss_at_every_step() {
     for operations in 0.. {
         let (disk, mut log) = written();
         finish(log.roll()).unwrap();
         sync(&disk, &mut log);
-        // Recovery moves the batches from offset 4 on to a new segment, and the file has to follow.
+        // An earlier release has moved the batches from offset 4 on to a new segment, and the file has to
+        // follow.
+        let segment = disk.content(path(0, ".log")).unwrap();
+        let kept: usize = split(segment.clone().into()).take(4).map(|batch| batch.unwrap().len()).sum();
+        disk.put(path(4, ".log"), &segment[kept..]);
+        disk.delete(path(0, ".index"));
         disk.stop_after(Some(operations));
         let opened =
             run(Log::open(disk.clone(), "t-0".into(), crate::recovery_tests::config(), point(4))).is_some();

@@ -6,10 +6,12 @@
 
 use crate::Log;
 use crate::batch_scanner::{BatchScanner, InvalidBatch, ScanStep};
+use crate::checkpoint::non_retriable;
 use crate::index::{self};
 use crate::names::{self, segment_file};
 use crate::offset_index::{OffsetEntry, SearchStart};
 use crate::producers::replay::ReplayError;
+use crate::recovery::index_mark;
 use crate::segment::{ActiveSegment, SealedSegment, remove_files, remove_segment};
 use crate::time_index::TimeEntry;
 use model::{LogEnd, Offset};
@@ -92,6 +94,7 @@ impl<D: Disk> Log<D> {
         self.compaction.truncated(to);
         if to < self.end.0 {
             self.empty_buffer().await?;
+            self.durability.snapshot.discard();
             self.leave_journal().await?;
             match self.truncate_files(to).await {
                 Ok(end) => self.end = LogEnd(end),
@@ -114,9 +117,17 @@ impl<D: Disk> Log<D> {
         Ok(self.end)
     }
 
+    /// Durably removes the index mark. An error marks the log as failed.
+    pub(crate) async fn remove_index_mark(&mut self) -> Result<(), DiskError> {
+        let removed =
+            index_mark::lower(&self.disk, &self.dir, &mut self.durability.snapshot.mark, None).await;
+        removed.map_err(non_retriable).inspect_err(|error| self.durability.set_failed(error))
+    }
+
     async fn truncate_files(&mut self, to: Offset) -> Result<Offset, TruncateError> {
         let keep = self.sealed.partition_point(|segment| segment.base <= to);
         if to < self.active.base {
+            self.remove_index_mark().await?;
             // Remove the last segment first, so that a crash leaves no gap.
             remove_segment(&self.disk, &self.dir, self.active.base).await?;
             for segment in self.sealed[keep..].iter().rev() {
@@ -129,8 +140,6 @@ impl<D: Disk> Log<D> {
             self.active.indexes.spill(&self.disk, &self.dir).await?;
             self.durability.file_created();
         }
-        // A sealed segment may have been written by an earlier process.
-        let sync_unreliable = self.active.sync_unreliable || to < self.active.base;
         let segment = if to < self.active.base { self.sealed[keep - 1] } else { self.active.on_file() };
         let sealed = self.sealed[..self.sealed.len().min(keep)].iter().copied();
         let sealed: Vec<SealedSegment> = sealed.filter(|other| other.base < segment.base).collect();
@@ -142,6 +151,11 @@ impl<D: Disk> Log<D> {
         let below = |entry: &TimeEntry| entry.offset < to;
         let (time_entries, _) =
             index::partition(&self.disk, &self.dir, base, segment.time_entries, below).await?;
+
+        let mark = &mut self.durability.snapshot.mark;
+        let kept =
+            mark.and_then(|mark| mark.within(SealedSegment { offset_entries, time_entries, ..segment }));
+        index_mark::lower(&self.disk, &self.dir, mark, kept).await?;
 
         // Remove an index that keeps no entries, so that its stale content is not trusted after a power loss.
         let kept = [(offset_entries, names::OFFSET_INDEX), (time_entries, names::TIME_INDEX)];
@@ -171,7 +185,7 @@ impl<D: Disk> Log<D> {
         let Some((active, end)) = loaded else {
             return Err(TruncateError::Corrupt { path, position: size, flaw: None });
         };
-        self.active = ActiveSegment { sync_unreliable, ..active };
+        self.active = active;
         self.sealed = Arc::new(sealed);
         Ok(end)
     }

@@ -7,9 +7,10 @@
 //!   00000000000000005000.snapshot                                written at the log end on close
 //! ```
 //!
-//! A snapshot is written at each roll and when the log is closed. It gets its final name only after an fsync.
-//! If the disk corrupts it later, it is removed and the previous one is used. Opening or truncating a log
-//! loads the latest snapshot within the log and replays the batches after it (see `replay`).
+//! A snapshot is written at each roll, when the log is closed, and now and then within the active segment
+//! (see `recovery::snapshot`). It gets its final name only after an fsync. If the disk corrupts it later, it
+//! is removed and the previous one is used. Opening or truncating a log loads the latest snapshot within the
+//! log and replays the batches after it (see `replay`).
 //!
 //! A snapshot beyond the log end describes lost or truncated records, and is durably removed before the next
 //! append. A snapshot below the log start is removed once a later one exists at or below the first segment's
@@ -60,6 +61,11 @@ impl ProducerState {
                 last_stable,
             });
         }
+    }
+
+    /// The content of a snapshot file.
+    pub(crate) fn encode(&self) -> bytes::Bytes {
+        encode(&self.table)
     }
 
     /// Writes a snapshot under a temporary name, for the caller to fsync and publish. Returns `None` if it

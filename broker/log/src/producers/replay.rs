@@ -8,11 +8,14 @@ use super::files::{self, ProducerState};
 use super::{Marker, Producers};
 use crate::batch_scanner::{BatchScanner, InvalidBatch, ScanStep};
 use crate::names::{self, segment_file};
+use crate::offset_index::{OffsetEntry, SearchStart};
+use crate::recovery::snapshot::SNAPSHOTS_MAX;
 use crate::stable::UnstableHistory;
 use crate::transaction_index::TransactionIndex;
 use crate::{Log, OpenError, Recovery};
 use model::Offset;
-use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
+use records::batch::{BatchHeader, HEADER_LEN};
+use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
@@ -73,14 +76,16 @@ impl<D: Disk> Log<D> {
         }
         let from = self.producer_state.load(&self.disk, &self.dir).await?;
         let mut wanted: BTreeSet<Offset> = self.segment_bases().collect();
-        wanted.extend(from);
-        let first = wanted.first().copied().expect("a segment at least");
+        let kept = if self.durability.snapshot.mark.is_some() { SNAPSHOTS_MAX } else { 1 };
+        wanted.extend(self.producer_state.snapshots.iter().rev().take(kept));
+        let first = self.first_base();
         wanted.extend(self.producer_state.snapshots.range(..=first).next_back());
         self.producer_state.retain(&self.disk, &self.dir, |at| wanted.contains(&at)).await?;
         let from = from.unwrap_or(Offset::ZERO);
         let incomplete_from = self.first_unindexed(found.unindexed, recovery).filter(|at| *at < from);
         self.producer_state.unstable = UnstableHistory::for_replay(from, self.end.0);
         self.replay_producers(from).await?;
+        self.restore_snapshot_state();
         match incomplete_from {
             Some(at) => self.rebuild_aborted(at).await,
             None => Ok(()),
@@ -93,8 +98,9 @@ impl<D: Disk> Log<D> {
         if index.has_malformed_file() || (has_markers && !index.has_files()) {
             return Some(Offset::ZERO);
         }
-        // Apache Kafka can write a snapshot before it has fsynced the transaction index.
-        let unsynced = (has_markers && !recovery.clean).then_some(recovery.recovery_point);
+        // Apache Kafka can write a snapshot before it has fsynced the transaction index. It leaves no mark.
+        let is_own = self.durability.snapshot.mark.is_some();
+        let unsynced = (has_markers && !recovery.clean && !is_own).then_some(recovery.recovery_point);
         unsynced.into_iter().chain(unindexed).min()
     }
 
@@ -168,6 +174,24 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
+    /// The position of a batch below `from` in the segment at `base`, or 0 if its index gives none.
+    async fn position_below(&self, file: &D::File, base: Offset, from: Offset) -> Result<u64, DiskError> {
+        if from <= base {
+            return Ok(0);
+        }
+        let below = from.plus(-1);
+        let start = match self.sealed.iter().rfind(|segment| segment.base == base) {
+            Some(segment) => SearchStart::InFile(segment.offset_entries),
+            None => self.active.indexes.offsets.start_for(below),
+        };
+        let Ok(Some(OffsetEntry { offset, position })) = self.view().find(base, start, below).await else {
+            return Ok(0);
+        };
+        let header = BatchHeader::parse(&file.read_at(position.into(), HEADER_LEN).await?);
+        let is_indexed = header.is_ok_and(|header| (base..=offset).contains(&header.last_offset()));
+        Ok(if is_indexed { position.into() } else { 0 })
+    }
+
     /// Replays a segment's batches between two offsets. Corrupt data is an error if it may hide the end of a
     /// transaction. Otherwise it is skipped here, and reported when a reader reaches it.
     async fn replay_segment(
@@ -182,7 +206,8 @@ impl<D: Disk> Log<D> {
             Some(file) => file,
             None => self.disk.open(&path, OpenMode::Read).await?,
         };
-        let mut scanner = BatchScanner::new(file, 0, size);
+        let position = self.position_below(&file, base, from).await?;
+        let mut scanner = BatchScanner::new(file, if position < size { position } else { 0 }, size);
         let mut reached = base;
         loop {
             let at = match scanner.next().await? {

@@ -61,6 +61,7 @@ use flush::journal_commit::JournalCommit;
 use flush::load::Load;
 use flush::recovery_points::PendingRecoveryPoints;
 use flush::scheduled::FlushSchedule;
+use flush::snapshots::SnapshotSchedule;
 use inbox::Inbox;
 use messages::Message;
 use model::config::{BrokerSettings, ReplicationSettings};
@@ -128,6 +129,7 @@ pub struct Shard<R: Runtime> {
     producer_expiry: ProducerExpiry,
     high_watermark_schedule: HighWatermarkSchedule,
     recovery_points: PendingRecoveryPoints,
+    snapshots: SnapshotSchedule,
     full: DiskFullReporter,
 }
 
@@ -180,6 +182,7 @@ impl<R: Runtime> Shard<R> {
         let every = Duration::from_millis(settings.replication.high_watermark_every_ms);
         let high_watermark_schedule = HighWatermarkSchedule::new(rt.now(), every);
         let recovery_points = PendingRecoveryPoints::new(rt.now(), settings.recovery_point_bytes);
+        let snapshots = SnapshotSchedule::new(rt.now(), settings.recovery_point_bytes);
         let retention = RetentionChecker::new(rt.now(), settings, checkpoints.retention_clock());
         let group_commit = GroupCommit::new(&rt, others.stall.clone(), others.fd_permits.clone());
         let journal = JournalCommit::new(others.journal.clone(), settings.shards, rt.now());
@@ -216,6 +219,7 @@ impl<R: Runtime> Shard<R> {
             producer_expiry,
             high_watermark_schedule,
             recovery_points,
+            snapshots,
         }
     }
 
@@ -234,7 +238,11 @@ impl<R: Runtime> Shard<R> {
                 outcome = self.group_commit.done(), if self.group_commit.is_running() => self.synced(outcome),
                 outcome = self.background_writes.done(), if self.background_writes.is_running() => self.background_writes_done(outcome),
                 outcome = self.log_starts.done(), if self.log_starts.is_running() => self.log_start_job_done(outcome),
-                outcome = self.open_queue.done(), if self.open_queue.in_progress() => self.opened(outcome),
+                outcome = self.open_queue.done(), if self.open_queue.in_progress() => {
+                    let key = outcome.key;
+                    self.opened(outcome);
+                    self.schedule_snapshot(key);
+                }
                 found = self.retention.done(), if self.retention.is_running() => self.apply_retention_results(found),
                 request = self.cleaning.next_request(), if self.cleaning.is_running() => self.handle_compaction_request(request),
                 is_open = inbox.receive() => {
@@ -297,6 +305,7 @@ impl<R: Runtime> Shard<R> {
             }
         }
         self.roll_expired().await;
+        self.prepare_snapshots().await;
         None
     }
 
@@ -311,6 +320,7 @@ impl<R: Runtime> Shard<R> {
             .chain(self.flushes.due())
             .chain(self.journal.due())
             .chain(self.group_commit.due())
+            .chain(self.snapshots_due())
             .chain(self.background_writes.due())
             .filter(|_| !self.dir_failure.has_failed());
         let always =

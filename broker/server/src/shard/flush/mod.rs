@@ -8,3 +8,4 @@ pub(crate) mod load;
 mod pace;
 pub(crate) mod recovery_points;
 pub(crate) mod scheduled;
+pub(crate) mod snapshots;

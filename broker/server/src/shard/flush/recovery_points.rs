@@ -3,7 +3,7 @@
 //! Reports are sent after an fsync's responses, and in batches, because each one wakes that task. An
 //! unreported point adds at most a second of records to the minute that the next start recovers.
 //!
-//! A fast producer writes tens of gigabytes in a minute, all of which a start would verify and copy. After
+//! A fast producer writes tens of gigabytes in a minute, all of which a start would verify and rewrite. After
 //! `tidemark.recovery.point.bytes`, the points are therefore reported at once and written early. The default
 //! is 64 MiB, which a start recovers in a tenth of a second. The checkpoint task pauses between such writes.
 
@@ -37,6 +37,11 @@ impl PendingRecoveryPoints {
     pub(crate) fn add(&mut self, key: PartitionKey, bytes: u64) {
         self.logs.insert(key);
         self.bytes += bytes;
+    }
+
+    /// Makes the next report request an early write.
+    pub(super) fn make_urgent(&mut self) {
+        self.bytes = self.bytes_max;
     }
 
     /// Whether the byte threshold is reached. If so, resets it and makes all reports due.

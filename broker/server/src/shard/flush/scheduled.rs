@@ -2,12 +2,13 @@
 //! `flush.messages` records.
 
 use crate::shard::Shard;
+use crate::shard::partition::Partition;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
-use runtime::Runtime;
+use runtime::{Disk, Runtime};
 use std::collections::BTreeMap;
 
-/// The `flush.ms` value that means no limit.
+/// The value of `flush.ms` and `flush.messages` that means no limit.
 const NO_LIMIT: u64 = i64::MAX as u64;
 
 /// The fsync deadlines of a shard's logs.
@@ -47,10 +48,18 @@ impl FlushSchedule {
     }
 }
 
+impl<D: Disk> Partition<D> {
+    /// Whether the topic's config makes the log fsync its active segment.
+    pub(super) fn is_ever_fsynced(&self) -> bool {
+        self.config.flush_messages < NO_LIMIT || self.config.flush_ms < NO_LIMIT
+    }
+}
+
 impl<R: Runtime> Shard<R> {
     /// Schedules the fsync of a log after an append, as its topic's config requires. A rolled segment is
     /// always fsynced.
     pub(crate) fn schedule_sync(&mut self, key: PartitionKey, rolled: bool) {
+        self.schedule_snapshot(key);
         let Some(partition) = self.partitions.get(&key) else { return };
         let unsynced = partition.log.end().0.0 - partition.log.durable_end().0.0;
         if rolled {
