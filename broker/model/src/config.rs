@@ -34,6 +34,7 @@ mod quorum_addresses;
 mod requests;
 mod restrictions;
 mod schema_validation;
+mod scrub;
 mod security;
 mod security_checks;
 mod security_names;

@@ -69,6 +69,7 @@ fn a_cold_read_comes_from_the_device() {
         file.sync().await.unwrap();
         let handle = std::fs::File::open(dir.join("file")).unwrap();
         rustix::fs::fadvise(&handle, 0, None, rustix::fs::Advice::DontNeed).unwrap();
+        assert_eq!(file.read_once(200_000, 150_000).await.unwrap(), content[200_000..]);
         assert_eq!(file.read_at(100_000, 150_000).await.unwrap(), content[100_000..250_000]);
         assert_eq!(file.read_at(0, 1 << 30).await.unwrap(), content, "partly cached, and beyond the end");
     });

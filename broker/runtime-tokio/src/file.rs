@@ -10,9 +10,10 @@ use crate::{direct_io, file_range};
 use bytes::Bytes;
 use runtime::{DiskError, File, FileRange};
 use rustix::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
-use rustix::fs::FallocateFlags;
+use rustix::fs::{Advice, FallocateFlags};
 use rustix::io::{Errno, ReadWriteFlags};
 use std::io::{IoSlice, IoSliceMut};
+use std::num::NonZeroU64;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -95,6 +96,11 @@ impl File for TokioFile {
                 self.open.io.reads.run(move || open.read_rest(offset, buffer, got)).await
             }
         }
+    }
+
+    async fn read_once(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
+        let open = self.open.clone();
+        self.open.io.reads.run(move || open.read_once(offset, len)).await
     }
 
     async fn cached_range(&self, offset: u64, len: usize) -> Option<FileRange> {
@@ -230,6 +236,21 @@ impl OpenFile {
         let open = self.clone();
         let read = move || open.read_rest(offset, open.io.buffers.take(open.bounded(offset, len)?), 0);
         self.io.reads.run(read).await
+    }
+
+    /// Reads, and then evicts the part that had to come from the device. The kernel may ignore the advice.
+    fn read_once(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
+        // Readahead would make the next part appear to have been cached.
+        let _ = rustix::fs::fadvise(self.fd(), 0, None, Advice::Random);
+        let (buffer, cached) = match self.read_cached(offset, len)? {
+            CachedRead::Complete(bytes) => return Ok(bytes),
+            CachedRead::Partial(buffer, cached) => (buffer, cached),
+        };
+        let bytes = self.read_rest(offset, buffer, cached)?;
+        if let Some(cold) = NonZeroU64::new((bytes.len() - cached) as u64) {
+            let _ = rustix::fs::fadvise(self.fd(), offset + cached as u64, Some(cold), Advice::DontNeed);
+        }
+        Ok(bytes)
     }
 
     /// Reads as much as possible without waiting for the device.

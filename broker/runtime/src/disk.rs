@@ -112,6 +112,13 @@ pub trait File: Clone + Send + Sync + 'static {
     /// Reads `len` bytes starting at `offset`, or fewer if the file ends first.
     fn read_at(&self, offset: u64, len: usize) -> impl Future<Output = Result<Bytes, DiskError>> + Send;
 
+    /// As [`File::read_at`], for data that no client is expected to read. It does not stay in the page cache
+    /// unless it was there before. Later reads of this handle may have no readahead.
+    #[doc(hidden)]
+    fn read_once(&self, offset: u64, len: usize) -> impl Future<Output = Result<Bytes, DiskError>> + Send {
+        self.read_at(offset, len)
+    }
+
     /// Returns `len` existing bytes from `offset` for [`Stream::send_range`](crate::Stream::send_range).
     /// Returns `None` if sending them would wait for the device, or if the runtime cannot send files.
     fn cached_range(&self, _offset: u64, _len: usize) -> impl Future<Output = Option<FileRange>> + Send {
