@@ -78,6 +78,26 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The last stable offset of {{ $labels.topic }}-{{ $labels.partition }} does not advance."
+      - alert: TidemarkDiskFull
+        expr: tidemark_disk_full > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: disk full. The broker rejects records."
+      - alert: TidemarkDiskAlmostFull
+        expr: |-
+          (tidemark_disk_low > 0 or predict_linear(tidemark_disk_usable_bytes[1h], 4 * 3600) < 0)
+          unless tidemark_disk_full > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: disk almost full, or full within four hours at the current rate."
+      - alert: TidemarkReplicasNotOpen
+        expr: tidemark_replicas_not_open > 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has not opened the logs of {{ $value }} replicas."
       - alert: TidemarkSlowFsyncs
         expr: histogram_quantile(0.99, rate(tidemark_fsync_seconds_bucket[5m])) > 0.5
         for: 10m

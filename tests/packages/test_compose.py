@@ -10,8 +10,8 @@ from containers import ROOT, Container, Network, eventually, given, run
 
 BOOTSTRAP = ("-b", "localhost:19092")
 MONITORING = ROOT / "deploy/monitoring"
-# The disk of a loaded test machine may really be slow.
-ALERTS = 'ALERTS{alertname!="TidemarkSlowFsyncs"}'
+# The disk of a loaded test machine may really be slow or almost full, and a new log may still be opening.
+ALERTS = 'ALERTS{alertname!~"TidemarkSlowFsyncs|TidemarkDiskAlmostFull|TidemarkReplicasNotOpen"}'
 
 
 class Compose(unittest.TestCase):

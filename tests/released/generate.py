@@ -103,6 +103,8 @@ def archive(directory: Path, target: Path) -> None:
     boot_id = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
     for path in directory.glob("*/.tidemark-boot"):
         path.write_text(path.read_text().replace(boot_id, re.sub("[0-9a-f]", "0", boot_id)))
+    for path in list(directory.glob("*/.tidemark-reserve-*")):
+        path.unlink()
     for path in filter(Path.is_file, directory.rglob("*")):
         for text in (boot_id, directory.name, socket.gethostname()):
             found = re.search(rb"\b%b\b" % re.escape(text.encode()), path.read_bytes())

@@ -18,6 +18,7 @@ mod conformance;
 mod exactly_once;
 mod file_systems;
 mod format;
+mod full_disk;
 mod groups;
 mod http;
 mod idempotence;

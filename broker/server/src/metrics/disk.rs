@@ -16,8 +16,8 @@ pub(super) fn write_space(text: &mut MetricsWriter, context: &Context) {
             (disk == DiskState::Full).into(),
         ),
         ("tidemark_disk_low", "1 while the disk is almost full or full.", (disk != DiskState::Ok).into()),
-        ("tidemark_disk_size_bytes", "Size of the file system that has the log directory.", sample.size),
-        ("tidemark_disk_free_bytes", "Free bytes of that file system.", sample.free),
+        ("tidemark_disk_size_bytes", "Size of the log directory's file system.", sample.size),
+        ("tidemark_disk_free_bytes", "Free bytes of the log directory's file system.", sample.free),
         ("tidemark_disk_usable_bytes", "Bytes that records may still use.", state.usable_bytes(sample.free)),
         (
             "tidemark_replicas_not_open",
