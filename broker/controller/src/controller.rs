@@ -362,7 +362,9 @@ impl Controller {
     /// Handles a broker's report that it has lost replicas. The caller must know that the other available
     /// members of each partition's ISR and ELR have opened their logs.
     pub fn lose_replicas(&self, request: &LoseReplicas) -> Result<Decision<Vec<LossOutcome>>, ApiError> {
-        self.lose_replicas_with(request, &self.open_log_queries(request))
+        let mut open = self.open_log_queries(request);
+        open.retain(|query| query.closed_in.is_none());
+        self.lose_replicas_with(request, &open)
     }
 
     /// The replicas to query before [`Controller::lose_replicas_with`]. Empty on a standby.
@@ -372,7 +374,7 @@ impl Controller {
     }
 
     /// Handles a broker's report that it has lost replicas. `confirmed` has those results of
-    /// [`Controller::open_log_queries`] to which the broker has responded from an open log.
+    /// [`Controller::open_log_queries`] that the brokers have confirmed.
     #[doc(hidden)]
     pub fn lose_replicas_with(
         &self,

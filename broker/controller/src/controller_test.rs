@@ -277,13 +277,13 @@ fn replica_rebuilt_in_new_directory_can_lead() {
         let partition = topic.partition(PartitionIndex(0)).unwrap();
         [BrokerId(1), BrokerId(2)].map(|id| partition.directory(id).unwrap())
     };
-    assert_eq!(directories(&fixture), [7, 2].map(crate::fixture::directory));
+    assert_eq!(directories(&fixture), [1, 2].map(crate::fixture::directory), "the replica is incomplete");
     fixture.unfence(1);
-    assert_eq!(state(&fixture, "orders"), (Some(2), 1, 2, vec![2]));
+    assert_eq!(state(&fixture, "orders"), (Some(2), 1, 1, vec![2]));
     let alter = AlterPartition {
         key: fixture.image().topic_named("orders").unwrap().key(PartitionIndex(0)),
         leader_epoch: LeaderEpoch(1),
-        partition_epoch: PartitionEpoch(2),
+        partition_epoch: PartitionEpoch(1),
         isr: [2, 1].map(|id| (BrokerId(id), None)).to_vec(),
         recovery: LeaderRecovery::Recovered,
     };
@@ -291,10 +291,11 @@ fn replica_rebuilt_in_new_directory_can_lead() {
     let alter = AlterPartitions { leader: BrokerId(2), epoch, partitions: vec![alter] };
     let decision = fixture.controller.alter_partitions(&alter).unwrap();
     fixture.append(decision);
+    assert_eq!(directories(&fixture), [7, 2].map(crate::fixture::directory));
     fixture.fence(2);
     assert_eq!(
         state(&fixture, "orders"),
-        (Some(1), 2, 4, vec![1]),
+        (Some(1), 2, 3, vec![1]),
         "the rebuilt replica has all committed records"
     );
 }

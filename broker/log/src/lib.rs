@@ -29,6 +29,7 @@ pub mod producers;
 mod read;
 mod recovery;
 mod recovery_rewrite;
+mod repair;
 mod reset;
 mod retention;
 mod scan;
@@ -60,12 +61,17 @@ pub use journal::{
     JournalDone, JournalPin, JournalReplay, JournalTicket, JournalWriter, Replayed, TICKET_BYTES_MAX,
 };
 #[doc(hidden)]
-pub use journal::{JournalUpkeep, RestoreError, UpkeepDone};
+pub use journal::{
+    JournalEntryReport, JournalFileReport, JournalFrameReport, JournalReport, JournalUpkeep, RestoreError,
+    UpkeepDone, inspect_journal,
+};
 pub use log::Log;
 pub use log_start::{Removal, Removed};
 pub use names::{PartitionName, RenameReason, is_deleted_dir, stray_dir_partition};
 pub use open::{OpenError, Recovered};
 pub use read::{ReadBatches, ReadError, Slice};
+#[doc(hidden)]
+pub use repair::{Damage, ValidPrefix};
 pub use retention::{Retention, RetentionCheck, RetentionResult};
 pub use search::{TimedOffset, TimestampSearch};
 pub use swap::{Replacement, Swap, Swapped};

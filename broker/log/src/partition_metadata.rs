@@ -10,7 +10,7 @@ use runtime::{Disk, DiskError};
 use std::path::Path;
 
 /// The file's name in the partition's directory.
-const FILE: &str = "partition.metadata";
+pub(crate) const FILE: &str = "partition.metadata";
 
 /// Writes the topic's id into the directory of a partition, durably.
 pub async fn write<D: Disk>(disk: &D, dir: &Path, topic: TopicId) -> Result<(), DiskError> {

@@ -9,10 +9,9 @@
 //!
 //! A new incarnation gets a new broker epoch, so requests from the previous one are rejected (KIP-631).
 //! Unless it reports that the previous one lost no data, it is also removed from every ELR, because it may
-//! lack committed records. Replicas in a directory that the broker no longer has are moved to its current one
+//! lack committed records. Replicas in a directory that the broker no longer has count as incomplete
 //! (`directories`).
 
-use super::directories;
 use crate::decision::{ApiError, Decision, Reason};
 use crate::features;
 use crate::image::ClusterImage;
@@ -127,9 +126,6 @@ pub(crate) fn register(
         cordoned: None,
         migrating_zk: false,
     };
-    if same_incarnation.is_none() {
-        records.extend(directories::moves(image, &records, next, &broker));
-    }
     records.push(broker.record().into());
     Ok(Decision::prefixes(records, epoch))
 }

@@ -7,9 +7,7 @@
 use super::election::{ElectionRulesCache, may_lead};
 use super::partition_change;
 use super::partition_change::{Election, LogComparison, Target};
-use super::reassignment::Assignment;
-use super::unclean_recovery::Recovery;
-use crate::brokers::directories;
+use super::unclean_recovery::{self, Recovery};
 use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::image::ClusterImage;
 use crate::image::topic::{Partition, Topic};
@@ -138,7 +136,10 @@ fn elect(
         let message = "Leader election not needed for topic partition.";
         return Err(ApiError::new(Reason::ElectionNotNeeded, message));
     }
-    let target = Target { compared, ..Target::of_partition(partition, election) };
+    let target = match kind {
+        ElectionKind::Preferred => Target::of_partition(partition, election),
+        ElectionKind::Unclean => unclean_recovery::target(image, partition, election, compared),
+    };
     let change = change(image, topic, PartitionIndex(index), partition, target, rules);
     change.ok_or_else(|| match kind {
         ElectionKind::Preferred => {
@@ -161,21 +162,10 @@ fn change(
     target: Target,
     rules: &mut ElectionRulesCache<'_>,
 ) -> Option<PartitionChangeRecord> {
-    let mut attempt = |target: Target| {
-        let may_lead = may_lead(image, &target.assignment);
-        let change =
-            partition_change::change(topic.key(index), partition, target, rules.for_topic(topic), &may_lead);
-        change.filter(|record| record.leader >= 0 && partition.leader != Some(BrokerId(record.leader)))
-    };
-    let change = attempt(target.clone());
-    let any_available = partition.replicas.iter().copied().any(may_lead(image, &target.assignment));
-    if any_available || target.election != Election::Unclean {
-        return change;
-    }
-    // No replica with data is available. Elect an empty replica on a replaced disk, in its new directory.
-    let directories = directories::current_directories(partition, |id| image.broker(id).map(AsRef::as_ref))?;
-    let assignment = Assignment { directories, ..target.assignment.clone() };
-    attempt(Target { assignment, compared: LogComparison::Best(None), ..target })
+    let may_lead = may_lead(image, &target.assignment);
+    let change =
+        partition_change::change(topic.key(index), partition, target, rules.for_topic(topic), &may_lead);
+    change.filter(|record| record.leader >= 0 && partition.leader != Some(BrokerId(record.leader)))
 }
 
 fn unknown(message: String) -> ApiError {

@@ -1,19 +1,21 @@
 //! AssignReplicasToDirs (key 73): a broker reports replicas as lost because their logs are corrupt.
 //!
-//! ```text
-//!   another ISR or ELR member can lead and has opened its log ─► the replica leaves the ISR and ELR, and its
-//!                                                                directory is LOST until it rejoins the ISR
-//!   no such replica ─► rejected: the corrupt log may be the best copy
-//! ```
+//! A lost replica leaves the ISR and the ELR, and its directory is LOST until it has caught up (`directories`).
+//!
+//! | another ISR or ELR member can lead, and its log is open | the corrupt log | marked as lost | response |
+//! |---|---|---|---|
+//! | yes | open or closed | yes | success: the broker may truncate the log to its valid prefix |
+//! | no | closed | yes, even if no leader remains | an error: the log may be the best copy |
+//! | no | open, so it serves all other records | no | the same error |
 //!
 //! The metadata alone does not show that another replica has the records. After a power loss, a broker stays
 //! in the ISR until it is fenced or registers again, although its disk may be lost. After a kill, a broker
 //! registers as intact before it opens its logs. So the server first queries the replicas that [`queries`]
-//! lists, and only one that responds from an open log may lead after the change.
+//! lists. One of them is the corrupt replica itself, because a delayed request proves nothing about its log.
 //!
-//! The leader epoch is always bumped, even if the leader stays. That invalidates the replica's earlier fetch
+//! The leader epoch is bumped, even if the leader stays. That invalidates the replica's earlier fetch
 //! positions. Otherwise the leader could add it to the ISR, with a new or an in-flight request, based on
-//! records that it no longer has. `directories` updates its directory when it rejoins the ISR.
+//! records that it no longer has.
 //!
 //! Only Apache Kafka's brokers have several directories. Any other directory assignment is rejected.
 
@@ -27,7 +29,7 @@ use crate::image::ClusterImage;
 use crate::image::broker::Broker;
 use crate::image::replay::LEADER_UNCHANGED;
 use crate::settings::Settings;
-use model::{BrokerEpoch, BrokerId, DirectoryId, PartitionKey};
+use model::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, PartitionKey};
 use records::metadata::PartitionChangeRecord;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -43,11 +45,12 @@ pub struct LoseReplicas {
     pub partitions: BTreeSet<PartitionKey>,
 }
 
-/// The result for one partition. On success the replica no longer counts as a copy, and on error nothing
-/// changes.
+/// The result for one partition. On success the replica no longer counts as a copy, and a complete replica
+/// leads.
 pub type LossOutcome = (PartitionKey, Result<(), ApiError>);
 
-/// A query of whether one incarnation of a broker has opened its log of a partition.
+/// A query of whether one incarnation of a broker has opened its log of a partition. For the broker that
+/// reports the loss, the query is whether its log is closed as corrupt.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenLogQuery {
@@ -57,9 +60,12 @@ pub struct OpenLogQuery {
     pub topic: Arc<str>,
     /// The broker's registration.
     pub broker: Arc<Broker>,
+    /// Set only for the reporting broker: the leader epoch in which its log must be closed.
+    pub closed_in: Option<LeaderEpoch>,
 }
 
-/// The queries for a request: one for each other available member of a partition's ISR and ELR.
+/// The queries for a request: one for its sender, and one for each other available member of a partition's
+/// ISR and ELR.
 pub(crate) fn queries(image: &ClusterImage, request: &LoseReplicas) -> Vec<OpenLogQuery> {
     let mut queries = Vec::new();
     for &key in &request.partitions {
@@ -67,14 +73,18 @@ pub(crate) fn queries(image: &ClusterImage, request: &LoseReplicas) -> Vec<OpenL
         let available = may_lead(image, &Assignment::of(partition));
         let members = partition.isr.iter().chain(&partition.elr);
         let others = members.filter(|id| **id != request.broker && available(**id));
-        let query =
-            |broker: &Arc<Broker>| OpenLogQuery { key, topic: topic.name.clone(), broker: broker.clone() };
-        queries.extend(others.filter_map(|id| image.broker(*id)).map(query));
+        let query = |broker: &Arc<Broker>| OpenLogQuery {
+            key,
+            topic: topic.name.clone(),
+            broker: broker.clone(),
+            closed_in: (broker.id == request.broker).then_some(partition.leader_epoch),
+        };
+        queries.extend(others.chain([&request.broker]).filter_map(|id| image.broker(*id)).map(query));
     }
     queries
 }
 
-/// Handles a request partition by partition. `confirmed` has the queries whose logs are open. A stale broker
+/// Handles a request partition by partition. `confirmed` has the queries whose result is yes. A stale broker
 /// epoch fails the whole request.
 pub(crate) fn lose_replicas(
     image: &ClusterImage,
@@ -85,27 +95,35 @@ pub(crate) fn lose_replicas(
     registration::check_epoch(image, request.broker, request.epoch)?;
     // A broker that has registered since its response has a new process, which opens its logs again.
     let is_current = |broker: &Broker| image.broker(broker.id).is_some_and(|now| now.epoch == broker.epoch);
-    let current = confirmed.iter().filter(|query| is_current(&query.broker));
-    let open: BTreeSet<_> = current.map(|query| (query.key, query.broker.id)).collect();
+    // An election since the response may have permitted the reporting broker to open its log.
+    let is_same_epoch = |query: &OpenLogQuery| {
+        query
+            .closed_in
+            .is_none_or(|epoch| image.partition(query.key).is_some_and(|it| it.leader_epoch == epoch))
+    };
+    let current = confirmed.iter().filter(|query| is_current(&query.broker) && is_same_epoch(query));
+    let confirmed: BTreeSet<_> = current.map(|query| (query.key, query.broker.id)).collect();
     let mut rules = ElectionRulesCache::new(image, settings);
     let (mut records, mut outcomes) = (Vec::new(), Vec::with_capacity(request.partitions.len()));
     for key in &request.partitions {
-        let lost = lose(image, request.broker, *key, &|id| open.contains(&(*key, id)), &mut rules);
-        outcomes.push((*key, lost.map(|record| records.push(record.into()))));
+        let (record, outcome) =
+            lose(image, request.broker, *key, &|id| confirmed.contains(&(*key, id)), &mut rules);
+        records.extend(record.map(Into::into));
+        outcomes.push((*key, outcome));
     }
     Ok(Decision::prefixes(records, outcomes))
 }
 
-/// The record that marks `broker`'s replica of a partition as lost. `is_open` returns whether another replica
-/// has opened its log.
+/// The record that marks `broker`'s replica of a partition as lost, and the response. `is_confirmed` returns
+/// the result of a replica's query.
 fn lose(
     image: &ClusterImage,
     broker: BrokerId,
     key: PartitionKey,
-    is_open: &dyn Fn(BrokerId) -> bool,
+    is_confirmed: &dyn Fn(BrokerId) -> bool,
     rules: &mut ElectionRulesCache<'_>,
-) -> Result<PartitionChangeRecord, ApiError> {
-    let reject = |reason, message: String| Err(ApiError::new(reason, message));
+) -> (Option<PartitionChangeRecord>, Result<(), ApiError>) {
+    let reject = |reason, message: String| (None, Err(ApiError::new(reason, message)));
     let Some(topic) = image.topic(key.topic) else {
         return reject(Reason::UnknownTopicId, format!("There is no topic {}.", key.topic));
     };
@@ -119,26 +137,32 @@ fn lose(
     target.isr.retain(|member| *member != broker);
     target.lost = Some(broker);
     target.assignment.directories[position] = DirectoryId::LOST;
-    let available = may_lead(image, &target.assignment);
-    // Another broker's report does not replace a leader that has not responded. It is rejected below.
-    let is_candidate = |id| available(id) && (is_open(id) || partition.leader == Some(id));
-    let change = partition_change::change(key, partition, target, rules.for_topic(topic), &is_candidate);
-    let mut record = change.unwrap_or_else(|| PartitionChangeRecord {
-        topic_id: key.topic.0,
-        partition_id: key.index.0,
-        ..PartitionChangeRecord::default()
-    });
-    if record.leader == LEADER_UNCHANGED {
-        record.leader = partition.leader.unwrap_or(BrokerId::NONE).0;
+    let (available, rules) = (may_lead(image, &target.assignment), rules.for_topic(topic));
+    let mark = |is_candidate: &dyn Fn(BrokerId) -> bool| {
+        let change = partition_change::change(key, partition, target.clone(), rules, is_candidate);
+        let mut record = change.unwrap_or_else(|| PartitionChangeRecord {
+            topic_id: key.topic.0,
+            partition_id: key.index.0,
+            ..PartitionChangeRecord::default()
+        });
+        if record.leader == LEADER_UNCHANGED {
+            record.leader = partition.leader.unwrap_or(BrokerId::NONE).0;
+        }
+        record
+    };
+    let (is_closed, is_open) = (is_confirmed(broker), |id| id != broker && is_confirmed(id));
+    // A closed log has not fetched since it was marked, so the broker's retries need no further epoch.
+    let needs_mark = !is_closed || partition.directories[position] != DirectoryId::LOST;
+    // Another broker's report does not replace a leader that has not responded.
+    let record = mark(&|id| available(id) && (is_open(id) || partition.leader == Some(id)));
+    if is_open(BrokerId(record.leader)) {
+        return (needs_mark.then_some(record), Ok(()));
     }
-    let mut complete = partition.isr.iter().chain(&partition.elr);
-    if !is_open(BrokerId(record.leader)) || complete.all(|id| *id == broker) {
-        let message = format!(
-            "No replica other than broker {broker} is known to have all records of {key} and can lead it."
-        );
-        return reject(Reason::EligibleLeadersNotAvailable, message);
-    }
-    Ok(record)
+    let message = format!(
+        "No replica other than broker {broker} is known to have all records of {key} and can lead it."
+    );
+    let error = ApiError::new(Reason::EligibleLeadersNotAvailable, message);
+    ((is_closed && needs_mark).then(|| mark(&available)), Err(error))
 }
 
 #[cfg(test)]

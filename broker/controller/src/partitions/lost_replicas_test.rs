@@ -29,10 +29,11 @@ fn report(fixture: &Fixture, id: i32) -> LoseReplicas {
 
 /// Reports broker `id`'s replica as lost while all other logs are open, and returns the result.
 fn lose(fixture: &mut Fixture, id: i32) -> Result<(), Reason> {
-    lose_with_open_logs(fixture, id, &[1, 2, 3])
+    lose_with_open_logs(fixture, id, &Vec::from_iter((1..=3).filter(|other| *other != id)))
 }
 
-/// As `lose`, but only the brokers in `open` respond from an open log.
+/// As `lose`, but only the brokers in `open` respond from an open log. If `id` is among them, it
+/// responds that its log is closed.
 fn lose_with_open_logs(fixture: &mut Fixture, id: i32, open: &[i32]) -> Result<(), Reason> {
     let request = report(fixture, id);
     let mut confirmed = fixture.controller.open_log_queries(&request);
@@ -162,11 +163,48 @@ fn response_of_a_previous_incarnation_does_not_count() {
     let mut fixture = three_replicas(2);
     fixture.fence(3);
     let request = report(&fixture, 1);
-    let confirmed = fixture.controller.open_log_queries(&request);
+    let mut confirmed = fixture.controller.open_log_queries(&request);
+    confirmed.retain(|query| query.closed_in.is_none());
     assert_eq!(Vec::from_iter(confirmed.iter().map(|query| query.broker.id)), [BrokerId(2)]);
     fixture.restart(2);
     fixture.unfence(2);
     let decision = fixture.controller.lose_replicas_with(&request, &confirmed).unwrap();
     assert_eq!(decision.records, []);
     assert_eq!(lose(&mut fixture, 1), Ok(()), "the new incarnation responds");
+}
+
+#[test]
+fn closed_log_is_marked_once_without_a_successor_and_stays_marked_after_a_restart() {
+    let mut fixture = three_replicas(1);
+    fixture.fence(2);
+    fixture.fence(3);
+    for _ in 0..2 {
+        assert_eq!(lose_with_open_logs(&mut fixture, 1, &[1]), Err(Reason::EligibleLeadersNotAvailable));
+        assert_eq!(state(&fixture), (None, vec![], vec![], 1));
+    }
+    fixture.restart(1);
+    fixture.unfence(1);
+    fixture.recover();
+    let (_, partition) = partition(&fixture);
+    assert_eq!((partition.leader, partition.directory(BrokerId(1))), (None, Some(DirectoryId::LOST)));
+}
+
+#[test]
+fn closed_log_may_be_truncated_only_when_the_leader_has_opened_its_log() {
+    let mut fixture = three_replicas(2);
+    assert_eq!(lose_with_open_logs(&mut fixture, 1, &[1]), Err(Reason::EligibleLeadersNotAvailable));
+    assert_eq!(state(&fixture), (Some(2), vec![2, 3], vec![], 1));
+    assert_eq!(lose_with_open_logs(&mut fixture, 1, &[1, 3]), Err(Reason::EligibleLeadersNotAvailable));
+    assert_eq!(lose_with_open_logs(&mut fixture, 1, &[1, 2]), Ok(()));
+    assert_eq!(state(&fixture), (Some(2), vec![2, 3], vec![], 1));
+}
+
+#[test]
+fn closed_log_of_an_earlier_leader_epoch_is_no_evidence() {
+    let mut fixture = three_replicas(1);
+    fixture.fence(3);
+    let request = report(&fixture, 2);
+    let confirmed = fixture.controller.open_log_queries(&request);
+    fixture.fence(1);
+    assert_eq!(fixture.controller.lose_replicas_with(&request, &confirmed).unwrap().records, []);
 }

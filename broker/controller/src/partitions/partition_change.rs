@@ -28,7 +28,7 @@ use super::reassignment::Assignment;
 use crate::image::replay::LEADER_UNCHANGED;
 use crate::image::snapshot::{broker_ids, directory_ids};
 use crate::image::topic::{LeaderRecovery, Partition};
-use model::{BrokerId, PartitionKey};
+use model::{BrokerId, DirectoryId, PartitionKey};
 use records::metadata::PartitionChangeRecord;
 
 /// The election strategy.
@@ -251,6 +251,12 @@ fn elect(
     if let Some(leader) = preferred.or_else(stays).or_else(|| first(replicas)) {
         return (Some(leader), false);
     }
+    if let LogComparison::Best(Some(best)) = compared
+        && replicas.contains(&best)
+        && may_lead(best)
+    {
+        return (Some(best), true);
+    }
     let last = match partition.last_known_elr.as_slice() {
         [last] if rules.elr && set.is_empty() && may_lead(*last) => Some(*last),
         _ => None,
@@ -260,13 +266,12 @@ fn elect(
         Election::Preferred | Election::Online => None,
     };
     let Some(unclean) = last.or_else(any_available) else { return (None, true) };
-    let is_rival = |id: &BrokerId| *id != unclean && (election != Election::Unclean || may_lead(*id));
+    let may_have_records = |id| may_lead(id) || partition.directory(id) == Some(DirectoryId::LOST);
+    let is_rival = |id: &BrokerId| *id != unclean && (election != Election::Unclean || may_have_records(*id));
     let leader = match compared {
         // Without the ELR feature, waiting would leave an offline replica in the ISR as if it were complete.
         LogComparison::Pending => Some(unclean).filter(|_| !rules.elr || !replicas.iter().any(is_rival)),
-        LogComparison::Best(best) => {
-            best.filter(|id| replicas.contains(id) && may_lead(*id)).or(Some(unclean))
-        }
+        LogComparison::Best(_) => Some(unclean),
     };
     (leader, true)
 }

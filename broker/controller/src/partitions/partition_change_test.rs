@@ -110,7 +110,7 @@ fn returning_broker_leads_only_if_eligible() {
     };
     assert_eq!(compared(None, &[1, 2]), "isr [1], last [], leader 1, recovery 1");
     assert_eq!(compared(Some(2), &[1, 2]), "isr [2], last [], leader 2, recovery 1");
-    assert_eq!(compared(Some(2), &[2]), "nothing", "broker 1 may have more records");
+    assert_eq!(compared(None, &[2]), "nothing", "broker 1 may have more records");
     assert_eq!(
         becomes(&[], &[1, 2], &[1, 2]),
         "nothing",

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!   no leader, and an unclean election is possible ─► query the log end of every available replica
-//!     the last leader is available ─► elect the best log that extends its log, or else the last leader
+//!     the last leader is available ─► elect the best log that contains its log
 //!     it is not                    ─► elect the log with the latest epoch, and among those the longest
 //! ```
 //!
@@ -14,10 +14,11 @@
 //! (Raft, figure 8). The KIP queries only the last ISR members. This module queries all replicas, and prefers
 //! one to the last leader only if the last leader's whole log is a prefix of its own.
 //!
-//! A replica whose journal has lost fsynced records is *incomplete*, and cannot lead. If it is the last
-//! leader, any other replica may have the only copy of those records, so the election waits for all of them.
-//! If `min.insync.replicas` or more are incomplete or marked as lost, the others may all lack an acknowledged
-//! record, and only an unclean election chooses one of them.
+//! A replica whose directory is offline is *incomplete* (`brokers::directories`). It takes part with the valid
+//! prefix of its log. If it is the last leader, that prefix does not show what was committed. But
+//! `min.insync.replicas` replicas had each committed record. So if fewer than that are incomplete or absent,
+//! one of the others has all committed records, and the best log is safe if it contains all that may be that
+//! one. In any other case, only an unclean election chooses a leader.
 //!
 //! No replica appends during the comparison, because each responds in the leaderless epoch. The server sends
 //! the queries and sets their timeout.
@@ -26,6 +27,7 @@ use super::election::{ElectionRulesCache, may_lead};
 use super::partition_change;
 use super::partition_change::{Election, ElectionRules, LogComparison, Target};
 use super::reassignment::Assignment;
+use crate::brokers::directories;
 use crate::decision::Decision;
 use crate::image::ClusterImage;
 use crate::image::broker::Broker;
@@ -35,6 +37,7 @@ use model::{
     BrokerEpoch, BrokerId, DirectoryId, EpochEnd, LeaderEpoch, Offset, PartitionEpoch, PartitionKey,
 };
 use records::metadata::PartitionChangeRecord;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The state of the log comparison for one partition.
@@ -52,8 +55,8 @@ pub struct Recovery {
     pub awaits_others: bool,
     /// The number of replicas that had each acknowledged record. `None` if the election may lose records.
     copies_min: Option<usize>,
-    /// The number of replicas that were given up as corrupt and have not caught up. They are no candidates.
-    lost: usize,
+    /// The number of replicas, available or not.
+    replicas: usize,
     partition_epoch: PartitionEpoch,
     /// The last leader, if it is available. Invariant: it is in `candidates`.
     last_leader: Option<BrokerId>,
@@ -66,10 +69,16 @@ struct Candidate {
     broker: Arc<Broker>,
     /// The epoch of the replica's last record and its log end offset, once reported.
     tip: Option<EpochEnd>,
-    /// The same values for the replica's records up to the last leader's last epoch.
-    shared: Option<EpochEnd>,
-    /// Whether the replica may have lost fsynced records after `tip`.
+    /// The same values for the replica's records up to other replicas' last epochs.
+    ends: BTreeMap<LeaderEpoch, EpochEnd>,
+    /// Whether the replica may lack records that it had confirmed.
     is_incomplete: bool,
+    /// Whether it was reported as corrupt.
+    is_marked_lost: bool,
+    /// Whether a reassignment is adding it, so that earlier records were committed without it.
+    is_adding: bool,
+    /// Whether it has responded for a corrupt log that it could not open.
+    is_closed: bool,
 }
 
 impl Recovery {
@@ -77,99 +86,110 @@ impl Recovery {
     pub(crate) fn of(image: &ClusterImage, key: PartitionKey) -> Option<Recovery> {
         let topic = image.topic(key.topic)?;
         let partition = topic.partition(key.index).filter(|partition| partition.leader.is_none())?;
-        let available = may_lead(image, &Assignment::of(partition));
-        let brokers =
-            partition.replicas.iter().filter(|id| available(**id)).filter_map(|id| image.broker(*id));
+        let active = |id: &BrokerId| image.broker(*id).filter(|broker| broker.is_active());
         let candidate = |broker: &Arc<Broker>| Candidate {
             broker: broker.clone(),
             tip: None,
-            shared: None,
-            is_incomplete: false,
+            ends: BTreeMap::new(),
+            is_incomplete: !broker.has_online(partition.directory(broker.id)),
+            is_marked_lost: partition.directory(broker.id) == Some(DirectoryId::LOST),
+            is_adding: partition.adding.contains(&broker.id),
+            is_closed: false,
         };
+        // Without the ELR feature, the last leader stays in the ISR.
+        let last_leader = partition.isr.first().or(partition.last_known_elr.first());
         Some(Recovery {
             key,
             topic: topic.name.clone(),
             epoch: partition.leader_epoch,
             awaits_others: false,
             copies_min: None,
-            lost: partition.directories.iter().filter(|directory| **directory == DirectoryId::LOST).count(),
+            replicas: partition.replicas.len(),
             partition_epoch: partition.partition_epoch,
-            last_leader: partition.last_known_elr.first().copied().filter(|id| available(*id)),
-            candidates: brokers.map(candidate).collect(),
+            last_leader: last_leader.and_then(active).map(|broker| broker.id),
+            candidates: partition.replicas.iter().filter_map(active).map(candidate).collect(),
         })
     }
 
     /// The replicas to query next, each with the epoch whose end offset is needed. Empty when all are known.
-    /// A response may cause one more query to each replica.
+    /// The responses may cause one more round of queries.
     pub fn pending_queries(&self) -> impl Iterator<Item = (&Arc<Broker>, LeaderEpoch)> {
-        self.candidates.iter().filter_map(|candidate| Some((&candidate.broker, self.next_query(candidate)?)))
+        self.candidates
+            .iter()
+            .flat_map(|it| self.next_queries(it).into_iter().map(|epoch| (&it.broker, epoch)))
     }
 
-    fn next_query(&self, candidate: &Candidate) -> Option<LeaderEpoch> {
-        match candidate.tip {
-            None => Some(self.epoch),
-            Some(_) if candidate.is_incomplete => None,
-            Some(_) => self
-                .last_leader_end()
-                .filter(|floor| candidate.has_all_of(*floor).is_none())
-                .map(|floor| floor.epoch),
+    fn next_queries(&self, candidate: &Candidate) -> BTreeSet<LeaderEpoch> {
+        if candidate.tip.is_none() {
+            return [self.epoch].into();
         }
+        let compares_all = self.last().is_some_and(|last| last.is_incomplete);
+        let others = self.candidates.iter().filter(|it| compares_all || self.is_last_leader(it));
+        others
+            .filter(|other| candidate.contains(other).is_none())
+            .filter_map(|it| Some(it.tip?.epoch))
+            .collect()
     }
 
     /// Records a replica's response for `up_to`: its last epoch up to that one, and that epoch's end offset.
     /// A replica without such records reports [`LeaderEpoch::UNKNOWN`] and its log start offset.
     pub fn record_epoch_end(&mut self, replica: BrokerId, up_to: LeaderEpoch, end: EpochEnd) {
         let Some(candidate) = self.candidates.iter_mut().find(|it| it.broker.id == replica) else { return };
-        let slot = if up_to == self.epoch { &mut candidate.tip } else { &mut candidate.shared };
-        *slot = Some(end);
+        if up_to == self.epoch {
+            candidate.tip = Some(end);
+        } else {
+            candidate.ends.insert(up_to, end);
+        }
     }
 
-    /// Records that a replica cannot lead, because it may have lost fsynced records after `end`.
+    /// As [`Recovery::record_epoch_end`], for the valid prefix of a log that could not be opened. It counts
+    /// only once the replica is marked as lost, because the broker takes the election of a marked replica as
+    /// the permission to truncate the log.
     #[doc(hidden)]
-    pub fn record_incomplete(&mut self, replica: BrokerId, end: EpochEnd) {
-        let Some(candidate) = self.candidates.iter_mut().find(|it| it.broker.id == replica) else { return };
-        (candidate.tip, candidate.is_incomplete) = (Some(end), true);
+    pub fn record_prefix_end(&mut self, replica: BrokerId, up_to: LeaderEpoch, end: EpochEnd) {
+        if let Some(it) = self.candidates.iter_mut().find(|it| it.broker.id == replica && it.is_marked_lost) {
+            it.is_closed = true;
+            self.record_epoch_end(replica, up_to, end);
+        }
     }
 
-    /// Whether the responses so far allow an election. Only an incomplete replica prevents one.
+    /// Whether the responses so far allow an election. Only an incomplete last leader prevents one.
     #[doc(hidden)]
     pub fn can_elect(&self) -> bool {
-        let lacks_responses = self.awaits_others || self.pending_queries().next().is_some();
-        let elected = self.best().or(self.candidates.first().map(|first| first.broker.id));
-        let incomplete = self.lost + self.candidates.iter().filter(|it| it.is_incomplete).count();
-        let may_lose_records = lacks_responses || self.copies_min.is_some_and(|copies| incomplete >= copies);
-        !(self.is_incomplete(elected) || (self.is_incomplete(self.last_leader) && may_lose_records))
-    }
-
-    fn is_incomplete(&self, replica: Option<BrokerId>) -> bool {
-        self.candidates.iter().any(|it| Some(it.broker.id) == replica && it.is_incomplete)
-    }
-
-    /// The last leader's log end.
-    fn last_leader_end(&self) -> Option<EpochEnd> {
-        self.candidates.iter().find(|candidate| Some(candidate.broker.id) == self.last_leader)?.tip
-    }
-
-    /// The best leader according to the responses so far. The default candidate is not skipped just because
-    /// it has not responded.
-    fn best(&self) -> Option<BrokerId> {
-        let floor = self.last_leader_end();
-        let is_better = |candidate: &&Candidate| match (self.last_leader, floor) {
-            _ if candidate.is_incomplete => false,
-            (None, _) => self.candidates[0].tip.is_some(),
-            (Some(_), Some(floor)) if self.is_incomplete(self.last_leader) => match floor.epoch {
-                LeaderEpoch::UNKNOWN => candidate.tip.is_some_and(|tip| tip.end >= floor.end),
-                _ => candidate.has_all_of(floor) == Some(true),
-            },
-            (Some(_), Some(floor)) => {
-                candidate.tip > Some(floor) && candidate.has_all_of(floor) == Some(true)
-            }
-            // The last leader has not responded and may be the only complete replica.
-            (Some(_), None) => false,
+        let (Some(copies), Some(last), Some(best)) = (self.copies_min, self.last(), self.best()) else {
+            return true;
         };
+        // The only replica has opened its log again, so an operator has restored or salvaged it.
+        let is_restored = self.replicas == 1 && last.is_marked_lost && last.tip.is_some() && !last.is_closed;
+        let intact =
+            || self.candidates.iter().filter(|it| it.tip.is_some() && !it.is_incomplete && !it.is_adding);
+        // A log that lacks a part of the last leader's prefix has no committed record beyond that prefix.
+        let is_covered = |it: &Candidate| it.contains(last) == Some(false) || best.contains(it) == Some(true);
+        let has_complete = intact().count() > self.replicas - copies.min(self.replicas);
+        !last.is_incomplete || is_restored || (has_complete && intact().all(is_covered))
+    }
+
+    fn is_last_leader(&self, candidate: &Candidate) -> bool {
+        Some(candidate.broker.id) == self.last_leader
+    }
+
+    fn last(&self) -> Option<&Candidate> {
+        self.candidates.iter().find(|it| self.is_last_leader(it))
+    }
+
+    /// The best leader according to the responses so far.
+    fn best(&self) -> Option<&Candidate> {
+        let (last, first) = (self.last(), self.candidates.iter().min_by_key(|it| it.is_incomplete));
+        // The replica that would lead without a comparison is not skipped just because it has not responded.
+        if let Some(default) = last.or(first).filter(|it| it.tip.is_none() && !it.is_incomplete) {
+            return Some(default);
+        }
+        let floor = last.filter(|last| last.tip.is_some());
+        let is_eligible =
+            |it: &&Candidate| it.tip.is_some() && floor.is_none_or(|floor| it.contains(floor) == Some(true));
         // `max_by_key` returns the last maximum, so the reversal favours assignment order in a tie.
-        let best = self.candidates.iter().rev().filter(is_better).max_by_key(|candidate| candidate.tip);
-        best.map(|candidate| candidate.broker.id).or(self.last_leader)
+        let eligible = self.candidates.iter().rev().filter(is_eligible);
+        eligible.max_by_key(|it| (it.tip, !it.is_incomplete, self.is_last_leader(it))).or(first)
     }
 
     /// The result for the election. It is pending if the partition or the set of available replicas has
@@ -179,7 +199,7 @@ impl Recovery {
             now.partition_epoch == self.partition_epoch && now.incarnations().eq(self.incarnations())
         };
         match Recovery::of(image, self.key).filter(is_same) {
-            Some(_) if self.can_elect() => LogComparison::Best(self.best()),
+            Some(_) if self.can_elect() => LogComparison::Best(self.best().map(|it| it.broker.id)),
             _ => LogComparison::Pending,
         }
     }
@@ -190,32 +210,66 @@ impl Recovery {
 }
 
 impl Candidate {
-    /// Whether the log that ends at `floor` is a prefix of this replica's log, or `None` if more data is
-    /// needed. Two logs with records of one epoch are identical up to the lower end offset of that epoch.
-    fn has_all_of(&self, floor: EpochEnd) -> Option<bool> {
-        let tip = self.tip?;
+    /// Whether the log of `other` is a prefix of this replica's log, or `None` if a response is missing. Two
+    /// logs with records of one epoch are identical up to the lower end offset of that epoch.
+    fn contains(&self, other: &Candidate) -> Option<bool> {
+        let (tip, floor) = (self.tip?, other.tip?);
         if floor.epoch == LeaderEpoch::UNKNOWN {
-            // The last leader's log is empty. If its records were deleted, they cannot be compared.
-            return Some(floor.end == Offset::ZERO);
+            // The other log is empty. If its records were deleted, they cannot be compared, and a log that is
+            // known to be complete has priority.
+            let is_empty = floor.end == Offset::ZERO || tip == floor;
+            return Some(is_empty || (other.is_incomplete && tip.end >= floor.end));
         }
-        let shared = if tip.epoch <= floor.epoch { tip } else { self.shared? };
+        let shared = if tip.epoch <= floor.epoch { tip } else { *self.ends.get(&floor.epoch)? };
         // A log that starts after `floor` has deleted that prefix, and only committed records are deleted.
         Some([floor.epoch, LeaderEpoch::UNKNOWN].contains(&shared.epoch) && shared.end >= floor.end)
     }
 }
 
-/// The partitions that can elect a leader after a log comparison.
+/// The partitions that need only a log comparison, whose result may be that none of the logs is safe.
 pub(crate) fn due(image: &ClusterImage, settings: &Settings) -> Vec<Recovery> {
     let mut rules = ElectionRulesCache::new(image, settings);
-    let recovery = |key: PartitionKey| {
-        let (rules, partition) = (rules.for_topic(image.topic(key.topic)?), image.partition(key)?);
-        elect(image, key, partition, rules, LogComparison::Best(None))?;
-        let is_unavailable = |id: &BrokerId| image.broker(*id).is_some_and(|broker| !broker.is_active());
-        let awaits_others = !rules.unclean && partition.replicas.iter().any(is_unavailable);
-        let copies_min = (!rules.unclean).then_some(rules.min_isr);
-        Some(Recovery { awaits_others, copies_min, ..Recovery::of(image, key)? })
-    };
-    image.partitions_without_leader().filter_map(recovery).collect()
+    image.partitions_without_leader().filter_map(|key| due_for(image, key, &mut rules)).collect()
+}
+
+fn due_for(image: &ClusterImage, key: PartitionKey, rules: &mut ElectionRulesCache<'_>) -> Option<Recovery> {
+    let (rules, partition) = (rules.for_topic(image.topic(key.topic)?), image.partition(key)?);
+    let recovery = Recovery::of(image, key).filter(|it| !it.candidates.is_empty())?;
+    let is_incomplete =
+        |id: &BrokerId| image.broker(*id).is_some_and(|it| !it.has_online(partition.directory(*id)));
+    let awaits_member = !partition.isr.iter().chain(&partition.elr).all(is_incomplete);
+    // A failover between the records of one decision can leave an eligible replica without the leadership.
+    let is_free = rules.unclean || has_eligible_leader(image, partition);
+    let is_unavailable = |id: &BrokerId| image.broker(*id).is_some_and(|broker| !broker.is_active());
+    let awaits_others = !rules.unclean && partition.replicas.iter().any(is_unavailable);
+    let copies = rules.min_isr.min(partition.replicas.len() - partition.adding.len());
+    let is_due = is_free || (recovery.last_leader.is_some() && !awaits_member);
+    is_due.then(|| Recovery { awaits_others, copies_min: (!is_free).then_some(copies), ..recovery })
+}
+
+fn has_eligible_leader(image: &ClusterImage, partition: &Partition) -> bool {
+    let members = if partition.isr.is_empty() { &partition.elr } else { &partition.isr };
+    members.iter().copied().any(may_lead(image, &Assignment::of(partition)))
+}
+
+/// The target of an election after a log comparison. An incomplete replica that wins gets its broker's
+/// directory.
+pub(crate) fn target(
+    image: &ClusterImage,
+    partition: &Partition,
+    election: Election,
+    compared: LogComparison,
+) -> Target {
+    let mut target = Target { compared, ..Target::of_partition(partition, election) };
+    if let LogComparison::Best(Some(best)) = compared
+        && !has_eligible_leader(image, partition)
+        && let Some(directories) = directories::current_directories(partition, |id| {
+            image.broker(id).filter(|_| id == best).map(AsRef::as_ref)
+        })
+    {
+        target.assignment.directories = directories;
+    }
+    target
 }
 
 /// Elects leaders from finished comparisons of distinct partitions. The reply lists those whose new leader is
@@ -230,10 +284,10 @@ pub(crate) fn recover(
     for recovery in recoveries {
         let key = recovery.key;
         let (Some(topic), Some(partition)) = (image.topic(key.topic), image.partition(key)) else { continue };
-        let Some(record) = elect(image, key, partition, rules.for_topic(topic), recovery.comparison(image))
-        else {
-            continue;
-        };
+        // The topic's configs may have changed since the queries.
+        let Some(Recovery { copies_min, .. }) = due_for(image, key, &mut rules) else { continue };
+        let compared = Recovery { copies_min, ..recovery.clone() }.comparison(image);
+        let Some(record) = elect(image, key, partition, rules.for_topic(topic), compared) else { continue };
         let leader = BrokerId(record.leader);
         others.extend((recovery.last_leader != Some(leader)).then_some((key, leader)));
         records.push(record.into());
@@ -250,7 +304,7 @@ fn elect(
     compared: LogComparison,
 ) -> Option<PartitionChangeRecord> {
     let election = if rules.unclean { Election::Unclean } else { Election::Online };
-    let target = Target { compared, ..Target::of_partition(partition, election) };
+    let target = target(image, partition, election, compared);
     let available = may_lead(image, &target.assignment);
     let change = partition_change::change(key, partition, target, rules, &available);
     change.filter(|record| partition.leader.is_none() && record.leader >= 0)

@@ -3,9 +3,7 @@
 use super::*;
 use crate::fixture::Fixture;
 use crate::topics::create_topics::ReplicaAssignment;
-use crate::{
-    AlterConfigs, AlteredConfig, AlteredResource, ElectLeaders, ElectionKind, LoseReplicas, ResourceKind,
-};
+use crate::{ElectLeaders, ElectionKind, LoseReplicas};
 use model::PartitionIndex;
 use proptest::prelude::*;
 
@@ -30,18 +28,6 @@ fn restart_all(mut fixture: Fixture, back: &[i32]) -> Fixture {
     [1, 2, 3].into_iter().for_each(|id| _ = fixture.register(id));
     back.iter().for_each(|id| fixture.unfence(*id));
     fixture
-}
-
-fn set_unclean_election(fixture: &mut Fixture, is_enabled: bool) {
-    let configs = vec![AlteredConfig {
-        name: "unclean.leader.election.enable".into(),
-        operation: AlteredConfig::SET,
-        value: Some(is_enabled.to_string()),
-    }];
-    let resources = vec![AlteredResource { kind: ResourceKind::Topic.code(), name: "t".into(), configs }];
-    let request = AlterConfigs { resources, replaces: false, validate_only: false };
-    let decision = fixture.controller.alter_configs(&request).unwrap();
-    fixture.append(decision).remove(0).unwrap();
 }
 
 fn leader(fixture: &Fixture) -> Option<i32> {
@@ -89,74 +75,80 @@ fn later_epoch_loses_if_log_diverges_from_last_leader() {
     assert_eq!(elected([&[0, 1, 1], &[0, 0], &[0, 0]]), 3);
 }
 
-#[test]
-fn incomplete_replica_is_not_elected_and_its_successor_has_all_its_records() {
-    let elected = |back: &[i32], incomplete, logs| {
-        let mut fixture = restart_all(fixture(&[("min.insync.replicas", "2")]), back);
-        let mut due = fixture.controller.recoveries();
-        due[0].record_incomplete(BrokerId(incomplete), EpochEnd { epoch: LeaderEpoch(0), end: Offset(2) });
-        respond(&mut due[0], logs);
-        let decision = fixture.controller.recover(&due).unwrap();
-        fixture.append(decision);
-        leader(&fixture)
-    };
-    let all = &[1, 2, 3];
-    assert_eq!(elected(all, 3, [Some(&[0, 0]), Some(&[0, 0, 1]), None]), Some(2));
-    assert_eq!(elected(all, 3, [Some(&[0, 0]), Some(&[0]), None]), Some(1));
-    assert_eq!(elected(all, 3, [Some(&[0, 1, 1]), Some(&[0]), None]), None);
-    assert_eq!(elected(all, 3, [None, Some(&[0, 0, 0]), None]), None, "broker 1 may have more");
-    assert_eq!(elected(&[2, 3], 3, [None, Some(&[0, 0, 0]), None]), None, "broker 1 may have more");
-    assert_eq!(elected(all, 1, [None, Some(&[0]), Some(&[0])]), Some(3));
-}
-
-#[test]
-fn incomplete_leader_has_no_successor_if_all_copies_of_a_record_may_be_lost() {
-    let can_elect = |min_isr, unclean, incomplete: &[i32]| {
-        let mut fixture = restart_all(fixture(&[("min.insync.replicas", min_isr)]), &[1, 2, 3]);
-        // If it were enabled during the restart, the first broker to return would lead without a comparison.
-        set_unclean_election(&mut fixture, unclean);
-        let mut recovery = fixture.controller.recoveries().remove(0);
-        for id in incomplete {
-            recovery.record_incomplete(BrokerId(*id), EpochEnd { epoch: LeaderEpoch(0), end: Offset(1) });
-        }
-        respond(&mut recovery, [Some(&[0, 0]); 3]);
-        let decision = fixture.controller.recover(std::slice::from_ref(&recovery)).unwrap();
-        fixture.append(decision);
-        assert_eq!(leader(&fixture), recovery.can_elect().then_some(1));
-        recovery.can_elect()
-    };
-    assert!(!can_elect("1", false, &[3]));
-    assert!(can_elect("1", true, &[3]));
-    assert!(can_elect("2", false, &[3]));
-    assert!(!can_elect("2", false, &[2, 3]));
-}
-
-/// Only brokers 2 and 3 have the latest records. Broker 2 gives up its replica, and broker 3 loses power.
-#[test]
-fn replica_that_is_marked_as_lost_counts_as_incomplete() {
-    let mut fixture = fixture(&[("min.insync.replicas", "2")]);
-    fixture.fence(1);
-    fixture.unfence(1);
+/// Marks the replica of a broker that has not been able to open its log.
+fn mark_lost(fixture: &mut Fixture, id: i32) {
     let partitions = [fixture.image().topic_named("t").unwrap().key(PartitionIndex(0))].into();
-    let request = LoseReplicas { broker: BrokerId(2), epoch: fixture.epoch_of(2), partitions };
-    let decision = fixture.controller.lose_replicas(&request).unwrap();
-    fixture.append(decision).remove(0).1.unwrap();
-    fixture.register(3);
-    fixture.unfence(3);
-
-    let compare = |mut recovery: Recovery| {
-        recovery.record_incomplete(BrokerId(3), EpochEnd { epoch: LeaderEpoch(0), end: Offset(1) });
-        respond(&mut recovery, [Some(&[0, 0]), None, None]);
-        [recovery]
-    };
-    let due = compare(fixture.controller.recoveries().remove(0));
-    assert_eq!(fixture.controller.recover(&due).unwrap().records, []);
-
-    let request = ElectLeaders { kind: ElectionKind::Unclean, partitions: None };
-    let requested = compare(fixture.controller.recoveries_for(&request).remove(0));
-    let decision = fixture.controller.elect_leaders(&request, &requested).unwrap();
+    let request = LoseReplicas { broker: BrokerId(id), epoch: fixture.epoch_of(id), partitions };
+    let mut confirmed = fixture.controller.open_log_queries(&request);
+    confirmed.retain(|query| query.closed_in.is_some());
+    let decision = fixture.controller.lose_replicas_with(&request, &confirmed).unwrap();
     fixture.append(decision);
-    assert_eq!(leader(&fixture), Some(1));
+}
+
+/// The leader without an operator, and the one after an unclean election. Broker 3 is the last leader.
+fn elected_with_lost(min_isr: &str, lost: &[i32], logs: [Option<&[i32]>; 3]) -> (Option<i32>, Option<i32>) {
+    let mut fixture = restart_all(fixture(&[("min.insync.replicas", min_isr)]), &[1, 2, 3]);
+    lost.iter().for_each(|id| mark_lost(&mut fixture, *id));
+    let automatic = recover_by(&mut fixture, logs);
+    let request = ElectLeaders { kind: ElectionKind::Unclean, partitions: None };
+    let mut recoveries = fixture.controller.recoveries_for(&request);
+    recoveries.iter_mut().for_each(|recovery| respond(recovery, logs));
+    let decision = fixture.controller.elect_leaders(&request, &recoveries).unwrap();
+    fixture.append(decision);
+    (automatic, leader(&fixture))
+}
+
+#[test]
+fn successor_of_an_incomplete_last_leader_contains_every_log_that_may_be_complete() {
+    let elected = |logs: [&[i32]; 3]| elected_with_lost("2", &[3], logs.map(Some));
+    assert_eq!(elected([&[0, 0], &[0, 0, 1], &[0, 0]]), (Some(2), Some(2)));
+    assert_eq!(elected([&[0, 0], &[0], &[0, 0]]), (Some(1), Some(1)), "an intact replica wins a tie");
+    assert_eq!(elected([&[0, 0], &[0, 0], &[0, 0, 0]]), (Some(3), Some(3)), "the prefix has all of them");
+    assert_eq!(elected([&[0, 1, 1], &[0, 0, 0], &[0, 0]]), (Some(2), Some(2)), "broker 1 has diverged");
+    assert_eq!(
+        elected([&[0, 1, 1], &[0, 0], &[0]]),
+        (None, Some(1)),
+        "either may have the committed records"
+    );
+}
+
+#[test]
+fn partition_waits_for_an_operator_if_all_copies_of_a_record_may_be_lost() {
+    let logs: [Option<&[i32]>; 3] = [Some(&[0, 0]), Some(&[0, 0, 0]), Some(&[0])];
+    assert_eq!(elected_with_lost("1", &[3], logs), (None, Some(2)));
+    assert_eq!(elected_with_lost("2", &[2, 3], logs), (None, Some(2)));
+    assert_eq!(elected_with_lost("3", &[2, 3], logs), (Some(2), Some(2)));
+    assert_eq!(
+        elected_with_lost("2", &[3], [None, logs[1], logs[2]]),
+        (None, Some(2)),
+        "broker 1 may have more"
+    );
+    assert_eq!(
+        elected_with_lost("1", &[1, 2], [logs[2]; 3]),
+        (Some(3), Some(3)),
+        "the last leader is intact"
+    );
+}
+
+#[test]
+fn replica_on_a_replaced_disk_counts_as_incomplete() {
+    let mut fixture = restart_all(fixture(&[("min.insync.replicas", "2")]), &[1, 3]);
+    fixture.replace_disk(2);
+    mark_lost(&mut fixture, 3);
+    assert_eq!(recover_by(&mut fixture, [Some(&[0, 0]), Some(&[]), Some(&[0])]), None);
+}
+
+#[test]
+fn only_replica_is_elected_when_it_has_opened_its_log_again() {
+    let mut fixture = Fixture::with_brokers(&[1]);
+    let topic = fixture.topic("t");
+    fixture.create(vec![topic]).unwrap();
+    mark_lost(&mut fixture, 1);
+    let mut due = fixture.controller.recoveries();
+    let (epoch, end) = (due[0].epoch, EpochEnd { epoch: LeaderEpoch(0), end: Offset(1) });
+    due[0].record_prefix_end(BrokerId(1), epoch, end);
+    assert_eq!(fixture.controller.recover(&due).unwrap().records, []);
+    assert_eq!(recover_by(&mut fixture, [Some(&[0]), None, None]), Some(1));
 }
 
 #[test]
@@ -175,7 +167,10 @@ fn last_leader_with_fully_deleted_log_is_elected_without_comparison() {
         recovery.epoch,
         EpochEnd { epoch: LeaderEpoch::UNKNOWN, end: Offset(2) },
     );
-    assert_eq!((recovery.pending_queries().count(), recovery.best()), (0, Some(BrokerId(3))));
+    assert_eq!(
+        (recovery.pending_queries().count(), recovery.best().map(|it| it.broker.id)),
+        (0, Some(BrokerId(3)))
+    );
 }
 
 #[test]
@@ -188,7 +183,7 @@ fn replica_whose_log_starts_after_last_leader_end_is_ahead() {
             LeaderEpoch(0),
             EpochEnd { epoch: LeaderEpoch::UNKNOWN, end: Offset(start) },
         );
-        recovery.best().map(|id| id.0)
+        recovery.best().map(|it| it.broker.id.0)
     };
     assert_eq!([best(2), best(1)], [Some(1), Some(3)]);
 }
@@ -254,6 +249,11 @@ fn requested_unclean_election_elects_longest_log() {
     let request = ElectLeaders { kind: ElectionKind::Unclean, partitions: None };
     let mut recoveries = fixture.controller.recoveries_for(&request);
     respond(&mut recoveries[0], [None, Some(&[0]), Some(&[0, 0])]);
+    assert_eq!(
+        fixture.controller.recover(&recoveries).unwrap().records,
+        [],
+        "broker 1 may have more records"
+    );
     let decision = fixture.controller.elect_leaders(&request, &recoveries).unwrap();
     fixture.append(decision);
     assert_eq!(leader(&fixture), Some(3));

@@ -1,10 +1,11 @@
 //! Tests a start after a power loss that has left records only in a corrupt journal.
 
 use super::format::BLOCK;
+use super::manifest::{self, Manifest};
 use super::removal::ACCEPT_LOSS_FILE;
 use super::tests::{append, batch, commit, joined, journal_files, lose_segment};
 use crate::memory_disk::{MemoryDisk, finish};
-use crate::{JournalReplay, JournalWriter, Log, LogConfig, Recovery, RestoreError};
+use crate::{JournalReplay, JournalWriter, Log, LogConfig, Recovery, RestoreError, inspect_journal};
 use proptest::prelude::*;
 
 const FRAME: usize = BLOCK as usize;
@@ -32,6 +33,11 @@ fn change(disk: &MemoryDisk, file: usize, change: impl FnOnce(&mut Vec<u8>)) {
     disk.put(path, &content);
 }
 
+fn remove_copy_from_manifest(disk: &MemoryDisk) {
+    let manifest = Manifest::decode(&disk.content(manifest::name(0)).unwrap()).unwrap();
+    disk.put(manifest::name(0), &Manifest { last_frame: None, ..manifest }.encode());
+}
+
 fn open(disk: &MemoryDisk, dir: &str) -> (Log<MemoryDisk>, JournalReplay) {
     let opened = finish(Log::open(disk.clone(), dir.into(), LogConfig::default(), Recovery::default()));
     (opened.unwrap().0, finish(JournalReplay::read(disk)).unwrap())
@@ -50,7 +56,7 @@ fn restored_end(disk: &MemoryDisk, dir: &str) -> Option<i64> {
 proptest! {
     #[test]
     fn every_start_restores_all_records_or_reports_the_loss(
-        faults in prop::collection::vec((0..4, 0..3usize, 0..3usize, 0..140usize, 0..8u8), 1..4),
+        faults in prop::collection::vec((0..4, 0..3usize, 0..3usize, 0..300usize, 0..8u8), 1..4),
     ) {
         let disk = crashed(true);
         for (kind, file, frame, byte, bit) in faults {
@@ -80,10 +86,45 @@ fn only_the_last_frame_can_be_torn_with_or_without_a_manifest() {
         for (frame, has_manifest) in (0..9).flat_map(|frame| [(frame, true), (frame, false)]) {
             let disk = crashed(false);
             if !has_manifest {
-                disk.delete(super::manifest::name(0));
+                disk.delete(manifest::name(0));
             }
             change(&disk, frame / 3, |bytes| bytes[frame % 3 * FRAME + byte] ^= 1);
-            assert_eq!(restored_end(&disk, "t-0"), (frame == 8).then_some(END - 1), "{frame} {byte}");
+            let expected = if frame == 8 { Some(END - 1) } else { (byte != 100).then_some(END) };
+            assert_eq!(restored_end(&disk, "t-0"), expected, "{frame} {byte}");
+        }
+    }
+}
+
+#[test]
+fn corrupt_entries_of_all_frames_are_restored_from_their_copies() {
+    let disk = crashed(true);
+    (0..9).for_each(|frame| change(&disk, frame / 3, |bytes| bytes[frame % 3 * FRAME + 20] ^= 1));
+    let report = finish(inspect_journal(&disk)).unwrap();
+    let frames: Vec<_> = report.files.iter().flat_map(|file| &file.frames).collect();
+    assert_eq!((frames.len(), report.lost_frames.as_ref()), (9, None));
+    for (frame, from) in frames.iter().zip(1..) {
+        let [entry] = &frame.entries[..] else { panic!("{frame:?}") };
+        assert!(frame.is_restored && entry.is_valid && entry.was_fsynced && entry.partition.is_some());
+        assert_eq!((entry.offsets.start.0, entry.offsets.end.0), (from, from + 1));
+    }
+    assert_eq!(restored_end(&disk, "t-0"), Some(END));
+}
+
+#[test]
+fn zeroed_block_affects_only_the_logs_that_it_held() {
+    for block in 0..6 {
+        let disk = MemoryDisk::default();
+        let mut logs: Vec<_> = (0..7).map(|index| joined(&disk, index)).collect();
+        let segment = |index| format!("t-{index}/00000000000000000000.log");
+        let synced: Vec<_> = (0..7).map(|index| disk.content(segment(index)).unwrap()).collect();
+        let mut writer = JournalWriter::new(disk.clone(), 0, 3 * BLOCK, 4);
+        assert!((0..6).all(|index| commit(&mut writer, &mut logs[index..=index])));
+        finish(writer.update_manifest()).unwrap();
+        synced.iter().enumerate().for_each(|(index, content)| disk.put(segment(index), content));
+        change(&disk, block / 3, |bytes| bytes[block % 3 * FRAME..][..FRAME].fill(0));
+        for index in 0..7 {
+            let expected = (index != block).then_some(if index == 6 { 1 } else { 2 });
+            assert_eq!(restored_end(&disk, &format!("t-{index}")), expected, "block {block}, log {index}");
         }
     }
 }
@@ -102,6 +143,7 @@ fn lost_frame_after_a_kill_is_a_loss_only_if_appends_were_buffered() {
         }
         finish(writer.write(&[log.begin_journal().unwrap()], || 1)).unwrap().unwrap();
         change(&disk, 0, |bytes| bytes[0] ^= 1);
+        remove_copy_from_manifest(&disk);
         let (mut log, journal) = open(&disk, "t-0");
         let restored = finish(log.restore_from_journal(&journal, true));
         assert_eq!(matches!(restored, Err(RestoreError::Loss(_))), is_buffered, "{restored:?}");
@@ -145,9 +187,11 @@ fn lost_frame_does_not_affect_a_log_that_is_known_to_be_complete() {
     let mut logs = [joined(&disk, 0), joined(&disk, 1)];
     let mut writer = JournalWriter::new(disk.clone(), 0, 1 << 20, 2);
     assert!(commit(&mut writer, &mut logs) && commit(&mut writer, &mut logs[..1]));
-    change(&disk, 0, |bytes| bytes[0] ^= 1);
+    assert!(commit(&mut writer, &mut logs[..1]));
+    change(&disk, 0, |bytes| bytes[..2 * FRAME].fill(0));
+    remove_copy_from_manifest(&disk);
     let ends = ["t-0", "t-1", "new-0"].map(|dir| restored_end(&disk, dir));
-    assert_eq!(ends, [Some(3), None, Some(0)]);
+    assert_eq!(ends, [Some(4), None, Some(0)]);
 
     let (mut log, journal) = open(&disk, "t-1");
     finish(log.restore_from_journal(&journal, true)).expect("a kill loses no write to a segment");

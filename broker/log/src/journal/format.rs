@@ -5,8 +5,9 @@
 //! tidemark-NUMBER.journal-buffered empty: a kill may have left records in the journal alone
 //! topic-0/TOKEN.journal-token      empty
 //!
-//! frame    "TMJ1"  checksum: u32  entries: u32  entry...  the batches of each entry...  zeros
-//! entry    key: u64  from: i64  to: i64  length: u32  CRC-32C of its batches: u32
+//! frame    "TMJ1"  checksum: u32  entries: u32  entry...  the data of each entry...  zeros
+//! entry    key: u64  from: i64  to: i64  length: u32  CRC-32C of its data: u32
+//! copy     file number: u64  salt: u64  position: u64  entry...
 //! ```
 //!
 //! A frame's checksum is the CRC-32C of the file's salt, the frame's position, and the bytes from `entries`
@@ -15,6 +16,9 @@
 //!
 //! An entry also states that its log was durable up to `from`. If the log was not, an entry without batches
 //! precedes it, whose `from` and `to` are the durable end.
+//!
+//! An entry's data is batches of a log. The exception is a last entry with `from` -1, whose data is a copy of
+//! the previous frame's entries. One corrupt block therefore never hides which logs a frame belongs to.
 
 use bytes::{Buf, BufMut, Bytes};
 use model::Offset;
@@ -26,6 +30,9 @@ pub(super) const BLOCK: u64 = 4096;
 /// Bytes of a frame before its first entry.
 pub(super) const HEADER_LEN: usize = 12;
 const ENTRY_LEN: usize = 32;
+const COPY_HEADER_LEN: usize = 24;
+/// The `from` and `to` of an entry whose data is a [`FrameCopy`].
+const COPY_OFFSET: Offset = Offset(-1);
 const MAGIC: &[u8; 4] = b"TMJ1";
 const TOKEN_SUFFIX: &str = ".journal-token";
 const BUFFERED_SUFFIX: &str = ".journal-buffered";
@@ -89,27 +96,86 @@ pub(super) struct Entry {
     pub(super) crc: u32,
 }
 
-/// Encodes a frame. `batches` are the bytes of all entries, in order.
+impl Entry {
+    /// The entry for an encoded [`FrameCopy`].
+    pub(super) fn of_copy(data: &[u8]) -> Entry {
+        Entry { key: 0, from: COPY_OFFSET, to: COPY_OFFSET, len: data.len() as u32, crc: crc32c(data) }
+    }
+
+    pub(super) fn is_copy(&self) -> bool {
+        self.from == COPY_OFFSET
+    }
+}
+
+/// The location and the entries of a frame that has been fsynced.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct FrameCopy {
+    pub(super) file: FileId,
+    pub(super) position: u64,
+    pub(super) entries: Vec<Entry>,
+}
+
+impl FrameCopy {
+    pub(super) fn encode(&self) -> Bytes {
+        let mut bytes = Vec::with_capacity(COPY_HEADER_LEN + self.entries.len() * ENTRY_LEN);
+        [self.file.number, self.file.salt, self.position].into_iter().for_each(|it| bytes.put_u64(it));
+        put_entries(&mut bytes, &self.entries);
+        Bytes::from(bytes)
+    }
+
+    /// The caller has verified the checksum of `bytes`.
+    pub(super) fn decode(bytes: &[u8]) -> Option<FrameCopy> {
+        let (mut header, entries) = bytes.split_at_checked(COPY_HEADER_LEN)?;
+        let file = FileId { number: header.get_u64(), salt: header.get_u64() };
+        Some(FrameCopy { file, position: header.get_u64(), entries: get_entries(entries) })
+    }
+}
+
+fn put_entries(bytes: &mut Vec<u8>, entries: &[Entry]) {
+    for entry in entries {
+        bytes.put_u64(entry.key);
+        bytes.put_i64(entry.from.0);
+        bytes.put_i64(entry.to.0);
+        bytes.put_u32(entry.len);
+        bytes.put_u32(entry.crc);
+    }
+}
+
+fn get_entries(bytes: &[u8]) -> Vec<Entry> {
+    let entry = |mut bytes: &[u8]| Entry {
+        key: bytes.get_u64(),
+        from: Offset(bytes.get_i64()),
+        to: Offset(bytes.get_i64()),
+        len: bytes.get_u32(),
+        crc: bytes.get_u32(),
+    };
+    bytes.chunks_exact(ENTRY_LEN).map(entry).collect()
+}
+
+/// The entries of the frame at `position`, each with the position of its data.
+pub(super) fn positions(position: u64, entries: &[Entry]) -> impl Iterator<Item = (u64, &Entry)> {
+    let first = position + (HEADER_LEN + entries.len() * ENTRY_LEN) as u64;
+    entries.iter().scan(first, |next, entry| {
+        let end = *next + u64::from(entry.len);
+        Some((std::mem::replace(next, end), entry))
+    })
+}
+
+/// Encodes a frame. `data` is that of all entries, in order.
 pub(super) fn encode(
     (salt, position): (u64, u64),
     entries: &[Entry],
-    batches: impl Iterator<Item = Bytes>,
+    data: impl Iterator<Item = Bytes>,
 ) -> Vec<Bytes> {
     let mut table = Vec::with_capacity(HEADER_LEN + entries.len() * ENTRY_LEN);
     table.put_slice(MAGIC);
     table.put_u32(0);
     table.put_u32(entries.len() as u32);
-    for entry in entries {
-        table.put_u64(entry.key);
-        table.put_i64(entry.from.0);
-        table.put_i64(entry.to.0);
-        table.put_u32(entry.len);
-        table.put_u32(entry.crc);
-    }
+    put_entries(&mut table, entries);
     let checksum = checksum((salt, position), &table);
     table[4..8].copy_from_slice(&checksum.to_be_bytes());
     let padding = Bytes::from_static(&PADDING[..(frame_len(entries) - unpadded_len(entries)) as usize]);
-    [Bytes::from(table)].into_iter().chain(batches).chain([padding]).collect()
+    [Bytes::from(table)].into_iter().chain(data).chain([padding]).collect()
 }
 
 /// The length of a frame's header and entries, if `bytes` can be the start of a frame.
@@ -127,14 +193,7 @@ pub(super) fn decode((salt, position): (u64, u64), table: &[u8]) -> Option<Vec<E
     {
         return None;
     }
-    let entry = |mut bytes: &[u8]| Entry {
-        key: bytes.get_u64(),
-        from: Offset(bytes.get_i64()),
-        to: Offset(bytes.get_i64()),
-        len: bytes.get_u32(),
-        crc: bytes.get_u32(),
-    };
-    Some(table[HEADER_LEN..].chunks_exact(ENTRY_LEN).map(entry).collect())
+    Some(get_entries(&table[HEADER_LEN..]))
 }
 
 /// The distance from a frame with these entries to the next frame.

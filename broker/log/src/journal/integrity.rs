@@ -34,8 +34,9 @@ pub(super) struct Integrity {
 }
 
 impl Integrity {
-    /// `frames` has the byte ranges of each file's frames with valid entries, in order. The keys of both maps
-    /// are the numbers in the file names.
+    /// `frames` has the byte ranges of each file's frames with valid entries, in order. An empty range
+    /// follows a last frame that is known to be fsynced. The keys of both maps are the numbers in the file
+    /// names.
     pub(super) fn of(
         frames: &BTreeMap<u64, Vec<Range<u64>>>,
         manifests: &BTreeMap<u64, Manifest>,

@@ -2,7 +2,7 @@
 //! checksum.
 
 use super::*;
-use crate::journal::format::BLOCK;
+use crate::journal::format::{BLOCK, Entry, FileId, FrameCopy};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::Index;
@@ -30,7 +30,7 @@ proptest! {
                 }
             }
         }
-        let manifests = BTreeMap::from_iter(first.map(|first| (0, Manifest { first, lengths })));
+        let manifests = BTreeMap::from_iter(first.map(|first| (0, Manifest { first, lengths, last_frame: None })));
         prop_assert_eq!(Integrity::of(&frames, &manifests).last_lost, expected);
     }
 
@@ -41,11 +41,22 @@ proptest! {
         at in any::<Index>(),
         change in 1..=u8::MAX,
     ) {
-        let manifest = Manifest { first, lengths };
+        let (file, entries) = (FileId { number: first, salt: 7 }, vec![Entry::of_copy(b"data"); lengths.len()]);
+        let manifest = Manifest { first, lengths, last_frame: Some(FrameCopy { file, position: BLOCK, entries }) };
         let mut bytes = manifest.encode().to_vec();
         prop_assert_eq!(Manifest::decode(&bytes), Some(manifest));
         prop_assert_eq!(Manifest::decode(&bytes[..at.index(bytes.len())]), None);
         *at.get_mut(&mut bytes) ^= change;
         prop_assert_eq!(Manifest::decode(&bytes), None);
     }
+}
+
+#[test]
+fn manifest_of_an_earlier_release_is_decoded() {
+    let body = [&b"TMM1"[..], &3u64.to_be_bytes(), &BLOCK.to_be_bytes(), &0u64.to_be_bytes()].concat();
+    let bytes = [&body[..], &records::batch::crc32c(&body).to_be_bytes()].concat();
+    assert_eq!(
+        Manifest::decode(&bytes),
+        Some(Manifest { first: 3, lengths: vec![BLOCK, 0], last_frame: None })
+    );
 }

@@ -79,6 +79,20 @@ fn one_fsync_makes_a_hundred_logs_durable() {
 }
 
 #[test]
+fn first_frame_of_a_prepared_journal_takes_one_fsync() {
+    let disk = MemoryDisk::default();
+    let mut logs = [joined(&disk, 0)];
+    let mut writer = JournalWriter::new(disk.clone(), 0, 1 << 20, 4);
+    let done = finish(writer.begin_first_file(|| 1).unwrap().run()).unwrap();
+    assert!(writer.finish_upkeep(done) && !writer.has_frames() && writer.begin_first_file(|| 2).is_none());
+    let before = disk.sync_calls();
+    assert!(commit(&mut writer, &mut logs));
+    assert_eq!(disk.sync_calls() - before, 1);
+    disk.power_loss(1);
+    assert_eq!(open(&disk, 0).end().0, Offset(2));
+}
+
+#[test]
 fn large_append_and_the_small_one_after_it_need_an_fsync_of_the_segment() {
     let disk = MemoryDisk::default();
     let mut log = joined(&disk, 0);

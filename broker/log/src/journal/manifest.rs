@@ -3,20 +3,24 @@
 //! ```text
 //! tidemark-NUMBER.journal-manifest     NUMBER is that of the process's first journal file
 //!
-//! "TMM1"  first: u64  length: u64...  CRC-32C of the preceding bytes: u32
+//! "TMM2"  first: u64  files: u32  length: u64...  copy of the last frame's entries  CRC-32C: u32
+//! "TMM1"  first: u64  length: u64...  CRC-32C: u32                                  from earlier releases
 //! ```
 //!
 //! The frames alone cannot show that a file, or the end of one, is missing. A manifest may understate: the
 //! writer lists bytes only after their fsync, and stops listing a file before it reuses or removes it. A
 //! replay needs no manifest, so an absent or invalid one is not an error.
 
+use super::format::FrameCopy;
 use crate::checkpoint::{CheckpointError, read_whole};
 use bytes::{Buf, BufMut, Bytes};
 use records::batch::crc32c;
 use runtime::{Disk, DiskError};
+use std::collections::BTreeMap;
 use std::path::Path;
 
-const MAGIC: &[u8; 4] = b"TMM1";
+const MAGIC: &[u8; 4] = b"TMM2";
+const MAGIC_V1: &[u8; 4] = b"TMM1";
 
 /// The content of a manifest.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,6 +29,8 @@ pub(super) struct Manifest {
     pub(super) first: u64,
     /// The fsynced bytes of that file and of each later one.
     pub(super) lengths: Vec<u64>,
+    /// The last listed frame, which no later frame may have copied yet.
+    pub(super) last_frame: Option<FrameCopy>,
 }
 
 /// The name of the manifest of the process whose first journal file has this number.
@@ -46,23 +52,41 @@ impl Manifest {
     pub(super) fn encode(&self) -> Bytes {
         let mut bytes = MAGIC.to_vec();
         bytes.put_u64(self.first);
+        bytes.put_u32(self.lengths.len() as u32);
         self.lengths.iter().for_each(|length| bytes.put_u64(*length));
+        self.last_frame.iter().for_each(|copy| bytes.put_slice(&copy.encode()));
         bytes.put_u32(crc32c(&bytes));
         Bytes::from(bytes)
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Option<Manifest> {
         let (body, _) = bytes.split_last_chunk().filter(|(body, crc)| crc32c(body).to_be_bytes() == **crc)?;
-        let mut numbers = body.strip_prefix(MAGIC)?.chunks_exact(8).map(|mut number| number.get_u64());
-        Some(Manifest { first: numbers.next()?, lengths: numbers.collect() })
+        let (magic, mut body) = body.split_first_chunk()?;
+        let first = body.try_get_u64().ok()?;
+        let files = match magic {
+            MAGIC => body.try_get_u32().ok()? as usize,
+            MAGIC_V1 => body.len() / 8,
+            _ => return None,
+        };
+        let (lengths, copy) = body.split_at_checked(files * 8)?;
+        let lengths = lengths.chunks_exact(8).map(|mut length| length.get_u64()).collect();
+        Some(Manifest { first, lengths, last_frame: FrameCopy::decode(copy) })
     }
+}
 
-    /// Returns `None` if the file is absent or invalid.
-    pub(super) async fn read<D: Disk>(disk: &D, name: &str) -> Result<Option<Manifest>, DiskError> {
+/// The valid manifests among the files with these names, by the number in their name.
+pub(super) async fn read_all<D: Disk>(
+    disk: &D,
+    names: impl IntoIterator<Item = &String>,
+) -> Result<BTreeMap<u64, Manifest>, DiskError> {
+    let mut manifests = BTreeMap::new();
+    for name in names {
+        let Some(number) = parse_name(name) else { continue };
         match read_whole(disk, Path::new(name)).await {
-            Ok(bytes) => Ok(bytes.and_then(|bytes| Manifest::decode(&bytes))),
-            Err(CheckpointError::Disk(error)) => Err(error),
-            Err(CheckpointError::Malformed { .. }) => Ok(None),
+            Ok(bytes) => manifests.extend(bytes.and_then(|it| Manifest::decode(&it)).map(|it| (number, it))),
+            Err(CheckpointError::Disk(error)) => return Err(error),
+            Err(CheckpointError::Malformed { .. }) => {}
         }
     }
+    Ok(manifests)
 }

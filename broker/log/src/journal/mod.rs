@@ -19,6 +19,8 @@
 //! | `tickets` | a log's side: its tokens, and the appends that it has not handed to the journal yet |
 //! | `writer` | writes frames, and reuses the files that no log needs |
 //! | `upkeep` | writes the manifest and prepares the next file, beside the frames |
+//! | `frames` | finds the frames of an earlier process, and restores corrupt entries from their copy |
+//! | `inspect` | describes those frames for an operator |
 //! | `replay` | reads the files of an earlier process, and appends their batches to a log |
 //! | `manifest` | the list of the files that the logs need, with their fsynced lengths |
 //! | `integrity` | distinguishes corruption from a torn write |
@@ -26,6 +28,8 @@
 
 mod checksum;
 mod format;
+mod frames;
+mod inspect;
 mod integrity;
 mod manifest;
 mod removal;
@@ -35,6 +39,9 @@ mod upkeep;
 mod writer;
 
 pub(crate) use format::parse_token;
+pub use inspect::{
+    JournalEntryReport, JournalFileReport, JournalFrameReport, JournalReport, inspect_journal,
+};
 pub use replay::{JournalReplay, Replayed, RestoreError};
 pub use tickets::{JournalDone, JournalTicket, TICKET_BYTES_MAX};
 pub(crate) use tickets::{JournalState, create_token};

@@ -1,29 +1,25 @@
 //! Reads the journal files of an earlier process, and appends their batches to the logs that lack them.
 //!
 //! A start reads only the frames' entries. A log reads the batches above its recovered end, which after a
-//! kill are those that were buffered. An invalid frame is skipped and the search continues at the next block,
-//! so corruption of one frame does not hide the later ones.
+//! kill are those that were buffered.
 //!
 //! A log that may lack fsynced records keeps its tokens, and the directory keeps the journal. So every start
-//! reports the loss, until the log is replaced or an operator accepts the loss.
+//! reports the loss, until the broker repairs the log or an operator accepts the loss.
 
-use super::format::{self, BLOCK, Entry, FileId};
+use super::format::{self, Entry, FileId};
+use super::frames;
 use super::integrity::{Integrity, Location};
-use super::manifest::{self, Manifest};
+use super::manifest;
 use super::removal::{self, ACCEPT_LOSS_FILE, QUARANTINE_FILE};
 use crate::names::TEMPORARY;
 use crate::{AppendBatch, AppendError, Log, SPAN_MAX};
 use bytes::Bytes;
 use model::Offset;
-use records::batch::{BatchHeader, crc32c, split};
-use runtime::{Disk, DiskError, EntryKind, File, OpenMode};
+use records::batch::{BatchHeader, split};
+use runtime::{Disk, DiskError, EntryKind, OpenMode};
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
-
-/// Bytes per read in the search for frames.
-const READ_LEN: usize = 64 << 10;
 
 /// The entries in the journal files of earlier processes.
 #[derive(Debug, Default)]
@@ -64,10 +60,7 @@ pub enum RestoreError {
     #[error(transparent)]
     Disk(#[from] DiskError),
     /// The log lacks records that were fsynced, or may lack some. The text is the evidence.
-    #[error(
-        "{0}. If no other replica has the records, restore the files from a copy, or create the file \
-         {ACCEPT_LOSS_FILE} in log.dirs to start without the records"
-    )]
+    #[error("{0}")]
     Loss(String),
 }
 
@@ -104,19 +97,19 @@ impl JournalReplay {
         listing: &[runtime::Entry],
     ) -> Result<JournalReplay, DiskError> {
         let mut replay = JournalReplay::without_entries(listing);
-        let (mut frames, mut manifests) = (BTreeMap::new(), BTreeMap::new());
-        for index in 0..replay.files.len() {
-            frames.insert(replay.files[index].number, replay.read_file(disk, index).await?);
-        }
-        for name in &replay.manifests {
-            if let Some(number) = manifest::parse_name(name)
-                && let Some(manifest) = Manifest::read(disk, name).await?
-            {
-                replay.next_number = replay.next_number.max(manifest.end());
-                manifests.insert(number, manifest);
+        let manifests = manifest::read_all(disk, &replay.manifests).await?;
+        replay.next_number = manifests.values().map(|it| it.end()).fold(replay.next_number, u64::max);
+        // The segments have the records of the files that precede those in their process's manifest.
+        let is_spare = |id: &FileId| manifests.iter().any(|(at, it)| (*at..it.first).contains(&id.number));
+        let needed: Vec<FileId> = replay.files.iter().copied().filter(|id| !is_spare(id)).collect();
+        let (found, integrity) = frames::read(disk, &needed, &manifests).await?;
+        replay.integrity = integrity;
+        for (id, of_file) in found {
+            let index = replay.files.binary_search(&id).expect("the file is listed");
+            for (position, frame) in of_file.frames {
+                replay.add_entries(&frame.entries, index, position);
             }
         }
-        replay.integrity = Integrity::of(&frames, &manifests);
         Ok(replay)
     }
 
@@ -141,50 +134,16 @@ impl JournalReplay {
         replay
     }
 
-    /// Adds a file's entries, and returns the byte ranges of their frames.
-    async fn read_file<D: Disk>(&mut self, disk: &D, index: usize) -> Result<Vec<Range<u64>>, DiskError> {
-        let id = self.files[index];
-        let file = disk.open(&id.path(), OpenMode::Read).await?;
-        let size = file.len().await?;
-        let (mut position, mut buffer, mut may_reread) = (0, Bytes::new(), true);
-        let mut frames = Vec::new();
-        while position < size {
-            if buffer.len() < format::HEADER_LEN {
-                buffer = file.read_at(position, READ_LEN).await?;
-            }
-            let table = match format::table_len(&buffer).filter(|len| position + len <= size) {
-                Some(len) if len <= buffer.len() as u64 => buffer.slice(..len as usize),
-                Some(len) => file.read_at(position, len as usize).await?,
-                None => Bytes::new(),
-            };
-            let entries = format::decode((id.salt, position), &table);
-            // A read can return wrong bytes once, so the first of a run of invalid blocks is read twice.
-            if std::mem::replace(&mut may_reread, entries.is_some()) && entries.is_none() {
-                buffer = Bytes::new();
-                continue;
-            }
-            let step = entries.as_deref().map_or(BLOCK, format::frame_len);
-            if let Some(entries) = entries {
-                frames.push(position..position + step);
-                self.add_entries(entries, index, position + table.len() as u64);
-            }
-            position += step;
-            buffer = buffer.slice(buffer.len().min(step as usize)..);
-        }
-        Ok(frames)
-    }
-
-    /// Adds the entries of a frame whose batches start at `position`.
-    fn add_entries(&mut self, entries: Vec<Entry>, file: usize, mut position: u64) {
+    /// Adds the entries of the frame at `position`.
+    fn add_entries(&mut self, entries: &[Entry], file: usize, position: u64) {
         let mut stated_durable = None;
-        for entry in entries {
+        for (position, &entry) in format::positions(position, entries).filter(|(_, it)| !it.is_copy()) {
             if entry.len == 0 {
                 stated_durable = Some(entry.to);
                 continue;
             }
             let durable = stated_durable.take().unwrap_or(entry.from);
             self.entries.entry(entry.key).or_default().push(StoredEntry { entry, file, position, durable });
-            position += u64::from(entry.len);
         }
     }
 
@@ -253,6 +212,20 @@ impl<D: Disk> Log<D> {
         Ok(self.finish_replay(journal, applied).await?)
     }
 
+    /// As [`Log::replay_journal`], for a log that is being repaired. The log may get other records at the
+    /// offsets of its entries, so none of them applies afterwards. If the log lacks some, the directory keeps
+    /// the journal's files.
+    #[doc(hidden)]
+    pub async fn replay_and_leave_journal(&mut self, journal: &JournalReplay) -> Result<Replayed, DiskError> {
+        let applied = self.apply_entries(journal).await?;
+        if self.find_loss(journal, &applied, false).is_some() {
+            removal::request_quarantine(&self.disk).await?;
+        }
+        let replayed = self.finish_replay(journal, applied).await?;
+        self.leave_journal().await?;
+        Ok(replayed)
+    }
+
     fn journal_entries<'a>(&self, journal: &'a JournalReplay) -> Vec<&'a StoredEntry> {
         let keys = self.durability.journal.tokens.iter().map(|token| format::key(&self.dir, *token));
         keys.filter_map(|key| journal.entries.get(&key)).flatten().collect()
@@ -295,17 +268,10 @@ impl<D: Disk> Log<D> {
                 None => self.disk.open(&journal.files[*index].path(), OpenMode::Read).await?,
             };
             applied.corrupt = Some(journal.location(stored)).filter(|at| journal.integrity.was_fsynced(*at));
-            for _attempt in 0..2 {
-                let bytes = file.read_at(*position, entry.len as usize).await?;
-                if bytes.len() == entry.len as usize && crc32c(&bytes) == entry.crc {
-                    let appended = self.append_entry(bytes).await?;
-                    applied = Applied {
-                        bytes: applied.bytes + appended,
-                        corrupt: None,
-                        is_rewritten: appended == 0,
-                    };
-                    break;
-                }
+            if let Some(bytes) = frames::read_data(&file, *position, entry).await? {
+                let appended = self.append_entry(bytes).await?;
+                applied =
+                    Applied { bytes: applied.bytes + appended, corrupt: None, is_rewritten: appended == 0 };
             }
             open = Some((*index, file));
         }

@@ -7,7 +7,7 @@
 //!
 //! An fsync of overwritten blocks changes no file metadata, so it takes half the time of one after an append.
 
-use super::format::{self, FileId};
+use super::format::{self, Entry, FileId, FrameCopy};
 use super::manifest::{self, Manifest};
 use super::removal::remove_durably;
 use super::tickets::JournalTicket;
@@ -60,6 +60,8 @@ pub struct JournalWriter<D: Disk> {
     is_upkeep_running: bool,
     /// The manifest on the disk, if there is one.
     manifest: Option<Manifest>,
+    /// The last frame, whose entries the next frame and the manifest repeat.
+    last_frame: Option<FrameCopy>,
 }
 
 impl<D: Disk> JournalWriter<D> {
@@ -78,6 +80,7 @@ impl<D: Disk> JournalWriter<D> {
             is_marked_buffered: false,
             is_upkeep_running: false,
             manifest: None,
+            last_frame: None,
         }
     }
 
@@ -128,15 +131,15 @@ impl<D: Disk> JournalWriter<D> {
         }
         let last = self.files.back_mut().expect("the active file is listed");
         let pin = last.pin.clone();
-        let entries: Vec<_> = tickets.iter().flat_map(JournalTicket::entries).collect();
-        let frame = format::encode(
-            (pin.0.salt, position),
-            &entries,
-            tickets.iter().flat_map(JournalTicket::pieces).cloned(),
-        );
+        let copy = self.last_frame.as_ref().map(FrameCopy::encode);
+        let entries = tickets.iter().flat_map(JournalTicket::entries);
+        let entries: Vec<_> = entries.chain(copy.as_deref().map(Entry::of_copy)).collect();
+        let data = tickets.iter().flat_map(JournalTicket::pieces).cloned().chain(copy);
+        let frame = format::encode((pin.0.salt, position), &entries, data);
         file.write_durably(position, frame).await?;
         let next = position + format::frame_len(&entries);
         last.fsynced = next;
+        self.last_frame = Some(FrameCopy { file: *pin.0, position, entries });
         self.active = (next < self.file_bytes).then_some((file, next));
         if needs_file {
             self.update_manifest().await?;
@@ -180,6 +183,16 @@ impl<D: Disk> JournalWriter<D> {
         let upkeep = self.plan_upkeep(is_manifest_due || next_file.is_some(), next_file);
         self.is_upkeep_running = upkeep.manifest.is_some() || upkeep.next_file.is_some();
         self.is_upkeep_running.then_some(upkeep)
+    }
+
+    /// Plans an empty file for a journal that has none, so that its first frame waits for only one fsync.
+    #[doc(hidden)]
+    pub fn begin_first_file(&mut self, random: impl FnOnce() -> u64) -> Option<JournalUpkeep<D>> {
+        if self.is_upkeep_running || !self.is_empty() {
+            return None;
+        }
+        self.is_upkeep_running = true;
+        Some(self.plan_upkeep(false, self.plan_next_file(random, None)))
     }
 
     /// Completes an upkeep. Returns false if the disk is full.
@@ -236,7 +249,8 @@ impl<D: Disk> JournalWriter<D> {
         let inactive = self.files.len() - usize::from(self.active.is_some());
         let spares = self.files.iter().take(inactive).take_while(|file| file.is_unpinned()).count();
         let lengths = self.files.iter().skip(spares).map(|file| file.fsynced).collect();
-        self.files.get(spares).map(|file| Manifest { first: file.pin.number(), lengths })
+        let first = self.files.get(spares)?.pin.number();
+        Some(Manifest { first, lengths, last_frame: self.last_frame.clone() })
     }
 
     /// Whether the manifest on the disk lists the oldest file.
@@ -257,6 +271,12 @@ impl<D: Disk> JournalWriter<D> {
     /// Whether the journal has no files.
     pub fn is_empty(&self) -> bool {
         self.files.is_empty() && self.prepared.is_none()
+    }
+
+    /// Whether a file has been written to.
+    #[doc(hidden)]
+    pub fn has_frames(&self) -> bool {
+        !self.files.is_empty()
     }
 
     /// Removes the prepared file, or the oldest one if no log needs it, and returns whether it did. If a

@@ -6,8 +6,8 @@
 //! ```
 //!
 //! A directory of an existing topic whose replica has moved elsewhere is deleted. One of an unknown topic is
-//! a stray and is kept for the operator. A corrupt log that other replicas have in full
-//! (`replication::replica_repair`) is closed, quarantined and replicated again.
+//! a stray and is kept for the operator. A corrupt log that the controller has marked as lost is closed and
+//! assigned again, for its repair (`replication::replica_repair`).
 //!
 //! The steps run in order, so a directory name has one user at a time, and a recreated topic starts empty.
 //! Nothing is done until the image has this incarnation, because an earlier image may be older than the data
@@ -161,29 +161,27 @@ impl<R: Runtime> LocalReplicas<R> {
         Ok(())
     }
 
-    /// Closes the logs of removed replicas and of corrupt replicas marked as lost, and renames their
-    /// directories.
+    /// Closes the logs of removed replicas and of corrupt replicas marked as lost, and renames the
+    /// directories of the removed ones.
     async fn leave(&mut self, changes: &[PartitionChange]) -> Result<(), ShardStopped> {
-        let (mut leaving, mut corrupt) = (Vec::new(), Vec::new());
+        let mut leaving = Vec::new();
         for change in changes {
-            let name = || PartitionName::new(&*change.topic, change.key.index);
-            if change.replica_change(self.settings.node_id) == Some(ReplicaChange::Lost) {
-                self.pending_deletion.insert(name(), change.key.topic);
-            } else if self.is_given_up(change).await? {
-                corrupt.push((name(), change.key));
-            } else {
+            let is_removed = change.replica_change(self.settings.node_id) == Some(ReplicaChange::Lost);
+            if is_removed {
+                self.pending_deletion
+                    .insert(PartitionName::new(&*change.topic, change.key.index), change.key.topic);
+            } else if !self.is_given_up(change).await? {
                 continue;
             }
             let (done, left) = oneshot::channel();
-            self.send(change.key, Message::RemoveReplica(RemoveReplica { partition: change.key, done }))
-                .await?;
+            let removal = RemoveReplica { partition: change.key, is_corrupt: !is_removed, done };
+            self.send(change.key, Message::RemoveReplica(removal)).await?;
             leaving.push(left);
         }
         if !leaving.is_empty() {
             self.wait_all(leaving).await?;
             self.traffic.sweep();
         }
-        self.quarantine_corrupt(corrupt).await?;
         self.delete_pending().await
     }
 
@@ -196,31 +194,15 @@ impl<R: Runtime> LocalReplicas<R> {
         self.handle_rename_result(renamed)
     }
 
-    /// Whether a log is corrupt and the controller has marked it as lost (`replication::replica_repair`). No
+    /// Whether an open log is corrupt and the controller has marked it as lost (`replication::replica_repair`). No
     /// shard has seen the new epoch yet, so the old log was never used in it.
     async fn is_given_up(&self, change: &PartitionChange) -> Result<bool, ShardStopped> {
         if !is_marked_lost(change, self.settings.node_id) {
             return Ok(false);
         }
         let (reply, response) = oneshot::channel();
-        let message = Message::CheckCorrupt { partition: change.key, is_new: false, reply };
-        self.send(change.key, message).await?;
+        self.send(change.key, Message::CheckCorrupt(change.key, reply)).await?;
         response.await.map_err(|_| ShardStopped)
-    }
-
-    /// Quarantines closed corrupt logs, so that `assign` creates empty ones. If the disk is full, they are
-    /// reopened as they are.
-    async fn quarantine_corrupt(
-        &mut self,
-        corrupt: Vec<(PartitionName, PartitionKey)>,
-    ) -> Result<(), ShardStopped> {
-        let (names, keys): (Vec<_>, Vec<_>) = corrupt.into_iter().unzip();
-        let renamed =
-            dir_rename::rename_dirs(self.rt.disk(), &self.checkpoints, names, RenameReason::Damaged).await;
-        if renamed.is_ok() {
-            keys.into_iter().for_each(|partition| self.rt.observe(Event::Left { partition }));
-        }
-        self.handle_rename_result(renamed)
     }
 
     async fn delete_removed(&mut self) -> Result<(), DiskError> {
@@ -347,10 +329,9 @@ impl<R: Runtime> LocalReplicas<R> {
                 Role::Follower { epoch, leader }
             };
             let (done, opened) = oneshot::channel();
-            let (topic, has_others) = (topic.clone(), partition.replicas.len() > 1);
+            let (topic, is_lost) = (topic.clone(), partition.directory(me) == Some(DirectoryId::LOST));
             let traffic = self.traffic.get_or_create(key.topic, &topic);
-            let assignment =
-                AssignReplica { partition: *key, topic, role, has_others, config, traffic, done };
+            let assignment = AssignReplica { partition: *key, topic, role, is_lost, config, traffic, done };
             self.send(*key, Message::AssignReplica(Box::new(assignment))).await?;
             if leader == Some(me) {
                 leading.push(opened);

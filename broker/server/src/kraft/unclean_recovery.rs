@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use tokio::sync::{Notify, mpsc, oneshot};
-use tracing::{debug, warn};
+use tracing::{debug, error, warn};
 
 /// Capacity of the queue of requested elections. Further callers wait.
 pub(super) const ELECTION_REQUESTS_MAX: usize = 16;
@@ -39,6 +39,10 @@ const REQUESTED_ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// Minimum interval between attempts. A replica rejects the query while it opens its log.
 const RETRY_BACKOFF: Duration = Duration::from_millis(50);
+/// Interval between comparisons while none of them finds a safe leader.
+const BLOCKED_INTERVAL: Duration = Duration::from_secs(1);
+/// Minimum interval between the log messages about those partitions.
+const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 /// Maximum number of partitions in one request.
 const REQUEST_PARTITIONS_MAX: usize = 10_000;
 /// Versions of OffsetForLeaderEpoch that have a replica ID.
@@ -59,8 +63,8 @@ struct LogEndQuery {
 enum LogEndResult {
     /// The requested epoch, and the end of the records up to it.
     UpTo(LeaderEpoch, EpochEnd),
-    /// The end of a log that may have lost later records, and cannot lead.
-    Incomplete(EpochEnd),
+    /// The same for the valid prefix of a corrupt log.
+    Prefix(LeaderEpoch, EpochEnd),
 }
 
 /// The task's state.
@@ -73,6 +77,8 @@ pub(super) struct UncleanRecoveryManager<R: Runtime> {
     metadata: Handle,
     /// Deadline of each partition that needs recovery. Size limit: the leaderless partitions.
     deadlines: BTreeMap<PartitionKey, Instant>,
+    /// The earliest time of the next log message about partitions without a safe leader.
+    next_report: Instant,
 }
 
 impl<R: Runtime> UncleanRecoveryManager<R> {
@@ -84,7 +90,8 @@ impl<R: Runtime> UncleanRecoveryManager<R> {
     ) -> UncleanRecoveryManager<R> {
         let listener = settings.inter_broker_listener.clone();
         let client_id = format!("controller-{}-recovery", settings.node_id);
-        UncleanRecoveryManager { rt, listener, client_id, security, metadata, deadlines: BTreeMap::new() }
+        let (deadlines, next_report) = (BTreeMap::new(), rt.now());
+        UncleanRecoveryManager { rt, listener, client_id, security, metadata, deadlines, next_report }
     }
 
     /// Runs for the life of the process. `leaderless` is notified of each commit that leaves a partition
@@ -134,11 +141,27 @@ impl<R: Runtime> UncleanRecoveryManager<R> {
             return self.deadlines.values().copied().min();
         }
         self.compare(&mut due).await;
-        due.retain(|recovery| (is_complete(recovery) || is_late(recovery)) && recovery.can_elect());
-        if !due.is_empty() {
-            self.elect(due).await;
+        let compared = due.len();
+        due.retain(|recovery| is_complete(recovery) || is_late(recovery));
+        let (ready, blocked): (Vec<_>, Vec<_>) = due.into_iter().partition(Recovery::can_elect);
+        self.report_blocked(&blocked, now);
+        if !ready.is_empty() {
+            self.elect(ready).await;
         }
-        Some(now)
+        Some(if blocked.len() == compared { now + BLOCKED_INTERVAL } else { now })
+    }
+
+    /// Names the next step for the partitions that have no safe leader.
+    fn report_blocked(&mut self, blocked: &[Recovery], now: Instant) {
+        let Some(first) = blocked.first().filter(|_| now >= self.next_report) else { return };
+        self.next_report = now + REPORT_INTERVAL;
+        error!(
+            partitions = blocked.len(),
+            first = %format_args!("{}-{}", first.topic, first.key.index),
+            "cannot elect a leader: the last one is corrupt or has a new disk, and no other replica is known to \
+             have all committed records. Start the brokers that are down. If that does not help, run `tidemark \
+             cluster elect-leaders --unclean`, which elects the most complete replica"
+        );
     }
 
     async fn elect(&self, recoveries: Vec<Recovery>) {
@@ -187,7 +210,7 @@ impl<R: Runtime> UncleanRecoveryManager<R> {
             for (index, result) in pending.await.unwrap_or_default() {
                 match result {
                     LogEndResult::UpTo(epoch, end) => recoveries[index].record_epoch_end(id, epoch, end),
-                    LogEndResult::Incomplete(end) => recoveries[index].record_incomplete(id, end),
+                    LogEndResult::Prefix(epoch, end) => recoveries[index].record_prefix_end(id, epoch, end),
                 }
                 responded.insert(id);
             }
@@ -245,7 +268,9 @@ async fn ends<R: Runtime>(mut link: NodeClient<R>, queries: Vec<LogEndQuery>) ->
                     EpochEnd { epoch: LeaderEpoch(result.leader_epoch), end: Offset(result.end_offset) };
                 let result = match ErrorCode::from_code(result.error_code) {
                     ErrorCode::None => LogEndResult::UpTo(LeaderEpoch(partition.leader_epoch), end),
-                    ErrorCode::CorruptMessage => LogEndResult::Incomplete(end),
+                    ErrorCode::CorruptMessage => {
+                        LogEndResult::Prefix(LeaderEpoch(partition.leader_epoch), end)
+                    }
                     _ => continue,
                 };
                 ends.push((*index, result));

@@ -1,101 +1,70 @@
-//! Repair of corrupt replicas: logs with an unreadable sector, a corrupt batch, or a missing start or end. If
-//! other replicas have the whole partition, this broker gives up its replica, quarantines the log and
-//! replicates it again.
-//!
-//! After a kill, a broker registers its replicas as intact before it opens them. If one turns out to be
-//! corrupt, recovery does not truncate it but reports it here (`log::Recovery::killed`), so that the
-//! remainder never becomes the leader's log.
+//! Repair of corrupt replicas: logs with an unreadable sector, a corrupt batch, or a missing start or end. The
+//! replica keeps its valid prefix, sets the rest aside, and fetches it from the leader again.
 //!
 //! ```text
-//! found by a read or at startup ─▶ AssignReplicasToDirs(LOST) ─┬─ no other complete replica ─▶ no change
-//!                                                              └─ committed: out of ISR and ELR, new epoch
-//! replicated from the leader ◀── log quarantined ◀── `LocalReplicas` sees that in the metadata log
+//! the shards' corrupt logs ─▶ AssignReplicasToDirs(LOST) ─┬─ a complete replica leads ─▶ the shard repairs the log
+//!            ▲                                            └─ there is none ─┐
+//!            └──────────────────────── a second later ◀─────────────────────┘
 //! ```
 //!
-//! **A repair loses no record that the other replicas have.** It does remove one copy. If all others fail
-//! before the new copy is complete, as page caches do in a power loss, acknowledged records remain only in
-//! the quarantined log (see the scenario `disk_failures_on_some_replicas`). A log is quarantined only after
-//! the controller has committed its removal:
+//! **A repair deletes no record, and shortens a log only when it no longer counts as a copy**
+//! (`shard::replica::corrupt_logs`):
 //!
-//! * The controller does so only if another replica with all committed records can lead: one in the ISR or
-//!   the ELR (KIP-966) that has just responded from an open log. This replica is then in neither, and its
-//!   directory is LOST, so it cannot be elected.
-//! * The change bumps the leader epoch, even if the leader stays. All fetches for the old log belong to
-//!   earlier epochs. The leader drops that state and rejects late fetches, and the controller rejects its
-//!   earlier ISR proposals.
+//! * The controller first removes the replica from the ISR and the ELR, and marks its directory as LOST. The
+//!   mark stays, also through restarts, until the replica has caught up.
+//! * That change bumps the leader epoch, even if the leader stays. The leader drops what it knew of the old
+//!   log and rejects late fetches, and the controller rejects its earlier ISR proposals.
 //! * The old log is never used in the new epoch, because the shard closes it first (`LocalReplicas::leave`).
-//! * A crash leaves either the old log or none. In both cases the replica stays out of the ISR until it has
-//!   caught up.
 //! * A late or duplicate request may remove a healthy replica from the ISR. It rejoins, and its log is
-//!   untouched, because only corruption found by this process leads to a quarantine.
+//!   untouched.
 //!
-//! An open log is readable except at the corruption, and commits wait for it. It is kept if the ISR would
-//! fall below `min.insync.replicas` without it. A log that cannot be opened is useless. If no other replica
-//! is complete either, the process exits and an operator must decide what to do.
-//!
-//! If a read error prevents opening a log, the shard retries for a few seconds first. The usual cause is one
-//! bad sector on a healthy disk. If more than eight logs are unreadable or quarantined, the disk is failing
-//! and the process exits.
+//! An open log is readable except at the corruption, and commits wait for it. It is not reported while the ISR
+//! would fall below `min.insync.replicas` without it. If more than eight logs are unreadable, the disk is
+//! failing and the process exits.
 
 use super::fetcher::Cluster;
 use crate::cluster::controller_channel::{ControllerChannel, ControllerTarget};
-use crate::shard::corruption::{CorruptLogState, CorruptionReceiver, CorruptionReport};
+use crate::shard::corruption::{CorruptLogStatus, CorruptionReceiver, CorruptionReport};
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
 use crate::storage::dir_failure::LogDirFailure;
-use crate::storage::dir_rename;
-use controller::{LoseReplicas, Partition, Topic};
-use log::PartitionName;
+use controller::{ClusterImage, LoseReplicas};
 use model::time::Duration;
-use model::{DirectoryId, Instant, PartitionKey};
+use model::{DirectoryId, Instant, PartitionIndex, PartitionKey, TopicId};
 use protocol::ErrorCode;
 use protocol::messages::assign_replicas_to_dirs::{
     AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, RequestedDirectoryData,
     RequestedPartitionData, RequestedTopicData,
 };
-use runtime::{Event, OfflineReason, Runtime};
-use std::collections::BTreeMap;
-use std::sync::Weak;
+use runtime::{Disk, Event, OfflineReason, Runtime};
+use std::collections::{BTreeMap, BTreeSet};
 use tokio::sync::{mpsc, oneshot};
-use tracing::{debug, error, info, warn};
+use tracing::{debug, error, warn};
 
 /// Timeout of an AssignReplicasToDirs request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// Minimum time between requests for one log, so that the first has taken effect.
-const REQUEST_INTERVAL: Duration = Duration::from_secs(10);
-/// Retry interval for a log that cannot be opened.
-const RETRY_BACKOFF: Duration = Duration::from_secs(1);
-/// Time to retry for a log that cannot be opened before the process exits. A complete replica may still be
-/// starting.
-const REPAIR_TIMEOUT: Duration = Duration::from_secs(30);
-/// Delay before the first request for an unreadable log. The read error may be transient, or affect other
-/// logs too.
-const UNREADABLE_DELAY: Duration = Duration::from_secs(3);
-/// Maximum number of unreadable or quarantined logs before the disk counts as failing.
+/// Maximum number of partitions in one request.
+const REQUEST_PARTITIONS_MAX: usize = 2_000;
+/// Interval between rounds of requests while any log is corrupt.
+const ROUND_INTERVAL: Duration = Duration::from_secs(1);
+/// Minimum time between rounds, so that logs that are found together share a request.
+const ROUND_PAUSE: Duration = Duration::from_millis(100);
+/// Time after which an accepted report of a log that is still open is repeated.
+const REPEAT_AFTER: Duration = Duration::from_secs(10);
+/// Maximum number of unreadable logs before the disk counts as failing.
 const UNREADABLE_MAX: usize = 8;
 
-/// Repair state of one corrupt log.
-struct Repair {
-    state: CorruptLogState,
-    /// Whether a request to the controller is needed.
-    is_new: bool,
-    /// The request is repeated while this is alive.
-    alive: Weak<()>,
-    /// Start of the current series of attempts.
-    since: Instant,
-    /// Time of the next attempt.
-    next: Instant,
-}
-
-/// The task's state.
+/// The task's state. Size limit of its collections: the corrupt logs.
 struct ReplicaRepairer<R: Runtime> {
     rt: R,
     cluster: Cluster,
     shards: Shards,
     dir_failure: LogDirFailure,
     channel: ControllerChannel<R>,
-    /// Size limit: the local partitions.
-    repairs: BTreeMap<PartitionKey, Repair>,
+    /// The open logs whose report was accepted, with the time to repeat it.
+    accepted: BTreeMap<PartitionKey, Instant>,
+    /// The logs of which the broker has logged why their repair waits.
+    postponed: BTreeSet<PartitionKey>,
 }
 
 /// Starts the repair task, which runs until all senders are dropped or the log directory fails.
@@ -107,175 +76,151 @@ pub fn start<R: Runtime>(
     channel: ControllerChannel<R>,
     receiver: CorruptionReceiver,
 ) {
+    let (accepted, postponed) = (BTreeMap::new(), BTreeSet::new());
     let repairer =
-        ReplicaRepairer { rt: rt.clone(), cluster, shards, dir_failure, channel, repairs: BTreeMap::new() };
-    rt.spawn_detached("damage", repairer.run(receiver.report));
+        ReplicaRepairer { rt: rt.clone(), cluster, shards, dir_failure, channel, accepted, postponed };
+    rt.spawn_detached("damage", repairer.run(receiver.reports));
 }
 
 impl<R: Runtime> ReplicaRepairer<R> {
-    async fn run(mut self, mut report: mpsc::Receiver<CorruptionReport>) {
+    async fn run(mut self, mut reports: mpsc::Receiver<CorruptionReport>) {
+        let mut next: Option<Instant> = None;
         while !self.dir_failure.has_failed() {
-            let next = self.repairs.values().map(|repair| repair.next).min();
+            let mut found = Vec::new();
+            let limit = reports.max_capacity();
             tokio::select! { biased;
-                report = report.recv() => match report {
-                    Some(report) => self.report(report),
-                    None => return,
-                },
+                count = reports.recv_many(&mut found, limit) => if count == 0 { return },
                 () = self.rt.sleep_until(next.unwrap_or_default()), if next.is_some() => {}
             }
-            let now = self.rt.now();
-            let due = self.repairs.iter().filter(|(_, repair)| repair.next <= now).map(|(key, _)| *key);
-            for key in due.collect::<Vec<_>>() {
-                if !self.dir_failure.has_failed() {
-                    self.try_repair(key).await;
+            let logs = self.list(found).await;
+            next = (!logs.is_empty()).then(|| self.rt.now() + ROUND_INTERVAL);
+            self.round(logs).await;
+            self.rt.sleep_until(self.rt.now() + ROUND_PAUSE).await;
+        }
+    }
+
+    /// Passes new reports to the shards, and returns all of their corrupt logs.
+    async fn list(&mut self, found: Vec<CorruptionReport>) -> Vec<CorruptLogStatus> {
+        let mut logs = Vec::new();
+        for shard in 0..self.shards.count() {
+            let found =
+                found.iter().flatten().copied().filter(|(key, _)| self.shards.shard_of(*key) == shard);
+            let (reply, listed) = oneshot::channel();
+            if self.shards.send(shard, Message::ListCorrupt { found: found.collect(), reply }).await {
+                logs.extend(listed.await.unwrap_or_default());
+            }
+        }
+        logs.sort_by_key(|log| log.partition);
+        logs
+    }
+
+    async fn round(&mut self, mut logs: Vec<CorruptLogStatus>) {
+        if logs.iter().filter(|log| log.is_unreadable).count() > UNREADABLE_MAX {
+            error!("too many unreadable logs: the disk is failing");
+            if self.dir_failure.fail(OfflineReason::Unreadable) {
+                self.rt.observe(Event::Fenced(OfflineReason::Unreadable));
+            }
+            return;
+        }
+        let now = self.rt.now();
+        self.accepted.retain(|_, until| now < *until);
+        self.postponed.retain(|key| logs.binary_search_by_key(key, |log| log.partition).is_ok());
+        logs.retain(|log| {
+            log.refetched_bytes.is_some() && !(log.is_open && self.accepted.contains_key(&log.partition))
+        });
+        if logs.is_empty() {
+            return;
+        }
+        let (image, mut free) = (self.cluster.image.load(), self.rt.disk().free().await.unwrap_or(0));
+        let (mut reported, mut repairable) = (Vec::new(), BTreeMap::new());
+        for CorruptLogStatus { partition: key, is_open, refetched_bytes, .. } in logs {
+            let obstacle = match free.checked_sub(refetched_bytes.unwrap_or(0)) {
+                _ if is_open && !self.is_dispensable(&image, key) => {
+                    Some("the ISR would be too small without it")
+                }
+                None => Some("the disk has no space to fetch its records again"),
+                Some(rest) => {
+                    free = rest;
+                    repairable.insert(key, is_open);
+                    None
+                }
+            };
+            if let Some(reason) = obstacle.filter(|_| self.postponed.insert(key)) {
+                let topic = image.topic(key.topic).map_or("", |topic| &topic.name);
+                warn!(topic, partition = %key.index, "postponing the repair of a corrupt log: {reason}");
+            }
+            // A closed log must leave the ISR in any case.
+            reported.extend((!is_open || obstacle.is_none()).then_some(key));
+        }
+        for keys in reported.chunks(REQUEST_PARTITIONS_MAX) {
+            for key in self.report_lost(keys).await {
+                match repairable.get(&key) {
+                    Some(true) => drop(self.accepted.insert(key, now + REPEAT_AFTER)),
+                    Some(false) => {
+                        self.shards.send(self.shards.shard_of(key), Message::Repair(key)).await;
+                    }
+                    None => {}
                 }
             }
         }
     }
 
-    fn report(&mut self, CorruptionReport { partition, state, alive }: CorruptionReport) {
-        let now = self.rt.now();
-        let next = if state == CorruptLogState::Unreadable { now + UNREADABLE_DELAY } else { now };
-        let new = Repair { state, is_new: true, alive: Weak::new(), since: now, next };
-        let repair = self.repairs.entry(partition).or_insert(new);
-        if let Some(alive) = alive {
-            repair.alive = alive;
-        }
-        if state != CorruptLogState::Open {
-            // Readers may still report a log as open after it has been closed, so `Open` never overrides.
-            (repair.state, repair.is_new) = (state, true);
-        }
-    }
-
-    async fn try_repair(&mut self, key: PartitionKey) {
-        let Repair { state, is_new, since, .. } = self.repairs[&key];
-        let alive = self.repairs[&key].alive.clone();
-        let is_new = is_new || alive.strong_count() > 0;
-        let is_open = state == CorruptLogState::Open;
-        // The topic may have been deleted, or the log opened, in the meantime.
-        if !is_new || !self.is_corrupt(key, is_open).await {
-            self.repairs.remove(&key);
-            return;
-        }
-        if state == CorruptLogState::Unreadable && self.is_disk_failing().await {
-            error!(partition = %key, "too many unreadable logs: the disk is failing");
-            return self.fail_dir(OfflineReason::Unreadable);
-        }
-        let lost = self.give_up_replica(key, is_open).await;
-        let now = self.rt.now();
-        if !lost && !is_open && now >= since + REPAIR_TIMEOUT {
-            error!(partition = %key, "cannot open a corrupt log, and no other replica is complete; stopping");
-            self.fail_dir(if state == CorruptLogState::Unreadable {
-                OfflineReason::Unreadable
-            } else {
-                OfflineReason::Damaged
-            });
-        }
-        // For a log that cannot be opened, retry until it opens or is replaced.
-        let retry = !lost && !is_open;
-        let (since, next) = if retry { (since, now + RETRY_BACKOFF) } else { (now, now + REQUEST_INTERVAL) };
-        self.repairs.insert(key, Repair { state, is_new: retry, alive, since, next });
-    }
-
-    /// Whether there are more unreadable logs than isolated bad sectors explain.
-    async fn is_disk_failing(&mut self) -> bool {
-        let is_unreadable = |repair: &&Repair| repair.is_new && repair.state == CorruptLogState::Unreadable;
-        let unreadable = self.repairs.values().filter(is_unreadable).count();
-        match dir_rename::quarantined_count(self.rt.disk()).await {
-            Ok(kept) => unreadable + kept > UNREADABLE_MAX,
-            Err(error) => {
-                error!(%error, "the data directory can't be read");
-                true
-            }
-        }
-    }
-
-    /// Fails the log directory, which ends the process.
-    fn fail_dir(&self, why: OfflineReason) {
-        if self.dir_failure.fail(why) {
-            self.rt.observe(Event::Fenced(why));
-        }
-    }
-
-    /// Reports the corruption to the shard. Returns whether the corrupt log is still there.
-    async fn is_corrupt(&mut self, partition: PartitionKey, is_open: bool) -> bool {
-        let (reply, result) = oneshot::channel();
-        let message = Message::CheckCorrupt { partition, is_new: is_open, reply };
-        self.shards.send(self.shards.shard_of(partition), message).await && result.await.unwrap_or(false)
-    }
-
-    /// Requests that the controller mark the replica as lost, if the partition can do without it. Returns
-    /// whether it did.
-    async fn give_up_replica(&mut self, key: PartitionKey, is_open: bool) -> bool {
-        let image = self.cluster.image.load();
-        let Some(topic) = image.topic(key.topic) else { return false };
-        let Some(partition) = topic.partition(key.index) else { return false };
-        if is_open && !self.is_dispensable(topic, partition) {
-            warn!(partition = %key, "keeping a corrupt log: the ISR would be too small without it");
-            return false;
-        }
-        let name = PartitionName::new(&*topic.name, key.index);
-        match dir_rename::can_quarantine(self.rt.disk(), &name).await {
-            Ok(true) => {}
-            Ok(false) => {
-                warn!(dir = %name, "cannot quarantine a corrupt log: not enough disk space, or an earlier copy is still \
-                 quarantined");
-                return false;
-            }
-            Err(error) => {
-                warn!(dir = %name, %error, "cannot quarantine a corrupt log: its directory is unreadable");
-                return false;
-            }
-        }
-        let lost = self.send_lost(key).await;
-        if lost {
-            info!(dir = %name, "giving up a corrupt log; it will be replicated again from a complete replica");
-        }
-        lost
-    }
-
     /// Whether the ISR meets `min.insync.replicas` without this broker.
-    fn is_dispensable(&self, topic: &Topic, partition: &Partition) -> bool {
+    fn is_dispensable(&self, image: &ClusterImage, key: PartitionKey) -> bool {
+        let (Some(topic), Some(partition)) = (image.topic(key.topic), image.partition(key)) else {
+            return false;
+        };
         let settings = &self.cluster.settings;
-        let image = self.cluster.image.load();
         let config = image.topic_config(&topic.name, settings.node_id, &settings.given);
         let others = partition.isr.iter().filter(|id| **id != settings.node_id).count();
         others >= (config.min_insync_replicas as usize).min(partition.replicas.len())
     }
 
-    async fn send_lost(&mut self, key: PartitionKey) -> bool {
+    /// Reports replicas to the controller. Returns those whose partition has a complete leader.
+    async fn report_lost(&mut self, keys: &[PartitionKey]) -> Vec<PartitionKey> {
         let (broker, epoch) = (self.cluster.settings.node_id, *self.cluster.epoch.load());
         let link = match self.channel.controller() {
-            None => return false,
+            None => return Vec::new(),
             Some(ControllerTarget::Local(metadata)) => {
-                let lost = metadata.lose_replicas(LoseReplicas { broker, epoch, partitions: [key].into() });
-                return lost.await.is_ok_and(|outcomes| outcomes.iter().all(|(_, outcome)| outcome.is_ok()));
+                let request = LoseReplicas { broker, epoch, partitions: keys.iter().copied().collect() };
+                let outcomes = metadata.lose_replicas(request).await.unwrap_or_default();
+                return outcomes.into_iter().filter(|(_, it)| it.is_ok()).map(|(key, _)| key).collect();
             }
             Some(ControllerTarget::Remote(link)) => link,
         };
-        let partitions = vec![RequestedPartitionData { partition_index: key.index.0 }];
-        let topics = vec![RequestedTopicData { topic_id: key.topic.0, partitions }];
-        let directories = vec![RequestedDirectoryData { id: DirectoryId::LOST.0, topics }];
+        let topics = keys.chunk_by(|one, next| one.topic == next.topic).map(|keys| RequestedTopicData {
+            topic_id: keys[0].topic.0,
+            partitions: keys
+                .iter()
+                .map(|key| RequestedPartitionData { partition_index: key.index.0 })
+                .collect(),
+        });
+        let directories = vec![RequestedDirectoryData { id: DirectoryId::LOST.0, topics: topics.collect() }];
         let request = AssignReplicasToDirsRequest { broker_id: broker.0, broker_epoch: epoch.0, directories };
         let deadline = link.deadline(REQUEST_TIMEOUT);
-        let result = link.call(0..=0, deadline, |_| Some(request)).await;
-        match result {
-            Ok((_, response)) => is_lost(&response),
+        match link.call(0..=0, deadline, |_| Some(request)).await {
+            Ok((_, response)) => accepted(&response),
             Err(error) => {
-                debug!(?error, "AssignReplicasToDirs request for a corrupt log failed");
+                debug!(?error, "AssignReplicasToDirs request for corrupt logs failed");
                 self.channel.request_failed();
-                false
+                Vec::new()
             }
         }
     }
 }
 
-/// Whether the controller marked the one requested partition as lost.
-fn is_lost(response: &AssignReplicasToDirsResponse) -> bool {
-    let mut topics = response.directories.iter().flat_map(|directory| &directory.topics);
-    let partition = topics.next().and_then(|topic| topic.partitions.first());
-    response.error_code == ErrorCode::None as i16
-        && partition.is_some_and(|partition| partition.error_code == ErrorCode::None as i16)
+/// The partitions that have no error in the response.
+fn accepted(response: &AssignReplicasToDirsResponse) -> Vec<PartitionKey> {
+    let mut keys = Vec::new();
+    let is_ok = |code: i16| [response.error_code, code] == [ErrorCode::None as i16; 2];
+    for topic in response.directories.iter().flat_map(|directory| &directory.topics) {
+        let indexes = topic.partitions.iter().filter(|it| is_ok(it.error_code)).map(|it| it.partition_index);
+        keys.extend(
+            indexes
+                .map(|index| PartitionKey { topic: TopicId(topic.topic_id), index: PartitionIndex(index) }),
+        );
+    }
+    keys
 }
 
 #[cfg(test)]

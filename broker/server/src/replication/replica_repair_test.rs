@@ -1,7 +1,7 @@
 //! Tests of which read errors count as local corruption, and of the controller's response.
 
 use super::*;
-use crate::shard::corruption::is_unreadable;
+use crate::shard::corruption::damage_of;
 use log::{InvalidBatch, ReadError};
 use model::{Offset, Uuid};
 use protocol::messages::assign_replicas_to_dirs::{
@@ -26,11 +26,11 @@ fn errors_common_to_all_replicas_are_not_local_corruption() {
     let overwritten = InvalidBatch::Batch(BatchError::UnsupportedMagic(77));
     let unreadable = failed(DiskErrorKind::Unreadable);
     for corruption in [corrupt(torn), corrupt(misplaced), corrupt(overwritten), unreadable] {
-        assert!(is_unreadable(&corruption), "{corruption}");
+        assert!(damage_of(&corruption).is_some(), "{corruption}");
     }
     let old = corrupt(InvalidBatch::Batch(BatchError::UnsupportedMagic(1)));
     for other in [old, failed(DiskErrorKind::NoSpace), ReadError::Gone, ReadError::Replaced] {
-        assert!(!is_unreadable(&other), "{other}");
+        assert!(damage_of(&other).is_none(), "{other}");
     }
 }
 
@@ -43,6 +43,7 @@ fn replica_is_lost_only_if_response_has_no_error() {
         let directories = vec![AnsweredDirectoryData { id: DirectoryId::LOST.0, topics }];
         AssignReplicasToDirsResponse { throttle_time_ms: 0, error_code, directories }
     };
+    let is_lost = |response: &AssignReplicasToDirsResponse| accepted(response).len() == 1;
     assert!(is_lost(&response(0, Some(0))));
     assert!(!is_lost(&response(0, Some(ErrorCode::EligibleLeadersNotAvailable as i16))));
     assert!(!is_lost(&response(ErrorCode::NotController as i16, Some(0))));

@@ -1,79 +1,61 @@
 //! Reports of corrupt logs, from the tasks that find them to the task that repairs replicas
 //! (`replication::replica_repair`).
 
-use log::{InvalidBatch, ReadError};
-use model::PartitionKey;
+use log::{Damage, InvalidBatch, ReadError};
+use model::{Offset, PartitionKey};
 use records::batch::BatchError;
 use runtime::DiskErrorKind;
-use std::sync::Weak;
 use tokio::sync::mpsc;
 
-/// Capacity of the report queue. A dropped report for an open log is repeated by the next read of the same
-/// data.
+/// Capacity of the report queue. A dropped report is repeated by the next read of the same data.
 const REPORTS_MAX: usize = 1024;
 
 /// Sender of corruption reports. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct CorruptionReporter {
-    report: mpsc::Sender<CorruptionReport>,
+    reports: mpsc::Sender<CorruptionReport>,
 }
 
 /// Receiver of corruption reports, held until the task starts.
 pub struct CorruptionReceiver {
-    pub(crate) report: mpsc::Receiver<CorruptionReport>,
+    pub(crate) reports: mpsc::Receiver<CorruptionReport>,
 }
 
-#[derive(Debug)]
-pub(crate) struct CorruptionReport {
+/// Corruption in an open log, or `None` if a shard has recorded some itself.
+pub(crate) type CorruptionReport = Option<(PartitionKey, Damage)>;
+
+/// A corrupt log, as its shard lists it.
+#[derive(Clone, Copy, Debug)]
+pub struct CorruptLogStatus {
     pub partition: PartitionKey,
-    pub state: CorruptLogState,
-    pub alive: Option<Weak<()>>,
-}
-
-/// How usable a corrupt log is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum CorruptLogState {
-    /// The log is open, and readable except at the corruption.
-    Open,
-    /// The log cannot be opened.
-    Closed,
-    /// A read error currently prevents opening the log.
-    Unreadable,
+    /// Whether the log is open, and readable except at the corruption.
+    pub is_open: bool,
+    /// Whether a read error has kept it from opening.
+    pub is_unreadable: bool,
+    /// The disk space that a repair needs. `None` unless the log waits for the controller.
+    pub refetched_bytes: Option<u64>,
 }
 
 impl CorruptionReporter {
     /// Creates the channel.
     pub fn new() -> (CorruptionReporter, CorruptionReceiver) {
         let (sender, receiver) = mpsc::channel(REPORTS_MAX);
-        (CorruptionReporter { report: sender }, CorruptionReceiver { report: receiver })
+        (CorruptionReporter { reports: sender }, CorruptionReceiver { reports: receiver })
     }
 
     /// Reports corruption in an open log.
-    pub fn report(&self, partition: PartitionKey) {
-        let _ =
-            self.report.try_send(CorruptionReport { partition, state: CorruptLogState::Open, alive: None });
+    pub fn report(&self, partition: PartitionKey, damage: Damage) {
+        let _ = self.reports.try_send(Some((partition, damage)));
     }
 
-    /// Reports corruption that no read will find again. The repair is retried while `lasts` is alive. Returns
-    /// false if the report was not queued.
-    pub fn report_persistent(&self, partition: PartitionKey, alive: Weak<()>) -> bool {
-        self.report
-            .try_send(CorruptionReport { partition, state: CorruptLogState::Open, alive: Some(alive) })
-            .is_ok()
+    /// Reports corruption in the segment of an open log that has `offset`.
+    pub fn report_at(&self, partition: PartitionKey, offset: Offset) {
+        self.report(partition, Damage::Segment(offset));
     }
 
-    /// Reports a log that is too corrupt to open. Returns false if the report was not queued.
-    pub fn report_unopenable(&self, partition: PartitionKey) -> bool {
-        self.report
-            .try_send(CorruptionReport { partition, state: CorruptLogState::Closed, alive: None })
-            .is_ok()
-    }
-
-    /// Reports a log that a read error prevents from opening. Returns false if the report was not queued.
-    pub fn report_unreadable(&self, partition: PartitionKey) -> bool {
-        self.report
-            .try_send(CorruptionReport { partition, state: CorruptLogState::Unreadable, alive: None })
-            .is_ok()
+    /// Makes the repair task list the shards' corrupt logs. A full queue has the same effect.
+    pub fn wake(&self) {
+        let _ = self.reports.try_send(None);
     }
 }
 
@@ -93,11 +75,12 @@ pub fn is_local_corruption(flaw: &InvalidBatch) -> bool {
     }
 }
 
-/// Whether a read failed because of corrupt data or a disk error.
-pub fn is_unreadable(error: &ReadError) -> bool {
+/// The damage, if a read failed because of corrupt data or a disk error.
+pub fn damage_of(error: &ReadError) -> Option<Damage> {
     match error {
-        ReadError::Corrupt { flaw, .. } => is_local_corruption(flaw),
-        ReadError::Disk(error) => matches!(error.kind, DiskErrorKind::Unreadable | DiskErrorKind::Io),
-        ReadError::Gone | ReadError::Replaced => false,
+        ReadError::Corrupt { path, flaw, .. } => is_local_corruption(flaw).then(|| Damage::in_file(path)),
+        ReadError::Disk(error) => matches!(error.kind, DiskErrorKind::Unreadable | DiskErrorKind::Io)
+            .then(|| Damage::in_file(&error.path)),
+        ReadError::Gone | ReadError::Replaced => None,
     }
 }

@@ -66,15 +66,17 @@ pub enum Message {
     AssignReplica(Box<AssignReplica>),
     /// Remove a replica.
     RemoveReplica(RemoveReplica),
-    /// Check whether a log is known to be corrupt.
-    CheckCorrupt {
-        /// The partition.
-        partition: PartitionKey,
-        /// Whether to record newly found corruption in an open log.
-        is_new: bool,
+    /// Check whether a log is open although it is corrupt.
+    CheckCorrupt(PartitionKey, oneshot::Sender<bool>),
+    /// List the corrupt logs.
+    ListCorrupt {
+        /// Corruption in open logs, to record first.
+        found: Vec<(PartitionKey, log::Damage)>,
         /// Channel for the result.
-        reply: oneshot::Sender<bool>,
+        reply: oneshot::Sender<Vec<super::corruption::CorruptLogStatus>>,
     },
+    /// Repair a corrupt log whose partition has a complete leader.
+    Repair(PartitionKey),
     /// Apply the controller's response to an ISR change.
     IsrChangeResult(IsrChangeResult),
     /// Update the brokers that are eligible for an ISR.

@@ -75,6 +75,7 @@ use produce::pauses::Pauses;
 use produce::producer_expiry::ProducerExpiry;
 use protocol::ErrorCode;
 use purgatory::Purgatory;
+use replica::corrupt_logs::CorruptLogs;
 use replica::open_queue::OpenQueue;
 use replica::roles::PendingRemovals;
 use runtime::{Disk, Event, OfflineReason, Runtime};
@@ -118,7 +119,7 @@ pub struct Shard<R: Runtime> {
     open_queue: OpenQueue<R>,
     pending_removals: PendingRemovals,
     /// Logs known to be corrupt, including those that could not be opened.
-    corrupt: BTreeSet<PartitionKey>,
+    corrupt: CorruptLogs,
     checkpoints: Checkpoints,
     dir_failure: LogDirFailure,
     others: ShardHandles,
@@ -209,7 +210,7 @@ impl<R: Runtime> Shard<R> {
             deleting_until: None,
             open_queue: OpenQueue::new(others.fd_permits.clone()),
             pending_removals: PendingRemovals::new(),
-            corrupt: BTreeSet::new(),
+            corrupt: CorruptLogs::new(),
             checkpoints,
             dir_failure,
             full: DiskFullReporter::with_monitor(others.space.clone()),
@@ -295,7 +296,7 @@ impl<R: Runtime> Shard<R> {
                 Message::Stop(stopped) => return Some(stopped),
                 Message::ReplicatedData(replicated) => self.apply_replicated(inbox, replicated).await,
                 Message::RemoveReplica(removal) => {
-                    // The directory may be kept, as that of a corrupt replica is.
+                    // The log may be opened again, as a corrupt one is.
                     if !self.write_buffer(removal.partition).await {
                         warn!(partition = %removal.partition, "removing a replica whose last records could not be written");
                     }
@@ -348,9 +349,12 @@ impl<R: Runtime> Shard<R> {
                 let _ = reply.send(self.clean(partition, up_to, all_in_sync_at, *settings, rate));
             }
             Message::AssignReplica(assignment) => self.assign_replica(*assignment),
-            Message::CheckCorrupt { partition, is_new, reply } => {
-                let _ = reply.send(self.is_corrupt(partition, is_new));
+            Message::CheckCorrupt(key, reply) => drop(reply.send(self.is_open_and_corrupt(key))),
+            Message::ListCorrupt { found, reply } => {
+                found.into_iter().for_each(|(key, damage)| self.found_corruption(key, damage));
+                let _ = reply.send(self.list_corrupt());
             }
+            Message::Repair(key) => self.repair_as_follower(key),
             Message::IsrChangeResult(altered) => self.handle_alter_partition_result(&altered),
             Message::Brokers(brokers) => self.set_eligible_brokers(brokers),
             Message::UpdateFetchers => self.update_fetchers(),
@@ -370,7 +374,7 @@ impl<R: Runtime> Shard<R> {
         if self.dir_failure.has_failed() {
             self.open_queue.fail_queued(ErrorCode::KafkaStorageError);
         } else {
-            self.open_queue.start(&self.rt, &self.checkpoints, now);
+            self.open_queue.start(&self.rt, &self.checkpoints, &self.corrupt, now);
         }
     }
 
@@ -482,7 +486,7 @@ impl<R: Runtime> Shard<R> {
         self.stop_cleaning().await;
         self.complete_removals();
         self.checkpoint_high_watermarks();
-        unclean += self.corrupt.iter().filter(|key| !self.partitions.contains_key(*key)).count();
+        unclean += self.corrupt.keys().filter(|key| !self.partitions.contains_key(*key)).count();
         unclean += self.close_logs().await;
         unclean == 0 && !self.dir_failure.has_failed()
     }

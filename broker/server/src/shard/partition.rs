@@ -182,15 +182,12 @@ impl<D: Disk> Partition<D> {
         }
     }
 
-    /// Compares the log start with the leader's `start`, and reports corruption if this log has lost records
-    /// that the leader has.
-    pub(super) fn compare_start(&mut self, start: Offset) {
-        match &mut self.missing_prefix {
-            Some(lost) if lost.is_confirmed(self.log.start(), start) => {
-                lost.report(&self.host.corruption, self.key)
-            }
-            _ => self.missing_prefix = None,
-        }
+    /// Compares the log start with the leader's `start`, if the log may have lost its first segments. Returns
+    /// whether it has.
+    pub(super) fn compare_start(&mut self, start: Offset) -> Option<bool> {
+        let is_confirmed = self.missing_prefix.as_ref()?.is_confirmed(self.log.start(), start);
+        self.missing_prefix.take_if(|_| !is_confirmed);
+        Some(is_confirmed)
     }
 
     /// The log start offset to keep in the checkpoint, if the log may have lost its prefix.

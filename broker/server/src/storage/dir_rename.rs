@@ -1,16 +1,13 @@
-//! Durable renames of partition directories for deletion or quarantine, which free the partition's directory
+//! Durable renames of partition directories for deletion or as strays, which free the partition's directory
 //! name.
 //!
 //! The partition's checkpoint entries are removed first, because they would otherwise apply to the next log
 //! of that name. Every operation can be interrupted and repeated.
 
 use super::checkpoints::{CheckpointedState, Checkpoints};
-use log::{
-    CheckpointError, Log, LogConfig, OpenError, PartitionName, RenameReason, partition_metadata,
-    stray_dir_partition,
-};
+use log::{CheckpointError, Log, LogConfig, OpenError, PartitionName, RenameReason, partition_metadata};
 use model::{TopicId, Uuid};
-use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind};
+use runtime::{Disk, DiskError, DiskErrorKind, EntryKind};
 use std::collections::BTreeSet;
 use std::path::Path;
 use tracing::{info, warn};
@@ -65,36 +62,22 @@ pub async fn rename_dirs<D: Disk>(
             }
         }
     }
-    // The removal of the journal frees space for the checkpoints. But a corrupt log needs the journal until
-    // its rename is durable, or the next start would take the log for complete.
-    let is_corrupt = reason == RenameReason::Damaged;
-    if !is_corrupt {
-        checkpoints.skip_recovery(names.clone()).await;
-    }
+    // The removal of the journal frees space for the checkpoints.
+    checkpoints.skip_recovery(names.clone()).await;
     checkpoints.remove(names.clone()).await?;
     for name in &names {
         let renamed_to = free_name(&dirs, name, reason);
-        match reason {
-            RenameReason::Deleted => {
-                info!(dir = %name, renamed_to, "renaming a partition directory for deletion")
-            }
-            RenameReason::Stray => {
-                warn!(dir = %name, renamed_to, "renaming a stray partition directory: its topic is unknown")
-            }
-            RenameReason::Damaged => {
-                warn!(dir = %name, renamed_to, "quarantining a corrupt log; it will be replicated again")
-            }
+        if reason == RenameReason::Deleted {
+            info!(dir = %name, renamed_to, "renaming a partition directory for deletion");
+        } else {
+            warn!(dir = %name, renamed_to, "renaming a stray partition directory: its topic is unknown");
         }
         match disk.rename(&name.dir(), Path::new(&renamed_to)).await {
             Err(error) if error.kind != DiskErrorKind::NotFound => return Err(error),
             _ => drop(dirs.insert(renamed_to)),
         }
     }
-    disk.sync_dir(Path::new("")).await?;
-    if is_corrupt {
-        checkpoints.skip_recovery(names).await;
-    }
-    Ok(())
+    disk.sync_dir(Path::new("")).await
 }
 
 /// Appends the records that only the journal has. A stray directory may be the last copy of its partition,
@@ -111,28 +94,6 @@ async fn replay_journal<D: Disk>(
         log.replay_journal(&journal).await?;
     }
     Ok(())
-}
-
-/// Whether the log of `name` may be quarantined: the disk has space for a second copy, and the partition has
-/// no quarantined log yet. Otherwise a disk that corrupts every copy would fill up with them.
-pub async fn can_quarantine<D: Disk>(disk: &D, name: &PartitionName) -> Result<bool, DiskError> {
-    if dirs(disk).await?.contains(&numbered_name(name, 1, RenameReason::Damaged)) {
-        return Ok(false);
-    }
-    let len = |entry: &Entry| match entry.kind {
-        EntryKind::File { len } => len,
-        EntryKind::Dir => 0,
-    };
-    let bytes: u64 = disk.list(&name.dir()).await?.iter().map(len).sum();
-    Ok(disk.free().await? > bytes)
-}
-
-/// Number of quarantined logs whose partition has a new directory.
-pub async fn quarantined_count<D: Disk>(disk: &D) -> Result<usize, DiskError> {
-    let dirs = dirs(disk).await?;
-    let is_copied =
-        |dir: &&String| stray_dir_partition(dir).is_some_and(|partition| dirs.contains(partition));
-    Ok(dirs.iter().filter(is_copied).count())
 }
 
 /// The names of all directories in the data directory.

@@ -108,6 +108,7 @@ impl Journal {
         let writer = JournalWriter::new(rt.disk().clone(), first_file, file_bytes, FILES_MAX as usize);
         let task = JournalTask {
             rt: rt.clone(),
+            is_enabled: file_bytes > 0,
             writer,
             health,
             status: status.clone(),
@@ -160,6 +161,7 @@ impl Journal {
 
 struct JournalTask<R: Runtime> {
     rt: R,
+    is_enabled: bool,
     writer: JournalWriter<R::Disk>,
     health: DiskHealth,
     status: Arc<SharedStatus>,
@@ -188,13 +190,14 @@ impl<R: Runtime> JournalTask<R> {
         let rt = self.rt.clone();
         let (mut timer, mut stall_timer) = (DeadlineTimer::new(&rt), DeadlineTimer::new(&rt));
         let (mut check_at, mut linger_timer) = (rt.now(), DeadlineTimer::new(&rt));
+        self.prepare_first_file();
         loop {
             let request = tokio::select! { biased;
                 Some(outcome) = upkeep_outcome::<R>(&mut self.upkeep) => {
                     self.finish_upkeep(outcome);
                     continue;
                 }
-                () = timer.until(check_at), if !self.writer.is_empty() => {
+                () = timer.until(check_at), if self.writer.has_frames() => {
                     let now = rt.now();
                     check_at = now + CHECK_INTERVAL;
                     if self.health.space.is_short() {
@@ -202,6 +205,7 @@ impl<R: Runtime> JournalTask<R> {
                     }
                     if now >= self.written_at + IDLE_AFTER || self.declines_until.is_some_and(|until| now < until + CHECK_INTERVAL) {
                         self.remove_spares().await;
+                        self.prepare_first_file();
                     }
                     self.start_upkeep(true);
                     continue;
@@ -328,6 +332,16 @@ impl<R: Runtime> JournalTask<R> {
         if !self.health.failure.has_failed()
             && let Some(upkeep) =
                 self.writer.begin_upkeep(is_manifest_due, self.may_grow(), || self.rt.draw())
+        {
+            self.upkeep = Some(self.rt.spawn("journal upkeep", upkeep.run()));
+        }
+    }
+
+    /// Creates an empty file if the journal has none. It takes no space.
+    fn prepare_first_file(&mut self) {
+        if self.is_enabled
+            && !self.health.failure.has_failed()
+            && let Some(upkeep) = self.writer.begin_first_file(|| self.rt.draw())
         {
             self.upkeep = Some(self.rt.spawn("journal upkeep", upkeep.run()));
         }

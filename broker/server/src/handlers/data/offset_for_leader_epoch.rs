@@ -149,7 +149,7 @@ fn set_result(response: &mut EpochEndOffset, result: Result<Listing, ErrorCode>)
             }
             ErrorCode::None as i16
         }
-        // The controller needs this end to choose another replica in unclean recovery.
+        // The controller compares the valid prefix with the other logs.
         Ok(Listing::Incomplete(end)) => {
             (response.leader_epoch, response.end_offset) = (end.epoch.0, end.end.0);
             ErrorCode::CorruptMessage as i16

@@ -1,15 +1,15 @@
-//! Queries of whether other replicas have opened their logs. The active controller sends them before it gives
-//! up a corrupt replica (`controller::OpenLogQuery`).
+//! Queries of whether replicas have opened their logs. The active controller sends them before it marks a
+//! corrupt replica as lost (`controller::OpenLogQuery`).
 //!
 //! The query is ListOffsets with replica ID -2, which any replica serves, in Kafka too. A broker opens a log
-//! only after its registration is committed, and returns an error for a log that it could not open.
+//! only after its registration is committed, and returns CORRUPT_MESSAGE for a log that is closed as corrupt.
 
 use crate::support::node_client::NodeClient;
 use crate::support::node_security::NodeSecurity;
 use controller::OpenLogQuery;
-use model::BrokerId;
 use model::config::BrokerSettings;
 use model::time::Duration;
+use model::{BrokerId, LeaderEpoch};
 use protocol::ErrorCode;
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
@@ -29,7 +29,7 @@ const VERSIONS: RangeInclusive<i16> = 4..=9;
 /// The ListOffsets timestamp that selects the log start offset.
 const EARLIEST: i64 = -2;
 
-/// Sends queries, and yields those whose logs are open.
+/// Sends queries, and yields those that the brokers confirm.
 pub(in crate::kraft) type OpenLogChecker =
     Arc<dyn Fn(Vec<OpenLogQuery>) -> Pin<Box<dyn Future<Output = Vec<OpenLogQuery>> + Send>> + Send + Sync>;
 
@@ -63,14 +63,14 @@ pub(in crate::kraft) fn checker<R: Runtime>(
     })
 }
 
-/// Returns the queries whose logs the broker has opened.
+/// Returns the queries that the broker confirms.
 async fn query_broker<R: Runtime>(mut link: NodeClient<R>, queries: Vec<OpenLogQuery>) -> Vec<OpenLogQuery> {
     let request = request(&queries);
     match link.call(VERSIONS, link.deadline(REQUEST_TIMEOUT), |_| Some(request)).await {
         Ok((_, response)) => confirmed(queries, &response),
         Err(error) => {
             let (broker, host, port) = (queries[0].broker.id, &link.to().host, link.to().port);
-            warn!(%broker, host, port, ?error, "cannot query a broker whose replica would replace a corrupt one");
+            warn!(%broker, host, port, ?error, "cannot query a broker about a partition with a corrupt replica");
             Vec::new()
         }
     }
@@ -79,8 +79,8 @@ async fn query_broker<R: Runtime>(mut link: NodeClient<R>, queries: Vec<OpenLogQ
 fn request(queries: &[OpenLogQuery]) -> ListOffsetsRequest {
     let partition = |query: &OpenLogQuery| ListOffsetsPartition {
         partition_index: query.key.index.0,
+        current_leader_epoch: query.closed_in.unwrap_or(LeaderEpoch::UNKNOWN).0,
         timestamp: EARLIEST,
-        ..ListOffsetsPartition::default()
     };
     let topics = queries.chunk_by(|one, next| one.topic == next.topic).map(|of_topic| ListOffsetsTopic {
         name: of_topic[0].topic.to_string(),
@@ -89,14 +89,16 @@ fn request(queries: &[OpenLogQuery]) -> ListOffsetsRequest {
     ListOffsetsRequest { replica_id: DEBUGGER, topics: topics.collect(), ..ListOffsetsRequest::default() }
 }
 
-/// The queries for which `response` has an offset.
+/// The queries that `response` confirms.
 fn confirmed(mut queries: Vec<OpenLogQuery>, response: &ListOffsetsResponse) -> Vec<OpenLogQuery> {
-    let mut open = BTreeSet::new();
+    let (mut open, mut closed) = (BTreeSet::new(), BTreeSet::new());
     for topic in &response.topics {
         for result in &topic.partitions {
             let (partition, code) = (result.partition_index, ErrorCode::from_code(result.error_code));
             if code == ErrorCode::None && result.offset >= 0 {
                 open.insert((topic.name.as_str(), partition));
+            } else if code == ErrorCode::CorruptMessage {
+                closed.insert((topic.name.as_str(), partition));
             } else if code == ErrorCode::TopicAuthorizationFailed {
                 warn!(
                     topic = topic.name,
@@ -107,7 +109,8 @@ fn confirmed(mut queries: Vec<OpenLogQuery>, response: &ListOffsetsResponse) -> 
             }
         }
     }
-    queries.retain(|query| open.contains(&(&*query.topic, query.key.index.0)));
+    let expected = |query: &OpenLogQuery| if query.closed_in.is_some() { &closed } else { &open };
+    queries.retain(|query| expected(query).contains(&(&*query.topic, query.key.index.0)));
     queries
 }
 

@@ -245,8 +245,8 @@ impl<R: Runtime> Cleaner<R> {
             warn!(partition = %key, %error, "cannot read a log; it will no longer be compacted");
             self.unreadable.insert(key);
         }
-        if corruption::is_unreadable(&error) {
-            self.corruption.report(key);
+        if let Some(damage) = corruption::damage_of(&error) {
+            self.corruption.report(key, damage);
         }
     }
 }

@@ -1,7 +1,7 @@
 //! A shard's handling of fetches and offset lookups, and the delaying of fetches that found too little data.
 
 use super::messages::{DelayFetch, Fetch, Fetched, Records, Wake};
-use super::offset_messages::{ListOffsets, Listed, Listing, Target};
+use super::offset_messages::{ListOffsets, Listed};
 use super::read::ReadLimits;
 use crate::shard::purgatory::Until;
 use crate::shard::replica::isr;
@@ -117,10 +117,7 @@ impl<R: Runtime> Shard<R> {
         let mut results = Vec::with_capacity(list.parts.len());
         for part in &list.parts {
             let result = match self.partitions.get(&part.partition) {
-                None => match (part.target, self.open_queue.incomplete.get(&part.partition)) {
-                    (Target::RecordsUpTo(_), Some(end)) => Ok(Listing::Incomplete(*end)),
-                    _ => Err(ErrorCode::NotLeaderOrFollower),
-                },
+                None => self.closed_offset(part),
                 Some(partition) => partition.offset(part),
             };
             results.push(Listed { slot: part.slot, result });

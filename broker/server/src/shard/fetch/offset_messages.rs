@@ -77,7 +77,7 @@ pub enum Listing {
     Known(Option<FoundOffset>),
     /// Segments have to be searched, outside the shard.
     Search(OffsetSearch),
-    /// Only for [`Target::RecordsUpTo`]: the log is closed, because it may have lost records after this end.
+    /// Only for [`Target::RecordsUpTo`]: the result for the valid prefix of a log that is closed as corrupt.
     Incomplete(EpochEnd),
 }
 

@@ -10,7 +10,7 @@ use crate::shard::messages::LogStats;
 use crate::shard::partition::Partition;
 use crate::shard::{corruption, error_codes};
 use crate::support::file_records::FileRecords;
-use log::{ReadBatches, ReadError, TimedOffset};
+use log::{Damage, ReadBatches, ReadError, TimedOffset};
 use model::{Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use records::batch::{BatchHeader, check_crc};
@@ -350,7 +350,7 @@ impl ReadValidator {
         }
         read.map_err(|error| {
             let code = error_codes::read(self.key, &error);
-            if corruption::is_unreadable(&error) { self.report_corruption(code) } else { code }
+            corruption::damage_of(&error).map_or(code, |damage| self.report_corruption(damage, code))
         })
     }
 
@@ -364,7 +364,9 @@ impl ReadValidator {
         {
             if verifies && let Err(error) = check_crc(batch) {
                 error!(partition = %self.key, offset = %header.base_offset, %error, "the log is corrupt");
-                return Err(self.report_corruption(ErrorCode::CorruptMessage));
+                return Err(
+                    self.report_corruption(Damage::Segment(header.base_offset), ErrorCode::CorruptMessage)
+                );
             }
             (rest, last) = (behind, Some(header));
         }
@@ -372,8 +374,8 @@ impl ReadValidator {
     }
 
     /// Reports corruption, and returns the client's error: a retriable one if other replicas exist.
-    fn report_corruption(&self, code: ErrorCode) -> ErrorCode {
-        self.corruption.report(self.key);
+    fn report_corruption(&self, damage: Damage, code: ErrorCode) -> ErrorCode {
+        self.corruption.report(self.key, damage);
         if self.has_others { ErrorCode::KafkaStorageError } else { code }
     }
 }

@@ -290,9 +290,12 @@ impl<R: Runtime> Shard<R> {
         if !matches!(response.found, FetchOutcome::Records { .. }) {
             return;
         }
-        partition.compare_start(response.start);
+        let lacks_start = partition.compare_start(response.start);
         let (advance, start) =
             partition.follower_mut().expect("checked by the caller").update_offsets(response);
+        if let Some(lacks_start) = lacks_start {
+            self.set_lacks_start(key, lacks_start);
+        }
         if let Some(start) = start {
             self.log_starts.request(key, start);
         }

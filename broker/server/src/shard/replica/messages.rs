@@ -114,8 +114,8 @@ pub struct AssignReplica {
     pub topic: Arc<str>,
     /// The role in the latest image.
     pub role: Role,
-    /// Whether other brokers have replicas too.
-    pub has_others: bool,
+    /// Whether the controller has marked this replica as lost.
+    pub is_lost: bool,
     /// The topic's configuration.
     pub config: TopicConfig,
     /// The topic's counters.
@@ -153,6 +153,8 @@ impl Role {
 pub struct RemoveReplica {
     /// The partition.
     pub partition: PartitionKey,
+    /// Whether its log is corrupt, and is assigned again for a repair.
+    pub is_corrupt: bool,
     /// Sent when its files are no longer in use, or on failure.
     pub done: oneshot::Sender<Result<(), ErrorCode>>,
 }

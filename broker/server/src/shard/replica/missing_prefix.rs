@@ -5,9 +5,7 @@
 //! normally checkpointed before segments are deleted, but not on a full disk or by Apache Kafka. In those
 //! cases a healthy log may be replicated again.
 
-use crate::shard::corruption::CorruptionReporter;
-use model::{Offset, PartitionKey};
-use std::sync::Arc;
+use model::Offset;
 
 /// A suspected loss of a log's prefix.
 #[derive(Debug)]
@@ -16,18 +14,12 @@ pub struct MissingPrefix {
     checkpointed: Option<Offset>,
     /// The log start offset when the log was opened.
     found: Offset,
-    /// Set once the loss is reported as corruption. The repair is retried while this is alive.
-    reported: Option<Arc<()>>,
 }
 
 impl MissingPrefix {
     /// Checks a log that was not closed cleanly. `None` if it does not begin after its checkpointed start.
     pub fn suspect(checkpointed: Offset, found: Offset) -> Option<MissingPrefix> {
-        (found > checkpointed).then_some(MissingPrefix {
-            checkpointed: Some(checkpointed),
-            found,
-            reported: None,
-        })
+        (found > checkpointed).then_some(MissingPrefix { checkpointed: Some(checkpointed), found })
     }
 
     /// The start offset to keep in the checkpoint of a log that begins at `ours`, so that the next start
@@ -45,14 +37,6 @@ impl MissingPrefix {
     /// Whether a log that begins at `ours` lacks records of the leader's log, which begins at `theirs`.
     pub fn is_confirmed(&self, ours: Offset, theirs: Offset) -> bool {
         self.found.min(ours) > theirs
-    }
-
-    /// Reports the loss as corruption, once.
-    pub fn report(&mut self, corruption: &CorruptionReporter, partition: PartitionKey) {
-        if self.reported.is_none() {
-            let alive = Arc::new(());
-            self.reported = corruption.report_persistent(partition, Arc::downgrade(&alive)).then_some(alive);
-        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! The life of a replica: opening and closing its log, its role, follower appends and the ISR.
 
 pub(crate) mod close;
+pub(crate) mod corrupt_logs;
 mod describe;
 pub(crate) mod follower;
 mod follower_append;

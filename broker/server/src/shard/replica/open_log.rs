@@ -1,16 +1,18 @@
-//! Opens a partition's log: checks the directory's topic ID, applies the config, and runs recovery.
+//! Opens a partition's log: checks the directory's topic ID, applies the config, and runs recovery. For
+//! a corrupt log, finds the valid prefix instead, or repairs the log first (`corrupt_logs`).
 
+use super::corrupt_logs::{CorruptLog, Stage};
 use super::missing_prefix::MissingPrefix;
 use crate::shard::corruption;
-use crate::storage::checkpoints::{CheckpointedState, Checkpoints};
+use crate::storage::checkpoints::{CheckpointedState, Checkpoints, LogOffsets};
 use crate::storage::dir_rename;
 use crate::storage::dir_rename::DirOwner;
 use log::{
-    CheckpointError, Log, LogConfig, OpenError, PartitionName, Recovered, RenameReason, Replayed,
-    RestoreError, partition_metadata,
+    CheckpointError, Damage, Log, LogConfig, OpenError, PartitionName, Recovered, Recovery, RenameReason,
+    Replayed, RestoreError, ValidPrefix, partition_metadata,
 };
 use model::config::TopicConfig;
-use model::{EpochEnd, LeaderEpoch, Offset, PartitionKey};
+use model::{Instant, Offset, PartitionKey};
 use runtime::{Disk, DiskError, DiskErrorKind};
 use tracing::{debug, warn};
 
@@ -32,15 +34,12 @@ pub enum OpenLogError {
     /// There was no disk space or no file descriptor. A retry may succeed.
     #[error("{0}")]
     NoSpace(DiskError),
-    /// Data that was fsynced is missing or has changed.
+    /// Data that was fsynced is missing, has changed or cannot be read.
     #[error("{0}")]
-    Corrupt(String),
-    /// The log is valid up to this end, but the journal has lost later records, or may have.
+    Corrupt(String, Box<ValidPrefix>),
+    /// A read failed, and a retry may succeed.
     #[error("{0}")]
-    Incomplete(String, EpochEnd),
-    /// A read failed, transiently or permanently.
-    #[error("{0}")]
-    Unreadable(String),
+    Unreadable(DiskError),
     /// The disk failed, or the log has data that no replica could read.
     #[error("{0}")]
     Failed(String),
@@ -50,28 +49,39 @@ impl From<DiskError> for OpenLogError {
     fn from(error: DiskError) -> OpenLogError {
         match error.kind {
             DiskErrorKind::NoSpace => OpenLogError::NoSpace(error),
-            DiskErrorKind::Unreadable => OpenLogError::Unreadable(error.to_string()),
+            DiskErrorKind::Unreadable => OpenLogError::Unreadable(error),
             _ => OpenLogError::Failed(error.to_string()),
         }
     }
 }
 
-impl From<OpenError> for OpenLogError {
-    fn from(error: OpenError) -> OpenLogError {
+/// The failure of one attempt.
+enum Failure {
+    /// The log is corrupt, and its valid prefix is not known yet.
+    Corrupt(String, Damage),
+    Other(OpenLogError),
+}
+
+impl From<DiskError> for Failure {
+    fn from(error: DiskError) -> Failure {
+        Failure::Other(error.into())
+    }
+}
+
+impl From<OpenError> for Failure {
+    fn from(error: OpenError) -> Failure {
         match error {
             OpenError::Disk(error) => error.into(),
             OpenError::Damaged { ref flaw, .. } if !corruption::is_local_corruption(flaw) => {
-                OpenLogError::Failed(error.to_string())
+                Failure::Other(OpenLogError::Failed(error.to_string()))
             }
-            OpenError::Damaged { .. } | OpenError::Changed { .. } | OpenError::Lost { .. } => {
-                OpenLogError::Corrupt(error.to_string())
-            }
+            _ => Failure::Corrupt(error.to_string(), Damage::of(&error)),
         }
     }
 }
 
-/// Opens or creates a partition's log. It can be retried after an error, because recovery is repeatable and
-/// all other writes replace whole files.
+/// Opens or creates a partition's log. It can be retried after an error, because recovery and repair are
+/// repeatable and all other writes replace whole files. `corrupt` is the result of earlier attempts.
 ///
 /// Opening a cleanly closed log writes nothing, even for a leader: its epoch is checkpointed with its first
 /// record.
@@ -81,53 +91,127 @@ pub async fn open<D: Disk>(
     key: PartitionKey,
     topic: &str,
     config: &TopicConfig,
+    (corrupt, now): (&CorruptLog, Instant),
 ) -> Result<OpenedLog<D>, OpenLogError> {
     let name = PartitionName::new(topic, key.index);
-    let owned = match dir_rename::owner(&disk, &name).await? {
-        DirOwner::Unassigned => false,
-        DirOwner::Topic(owner) if owner == key.topic => true,
-        // The directory may be this topic's. An empty log in its place would be treated as the complete
-        // committed data.
-        DirOwner::Unknown(CheckpointError::Disk(error)) => return Err(error.into()),
-        DirOwner::Unknown(CheckpointError::Malformed { .. }) => {
-            return Err(OpenLogError::Corrupt(format!(
-                "cannot read the topic ID of directory {}: partition.metadata is malformed",
-                name.dir().display()
-            )));
+    let attempt = match corrupt.stage {
+        Stage::Searching(damage) => {
+            Err(Failure::Corrupt("it was found corrupt while open".to_owned(), damage))
         }
-        // Keep the other topic's directory, which may be the last copy of its data.
-        DirOwner::Topic(_) => {
-            dir_rename::rename_dirs(&disk, checkpoints, vec![name.clone()], RenameReason::Stray).await?;
-            false
-        }
+        _ => try_open(&disk, checkpoints, key, &name, config, corrupt).await,
     };
-    let CheckpointedState { recovery, high_watermark, journal } =
-        checkpoints.checkpointed_state(name.clone()).await;
+    let (evidence, mut damage) = match attempt {
+        Ok(opened) => return Ok(opened),
+        Err(Failure::Corrupt(evidence, damage)) => (evidence, damage),
+        Err(Failure::Other(OpenLogError::Unreadable(error)))
+            if corrupt.retries_until.is_some_and(|at| at <= now) =>
+        {
+            let is_owner = error.path.ends_with("partition.metadata");
+            (error.to_string(), if is_owner { Damage::Whole } else { Damage::in_file(&error.path) })
+        }
+        Err(Failure::Other(error)) => return Err(error),
+    };
+    if let Stage::Repairing(prefix) = &corrupt.stage {
+        damage = prefix.damage().widened().ok_or_else(|| OpenLogError::Failed(evidence.clone()))?;
+    }
+    let recovery = checkpointed_state(checkpoints, &name, corrupt).await.recovery;
+    let prefix = ValidPrefix::find(&disk, &name.dir(), damage, &recovery).await?;
+    Err(OpenLogError::Corrupt(evidence, Box::new(prefix)))
+}
+
+async fn try_open<D: Disk>(
+    disk: &D,
+    checkpoints: &Checkpoints,
+    key: PartitionKey,
+    name: &PartitionName,
+    config: &TopicConfig,
+    corrupt: &CorruptLog,
+) -> Result<OpenedLog<D>, Failure> {
+    let repaired = if let Stage::Repairing(prefix) = &corrupt.stage { Some(prefix) } else { None };
+    if let Some(prefix) = repaired {
+        prefix.set_rest_aside(disk, &name.dir()).await?;
+    }
+    let owned = is_owned(disk, checkpoints, key, name).await?;
+    let CheckpointedState { mut recovery, mut high_watermark, journal } =
+        checkpointed_state(checkpoints, name, corrupt).await;
+    if let Some(prefix) = repaired {
+        (recovery, high_watermark) = (prefix.recovery(recovery), high_watermark.min(prefix.end()));
+        let Recovery { recovery_point, log_start, .. } = recovery;
+        checkpoints
+            .record_truncation(LogOffsets { name: name.clone(), recovery_point, log_start }, prefix.end())
+            .await?;
+    }
     let (mut log, recovered) = Log::open(disk.clone(), name.dir(), log_config(config), recovery).await?;
-    let Replayed { bytes, unreached } = match log.restore_from_journal(&journal, recovery.killed).await {
+    let restored = match repaired {
+        Some(_) => Ok(log.replay_and_leave_journal(&journal).await?),
+        None => log.restore_from_journal(&journal, recovery.killed).await,
+    };
+    let Replayed { bytes, unreached } = match restored {
         Ok(replayed) => replayed,
         Err(RestoreError::Disk(error)) => return Err(error.into()),
         Err(RestoreError::Loss(loss)) if journal.is_loss_accepted() => {
             warn!(dir = %name, loss, "the operator has accepted a loss of records; keeping the journal as *.journal-corrupt");
             log.replay_journal(&journal).await?
         }
-        Err(loss) => {
-            return Err(OpenLogError::Incomplete(loss.to_string(), log.records_up_to(LeaderEpoch(i32::MAX))));
+        Err(RestoreError::Loss(loss)) => {
+            return Err(Failure::Other(OpenLogError::Corrupt(loss, Box::new(log.as_prefix(Damage::End)))));
         }
     };
     if bytes > 0 {
         debug!(dir = %name, bytes, end = %log.end(), "restored records from the journal");
     }
-    if let Some(journal_end) = unreached {
+    if let Some(prefix) = repaired {
+        let set_aside_bytes = prefix.rest_bytes();
+        warn!(dir = %name, end = %log.end(), set_aside_bytes, "continuing a corrupt log from its valid prefix; any later batches are kept in *.corrupt files");
+    } else if let Some(journal_end) = unreached {
         warn!(dir = %name, end = %log.end(), %journal_end, "discarding journal entries after a torn or corrupt one");
     }
     log.restore_unstable(high_watermark).await?;
     log.close_file();
     if !owned {
-        partition_metadata::write(&disk, log.dir(), key.topic).await?;
+        partition_metadata::write(disk, log.dir(), key.topic).await?;
     }
     let lost_start = MissingPrefix::suspect(recovery.log_start, log.start()).filter(|_| !recovery.clean);
     Ok(OpenedLog { log, recovered, high_watermark, lost_start })
+}
+
+/// Whether the directory already has this topic's ID. Renames a directory of another topic.
+async fn is_owned<D: Disk>(
+    disk: &D,
+    checkpoints: &Checkpoints,
+    key: PartitionKey,
+    name: &PartitionName,
+) -> Result<bool, Failure> {
+    match dir_rename::owner(disk, name).await? {
+        DirOwner::Unassigned => Ok(false),
+        DirOwner::Topic(owner) if owner == key.topic => Ok(true),
+        // The directory may be this topic's. An empty log in its place would be treated as the complete
+        // committed data.
+        DirOwner::Unknown(CheckpointError::Disk(error)) => Err(error.into()),
+        DirOwner::Unknown(CheckpointError::Malformed { .. }) => {
+            let evidence =
+                format!("cannot read the topic ID of directory {name}: partition.metadata is malformed");
+            Err(Failure::Corrupt(evidence, Damage::Whole))
+        }
+        // Keep the other topic's directory, which may be the last copy of its data.
+        DirOwner::Topic(_) => {
+            dir_rename::rename_dirs(disk, checkpoints, vec![name.clone()], RenameReason::Stray).await?;
+            Ok(false)
+        }
+    }
+}
+
+/// The checkpoints' state of a log, with the newer offsets of a corrupt log that this process had opened.
+async fn checkpointed_state(
+    checkpoints: &Checkpoints,
+    name: &PartitionName,
+    corrupt: &CorruptLog,
+) -> CheckpointedState {
+    let mut state = checkpoints.checkpointed_state(name.clone()).await;
+    if let Some((recovery_point, log_start)) = corrupt.closed_at {
+        state.recovery = Recovery { killed: true, recovery_point, log_start, ..state.recovery };
+    }
+    state
 }
 
 /// The log config for a topic config.

@@ -1,7 +1,8 @@
 //! The queue of logs that a shard is opening. Recovery can be slow, so it runs outside the shard.
 //!
 //! A few tasks at a time each open one log and pass it to the shard. If the disk is full or the log is
-//! unreadable, the partition is retried after a backoff, because its creation is already committed.
+//! unreadable, the partition is retried after a backoff, because its creation is already committed. A corrupt
+//! log is suspended until the shard may repair it (`corrupt_logs`).
 //!
 //! ```text
 //! assigned ─▶ queued ─▶ in progress (a task) ─▶ open: owned by the shard, unless removed meanwhile
@@ -9,6 +10,7 @@
 //!               └───────────────────────────────────────────────────────┘
 //! ```
 
+use super::corrupt_logs::CorruptLogs;
 use super::messages::{AssignReplica, Role};
 use super::open_log::{OpenLogError, OpenedLog, open};
 use crate::storage::checkpoints::Checkpoints;
@@ -16,7 +18,7 @@ use crate::support::fd_permits::{FdPermits, LOGS_PER_SHARD_MAX};
 use crate::support::topic_stats::TopicStats;
 use model::config::TopicConfig;
 use model::time::Duration;
-use model::{EpochEnd, Instant, PartitionKey};
+use model::{Instant, PartitionKey};
 use protocol::ErrorCode;
 use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,8 +36,6 @@ pub struct OpenQueue<R: Runtime> {
     queued: BTreeMap<u64, PartitionKey>,
     next_number: u64,
     backoffs: BTreeSet<(Instant, PartitionKey)>,
-    /// The ends of the logs that failed with [`OpenLogError::Incomplete`], until they are removed.
-    pub incomplete: BTreeMap<PartitionKey, EpochEnd>,
     in_progress: usize,
     permits: FdPermits,
     /// Has capacity for the result of every running task.
@@ -49,8 +49,8 @@ pub struct PendingReplica {
     pub topic: Arc<str>,
     /// The latest assigned role.
     pub role: Role,
-    /// Whether other brokers have replicas too.
-    pub has_others: bool,
+    /// Whether the controller has marked the replica as lost.
+    pub is_lost: bool,
     /// Its topic's configuration.
     pub config: TopicConfig,
     /// Its topic's counters.
@@ -67,6 +67,8 @@ enum OpenState {
     InProgress,
     /// Backing off until this time.
     Backoff(Instant),
+    /// Waiting for [`OpenQueue::resume`].
+    Suspended,
 }
 
 /// The result that a task returns.
@@ -101,7 +103,6 @@ impl<R: Runtime> OpenQueue<R> {
             queued: BTreeMap::new(),
             next_number: 0,
             backoffs: BTreeSet::new(),
-            incomplete: BTreeMap::new(),
             in_progress: 0,
             permits,
             finished,
@@ -112,20 +113,24 @@ impl<R: Runtime> OpenQueue<R> {
     /// Queues an assigned partition that is not open. One that is already pending is opened only once, and
     /// one that is backing off is retried at once.
     pub fn enqueue(&mut self, assignment: AssignReplica) {
-        let AssignReplica { partition, topic, role, has_others, config, traffic, done } = assignment;
+        let AssignReplica { partition, topic, role, is_lost, config, traffic, done } = assignment;
         if let Some(pending) = self.pending.get_mut(&partition) {
-            (pending.role, pending.has_others, pending.config) = (role, has_others, config);
+            (pending.role, pending.is_lost, pending.config) = (role, is_lost, config);
             pending.waiting.push(done);
-            if let OpenState::Backoff(until) = pending.state {
-                self.backoffs.remove(&(until, partition));
-                self.queue(partition);
+            match pending.state {
+                OpenState::Backoff(until) => {
+                    self.backoffs.remove(&(until, partition));
+                    self.queue(partition);
+                }
+                OpenState::Suspended => pending.reply(Ok(())),
+                OpenState::Queued(_) | OpenState::InProgress => {}
             }
             return;
         }
         let state = OpenState::InProgress;
         let waiting = vec![done];
         self.pending
-            .insert(partition, PendingReplica { topic, role, has_others, config, traffic, state, waiting });
+            .insert(partition, PendingReplica { topic, role, is_lost, config, traffic, state, waiting });
         self.queue(partition);
     }
 
@@ -148,6 +153,11 @@ impl<R: Runtime> OpenQueue<R> {
         }
     }
 
+    /// A partition that is not open yet.
+    pub fn get(&self, partition: PartitionKey) -> Option<&PendingReplica> {
+        self.pending.get(&partition)
+    }
+
     /// Whether a task is opening `partition`.
     pub fn is_opening(&self, partition: PartitionKey) -> bool {
         self.pending.get(&partition).is_some_and(|pending| matches!(pending.state, OpenState::InProgress))
@@ -157,6 +167,7 @@ impl<R: Runtime> OpenQueue<R> {
     pub fn cancel(&mut self, partition: PartitionKey) {
         match self.pending.get(&partition).map(|pending| pending.state) {
             None | Some(OpenState::InProgress) => return,
+            Some(OpenState::Suspended) => {}
             Some(OpenState::Queued(number)) => drop(self.queued.remove(&number)),
             Some(OpenState::Backoff(until)) => drop(self.backoffs.remove(&(until, partition))),
         }
@@ -165,7 +176,7 @@ impl<R: Runtime> OpenQueue<R> {
     }
 
     /// Starts tasks for queued partitions and those whose backoff has ended, up to the concurrency limit.
-    pub fn start(&mut self, rt: &R, checkpoints: &Checkpoints, now: Instant) {
+    pub fn start(&mut self, rt: &R, checkpoints: &Checkpoints, corrupt: &CorruptLogs, now: Instant) {
         while let Some((until, key)) = self.backoffs.first().copied().filter(|(until, _)| *until <= now) {
             self.backoffs.remove(&(until, key));
             self.queue(key);
@@ -177,10 +188,11 @@ impl<R: Runtime> OpenQueue<R> {
             let (topic, config) = (pending.topic.clone(), pending.config.clone());
             let (disk, checkpoints) = (rt.disk().clone(), checkpoints.clone());
             let (finished, permits) = (self.finished.clone(), self.permits.clone());
+            let corrupt = corrupt.get(&key).cloned().unwrap_or_default();
             self.in_progress += 1;
             rt.spawn_detached("opening", async move {
                 let permit = permits.open_or_close().await;
-                let result = open(disk, &checkpoints, key, &topic, &config).await;
+                let result = open(disk, &checkpoints, key, &topic, &config, (&corrupt, now)).await;
                 drop(permit);
                 // The shard ends only with the process.
                 let _ = finished.send((key, result)).await;
@@ -210,12 +222,24 @@ impl<R: Runtime> OpenQueue<R> {
         assert!(before.is_none(), "{key} is opened twice");
     }
 
+    /// Keeps a partition that could not be opened until [`OpenQueue::resume`].
+    pub fn suspend(&mut self, key: PartitionKey, pending: PendingReplica) {
+        let before = self.pending.insert(key, PendingReplica { state: OpenState::Suspended, ..pending });
+        assert!(before.is_none(), "{key} is opened twice");
+    }
+
+    /// Queues a suspended partition.
+    pub fn resume(&mut self, key: PartitionKey) {
+        assert!(matches!(self.pending[&key].state, OpenState::Suspended), "{key} is not suspended");
+        self.queue(key);
+    }
+
     /// The earliest end of a backoff.
     pub fn next_try(&self) -> Option<Instant> {
         self.backoffs.first().map(|(until, _)| *until)
     }
 
-    /// Fails all partitions that no task is opening with `code`. Returns their number.
+    /// Fails all partitions that are queued or backing off with `code`. Returns their number.
     pub fn fail_queued(&mut self, code: ErrorCode) -> usize {
         let queued = std::mem::take(&mut self.queued).into_values();
         let backoffs = std::mem::take(&mut self.backoffs).into_iter().map(|(_, key)| key);

@@ -10,6 +10,7 @@
 //! Every replica's log is open in any role, so a follower becomes the leader without I/O. A removed log may
 //! still be in use by a group commit or an opening task. The reply to the removal waits until it is not.
 
+use super::corrupt_logs::Stage;
 use super::messages::{AssignReplica, RemoveReplica, Role};
 use super::open_log::OpenLogError;
 use super::open_queue;
@@ -22,6 +23,7 @@ use model::time::Duration;
 use protocol::ErrorCode;
 use runtime::{Event, OfflineReason, Runtime};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use tokio::sync::oneshot;
 use tracing::{error, warn};
 
@@ -47,7 +49,12 @@ impl<R: Runtime> Shard<R> {
                 "{key} is assigned before its removal has completed"
             );
             self.others.unopened.insert(key);
+            let was_lost = self.open_queue.get(key).is_some_and(|pending| pending.is_lost);
+            let is_elected = was_lost && matches!(assignment.role, Role::Leader(_));
             self.open_queue.enqueue(assignment);
+            if is_elected {
+                self.repair_as_leader(key);
+            }
         }
     }
 
@@ -91,11 +98,6 @@ impl<R: Runtime> Shard<R> {
             return pending.reply(Err(ErrorCode::KafkaStorageError));
         }
         let topic = pending.topic.clone();
-        if let Err(OpenLogError::Incomplete(_, end)) = result
-            && !self.pending_removals.contains_key(&key)
-        {
-            self.open_queue.incomplete.insert(key, end);
-        }
         match result {
             Ok(opened) => {
                 report_recovery(&self.rt, key, &opened.log, &opened.recovered);
@@ -127,12 +129,9 @@ impl<R: Runtime> Shard<R> {
                 self.update_fetcher(key);
                 pending.reply(Ok(()));
             }
-            Err(
-                OpenLogError::NoSpace(_)
-                | OpenLogError::Corrupt(_)
-                | OpenLogError::Incomplete(..)
-                | OpenLogError::Unreadable(_),
-            ) if self.pending_removals.contains_key(&key) => {
+            Err(OpenLogError::NoSpace(_) | OpenLogError::Corrupt(..) | OpenLogError::Unreadable(_))
+                if self.pending_removals.contains_key(&key) =>
+            {
                 pending.reply(Err(ErrorCode::NotLeaderOrFollower));
             }
             Err(OpenLogError::NoSpace(error)) => {
@@ -143,50 +142,48 @@ impl<R: Runtime> Shard<R> {
                 pending.reply(Ok(()));
                 self.open_queue.retry_later(key, pending, self.rt.now());
             }
-            Err(OpenLogError::Corrupt(error) | OpenLogError::Incomplete(error, _))
-                if pending.has_others && self.others.corruption.report_unopenable(key) =>
-            {
-                error!(%topic, partition = %key.index, error, "cannot open a corrupt log; trying to repair it from other replicas");
-                self.corrupt.insert(key);
+            Err(OpenLogError::Corrupt(error, prefix)) => {
+                error!(%topic, partition = %key.index, error, valid_up_to = %prefix.end(), "cannot open a corrupt log. It is repaired \
+                 as soon as a complete replica leads. If there is none, run `tidemark cluster elect-leaders --unclean` to \
+                 continue from the most complete replica, or stop this node and run `tidemark log salvage`");
+                let corrupt = self.corrupt.entry(key).or_default();
+                (corrupt.stage, corrupt.retries_until) = (Stage::Closed(Arc::from(prefix)), None);
+                self.others.corruption.wake();
                 pending.reply(Ok(()));
+                self.open_queue.suspend(key, pending);
             }
-            Err(OpenLogError::Unreadable(error)) if pending.has_others && self.report_unreadable(key) => {
-                warn!(%topic, partition = %key.index, error, "cannot read a log; retrying, then trying to repair it from other replicas");
-                self.corrupt.insert(key);
+            Err(OpenLogError::Unreadable(error)) => {
+                if self.corrupt.entry(key).or_default().read_failed(self.rt.now()) {
+                    warn!(%topic, partition = %key.index, %error, "cannot read a log; retrying, then treating it as corrupt");
+                    self.others.corruption.wake();
+                }
                 pending.reply(Ok(()));
                 self.open_queue.retry_later(key, pending, self.rt.now());
             }
-            Err(error) => {
-                error!(%topic, partition = %key.index, %error, "a log can't be opened");
-                self.fail_dir(match error {
-                    OpenLogError::Corrupt(_) | OpenLogError::Incomplete(..) => OfflineReason::Damaged,
-                    OpenLogError::Unreadable(_) => OfflineReason::Unreadable,
-                    OpenLogError::NoSpace(_) | OpenLogError::Failed(_) => OfflineReason::WriteFailed,
-                });
+            Err(OpenLogError::Failed(error)) => {
+                error!(%topic, partition = %key.index, error, "a log can't be opened");
+                self.fail_dir(OfflineReason::WriteFailed);
                 pending.reply(Err(ErrorCode::KafkaStorageError));
             }
         }
     }
 
-    /// Reports an unreadable log, unless it is already reported. Returns false if the report was not queued.
-    fn report_unreadable(&self, key: PartitionKey) -> bool {
-        self.corrupt.contains(&key) || self.others.corruption.report_unreadable(key)
-    }
-
     /// Removes a partition and fails its delayed requests. The reply is sent once its files are unused.
     pub(crate) fn remove_replica(&mut self, removal: RemoveReplica) {
-        let RemoveReplica { partition: key, done } = removal;
+        let RemoveReplica { partition: key, is_corrupt, done } = removal;
         if self.dir_failure.has_failed() {
             let _ = done.send(Err(ErrorCode::KafkaStorageError));
             return;
         }
         self.open_queue.cancel(key);
         self.others.unopened.remove(key);
-        self.open_queue.incomplete.remove(&key);
+        match self.close_corrupt(key).filter(|_| is_corrupt) {
+            Some(closed) => self.corrupt.insert(key, closed),
+            None => self.corrupt.remove(&key),
+        };
         let removed = self.partitions.remove(&key);
         removed.iter().for_each(|partition| self.background_writes.remove(&partition.write_progress));
         self.open_files.remove(key, removed.and_then(|partition| partition.file_age));
-        self.corrupt.remove(&key);
         self.log_starts.cancel(key);
         self.flushes.remove(key);
         self.cleaning.cancel(key);
@@ -195,15 +192,6 @@ impl<R: Runtime> Shard<R> {
         self.tail.remove(key);
         let before = self.pending_removals.insert(key, done);
         assert!(before.is_none(), "{key} is removed twice");
-    }
-
-    /// Whether a log is known to be corrupt. With `is_new`, first records the corruption if the log is still
-    /// open here.
-    pub(crate) fn is_corrupt(&mut self, key: PartitionKey, is_new: bool) -> bool {
-        if is_new && self.partitions.contains_key(&key) {
-            self.corrupt.insert(key);
-        }
-        self.corrupt.contains(&key)
     }
 
     /// Replies to the removals whose files are no longer in use. After a log directory failure, fails all of

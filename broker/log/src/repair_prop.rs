@@ -1,0 +1,125 @@
+//! Tests the repair of a log with one defect, also with a power loss at any disk operation.
+
+use super::*;
+use crate::memory_disk::{MemoryDisk, finish, run};
+use crate::recovery_tests::{append, batch, check_records, open, point};
+use proptest::prelude::*;
+use proptest::sample::Index;
+
+/// Number of batches in a full segment. Each has one record.
+const FULL: i64 = 3;
+const DIR: &str = "t-0";
+
+fn segment(offset: i64) -> String {
+    format!("{DIR}/{:020}.log", offset / FULL * FULL)
+}
+
+fn written(count: i64) -> MemoryDisk {
+    let disk = MemoryDisk::default();
+    let mut log = open(&disk, point(0));
+    append(&mut log, count as usize);
+    finish(log.close()).unwrap();
+    disk
+}
+
+fn find(disk: &MemoryDisk, damage: Damage, count: i64) -> ValidPrefix {
+    finish(ValidPrefix::find(disk, Path::new(DIR), damage, &point(count))).unwrap()
+}
+
+/// Repairs the log, checks its records, and returns its end offset.
+fn repaired_end(disk: &MemoryDisk, prefix: &ValidPrefix, count: i64) -> i64 {
+    finish(prefix.set_rest_aside(disk, Path::new(DIR))).unwrap();
+    let log = open(disk, prefix.recovery(point(count)));
+    check_records(&log);
+    let latest = LeaderEpoch(i32::MAX);
+    assert_eq!((log.end().0, log.records_up_to(latest)), (prefix.end(), prefix.records_up_to(latest)));
+    log.end().0.0
+}
+
+fn contents(disk: &MemoryDisk, suffixes: &[&str]) -> Vec<Vec<u8>> {
+    let paths = disk.paths().into_iter().filter(|path| suffixes.iter().any(|it| path.ends_with(it)));
+    paths.map(|path| disk.content(path).unwrap()).collect()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+
+    /// The base offset and the leader epoch are excluded, because the checksum does not cover them.
+    #[test]
+    fn repair_keeps_the_batches_before_a_changed_byte_and_deletes_none_after_it(
+        victim in 0..10i64,
+        following in 0..8i64,
+        at in any::<Index>(),
+        flipped in 1..=255u8,
+        is_located in any::<bool>(),
+        crash in prop::option::of((0..40u64, any::<u64>())),
+    ) {
+        let (count, len) = (victim + 1 + following, batch(0).head.len());
+        let disk = written(count);
+        let covered: Vec<usize> = (8..12).chain(16..len).collect();
+        let mut content = disk.content(segment(victim)).unwrap();
+        content[(victim % FULL) as usize * len + at.get(&covered)] ^= flipped;
+        disk.put(segment(victim), &content);
+        let (paths, before) = (disk.paths(), contents(&disk, &[".log"]).concat());
+
+        let damage = if is_located { Damage::Segment(Offset(victim)) } else { Damage::AnyFile };
+        let mut prefix = find(&disk, damage, count);
+        prop_assert_eq!((disk.paths(), prefix.rest_bytes()), (paths, (count - victim) as u64 * len as u64));
+        if let Some((operations, seed)) = crash {
+            disk.stop_after(Some(operations));
+            let _ = run(prefix.set_rest_aside(&disk, Path::new(DIR)));
+            disk.stop_after(None);
+            disk.power_loss(seed);
+            prefix = find(&disk, damage, count);
+        }
+        prop_assert_eq!(repaired_end(&disk, &prefix, count), victim);
+        let kept = contents(&disk, &[".log", ".corrupt"]);
+        for batch in before.chunks(len) {
+            prop_assert!(kept.iter().any(|file| file.chunks(len).any(|it| it == batch)));
+        }
+    }
+}
+
+#[test]
+fn batch_with_a_raised_offset_or_epoch_is_not_part_of_the_prefix() {
+    for byte in [7, 14] {
+        let (disk, len) = (written(8), batch(0).head.len());
+        let mut content = disk.content(segment(4)).unwrap();
+        content[len + byte] ^= 1;
+        disk.put(segment(4), &content);
+        assert_eq!(repaired_end(&disk, &find(&disk, Damage::Segment(Offset(3)), 8), 8), 4, "byte {byte}");
+    }
+}
+
+#[test]
+fn prefix_ends_before_a_missing_or_unreadable_segment() {
+    for is_missing in [false, true] {
+        let disk = written(11);
+        if is_missing {
+            disk.delete(segment(3))
+        } else {
+            disk.make_unreadable(segment(3))
+        }
+        assert_eq!(repaired_end(&disk, &find(&disk, Damage::Segment(Offset(3)), 11), 11), 3);
+    }
+}
+
+#[test]
+fn corrupt_index_costs_no_record() {
+    let disk = written(11);
+    let index = segment(3).replace(".log", ".index");
+    disk.put(&index, &[0xff; 8]);
+    let prefix = find(&disk, Damage::in_file(Path::new(&index)), 11);
+    assert_eq!((repaired_end(&disk, &prefix, 11), contents(&disk, &[".corrupt"]).len()), (11, 0));
+    assert_ne!(disk.content(&index), Some(vec![0xff; 8]));
+}
+
+#[test]
+fn second_repair_keeps_the_files_of_the_first() {
+    let disk = written(2);
+    for repairs in 1..3 {
+        assert_eq!(repaired_end(&disk, &find(&disk, Damage::Whole, 2), 2), 0);
+        assert_eq!(contents(&disk, &[".corrupt"]).len(), repairs);
+        append(&mut open(&disk, point(0)), 2);
+    }
+}
