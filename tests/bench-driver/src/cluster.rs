@@ -165,7 +165,7 @@ impl Cluster {
     }
 
     /// Waits until all nodes have joined, and creates partitions.
-    fn ready(&self, partitions: u64, replicas: u64, programs: &Programs) -> Result<(), String> {
+    pub(super) fn ready(&self, partitions: u64, replicas: u64, programs: &Programs) -> Result<(), String> {
         let topics = partitions.div_ceil(TOPIC_PARTITIONS);
         let each = partitions.checked_div(topics).unwrap_or(1);
         let (topics, each, replicas) = (topics.to_string(), each.to_string(), replicas.to_string());
@@ -282,6 +282,10 @@ impl Cluster {
     /// The log directory of the first node.
     pub(super) fn log_dir(&self) -> PathBuf {
         self.nodes[0].log_dir()
+    }
+
+    pub(super) fn node(&mut self, index: usize) -> &mut Broker {
+        &mut self.nodes[index]
     }
 
     pub(super) fn controllers(&self) -> &[Broker] {

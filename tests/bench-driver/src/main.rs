@@ -15,8 +15,8 @@
 //! A pair is discarded if other processes used more than a tenth of a core, unless too few pairs would
 //! remain. The paired rows are only printed.
 //!
-//! The groups `security`, `registry`, `console`, `consumer-groups` and `share-groups` each have their own
-//! module and page. The group `builds` compares two Tidemark binaries.
+//! The groups `security`, `registry`, `console`, `consumer-groups`, `share-groups` and `recovery` each have
+//! their own module and page. The group `builds` compares two Tidemark binaries.
 
 // The benchmarks use real processes, files, sockets and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -35,6 +35,7 @@ mod kafka;
 mod machine;
 mod options;
 mod page;
+mod recovery;
 mod registry;
 mod report;
 mod restart;
@@ -113,6 +114,7 @@ fn run(args: &[String]) -> Outcome {
         .and_then(|()| console::measure(&options, &programs))
         .and_then(|()| consumer_groups::measure(&options, &programs))
         .and_then(|()| share_groups::measure(&options, &programs))
+        .and_then(|()| recovery::measure(&options, &programs))
         .and_then(|()| builds::measure(&options, &programs))
         .and_then(|()| measure_paired_rows(&options, &programs, &mut results));
     let _ = std::fs::remove_dir_all(&programs.scratch);

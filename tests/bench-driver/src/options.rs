@@ -1,9 +1,9 @@
 //! The command line of `cargo xtask bench`, and the rows that it selects.
 
-use super::comparison;
 use super::page::Page;
 use super::rows::{ROWS, Row};
 use super::workloads::{Case, Kind, Library, System, WORKLOADS, Workload};
+use super::{comparison, recovery};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{ArgAction, Parser};
 use std::num::NonZeroUsize;
@@ -41,7 +41,7 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 #[command(bin_name = "cargo xtask bench", no_binary_name = true, args_override_self = true)]
 pub(super) struct Options {
     /// Rows or groups to measure, by default all but comparison, security, registry, console,
-    /// consumer-groups, share-groups and builds. sync-many and inline-write must stand alone
+    /// consumer-groups, share-groups, recovery and builds. sync-many and inline-write must stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
     /// Number of pairs for the comparison and every paired row, and of runs for every workload
@@ -56,10 +56,13 @@ pub(super) struct Options {
     /// Systems to measure, separated by commas
     #[arg(long, action = ArgAction::Set, value_delimiter = ',')]
     systems: Vec<System>,
-    /// Partition counts of the comparison and the workloads, separated by commas
+    /// Partition counts of the comparison and the workloads, separated by commas. recovery uses the first
     #[arg(long, value_name = "N", action = ArgAction::Set, value_delimiter = ',')]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     partitions: Vec<u64>,
+    /// The data of a node in cold-restart and corrupt-journal
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
+    pub(super) megabytes: Option<u64>,
     /// Run the comparison and the workloads only on one node, or only on three
     #[arg(long, value_parser = PossibleValuesParser::new(["1", "3"]).try_map(|word| word.parse::<usize>()))]
     nodes: Option<usize>,
@@ -93,6 +96,8 @@ fn names() -> PossibleValuesParser {
     let rows = WORKLOADS.iter().map(|workload| workload.name).chain(ROWS.iter().map(|row| row.name));
     let groups = [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS]
         .into_iter()
+        .chain([recovery::NAME])
+        .chain(recovery::ROWS)
         .chain(Page::WORKLOADS.map(Page::name));
     let compared = [comparison::NAME].into_iter().chain(comparison::rows::ROWS.iter().map(|row| row.name));
     PossibleValuesParser::new(compared.chain(groups).chain(rows).chain(DISK_COSTS))
@@ -235,6 +240,23 @@ impl Options {
 
     pub(super) fn selects_share_groups(&self) -> bool {
         self.has_name(SHARE_GROUPS)
+    }
+
+    /// Whether a row of the group `recovery` is selected. They run only if they or the group are named.
+    pub(super) fn selects_recovery(&self, row: &str) -> bool {
+        self.has_name(recovery::NAME) || self.has_name(row)
+    }
+
+    /// The partition count for a row that has only one.
+    pub(super) fn partition_count(&self) -> Option<u64> {
+        self.partitions.first().copied()
+    }
+
+    pub(super) fn publishes_recovery(&self) -> bool {
+        let has_default_sizes = self.partitions.is_empty() && self.megabytes.is_none();
+        self.publishes_rows()
+            && has_default_sizes
+            && recovery::ROWS.iter().all(|row| self.selects_recovery(row))
     }
 
     pub(super) fn selects_builds(&self) -> bool {

@@ -11,7 +11,7 @@ use serde_json::json;
 use std::time::{Duration, Instant};
 
 /// The maximum partitions per topic, because controllers limit the size of one request.
-const TOPIC_PARTITIONS: u64 = 1000;
+pub(super) const TOPIC_PARTITIONS: u64 = 1000;
 /// Both brokers checkpoint their recovery points every minute. The JIT compiler has also finished by then.
 const SETTLE_TIME: Duration = Duration::from_secs(65);
 
@@ -91,21 +91,30 @@ pub(super) struct Node {
 }
 
 impl Node {
+    /// A node whose partitions do not exist yet.
+    pub(super) fn new(broker: Broker, partitions: u64) -> Node {
+        let topics = partitions.div_ceil(TOPIC_PARTITIONS).max(1);
+        Node { broker, topics, each: partitions / topics }
+    }
+
+    pub(super) fn topics(&self) -> u64 {
+        self.topics
+    }
+
     /// Creates the partitions on a broker, and writes one small record to each.
     pub(super) fn with_partitions(
         broker: Broker,
         partitions: u64,
         programs: &Programs,
     ) -> Result<Node, String> {
-        let topics = partitions.div_ceil(TOPIC_PARTITIONS).max(1);
-        let node = Node { broker, topics, each: partitions / topics };
+        let node = Node::new(broker, partitions);
         node.fill(programs, node.each, 100)?;
         Ok(node)
     }
 
     /// Creates the topics, and produces `count` messages of `size` bytes to each, round-robin over its
     /// partitions.
-    fn fill(&self, programs: &Programs, count: u64, size: u64) -> Result<(), String> {
+    pub(super) fn fill(&self, programs: &Programs, count: u64, size: u64) -> Result<(), String> {
         let Node { topics, each, .. } = *self;
         self.generate("ready", &[("topics", topics), ("partitions", each)], programs)?;
         let (addr, each) = (self.broker.addr().to_string(), each.to_string());

@@ -14,8 +14,8 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-/// The limit on open files of `many-partitions`.
-const OPEN_FILES_MAX: u64 = 20_000;
+/// The limit on open files of the rows with many partitions.
+pub(super) const OPEN_FILES_MAX: u64 = 20_000;
 /// The time that idle brokers get to finish their background work, and then the duration of the measurement.
 const IDLE_SECONDS: u64 = 10;
 /// The counter that a controller increments for each broker that it fences.
@@ -45,29 +45,31 @@ fn brokers(case: Case, system: System, idle_seconds: u64, programs: &Programs) -
     let mut sample = cluster.generate("idle", &[("seconds", &idle_seconds.to_string())], programs)?;
     // No broker has exited, so every fenced broker was alive.
     cluster.check()?;
-    let fenced = cluster.controllers().iter().map(|controller| fenced_by(controller.addr()));
+    let fenced = cluster.controllers().iter().map(|controller| metric_sum(controller.addr(), FENCED_METRIC));
     sample.0["fenced"] = json!(fenced.sum::<Result<f64, String>>()?);
     sample.0["threads"] = json!(Usage::of(&cluster.pids())?.threads);
     Ok(sample)
 }
 
-/// The number of brokers that a controller has fenced since its start.
-fn fenced_by(controller: SocketAddr) -> Result<f64, String> {
+/// The sum of a node's metric over all its labels.
+pub(super) fn metric_sum(node: SocketAddr, name: &str) -> Result<f64, String> {
     let scrape = || {
-        let mut stream = TcpStream::connect_timeout(&controller, METRICS_TIMEOUT)?;
+        let mut stream = TcpStream::connect_timeout(&node, METRICS_TIMEOUT)?;
         stream.set_read_timeout(Some(METRICS_TIMEOUT))?;
-        let request = format!("GET /metrics HTTP/1.1\r\nHost: {controller}\r\nConnection: close\r\n\r\n");
+        let request = format!("GET /metrics HTTP/1.1\r\nHost: {node}\r\nConnection: close\r\n\r\n");
         stream.write_all(request.as_bytes())?;
         let mut response = String::new();
         stream.read_to_string(&mut response).map(|_| response)
     };
-    let response = scrape().map_err(|why| format!("the metrics of {controller}: {why}"))?;
-    metric_value(&response, FENCED_METRIC).ok_or_else(|| format!("{controller} has no {FENCED_METRIC}"))
+    let response = scrape().map_err(|why| format!("the metrics of {node}: {why}"))?;
+    metric_value(&response, name).ok_or_else(|| format!("{node} has no {name}"))
 }
 
-/// The value of a metric without labels, in Prometheus's text format.
+/// The sum of a metric's samples, in Prometheus's text format.
 fn metric_value(text: &str, name: &str) -> Option<f64> {
-    text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.trim().parse().ok())
+    let samples = text.lines().filter_map(|line| line.strip_prefix(name));
+    let samples = samples.filter(|rest| rest.starts_with([' ', '{']));
+    samples.filter_map(|rest| rest.rsplit(' ').next()?.parse().ok()).reduce(|sum: f64, value| sum + value)
 }
 
 fn many_partitions(

@@ -1,4 +1,4 @@
-//! Reads the CPU time, threads and memory of processes from `/proc`.
+//! Reads the CPU time, threads, memory and I/O of processes from `/proc`.
 
 use std::fs;
 
@@ -26,6 +26,11 @@ impl Usage {
 /// The peak resident bytes of a process.
 pub(super) fn resident_peak(pid: u32) -> Result<u64, String> {
     read(pid, "status", parse_peak)
+}
+
+/// The bytes that a process has read from block devices, including readahead.
+pub(super) fn device_bytes_read(pid: u32) -> Result<u64, String> {
+    read(pid, "io", |io| io.lines().find_map(|line| line.strip_prefix("read_bytes: ")?.parse().ok()))
 }
 
 fn read<T>(pid: u32, file: &str, parse: fn(&str) -> Option<T>) -> Result<T, String> {
