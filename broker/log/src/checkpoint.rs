@@ -62,7 +62,11 @@ pub async fn replace<D: Disk>(disk: &D, dir: &Path, name: &str, content: Bytes) 
         }
     };
     file.sync().await.map_err(non_retriable)?;
-    disk.rename(&temporary, &dir.join(name)).await.map_err(non_retriable)?;
+    if let Err(error) = disk.rename(&temporary, &dir.join(name)).await {
+        // A rename can need space too. It has then changed nothing.
+        let _ = disk.remove_file(&temporary).await;
+        return Err(error);
+    }
     disk.sync_dir(dir).await.map_err(non_retriable)
 }
 

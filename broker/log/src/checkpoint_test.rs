@@ -69,3 +69,15 @@ fn replace_after_failed_fsync_is_durable() {
     disk.power_loss(0);
     assert_eq!(disk.content("x").unwrap(), b"kept");
 }
+
+#[test]
+fn rename_without_space_changes_nothing_and_can_be_retried() {
+    let disk = MemoryDisk::default();
+    let write = |content: &'static str| finish(replace(&disk, Path::new(""), "x", Bytes::from(content)));
+    write("old").unwrap();
+    disk.fail_renames(1);
+    assert_eq!(write("new").unwrap_err().kind, DiskErrorKind::NoSpace);
+    assert_eq!((disk.paths(), disk.content("x").unwrap()), (vec!["x".to_owned()], b"old".to_vec()));
+    write("new").unwrap();
+    assert_eq!(disk.content("x").unwrap(), b"new");
+}

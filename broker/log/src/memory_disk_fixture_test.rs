@@ -101,6 +101,7 @@ struct State {
     fail_syncs: u64,
     fail_writes: u64,
     fail_removals: u64,
+    fail_renames: u64,
     operations: u64,
     sync_calls: u64,
     bytes_read: u64,
@@ -301,6 +302,7 @@ impl MemoryDisk {
         state.fail_syncs = 0;
         state.fail_writes = 0;
         state.fail_removals = 0;
+        state.fail_renames = 0;
     }
 
     /// Blocks every operation after the next `operations`. `None` removes the limit, and blocked operations
@@ -337,6 +339,11 @@ impl MemoryDisk {
     /// Fails the next removals of files.
     pub(crate) fn fail_removals(&self, count: u64) {
         self.state().fail_removals = count;
+    }
+
+    /// Fails the next renames for lack of space.
+    pub(crate) fn fail_renames(&self, count: u64) {
+        self.state().fail_renames = count;
     }
 
     /// The number of `sync` and `sync_many` calls so far.
@@ -470,6 +477,10 @@ impl Disk for MemoryDisk {
         let Some(node) = state.visible.get(from).copied() else {
             return Err(error(DiskErrorKind::NotFound, "rename", from));
         };
+        if state.fail_renames > 0 {
+            state.fail_renames -= 1;
+            return Err(error(DiskErrorKind::NoSpace, "rename", from));
+        }
         state.set_names(vec![(from.to_owned(), None), (to.to_owned(), Some(node))]);
         Ok(())
     }
