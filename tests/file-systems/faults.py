@@ -1,35 +1,21 @@
-"""Injects faults into the ext4 file system of a running broker. Needs Linux and root."""
+"""Drives one broker on ext4 into states that the faults of `chaos.py` rarely reach. Needs Linux and root."""
 
 import argparse
 import contextlib
 import resource
 import signal
-import struct
 import sys
 import time
-import urllib.request
 from pathlib import Path
 
-from node import Node, node_on_ext4
-from wire import (
-    HOST,
-    KAFKA_STORAGE_ERROR,
-    TIMEOUT_SECONDS,
-    TOPIC,
-    BatchTemplate,
-    Connection,
-)
+from node import SMALL_FILES, UNBUFFERED, Node, buffered, node_on_ext4
+from segment_files import acknowledged_but_not_in_segments, segment_sizes, segments
+from wire import KAFKA_STORAGE_ERROR, BatchTemplate, Connection
 from workload import PARTITIONS, Ledger, Producer, producer_for, wait_for_end_offset
 
 DISK_MEBIBYTES = 512
-SMALL_FILES = ["tidemark.journal.bytes=8388608", "log.segment.bytes=1048576"]
-UNBUFFERED = ["tidemark.write.buffer.bytes=0"]
 # A shard buffers appends once it has had them for about a quarter of a second.
 SECONDS_UNTIL_BUFFERED = 0.4
-
-
-def buffered(mebibytes: int) -> list[str]:
-    return ["tidemark.write.buffer.min.rate=0", f"tidemark.write.buffer.bytes={mebibytes << 20}"]
 
 
 def start_with_topic(node: Node, ledger: Ledger, settings: list[str]) -> None:
@@ -37,30 +23,6 @@ def start_with_topic(node: Node, ledger: Ledger, settings: list[str]) -> None:
     with Connection(node.port) as connection:
         connection.create_topic(PARTITIONS)
     ledger.check(node.port)
-
-
-def segments(node: Node, partition: int | str = "*") -> list[Path]:
-    return sorted(node.data.glob(f"{TOPIC}-{partition}/*.log"))
-
-
-def segment_sizes(node: Node) -> dict[Path, int]:
-    return {segment: segment.stat().st_size for segment in segments(node)}
-
-
-def acknowledged_but_not_in_segments(node: Node, ledger: Ledger) -> int:
-    """Counts the acknowledged records after the last complete batch of each partition's files."""
-    count = 0
-    for partition, required in enumerate(ledger.required):
-        last = segments(node, partition)[-1]
-        data, position, end = last.read_bytes(), 0, int(last.stem)
-        while position + 12 <= len(data):
-            offset, length = struct.unpack_from(">qi", data, position)
-            position += 12 + length
-            if offset != end or length <= 0 or position > len(data):
-                break
-            end += 1
-        count += sum(offset >= end for offset in required)
-    return count
 
 
 def journal_files(node: Node) -> set[tuple[int, str]]:
@@ -127,37 +89,6 @@ def power_cuts(node: Node, ledger: Ledger, rounds: int) -> None:
     assert reused_files and rolls >= rounds, "the load was too small to reuse journal files and to roll segments"
 
 
-def frozen(node: Node, ledger: Ledger) -> None:
-    """While the file system is frozen, only produce requests wait."""
-    start_with_topic(node, ledger, UNBUFFERED)
-    freeze_under_load(node, ledger)
-    assert node.terminate() == 0
-    node.start(buffered(8))
-    ledger.check(node.port)
-    freeze_under_load(node, ledger)
-
-
-def freeze_under_load(node: Node, ledger: Ledger) -> None:
-    with producer_for(ledger, node.port) as producer:
-        producer.run_for(SECONDS_UNTIL_BUFFERED, batches=10)
-        producer.drain()
-        with node.disk.frozen():
-            for partition in [*range(PARTITIONS)] * 2:
-                producer.send(partition, small=True)
-            assert not producer.receive(0.3), "a produce request got a response while the file system was frozen"
-            with Connection(node.port) as connection:
-                assert connection.api_versions_error() == 0
-                assert connection.metadata_has_topic()
-            direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-            with direct.open(f"http://{HOST}:{node.port}/health", timeout=TIMEOUT_SECONDS) as response:
-                assert response.status == 200
-            ledger.check(node.port)
-            assert not producer.receive(0), "a produce request got a response while the file system was frozen"
-        producer.drain()
-        assert not producer.errors, f"produce requests got these error codes: {dict(producer.errors)}"
-    ledger.check(node.port)
-
-
 def fill_under_load(node: Node, producer: Producer) -> None:
     """Fills the disk while the broker buffers appends, and keeps it full until the broker rejects them."""
     producer.run_for(SECONDS_UNTIL_BUFFERED, batches=10)
@@ -174,7 +105,8 @@ def fill_under_load(node: Node, producer: Producer) -> None:
 
 def full_disk(node: Node, ledger: Ledger) -> None:
     """Another program fills the disk, so that the broker cannot write appends that it has acknowledged."""
-    settings = SMALL_FILES + buffered(8)
+    # With a reserve, the broker would write its buffers.
+    settings = [*SMALL_FILES, *buffered(8), "tidemark.disk.reserve.bytes=0"]
     start_with_topic(node, ledger, settings)
     with producer_for(ledger, node.port) as producer:
         fill_under_load(node, producer)
@@ -220,47 +152,24 @@ def many_shards(node: Node) -> None:
     assert "too many" not in node.output.read_text().lower(), "the broker ran out of descriptors"
 
 
-def no_descriptors(node: Node, ledger: Ledger) -> None:
-    """For a while the broker cannot open any file, although it keeps to its limit."""
-    start_with_topic(node, ledger, SMALL_FILES + buffered(8))
-    limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
-    with producer_for(ledger, node.port) as producer:
-        # The short periods often begin between the creation of a file and the fsync of its directory.
-        for seconds in [0.01] * 20 + [0.5]:
-            producer.run_for(0.02)
-            resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (0, limits[1]))
-            end = time.monotonic() + seconds
-            while time.monotonic() < end:
-                producer.step()
-            resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
-        producer.run_for(0, batches=10)
-        producer.drain()
-    ledger.check(node.port)
-    assert "disk is full" not in node.output.read_text(), "the broker names the wrong cause"
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("fault", choices=["power-cuts", "frozen", "full-disk", "many-shards", "no-descriptors"])
+    parser.add_argument("fault", choices=["power-cuts", "full-disk", "many-shards"])
     parser.add_argument("--binary", type=Path, required=True)
     parser.add_argument("--port", type=int, required=True)
     parser.add_argument("--rounds", type=int, default=12, help="the number of power cuts and kills")
     parser.add_argument("--seed", type=int, default=0, help="chooses the batches, but not the timing")
     args = parser.parse_args()
-    # Thaws the file system and kills the broker also after SIGTERM.
+    # Unmounts the file system and kills the broker also after SIGTERM.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     ledger = Ledger(args.seed)
     with node_on_ext4(args.binary, args.port, max(DISK_MEBIBYTES, 32 * args.rounds)) as node:
         if args.fault == "power-cuts":
             power_cuts(node, ledger, args.rounds)
-        elif args.fault == "frozen":
-            frozen(node, ledger)
         elif args.fault == "full-disk":
             full_disk(node, ledger)
-        elif args.fault == "many-shards":
-            many_shards(node)
         else:
-            no_descriptors(node, ledger)
+            many_shards(node)
 
 
 if __name__ == "__main__":

@@ -1,14 +1,24 @@
 """Runs the broker under test on a loop mount."""
 
 import contextlib
+import resource
+import signal
 import subprocess
 import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from loop_mount import LoopMount, private_ext4
+from loop_mount import LIBC, LoopMount, private_ext4
 from wire import HOST, TIMEOUT_SECONDS, Connection
+
+PR_SET_PDEATHSIG = 1
+SMALL_FILES = ["tidemark.journal.bytes=8388608", "log.segment.bytes=1048576"]
+UNBUFFERED = ["tidemark.write.buffer.bytes=0"]
+
+
+def buffered(mebibytes: int) -> list[str]:
+    return ["tidemark.write.buffer.min.rate=0", f"tidemark.write.buffer.bytes={mebibytes << 20}"]
 
 
 class Node:
@@ -22,14 +32,28 @@ class Node:
         # Not on the file system under test.
         self.output = disk.path.with_name("output")
 
-    def start(self, settings: list[str], shards: int = 2) -> None:
-        """Returns when the broker responds."""
+    def arguments(self, settings: list[str]) -> list[str]:
+        settings = [f"listeners=PLAINTEXT://{HOST}:{self.port}", f"log.dirs={self.data}", *settings]
+        return [word for setting in settings for word in ("--set", setting)]
+
+    def spawn(self, settings: list[str], shards: int, files_max: int | None = None) -> None:
+        """Starts the process, which ends with this one at the latest."""
+
+        def prepare() -> None:
+            LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+            if files_max:
+                resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+
         # With two workers, a write that blocks a worker is noticed on a machine of any size.
         environment = {"TOKIO_WORKER_THREADS": "2"}
-        settings = [f"listeners=PLAINTEXT://{HOST}:{self.port}", f"log.dirs={self.data}", f"tidemark.shards={shards}", *settings]
-        command = [str(self.binary), *(word for setting in settings for word in ("--set", setting))]
+        command = [str(self.binary), *self.arguments([f"tidemark.shards={shards}", *settings])]
         with self.output.open("ab") as output:
-            self.process = subprocess.Popen(command, stdout=output, stderr=output, env=environment)
+            # The scripts have one thread, so `preexec_fn` is safe.
+            self.process = subprocess.Popen(command, stdout=output, stderr=output, env=environment, preexec_fn=prepare)  # noqa: PLW1509
+
+    def start(self, settings: list[str], shards: int = 2) -> None:
+        """Returns when the broker responds."""
+        self.spawn(settings, shards)
         deadline = time.monotonic() + TIMEOUT_SECONDS
         while True:
             with contextlib.suppress(ConnectionError), Connection(self.port) as connection:
@@ -53,7 +77,13 @@ class Node:
 
     def lose_power(self) -> None:
         """Leaves the data directory as the broker would find it after a power loss and a reboot."""
+        # With the signal pending, the broker cannot act on an fsync that the cut interrupts.
+        self.process.kill()
         self.disk.cut_power()
+        self.reboot()
+
+    def reboot(self) -> None:
+        """Kills the broker, and mounts its file system again."""
         self.kill()
         self.disk.remount()
         # This file has the kernel's boot id. A reboot would change the id.

@@ -5,7 +5,8 @@ A test therefore knows exactly which responses had arrived when it injected a fa
 
 import socket
 import struct
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from typing import NamedTuple, TypeVar
 
 HOST = "127.0.0.1"
 TOPIC = "events"
@@ -14,6 +15,40 @@ TIMEOUT_SECONDS = 30
 KAFKA_STORAGE_ERROR = 56
 # The bytes before a batch's CRC, which the broker sets: the base offset, length, leader epoch and magic.
 BATCH_PREFIX_BYTES = 17
+
+T = TypeVar("T")
+
+
+class UnavailableError(AssertionError):
+    """The broker does not serve the request now."""
+
+
+class Partition(NamedTuple):
+    error: int
+    leader: int
+    replicas: list[int]
+    isr: list[int]
+    offline: list[int]
+
+
+class Reader:
+    """Decodes a response from its start."""
+
+    def __init__(self, data: bytes) -> None:
+        self.data, self.position = data, 0
+
+    def take(self, length: int) -> bytes:
+        self.position += length
+        return self.data[self.position - length : self.position]
+
+    def number(self, length: int = 4) -> int:
+        return int.from_bytes(self.take(length), "big", signed=True)
+
+    def string(self) -> bytes:
+        return self.take(max(0, self.number(2)))
+
+    def array(self, item: Callable[[], T]) -> list[T]:
+        return [item() for _ in range(self.number())]
 
 
 def string(text: str) -> bytes:
@@ -81,9 +116,9 @@ def serial_of(batch: bytes) -> int:
 
 
 class Connection(socket.socket):
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, timeout: float = TIMEOUT_SECONDS) -> None:
         super().__init__()
-        self.settimeout(TIMEOUT_SECONDS)
+        self.settimeout(timeout)
         self.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         try:
             self.connect((HOST, port))
@@ -117,8 +152,47 @@ class Connection(socket.socket):
     def metadata_has_topic(self) -> bool:
         return b"\0\0" + string(TOPIC) in self.call(3, 1, array([string(TOPIC)]))
 
-    def create_topic(self, partitions: int) -> None:
-        topic = string(TOPIC) + struct.pack(">ihii", partitions, 1, 0, 0)
+    def partitions(self) -> dict[tuple[str, int], Partition]:
+        """The metadata of all topics."""
+        reader, found = Reader(self.call(3, 5, struct.pack(">ib", -1, 0))), {}
+        # The throttle time, the brokers, the cluster id and the controller.
+        reader.number()
+        reader.array(lambda: (reader.number(), reader.string(), reader.number(), reader.string()))
+        reader.string()
+        reader.number()
+        for _ in range(reader.number()):
+            _, topic, _ = reader.number(2), reader.string().decode(), reader.number(1)
+            for _ in range(reader.number()):
+                error, index, leader = reader.number(2), reader.number(), reader.number()
+                found[topic, index] = Partition(error, leader, *(reader.array(reader.number) for _ in range(3)))
+        return found
+
+    def coordinator_port(self, group: str) -> int:
+        response = self.call(10, 0, string(group))
+        if response[:2] != b"\0\0":
+            raise UnavailableError(f"group {group} has no coordinator: {response!r}")
+        return int.from_bytes(response[-4:], "big")
+
+    def send_commit(self, group: str, partition: int, offset: int) -> None:
+        """Commits as a consumer that is not a member."""
+        no_member = struct.pack(">i", -1) + string("") + struct.pack(">q", -1)
+        self.send_request(8, 2, string(group) + no_member + topic_with([struct.pack(">iq", partition, offset) + string("")]))
+
+    def read_commit(self) -> int:
+        """The error code."""
+        return int.from_bytes(self.read_response()[-2:], "big")
+
+    def committed(self, group: str, partitions: Iterable[int]) -> dict[int, int]:
+        """The committed offset of each partition, or -1."""
+        response = self.call(9, 1, string(group) + topic_with([struct.pack(">i", partition) for partition in partitions]))
+        reader = Reader(response[TOPIC_BYTES - 4 :])
+        rows = reader.array(lambda: (reader.number(), reader.number(8), reader.string(), reader.number(2)))
+        if not rows or any(error for *_, error in rows):
+            raise UnavailableError(f"OffsetFetch of group {group} fails: {rows}")
+        return {partition: offset for partition, offset, *_ in rows}
+
+    def create_topic(self, partitions: int, replicas: int = 1) -> None:
+        topic = string(TOPIC) + struct.pack(">ihii", partitions, replicas, 0, 0)
         response = self.call(19, 2, array([topic]) + struct.pack(">ib", TIMEOUT_SECONDS * 1000, 0))
         assert response.endswith(string(TOPIC) + b"\0\0\xff\xff"), f"CreateTopics failed: {response!r}"
 
@@ -143,16 +217,19 @@ class Connection(socket.socket):
         error, _, offset = struct.unpack_from(">hqq", response, TOPIC_BYTES + 4)
         return None if error else offset
 
-    def batches(self, partition: int, end: int) -> Iterator[bytes]:
-        """Fetches the batches from offset 0 to `end`. Each must have one record."""
-        offset, max_bytes = 0, 4 << 20
+    def batches(self, partition: int, end: int, start: int = 0) -> Iterator[bytes]:
+        """Fetches the batches from `start` to `end`. Each must have one record. A follower serves this version too."""
+        # A response always has its first batch.
+        offset, max_bytes = start, 4 << 20 if end - start > 1 else 1
         while offset < end:
-            wanted = topic_with([struct.pack(">iqi", partition, offset, max_bytes)])
-            response = self.call(1, 4, struct.pack(">iiiib", -1, 1000, 1, max_bytes, 0) + wanted)
-            (error,) = struct.unpack_from(">h", response, TOPIC_BYTES + 8)
-            assert error == 0, f"partition {partition}: a fetch at offset {offset} gets error {error}"
-            # The throttle time, the partition with its offsets, no aborted transactions, and the length.
-            position, first = TOPIC_BYTES + 34, offset
+            wanted = topic_with([struct.pack(">iiqqi", partition, -1, offset, -1, max_bytes)])
+            no_session = struct.pack(">iiiibii", -1, 1000, 1, max_bytes, 0, 0, -1)
+            response = self.call(1, 11, no_session + wanted + array([]) + string(""))
+            (error,) = struct.unpack_from(">h", response, TOPIC_BYTES + 14)
+            if error:
+                raise UnavailableError(f"partition {partition}: a fetch at offset {offset} gets error {error}")
+            # The session, the partition with its offsets, no aborted transactions, no preferred replica, and the length.
+            position, first = TOPIC_BYTES + 52, offset
             while offset < end and position + 12 <= len(response):
                 base, length = struct.unpack_from(">qi", response, position)
                 if position + 12 + length > len(response):
@@ -161,4 +238,5 @@ class Connection(socket.socket):
                 yield response[position : position + 12 + length]
                 position += 12 + length
                 offset += 1
-            assert offset > first, f"partition {partition}: a fetch at offset {offset} is empty, and the end is {end}"
+            if offset == first:
+                raise UnavailableError(f"partition {partition}: a fetch at offset {offset} is empty, and the end is {end}")

@@ -39,6 +39,8 @@ class Ledger:
         self.sent: list[tuple[int, BatchTemplate]] = []
         # For each partition, the serial number at each offset that was acknowledged or fetched.
         self.required: list[dict[int, int]] = [{} for _ in range(PARTITIONS)]
+        # The batches whose connection was closed before the response. The broker may append them after later ones.
+        self.abandoned: set[int] = set()
 
     def next_batch(self, partition: int, small: bool = False) -> bytes:
         large = not small and partition < PARTITIONS_WITH_LARGE_BATCHES and self.random.random() < LARGE_SHARE
@@ -53,18 +55,30 @@ class Ledger:
     def check(self, port: int) -> None:
         """Fetches all partitions. A batch that was not acknowledged may be missing, but not changed or reordered."""
         with Connection(port) as connection:
-            for partition, required in enumerate(self.required):
-                end, last = wait_for_end_offset(connection, partition), max(required, default=-1)
-                assert end > last, f"partition {partition} ends at {end}, but offset {last} was acknowledged or fetched"
-                previous = -1
-                for offset, batch in enumerate(connection.batches(partition, end)):
-                    serial, place = serial_of(batch), f"partition {partition}, offset {offset}"
-                    assert previous < serial < len(self.sent), f"{place}: batch {serial} follows batch {previous}"
-                    sent_to, template = self.sent[serial]
-                    assert sent_to == partition, f"{place}: the batch belongs to partition {sent_to}"
-                    assert batch[BATCH_PREFIX_BYTES:] == template.build(serial)[BATCH_PREFIX_BYTES:], f"{place} has changed"
-                    self.require(partition, offset, serial)
-                    previous = serial
+            for partition in range(PARTITIONS):
+                self.check_partition(connection, partition, wait_for_end_offset(connection, partition))
+
+    def check_partition(self, connection: Connection, partition: int, end: int) -> None:
+        last = max(self.required[partition], default=-1)
+        assert end > last, f"partition {partition} ends at {end}, but offset {last} was acknowledged or fetched"
+        previous, seen = -1, set()
+        for offset, batch in enumerate(connection.batches(partition, end)):
+            serial = self.check_batch(partition, offset, batch)
+            assert serial not in seen, f"partition {partition}, offset {offset}: batch {serial} is repeated"
+            seen.add(serial)
+            if serial not in self.abandoned:
+                assert previous < serial, f"partition {partition}, offset {offset}: batch {serial} follows batch {previous}"
+                previous = serial
+
+    def check_batch(self, partition: int, offset: int, batch: bytes) -> int:
+        """Returns the batch's serial number."""
+        serial, place = serial_of(batch), f"partition {partition}, offset {offset}"
+        assert serial < len(self.sent), f"{place} has changed"
+        sent_to, template = self.sent[serial]
+        assert batch[BATCH_PREFIX_BYTES:] == template.build(serial)[BATCH_PREFIX_BYTES:], f"{place} has changed"
+        assert sent_to == partition, f"{place}: the batch belongs to partition {sent_to}"
+        self.require(partition, offset, serial)
+        return serial
 
 
 def wait_for_end_offset(connection: Connection, partition: int) -> int:
@@ -78,32 +92,37 @@ def wait_for_end_offset(connection: Connection, partition: int) -> int:
 class Producer:
     """Has one connection for each partition. It sends and receives only during calls of its methods."""
 
-    def __init__(self, ledger: Ledger, connections: list[Connection]) -> None:
+    def __init__(self, ledger: Ledger, connections: dict[int, Connection]) -> None:
         self.ledger = ledger
         self.connections = connections
-        self.in_flight: list[collections.deque[int]] = [collections.deque() for _ in connections]
+        self.in_flight: list[collections.deque[int]] = [collections.deque() for _ in range(PARTITIONS)]
         self.acknowledged = [0] * PARTITIONS
         self.errors: collections.Counter[int] = collections.Counter()
+        self.bytes_per_second = BYTES_PER_SECOND
         self.next_send = 0.0
 
     def send(self, partition: int, small: bool = False) -> None:
         batch = self.ledger.next_batch(partition, small)
-        self.connections[partition].send_produce([partition], batch)
         self.in_flight[partition].append(serial_of(batch))
-        self.next_send = max(self.next_send, time.monotonic() - 0.02) + len(batch) / BYTES_PER_SECOND
+        self.connections[partition].send_produce([partition], batch)
+        self.next_send = max(self.next_send, time.monotonic() - 0.02) + len(batch) / self.bytes_per_second
+
+    def read(self, partition: int) -> int:
+        """Reads one response, and returns its error code."""
+        [(error, offset)] = self.connections[partition].read_produce()
+        serial = self.in_flight[partition].popleft()
+        if error:
+            self.errors[error] += 1
+        else:
+            self.ledger.require(partition, offset, serial)
+            self.acknowledged[partition] += 1
+        return error
 
     def receive(self, seconds: float) -> int:
         """Waits at most `seconds` for a response. Returns the number of responses that it has read."""
-        readable = select.select(self.connections, [], [], seconds)[0]
-        for connection in readable:
-            partition = self.connections.index(connection)
-            [(error, offset)] = connection.read_produce()
-            serial = self.in_flight[partition].popleft()
-            if error:
-                self.errors[error] += 1
-            else:
-                self.ledger.require(partition, offset, serial)
-                self.acknowledged[partition] += 1
+        readable = select.select(self.connections.values(), [], [], seconds)[0]
+        for partition in [partition for partition, connection in self.connections.items() if connection in readable]:
+            self.read(partition)
         return len(readable)
 
     def step(self) -> int:
@@ -139,4 +158,4 @@ class Producer:
 @contextlib.contextmanager
 def producer_for(ledger: Ledger, port: int) -> Iterator[Producer]:
     with contextlib.ExitStack() as stack:
-        yield Producer(ledger, [stack.enter_context(Connection(port)) for _ in range(PARTITIONS)])
+        yield Producer(ledger, {partition: stack.enter_context(Connection(port)) for partition in range(PARTITIONS)})

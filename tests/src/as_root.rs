@@ -1,6 +1,7 @@
 //! Runs the scripts that mount their own file systems, which needs root.
 
 use crate::tools::{missing, python, root};
+use std::io::Write;
 use std::process::Command;
 
 /// A command that runs a script from `tests/file-systems` as root, through sudo if necessary. Returns None,
@@ -18,4 +19,19 @@ pub fn file_system_script(name: &str) -> Option<Command> {
     let mut command = Command::new(program);
     command.arg(option).arg(python).arg("-B").arg(root().join("tests").join("file-systems").join(name));
     Some(command)
+}
+
+/// Whether the scripts can mount XFS. A missing `mkfs.xfs` counts as a skip. A kernel without XFS is only
+/// reported, because no package adds it.
+pub fn has_xfs() -> bool {
+    let works = |command: &str| {
+        let script = format!("PATH=$PATH:/usr/sbin:/sbin; {command}");
+        Command::new("sh").args(["-c", &script]).output().is_ok_and(|output| output.status.success())
+    };
+    if !works("grep -qw xfs /proc/filesystems || modprobe --dry-run xfs") {
+        // The test harness captures `eprintln!`.
+        let _ = writeln!(std::io::stderr(), "NOT TESTED: the tests on XFS, because this kernel has no XFS");
+        return false;
+    }
+    works("mkfs.xfs -V") || missing::<()>("mkfs.xfs, from xfsprogs,").is_some()
 }

@@ -4,6 +4,7 @@
 //! The driver is the separate crate `tests/chaos`, because xtask must not have its dependencies.
 
 mod compare;
+mod disks;
 
 use crate::{Outcome, arguments, cargo, python, simulate};
 use clap::{ArgAction, Parser};
@@ -19,7 +20,8 @@ const CLIENTS: [&str; 3] = ["librdkafka", "java", "franz-go"];
 /// simulator's checkers on the client history. Requires Linux and root, for network namespaces, TUN devices
 /// and loop mounts.
 ///
-/// `cargo xtask chaos compare` instead compares Tidemark with Apache Kafka under fixed faults.
+/// `cargo xtask chaos compare` instead compares Tidemark with Apache Kafka under fixed faults, and
+/// `cargo xtask chaos disks` injects disk faults.
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask chaos", args_override_self = true)]
 struct Options {
@@ -62,8 +64,10 @@ struct Options {
 }
 
 pub(crate) fn run(args: &[String]) -> Outcome {
-    if args.first().is_some_and(|word| word == "compare") {
-        return compare::run(&args[1..]);
+    match args.first().map(String::as_str) {
+        Some("compare") => return compare::run(&args[1..]),
+        Some("disks") => return disks::run(&args[1..]),
+        _ => {}
     }
     let options: Options = arguments::parse(args)?;
     let [chaos, broker, checker] = binaries(options.built.as_deref())?;
@@ -94,11 +98,18 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         };
     }
     let status = command.arg("--sources").arg(client_sources()).status().map_err(|why| why.to_string())?;
-    if options.sudo && keep.exists() {
-        // Give the user the files that root wrote, so that `cargo clean` can delete them.
-        cargo::run_command(Command::new("sudo").args(["chown", "-R", "--from=0", &user_id()?]).arg(&keep))?;
+    if options.sudo {
+        give_to_user(&keep)?;
     }
     if status.success() { Ok(()) } else { Err(format!("the chaos run exited with {status}")) }
+}
+
+/// Gives the user the files that root wrote, so that `cargo clean` can delete them.
+fn give_to_user(directory: &Path) -> Outcome {
+    if !directory.exists() {
+        return Ok(());
+    }
+    cargo::run_command(Command::new("sudo").args(["chown", "-R", "--from=0", &user_id()?]).arg(directory))
 }
 
 /// The numeric ID of the current user.

@@ -29,6 +29,7 @@ const STAGES: &[Stage] = &[
             "xtask chaos --minutes 10",
             "xtask chaos --minutes 10 --partitions 1000",
             "xtask chaos --minutes 10 --secure",
+            "xtask chaos disks --minutes 20",
         ],
     },
     Stage { name: "compare", commands: &["xtask chaos compare"] },

@@ -1,9 +1,8 @@
-//! Tests the broker on a real ext4 file system that loses power, is frozen or becomes full, and with few
-//! file descriptors.
+//! Tests the broker, and the assumptions of the simulated disk, on real ext4 and XFS file systems.
 //!
-//! `tests/file-systems/faults.py` mounts the file system, starts the broker and checks the records.
+//! The scripts in `tests/file-systems` mount the file systems, start the brokers and check the records.
 
-use tidemark_tests::{Broker, binary, file_system_script, free_port, full, run};
+use tidemark_tests::{Broker, binary, file_system_script, free_port, full, has_xfs, root, run};
 
 fn inject(fault: &str, options: &[&str]) {
     if Broker::skips_own() {
@@ -14,14 +13,41 @@ fn inject(fault: &str, options: &[&str]) {
     println!("{}", run(script.args(options), b"").expect(fault).text());
 }
 
-#[test]
-fn power_cuts_and_kills_lose_no_acknowledged_record() {
-    inject("power-cuts", &["--rounds", if full() { "60" } else { "12" }]);
+/// Injects each fault of `cargo xtask chaos disks` once.
+fn inject_all(file_system: &str, shards: &str, nodes: &str) {
+    if Broker::skips_own() {
+        return;
+    }
+    let Some(mut script) = file_system_script("chaos.py") else { return };
+    script.arg("--binary").arg(binary()).arg("--keep").arg(root().join("target").join("chaos-disks"));
+    script.args(["--seed", "1", "--rate", "256", "--fault", "all"]);
+    script.args(["--file-system", file_system, "--shards", shards, "--nodes", nodes]);
+    println!("{}", run(&mut script, b"").expect("chaos.py").text());
 }
 
 #[test]
-fn frozen_file_system_delays_only_produce_requests() {
-    inject("frozen", &[]);
+fn single_node_with_64_shards_recovers_from_each_fault_of_ext4() {
+    inject_all("ext4", "64", "1");
+}
+
+#[test]
+fn three_nodes_recover_from_each_fault_of_xfs() {
+    if has_xfs() {
+        inject_all("xfs", "2", "3");
+    }
+}
+
+#[test]
+fn kernel_behaves_as_the_simulated_disk_assumes() {
+    for file_system in ["ext4"].into_iter().chain(has_xfs().then_some("xfs")) {
+        let Some(mut script) = file_system_script("assumptions.py") else { return };
+        println!("{}", run(script.arg(file_system), b"").expect(file_system).text());
+    }
+}
+
+#[test]
+fn power_cuts_and_kills_lose_no_acknowledged_record() {
+    inject("power-cuts", &["--rounds", if full() { "60" } else { "12" }]);
 }
 
 #[test]
@@ -32,9 +58,4 @@ fn disk_that_fills_under_buffered_appends_loses_no_acknowledged_record() {
 #[test]
 fn many_shards_stay_within_the_limit_on_open_files() {
     inject("many-shards", &[]);
-}
-
-#[test]
-fn lack_of_descriptors_is_neither_a_failed_fsync_nor_a_full_disk() {
-    inject("no-descriptors", &[]);
 }
