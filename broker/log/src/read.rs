@@ -2,6 +2,9 @@
 //!
 //! The log is not locked meanwhile, so segments may be sealed, truncated, deleted or replaced. A slice keeps
 //! a snapshot of the segment list and validates each header. It returns whole batches in order, or an error.
+//!
+//! No checksum covers a batch's base offset, and a corrupt one looks like a gap that compaction has left. So
+//! a batch after a gap is returned only if it also ends at or before the next batch.
 
 use crate::Log;
 use crate::batch_scanner::InvalidBatch;
@@ -105,6 +108,7 @@ impl<D: Disk> Log<D> {
             start: self.active.indexes.offsets.start_for(from),
             from,
             below: below.min(self.end.0),
+            log_end: self.end.0,
             max_bytes,
             at_least_one,
             prefers_range: false,
@@ -133,6 +137,7 @@ pub struct Slice<D: Disk> {
     start: SearchStart,
     from: Offset,
     below: Offset,
+    log_end: Offset,
     max_bytes: usize,
     at_least_one: bool,
     prefers_range: bool,
@@ -155,6 +160,23 @@ enum SegmentRead {
     Batches(ReadBatches),
     /// All batches are below the requested offset, so the read continues in the next segment.
     Below,
+}
+
+/// Consecutive whole batches, measured from the start of the first.
+#[derive(Clone, Copy)]
+struct Run {
+    len: usize,
+    /// The offset after the last batch.
+    to: Offset,
+    /// If the last batch follows a gap: the length and the end offset without that batch.
+    before_gap: Option<(usize, Offset)>,
+}
+
+impl Run {
+    fn push(&mut self, header: &BatchHeader) {
+        self.before_gap = (header.base_offset > self.to).then_some((self.len, self.to));
+        (self.len, self.to) = (self.len + header.total_len(), header.next_offset());
+    }
 }
 
 impl<D: Disk> Slice<D> {
@@ -207,12 +229,18 @@ impl<D: Disk> Slice<D> {
             // An index is a hint, so ignore an entry that points beyond its batch. Before Apache Kafka 4.0,
             // an entry could hold the offset of the last batch of an append and the position of the first
             // (KAFKA-806).
-            if window.header().is_ok_and(|header| header.last_offset() <= entry.offset) {
-                return self.read_from(window, range).await;
+            if let Ok(header) = window.header()
+                && header.last_offset() <= entry.offset
+            {
+                // Only an exact entry confirms the batch's offset.
+                let expected = (header.last_offset() == entry.offset).then(|| header.base_offset.max(base));
+                if let Some(read) = self.read_from(window, range, expected).await? {
+                    return Ok(read);
+                }
             }
         }
         let window = Window::open(file, 0, size, self.search_len()).await?;
-        self.read_from(window, range).await
+        Ok(self.read_from(window, range, Some(base)).await?.unwrap_or(SegmentRead::Below))
     }
 
     /// The size of the read that searches for the first batch.
@@ -220,21 +248,23 @@ impl<D: Disk> Slice<D> {
         if self.max_bytes <= COMBINED_READ_MAX { self.max_bytes + SEARCH_LEN } else { SEARCH_LEN }
     }
 
-    /// Skips the batches below `from`, then takes as many as the bounds allow.
+    /// Skips the batches below `from`, then takes as many as the bounds allow. `start` is the offset at the
+    /// window's position. Without it, a gap at `from` cannot be trusted, and the result is `None`.
     async fn read_from(
         &self,
         mut window: Window<'_, SegmentReader<D::File>>,
         range: SegmentBounds,
-    ) -> Result<SegmentRead, ReadError> {
+        start: Option<Offset>,
+    ) -> Result<Option<SegmentRead>, ReadError> {
         let corrupt = |window: &Window<'_, SegmentReader<D::File>>, flaw| ReadError::Corrupt {
             path: segment_file(&self.view.dir, range.base, names::LOG),
             position: window.position(),
             flaw,
         };
-        let mut expected = range.base;
+        let mut expected = start.unwrap_or(range.base);
         let first = loop {
             if window.at_end() || expected >= range.next_base {
-                return Ok(SegmentRead::Below);
+                return Ok(start.map(|_| SegmentRead::Below));
             }
             let header = match window.header() {
                 Ok(header) => header,
@@ -245,15 +275,12 @@ impl<D: Disk> Slice<D> {
                     if window.advance(all).await? {
                         continue;
                     }
-                    return Ok(SegmentRead::Batches(NO_BATCHES));
+                    return Ok(Some(SegmentRead::Batches(NO_BATCHES)));
                 }
                 Err(error) => return Err(corrupt(&window, InvalidBatch::Batch(error))),
             };
             if header.base_offset < expected {
                 return Err(corrupt(&window, InvalidBatch::Offset { found: header.base_offset, expected }));
-            }
-            if header.base_offset >= range.next_base {
-                return Ok(SegmentRead::Below);
             }
             // The segment's size counts only whole batches, so a partial batch is corruption.
             let (needed, have) = (header.total_len(), (window.size - window.position()) as usize);
@@ -266,21 +293,73 @@ impl<D: Disk> Slice<D> {
             expected = header.next_offset();
             window.skip(header.total_len());
         };
-        let wanted = first.total_len() <= self.max_bytes || self.at_least_one;
-        if !wanted || first.next_offset() > self.below {
-            return Ok(SegmentRead::Batches(NO_BATCHES));
+        if start.is_none() && first.base_offset > self.from {
+            return Ok(None);
+        }
+        let run = Run { len: first.total_len(), to: first.next_offset(), before_gap: None };
+        if first.base_offset > expected
+            && let Some(flaw) = self.overlap(&window, run, range).await?
+        {
+            return Err(corrupt(&window, flaw));
+        }
+        Ok(Some(SegmentRead::Batches(self.read_run(window, run, range).await?)))
+    }
+
+    /// Reads the batch `first` at the window's position, and as many more as the bounds allow.
+    async fn read_run(
+        &self,
+        mut window: Window<'_, SegmentReader<D::File>>,
+        first: Run,
+        range: SegmentBounds,
+    ) -> Result<ReadBatches, DiskError> {
+        let wanted = first.len <= self.max_bytes || self.at_least_one;
+        if !wanted || first.to > self.below {
+            return Ok(NO_BATCHES);
         }
         let left = (window.size - window.position()) as usize;
-        let len = first.total_len().max(self.max_bytes).min(left);
+        let len = first.len.max(self.max_bytes).min(left);
         if window.rest().len() < len {
             if self.prefers_range
-                && let Some(located) = self.locate(&window, first, len, range.next_base).await?
+                && let Some(located) = self.locate(&window, first, len, range).await?
             {
-                return Ok(SegmentRead::Batches(located));
+                return Ok(located);
             }
             window.advance(len).await?;
         }
-        Ok(SegmentRead::Batches(ReadBatches::Bytes(self.take(window.rest(), range.next_base))))
+        let bytes = window.rest();
+        let (len, _) = self.confirmed(&window, self.take(&bytes, range.next_base), range).await?;
+        Ok(ReadBatches::Bytes(bytes.slice(..len)))
+    }
+
+    /// The defect, if `run` at the window's position ends after the start of what follows it.
+    async fn overlap(
+        &self,
+        window: &Window<'_, SegmentReader<D::File>>,
+        run: Run,
+        range: SegmentBounds,
+    ) -> Result<Option<InvalidBatch>, DiskError> {
+        let (mut found, position) = (range.next_base.min(self.log_end), window.position() + run.len as u64);
+        if position < range.size {
+            let bytes = match window.rest() {
+                rest if rest.len() >= run.len + HEADER_LEN => rest.slice(run.len..),
+                _ => window.file.read_at(position, HEADER_LEN).await?,
+            };
+            found = BatchHeader::parse(&bytes).map_or(found, |next| found.min(next.base_offset));
+        }
+        Ok((found < run.to).then_some(InvalidBatch::Offset { found, expected: run.to }))
+    }
+
+    /// The length and the end offset of `run`, without its last batch if that has a corrupt offset.
+    async fn confirmed(
+        &self,
+        window: &Window<'_, SegmentReader<D::File>>,
+        run: Run,
+        range: SegmentBounds,
+    ) -> Result<(usize, Offset), DiskError> {
+        match run.before_gap {
+            Some(shorter) if self.overlap(window, run, range).await?.is_some() => Ok(shorter),
+            _ => Ok((run.len, run.to)),
+        }
     }
 
     /// Finds the batches that [`Slice::take`] would return of the next `len` bytes, by their headers alone.
@@ -288,22 +367,24 @@ impl<D: Disk> Slice<D> {
     async fn locate(
         &self,
         window: &Window<'_, SegmentReader<D::File>>,
-        first: BatchHeader,
+        mut run: Run,
         len: usize,
-        next_base: Offset,
+        range: SegmentBounds,
     ) -> Result<Option<ReadBatches>, DiskError> {
-        let (mut end, mut to, mut batches) = (first.total_len(), first.next_offset(), 1);
-        while end + HEADER_LEN <= len {
-            if end < batches * RANGE_BATCH_LEN_MIN {
+        let mut batches = 1;
+        while run.len + HEADER_LEN <= len {
+            if run.len < batches * RANGE_BATCH_LEN_MIN {
                 return Ok(None);
             }
-            let bytes = window.file.read_at(window.position() + end as u64, HEADER_LEN).await?;
+            let bytes = window.file.read_at(window.position() + run.len as u64, HEADER_LEN).await?;
             let Ok(header) = BatchHeader::parse(&bytes) else { break };
-            if end + header.total_len() > len || !self.admits(&header, to, next_base) {
+            if run.len + header.total_len() > len || !self.admits(&header, run.to, range.next_base) {
                 break;
             }
-            (end, to, batches) = (end + header.total_len(), header.next_offset(), batches + 1);
+            run.push(&header);
+            batches += 1;
         }
+        let (end, to) = self.confirmed(window, run, range).await?;
         if end < RANGE_LEN_MIN {
             return Ok(None);
         }
@@ -316,20 +397,21 @@ impl<D: Disk> Slice<D> {
     }
 
     /// The whole batches at the start of `bytes` that are within the bounds.
-    fn take(&self, bytes: Bytes, next_base: Offset) -> Bytes {
-        let mut end = 0;
-        let mut expected = Offset::ZERO;
-        while let Ok(header) = BatchHeader::parse(&bytes[end..]) {
-            let after = end.saturating_add(header.total_len());
-            let fits = after <= self.max_bytes || (end == 0 && self.at_least_one);
+    fn take(&self, bytes: &[u8], next_base: Offset) -> Run {
+        let mut run = Run { len: 0, to: Offset::ZERO, before_gap: None };
+        while let Ok(header) = BatchHeader::parse(&bytes[run.len..]) {
+            let (is_first, after) = (run.len == 0, run.len.saturating_add(header.total_len()));
+            let fits = after <= self.max_bytes || (is_first && self.at_least_one);
             let whole = after <= bytes.len();
-            if !fits || !whole || !self.admits(&header, expected, next_base) {
+            if !fits || !whole || !self.admits(&header, run.to, next_base) {
                 break;
             }
-            expected = header.next_offset();
-            end = after;
+            if is_first {
+                run.to = header.base_offset;
+            }
+            run.push(&header);
         }
-        bytes.slice(..end)
+        run
     }
 }
 
