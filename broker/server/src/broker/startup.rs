@@ -55,9 +55,9 @@ impl<R: Runtime> Broker<R> {
     ) -> Result<Broker<R>, StartError> {
         let Checked { listeners, logins, login_tasks, security, inspection } = check(&rt, &settings).await?;
 
-        let (directory, space, incarnation) = open_directory(&rt, &settings).await?;
+        let (directory, incarnation) = open_directory(&rt, &settings).await?;
         let descriptors = allocate_descriptors(&settings, descriptors_max);
-        let (storage, from_shards) = StorageTasks::start(&rt, &settings, directory, space, &descriptors);
+        let (storage, from_shards) = StorageTasks::start(&rt, &settings, directory, &descriptors);
 
         let meta = &incarnation.meta;
         let StorageTasks { checkpoints, space, .. } = &storage;

@@ -21,7 +21,7 @@ use log::{Directory, MetaProperties, Predecessor};
 use model::Uuid;
 use model::config::BrokerSettings;
 use model::time::Duration;
-use runtime::Runtime;
+use runtime::{Disk, Runtime};
 use std::sync::Arc;
 use sync::Budget;
 use tokio::sync::mpsc;
@@ -36,19 +36,27 @@ pub(super) struct Incarnation {
     pub predecessor: Option<Predecessor>,
 }
 
+/// The open log directory, before a task owns it.
+pub(super) struct OpenDirectory<D: Disk> {
+    directory: Directory<D>,
+    dir_failure: LogDirFailure,
+    space: DiskSpaceMonitor,
+}
+
 /// Opens the log directory, formats it if necessary, starts to monitor its space, and records that a new
 /// incarnation has begun.
 pub(super) async fn open_directory<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
-) -> Result<(Directory<R::Disk>, DiskSpaceMonitor, Incarnation), StartError> {
+) -> Result<(OpenDirectory<R::Disk>, Incarnation), StartError> {
     let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
     let meta = identify(rt, &mut directory, settings).await?;
-    let space = DiskSpaceMonitor::start(rt, settings).await;
+    let dir_failure = LogDirFailure::new();
+    let space = DiskSpaceMonitor::start(rt, settings, &dir_failure).await;
     let (id, boot) = (Uuid::from_random_bits(rt.draw(), rt.draw()), rt.boot());
     let predecessor = directory.predecessor(boot.as_deref());
     directory.begin(boot.as_deref(), id).await.map_err(|error| StartError::Directory(error.into()))?;
-    Ok((directory, space, Incarnation { id, meta, boot, predecessor }))
+    Ok((OpenDirectory { directory, dir_failure, space }, Incarnation { id, meta, boot, predecessor }))
 }
 
 /// The handles of the tasks that write to the log directory, and its health.
@@ -75,11 +83,9 @@ impl StorageTasks {
     pub fn start<R: Runtime>(
         rt: &R,
         settings: &BrokerSettings,
-        directory: Directory<R::Disk>,
-        space: DiskSpaceMonitor,
+        OpenDirectory { directory, dir_failure, space }: OpenDirectory<R::Disk>,
         descriptors: &FdBudget,
     ) -> (StorageTasks, ShardOutputs) {
-        let dir_failure = LogDirFailure::new();
         let every = Duration::from_millis(settings.replication.high_watermark_every_ms);
         let first_journal_file = directory.journal().next_number();
         let checkpoints = Checkpoints::start(rt, directory, dir_failure.clone(), every);

@@ -1,7 +1,7 @@
 //! The task that deletes directories renamed for deletion, one file at a time, in the background.
 //!
 //! The directory names are the only state, so a restarted broker continues where the last one stopped.
-//! Deletions need no fsync: files that reappear after a power loss are deleted again.
+//! Files that reappear after a power loss are deleted again.
 
 use super::dir_failure::LogDirFailure;
 use super::dir_rename;
@@ -72,7 +72,8 @@ enum DeletionError {
 async fn remove_all<D: Disk>(disk: &D, dir_failure: &LogDirFailure) -> Result<(), DeletionError> {
     let dirs = dir_rename::dirs(disk).await.map_err(DeletionError::Remove)?;
     let dirs: Vec<String> = dirs.into_iter().filter(|dir| is_deleted_dir(dir)).collect();
-    if !dirs.is_empty() {
+    let has_dirs = !dirs.is_empty();
+    if has_dirs {
         // A killed process may have left a rename that is not durable. Fsync it first, or a power loss could
         // restore a partly deleted log under its old name.
         disk.sync_dir(Path::new("")).await.map_err(DeletionError::Sync)?;
@@ -85,6 +86,10 @@ async fn remove_all<D: Disk>(disk: &D, dir_failure: &LogDirFailure) -> Result<()
         debug!(dir, "removing a directory");
         let removed = remove(disk, Path::new(&dir)).await;
         failed = failed.and(removed.map_err(DeletionError::Remove));
+    }
+    if has_dirs && !dir_failure.has_failed() {
+        // A file system may reuse the blocks only once their removal is durable.
+        disk.sync_dir(Path::new("")).await.map_err(DeletionError::Sync)?;
     }
     failed
 }

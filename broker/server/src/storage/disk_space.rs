@@ -3,6 +3,7 @@
 //! `disk_state` has the rules. While the disk is full, each failed write frees one more reserve file. The
 //! last files are only for the metadata log and for deletion, which an operator needs to end that state.
 
+use super::dir_failure::LogDirFailure;
 use super::disk_reserve::ReserveFiles;
 use super::disk_state::{FILES_FOR_METADATA, Limits, Sample, SpaceState};
 use client::admin::DiskState;
@@ -40,7 +41,11 @@ struct Published {
 impl DiskSpaceMonitor {
     /// Starts the task. If the disk is full, the reserve has made space for the node's start on return. The
     /// caller must hold the lock of the log directory.
-    pub async fn start<R: Runtime>(rt: &R, settings: &BrokerSettings) -> DiskSpaceMonitor {
+    pub async fn start<R: Runtime>(
+        rt: &R,
+        settings: &BrokerSettings,
+        dir_failure: &LogDirFailure,
+    ) -> DiskSpaceMonitor {
         let size = rt.disk().size().await.unwrap_or(u64::MAX);
         let limits = Limits::new(size, settings.disk_reserve_bytes(), settings.journal_bytes);
         let state = SpaceState::new(limits);
@@ -50,7 +55,7 @@ impl DiskSpaceMonitor {
             short_changed: Notify::new(),
             history: Locked::new(VecDeque::new()),
         });
-        let files = ReserveFiles::new(rt.disk().clone(), limits.file_bytes());
+        let files = ReserveFiles::new(rt.clone(), dir_failure.clone(), limits.file_bytes());
         let mut task = Monitor { rt: rt.clone(), limits, state, files, published: published.clone() };
         if limits.reserve > 0 || size < u64::MAX {
             task.files.find().await;
@@ -131,7 +136,7 @@ struct Monitor<R: Runtime> {
     rt: R,
     limits: Limits,
     state: SpaceState,
-    files: ReserveFiles<R::Disk>,
+    files: ReserveFiles<R>,
     published: Arc<Published>,
 }
 

@@ -200,7 +200,7 @@ impl<R: Runtime> JournalTask<R> {
                 () = timer.until(check_at), if self.writer.has_frames() => {
                     let now = rt.now();
                     check_at = now + CHECK_INTERVAL;
-                    if self.health.space.is_short() {
+                    if self.health.space.must_free_space() {
                         self.release_all(now);
                     }
                     if now >= self.written_at + IDLE_AFTER || self.declines_until.is_some_and(|until| now < until + CHECK_INTERVAL) {
@@ -291,7 +291,7 @@ impl<R: Runtime> JournalTask<R> {
             }
         }
         let declines = self.declines_until.is_some_and(|until| self.rt.now() < until);
-        if declines || self.health.failure.has_failed() {
+        if declines || self.health.space.must_free_space() || self.health.failure.has_failed() {
             return Ok(None);
         }
         let write = self.writer.write(tickets, || self.rt.draw());

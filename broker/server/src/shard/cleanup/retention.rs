@@ -234,7 +234,7 @@ impl<R: Runtime> Shard<R> {
             return;
         }
         let Some(partition) = self.partitions.get(&key) else { return };
-        if partition.log.end().0 == to && partition.log.active_base() < to {
+        if partition.log.end().0 == to {
             match self.roll_segment(key).await {
                 Ok(()) => {
                     self.group_commit.mark(key);
