@@ -13,6 +13,7 @@ use crate::commands::admin::transactions::Transactions;
 use crate::commands::admin::users::Users;
 use crate::commands::consume::Consume;
 use crate::commands::local::control::Action;
+use crate::commands::log_tools::Log;
 use crate::commands::manual::{Completions, Man};
 use crate::commands::perf::Perf;
 use crate::commands::probe::Probe;
@@ -126,6 +127,8 @@ pub enum Command {
     ///
     /// Exits with 0 if it is, 1 if it is not, and 8 if the node does not respond.
     Probe(Probe),
+    /// Print, verify or salvage the files of a stopped node.
+    Log(Log),
     /// Measure the throughput and the latency of a cluster.
     Perf(Perf),
     /// Print a random ID for a new cluster.

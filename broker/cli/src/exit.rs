@@ -14,7 +14,7 @@ use std::process::ExitCode;
 /// A reason to exit with a non-zero code.
 #[derive(Debug)]
 pub enum Exit {
-    /// Code 1: `tidemark status` found a problem with the cluster and has already printed it.
+    /// Code 1: `tidemark status` or `tidemark log` found a problem and has already printed it.
     Unhealthy,
     /// Code 1: `tidemark schemas check` found the schema incompatible and has already printed why.
     Incompatible,

@@ -22,7 +22,7 @@ mod signals;
 mod times;
 
 use arguments::{Arguments, Command};
-use commands::{admin, consume, format, local, manual, perf, probe, produce};
+use commands::{admin, consume, format, local, log_tools, manual, perf, probe, produce};
 use logging::Logging;
 use model::config::BrokerSettings;
 use output::eprintln_escaped;
@@ -129,6 +129,7 @@ fn run(arguments: &Arguments, logging: Logging, run_node: RunNode) -> Result<(),
         Some(Command::Schemas(options)) => admin::schemas::run(arguments, options),
         Some(Command::Users(options)) => admin::users::run(arguments, options),
         Some(Command::Acls(options)) => admin::acls::run(arguments, options),
+        Some(Command::Log(options)) => log_tools::run(options),
         Some(Command::RandomUuid) => {
             println!("{}", format::random_uuid());
             Ok(())

@@ -32,6 +32,7 @@ use model::{ClusterId, CollectByInsert};
 pub use notices::closest_name;
 use providers::References;
 pub use redaction::Redaction;
+pub use redaction::is_secret;
 use std::path::Path;
 use std::sync::Arc;
 use tracing::{info, warn};

@@ -22,6 +22,8 @@ mod journal;
 mod log;
 mod log_start;
 mod names;
+#[doc(hidden)]
+pub mod offline;
 mod offset_index;
 mod open;
 pub mod partition_metadata;
@@ -33,6 +35,7 @@ mod repair;
 mod reset;
 mod retention;
 mod scan;
+mod scrub;
 mod search;
 mod segment;
 mod segment_reader;
@@ -73,6 +76,8 @@ pub use read::{ReadBatches, ReadError, Slice};
 #[doc(hidden)]
 pub use repair::{Damage, ValidPrefix};
 pub use retention::{Retention, RetentionCheck, RetentionResult};
+#[doc(hidden)]
+pub use scrub::{ScrubPosition, ScrubStep};
 pub use search::{TimedOffset, TimestampSearch};
 pub use swap::{Replacement, Swap, Swapped};
 #[doc(hidden)]

@@ -252,6 +252,11 @@ impl Draft<'_> {
     }
 }
 
+/// Decodes a snapshot that was taken at offset `end`. `None` if it is invalid.
+pub(crate) fn decode_snapshot(bytes: &[u8], end: Offset) -> Option<Producers> {
+    encoding::decode(bytes, end)
+}
+
 #[cfg(test)]
 #[path = "producers_prop.rs"]
 mod properties;

@@ -243,7 +243,7 @@ async fn read<D: Disk>(disk: &D, dir: &Path, base: Offset) -> Result<Bytes, Disk
 
 /// The entries of a file, or `None` if it is malformed. A crash of Apache Kafka can leave a partial entry, or
 /// zeros.
-fn decode(mut content: &[u8]) -> Option<Vec<AbortedTransaction>> {
+pub(crate) fn decode(mut content: &[u8]) -> Option<Vec<AbortedTransaction>> {
     let mut entries: Vec<AbortedTransaction> = Vec::with_capacity(content.len() / ENTRY_LEN);
     while content.len() >= ENTRY_LEN {
         let version = content.get_i16();

@@ -122,7 +122,9 @@ const LAYERS: &[Layer] = &[
         &[
             "tidemark-client",
             "tidemark-formats",
+            "tidemark-log",
             "tidemark-model",
+            "tidemark-records",
             "tidemark-runtime",
             "tidemark-runtime-tokio",
             "tidemark-sasl",

@@ -5,6 +5,7 @@ pub(crate) mod bootstrap;
 pub(crate) mod consume;
 pub(crate) mod format;
 pub(crate) mod local;
+pub(crate) mod log_tools;
 pub(crate) mod manual;
 pub(crate) mod perf;
 pub(crate) mod probe;

@@ -6,7 +6,7 @@ pub(crate) mod configs;
 pub(crate) mod groups;
 pub(crate) mod quotas;
 pub(crate) mod reassign;
-mod report;
+pub(super) mod report;
 pub(crate) mod schemas;
 mod selection;
 pub(crate) mod status;

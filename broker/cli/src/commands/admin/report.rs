@@ -77,7 +77,11 @@ impl Output {
 /// Formats JSON so that it is also safe on a terminal. `serde_json` escapes only the ASCII control
 /// characters.
 pub fn json_document(value: &Value) -> String {
-    let text = format!("{value:#}\n");
+    escape_json(&format!("{value:#}\n"))
+}
+
+/// Escapes the characters in lines of JSON that are not safe on a terminal.
+pub fn escape_json(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {
         match c != '\n' && needs_escape(c) {

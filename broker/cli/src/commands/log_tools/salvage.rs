@@ -1,0 +1,294 @@
+//! `tidemark log salvage`. It is a preview unless `--execute` is given.
+//!
+//! A salvaged replica lacks records at offsets at which the other replicas have them, and replication never
+//! compares those. So a partition with other replicas needs `--last-copy`.
+
+use super::target::{Part, Target};
+use super::verify::{finding_json, finding_line, offsets};
+use crate::commands::admin::report::{Output, Report, comma_list, count, format_size};
+use crate::exit::Exit;
+use clap::Args;
+use log::PartitionName;
+use log::offline::{
+    DataDir, LogCheck, METADATA_TOPIC, MarkerRepair, Outcome, Replicas, SalvageError, Severity,
+};
+use model::Uuid;
+use runtime::{Disk, DiskErrorKind, Runtime};
+use serde_json::{Value, json};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+/// Options of `tidemark log salvage`.
+#[derive(Debug, Args)]
+pub struct Salvage {
+    /// A partition's directory, or a data directory (log.dirs) for all its corrupt logs.
+    path: PathBuf,
+    /// Also salvage a log that other nodes replicate, because none of them has an intact copy.
+    #[arg(long)]
+    last_copy: bool,
+    /// Keep no record: rename the partition's directory to *-stray, so that the node starts with an empty log.
+    #[arg(long, conflicts_with = "last_copy")]
+    discard: bool,
+    /// Change the files.
+    #[arg(long)]
+    execute: bool,
+}
+
+/// One run of the command, and its report so far.
+struct Run<'a, D: Disk> {
+    options: &'a Salvage,
+    target: &'a Target,
+    data: DataDir<D>,
+    replicas: Replicas,
+    lines: Vec<String>,
+    logs: Vec<Value>,
+    kept: Vec<String>,
+    failures: Vec<String>,
+    /// The number of logs and checkpoints that are changed, or would be.
+    changes: usize,
+}
+
+impl Salvage {
+    pub fn run(&self, output: Output) -> Result<(), Exit> {
+        let target = Target::new(&self.path)?;
+        let name = match &target.part {
+            Part::DataDir if !self.discard => None,
+            Part::Log(dir) => dir.to_str().and_then(PartitionName::from_dir),
+            _ => return Err(Exit::Usage(format!("{}: name a partition's directory", self.path.display()))),
+        };
+        if self.execute {
+            reject_root(&target)?;
+        }
+        output.print(target.run(async |rt| self.report(&rt, &target, name).await)??)
+    }
+
+    async fn report(
+        &self,
+        rt: &impl Runtime,
+        target: &Target,
+        name: Option<PartitionName>,
+    ) -> Result<Report, Exit> {
+        let (disk, failed) = (rt.disk(), |error| target.failed(error));
+        let is_whole = matches!(target.part, Part::DataDir);
+        if !target.root.join("meta.properties").exists() || (name.is_none() && !is_whole) {
+            return Err(Exit::Usage(format!(
+                "{} is not a partition in a data directory; `tidemark log dump --records` prints its intact records",
+                self.path.display()
+            )));
+        }
+        let _lock = match self.execute {
+            true => Some(target.lock_for_writing(disk).await?),
+            false => target.lock_for_reading(disk).await?,
+        };
+        let data = DataDir::open(disk.clone(), rt.boot().as_deref()).await.map_err(failed)?;
+        let (mut names, replicas) =
+            (data.partitions().await.map_err(failed)?, data.replicas().await.map_err(failed)?);
+        if let Some(name) = name {
+            target.require_known(&name.dir(), names)?;
+            names = [name].into();
+        }
+        let (lines, logs, kept, failures) = Default::default();
+        let mut run = Run { options: self, target, data, replicas, lines, logs, kept, failures, changes: 0 };
+        if is_whole {
+            run.checkpoints().await?;
+        }
+        for name in &names {
+            match self.discard {
+                true => run.discard(name, Uuid(std::array::from_fn(|_| rt.draw() as u8))).await?,
+                false => run.salvage(name).await?,
+            }
+        }
+        Ok(run.finish())
+    }
+}
+
+/// A broker could not write to files that root has created.
+fn reject_root(target: &Target) -> Result<(), Exit> {
+    let owner = |path: &Path| std::fs::metadata(path).ok().map(|file| file.uid());
+    match (owner(Path::new("/proc/self")), owner(&target.root.join("meta.properties"))) {
+        (Some(0), Some(user @ 1..)) => {
+            Err(target
+                .failed(format!("its files belong to user {user}; run the command with sudo -u '#{user}'")))
+        }
+        _ => Ok(()),
+    }
+}
+
+impl<D: Disk> Run<'_, D> {
+    fn keep(&mut self, paths: impl IntoIterator<Item = PathBuf>) {
+        for path in paths.into_iter().map(|path| self.target.root.join(path).display().to_string()) {
+            self.lines.push(format!("  kept {path}"));
+            self.kept.push(path);
+        }
+    }
+
+    async fn checkpoints(&mut self) -> Result<(), Exit> {
+        let files = self.data.corrupt_checkpoints();
+        for finding in self.data.findings.iter().filter(|finding| finding.severity == Severity::Corrupt) {
+            let line = finding_line(self.target, finding);
+            match files.iter().any(|file| finding.path == Path::new(file)) {
+                true => self.lines.push(format!("{line}; the next start writes a new one")),
+                false => self.failures.push(format!("{line}; this file cannot be salvaged")),
+            }
+        }
+        self.changes += files.len();
+        if self.options.execute {
+            let kept = self.data.set_aside_checkpoints().await.map_err(|error| self.target.failed(error))?;
+            self.keep(kept);
+        }
+        Ok(())
+    }
+
+    async fn salvage(&mut self, name: &PartitionName) -> Result<(), Exit> {
+        let mut check = self.data.check_log(&name.dir()).await.map_err(|error| self.target.failed(error))?;
+        if !check.is_corrupt() {
+            return Ok(());
+        }
+        let refusal = check.refusal.clone().or_else(|| self.other_replicas(name));
+        self.describe(name, &check, refusal.is_none());
+        if let Some(why) = refusal {
+            self.failures.push(format!("{name} is not salvaged: {why}"));
+            return Ok(());
+        }
+        if self.options.execute {
+            match self.data.salvage(name, &mut check, &self.replicas).await {
+                Ok(kept) => self.keep(kept),
+                Err(error) => {
+                    let advice = match &error {
+                        SalvageError::Disk(error) if error.kind == DiskErrorKind::NoSpace => {
+                            format!("free {}, and run the command again", format_size(check.space_needed()))
+                        }
+                        _ => "no original is lost, and the command can be repeated".to_owned(),
+                    };
+                    self.failures.push(format!("{name} is not salvaged: {error}; {advice}"));
+                    return Ok(());
+                }
+            }
+        }
+        self.changes += 1;
+        Ok(())
+    }
+
+    /// Why other replicas forbid the salvage, if they do.
+    fn other_replicas(&self, name: &PartitionName) -> Option<String> {
+        let others = match self.replicas.others(name) {
+            _ if self.options.last_copy => return None,
+            Some(others) if others.is_empty() => return None,
+            Some(others) => format!("other nodes have replicas ({})", comma_list(&others)),
+            None => "the metadata here does not show whether other nodes have replicas".to_owned(),
+        };
+        let remedy = match (name.topic == METADATA_TOPIC, self.replicas.is_voter()) {
+            (false, _) => "start this node, which then fetches the lost records",
+            (true, false) => "use --discard",
+            (true, true) => "replace this controller's disk",
+        };
+        Some(format!(
+            "{others}, and a salvaged replica would differ from them. If one is intact, {remedy}. If none is, add \
+             --last-copy"
+        ))
+    }
+
+    fn describe(&mut self, name: &PartitionName, check: &LogCheck, is_allowed: bool) {
+        let corrupt = || check.findings.iter().filter(|finding| finding.severity == Severity::Corrupt);
+        let lost: i64 = check.lost().iter().map(|lost| lost.end.0 - lost.start.0).sum();
+        let mut lines: Vec<String> = corrupt().map(|finding| finding_line(self.target, finding)).collect();
+        let summary = match check.truncated_at {
+            Some(end) => format!(
+                "the metadata must have no gap, so every change from offset {end} on is lost, even if its record is \
+                 intact; topics that were created since become *-stray"
+            ),
+            None => format!(
+                "{} intact, {} lost",
+                count(check.records as usize, "record"),
+                count(lost as usize, "offset")
+            ),
+        };
+        lines.extend(check.markers.iter().map(|repair| marker_line(name, repair)));
+        if !self.options.execute && check.space_needed() > 0 {
+            lines.push(format!("needs {} of free space", format_size(check.space_needed())));
+        }
+        self.lines.push(format!("{name}: {summary}"));
+        self.lines.extend(lines.iter().map(|line| format!("  {line}")));
+        let range =
+            |lost: &std::ops::Range<model::Offset>| json!({"first": lost.start.0, "last": lost.end.0 - 1});
+        let marker = |it: &MarkerRepair| json!({"producer_id": it.producer.0, "first_offset": it.first.0, "outcome": outcome_name(it.outcome)});
+        self.logs.push(json!({
+            "topic": name.topic,
+            "partition": name.index.0,
+            "refused": !is_allowed,
+            "other_replicas": self.replicas.others(name),
+            "intact_records": check.records,
+            "lost_offsets": check.lost().iter().map(range).collect::<Value>(),
+            "truncated_at": check.truncated_at.map(|end| end.0),
+            "transactions": check.markers.iter().map(marker).collect::<Value>(),
+            "space_needed": check.space_needed(),
+            "findings": corrupt().map(|finding| finding_json(self.target, finding)).collect::<Value>(),
+        }));
+    }
+
+    async fn discard(&mut self, name: &PartitionName, unique: Uuid) -> Result<(), Exit> {
+        let (others, is_metadata) = (self.replicas.others(name), name.topic == METADATA_TOPIC);
+        if is_metadata && self.replicas.is_voter() {
+            let remedy = "salvage the log of the only controller, or replace the disk of one of several";
+            self.failures.push(format!("{name} is not discarded: a controller needs its metadata; {remedy}"));
+            return Ok(());
+        }
+        let consequence = match &others {
+            None if is_metadata => "discard it only if this node is not a controller".to_owned(),
+            None => "the metadata here does not show whether another node has a replica".to_owned(),
+            Some(others) if others.is_empty() => {
+                "no other node has a replica, so its offsets start again at 0".to_owned()
+            }
+            Some(others) => format!("it fetches them again from another replica ({})", comma_list(others)),
+        };
+        self.lines.push(format!("{name}: this node loses all its records; {consequence}"));
+        self.logs.push(json!({"topic": name.topic, "partition": name.index.0, "other_replicas": others}));
+        self.changes += 1;
+        if self.options.execute {
+            let kept = self.data.discard(name, &self.replicas, unique).await;
+            self.keep(kept.map_err(|error| self.target.failed(error))?);
+        }
+        Ok(())
+    }
+
+    fn finish(mut self) -> Report {
+        let Salvage { execute, discard, .. } = *self.options;
+        let outcome = match (execute, discard) {
+            _ if self.changes == 0 => {
+                self.failures.is_empty().then_some("nothing is corrupt, so nothing is changed")
+            }
+            (false, false) => {
+                Some("preview: add --execute to salvage; the original files are kept as *.corrupt")
+            }
+            (false, true) => {
+                Some("preview: add --execute to discard the partition; its directory is kept as *-stray")
+            }
+            (true, _) => Some("done: start the node, and remove what was kept once you no longer need it"),
+        };
+        self.lines.extend(outcome.map(str::to_owned));
+        let json = json!({"executed": execute, "partitions": self.logs, "kept": self.kept});
+        Report::lines(self.lines, json).with_failures(self.failures)
+    }
+}
+
+fn outcome_name(outcome: Outcome) -> &'static str {
+    match outcome {
+        Outcome::Committed => "committed",
+        Outcome::Aborted => "aborted",
+        Outcome::AssumedAborted => "assumed_aborted",
+        Outcome::LeftOpen => "left_open",
+    }
+}
+
+fn marker_line(name: &PartitionName, repair: &MarkerRepair) -> String {
+    let outcome = match repair.outcome {
+        Outcome::Committed => "its commit marker is restored".to_owned(),
+        Outcome::Aborted => "its abort marker is restored".to_owned(),
+        Outcome::AssumedAborted => "its outcome is unknown, so it is aborted".to_owned(),
+        Outcome::LeftOpen => {
+            format!("it stays open; after the start, run `tidemark transactions find-hanging {}`", name.topic)
+        }
+    };
+    let first = offsets(repair.first, Some(repair.first.plus(1)));
+    format!("transaction of producer {} at {first}: {outcome}", repair.producer.0)
+}

@@ -1,0 +1,65 @@
+//! Tests of what a verification reports.
+
+use super::super::fixture::*;
+use super::Severity;
+use crate::transactions_fixture::Step::{Abort, Write};
+use model::Offset;
+
+#[test]
+fn an_intact_log_has_no_findings() {
+    for stop in [Stop::Clean, Stop::Kill, Stop::PowerLoss] {
+        let check = check(&numbered(stop), &name());
+        assert_eq!((check.findings, check.segments, check.records, check.end), (vec![], 3, 30, Offset(30)));
+    }
+}
+
+#[test]
+fn corruption_is_reported_with_its_file_bytes_and_offsets() {
+    let disk = numbered(Stop::Clean);
+    change(&disk, &segment(10), |content| content[2 * BATCH_LEN + 100] ^= 1);
+    let before = disk.paths();
+    let [finding] = &check(&disk, &name()).findings[..] else { panic!("not one finding") };
+    assert_eq!((finding.severity, finding.path.to_str().unwrap()), (Severity::Corrupt, &*segment(10)));
+    assert_eq!(finding.bytes, Some(340..510));
+    assert_eq!((finding.lost_from, finding.lost_to), (Some(Offset(12)), Some(Offset(13))));
+    assert_eq!(disk.paths(), before);
+}
+
+#[test]
+fn a_torn_write_is_what_recovery_would_truncate() {
+    use Severity::{Corrupt, Repairable};
+    for (stop, incomplete, changed) in [
+        (Stop::Clean, Corrupt, Corrupt),
+        (Stop::Kill, Repairable, Corrupt),
+        (Stop::PowerLoss, Repairable, Repairable),
+    ] {
+        let disk = numbered(stop);
+        change(&disk, &segment(20), |content| content.truncate(content.len() - 9));
+        assert_eq!(worst(&check(&disk, &name())), Some(incomplete), "{stop:?}");
+        change(&disk, &segment(20), |content| content[100] ^= 1);
+        assert_eq!(worst(&check(&disk, &name())), Some(changed), "{stop:?}");
+    }
+}
+
+#[test]
+fn a_changed_byte_in_an_index_or_a_snapshot_is_found_and_repaired() {
+    for (file, byte) in
+        [("0.index", 7), ("0.timeindex", 7), ("0.timeindex", 11), ("0.txnindex", 9), ("7.snapshot", 20)]
+    {
+        let disk = with_transactions(
+            Stop::Clean,
+            &[Write(1), Write(1), Write(1), Write(1), Write(2), Abort(1), Abort(2)],
+        );
+        // One append gets no offset index entry.
+        let disk = if file.ends_with("txnindex") || file.ends_with("snapshot") {
+            disk
+        } else {
+            numbered(Stop::Clean)
+        };
+        let path = format!("t-0/{}{file}", "0".repeat(19));
+        change(&disk, &path, |content| content[byte] ^= 1);
+        let found = crate::memory_disk::finish(salvage(&disk, &name())).unwrap();
+        assert_eq!((found.findings[0].path.to_str().unwrap(), found.is_corrupt()), (&*path, true));
+        assert_eq!(worst(&check(&disk, &name())), Some(Severity::Note), "{file}");
+    }
+}
