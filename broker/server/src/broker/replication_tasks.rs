@@ -10,6 +10,7 @@ use crate::network::listeners;
 use crate::replication::fetcher::Cluster;
 use crate::replication::{alter_partition, fetcher, replica_repair};
 use crate::shard::cleanup::log_cleaner;
+use crate::shard::scrub;
 use model::BrokerEpoch;
 use model::time::Duration;
 use runtime::Runtime;
@@ -59,6 +60,7 @@ impl<R: Runtime> Startup<R> {
         alter_partition::start(rt, me, epoch.clone(), for_isr, shards.clone(), from_shards.proposals);
         producer_id_manager::start(rt, me, epoch.clone(), for_ids, id_requests);
         self.start_log_cleaner(context.clone());
+        scrub::start(rt, &self.settings, shards.clone(), self.storage.corruption.clone());
         self.start_pause_detection(context.clone());
 
         let cluster = Cluster {

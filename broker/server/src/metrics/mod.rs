@@ -18,6 +18,7 @@ mod partitions;
 mod prometheus;
 mod quorum;
 mod registry;
+mod scrub;
 mod share;
 mod topics;
 mod transactions;
@@ -74,6 +75,7 @@ pub async fn page(
     network::write_errors(&mut text, &context.diagnostics.errors);
     network::write_connections(&mut text, context);
     disk::write_space(&mut text, context);
+    scrub::write(&mut text, &context.shards.scrub);
     if let Some(disk) = context.disk_metrics() {
         disk::write(&mut text, &disk);
     }

@@ -1,6 +1,7 @@
 //! The handle through which other tasks send messages to the shards.
 
 use crate::shard::messages::{LogStats, Message, StartVerification, VerificationResult, VerificationStart};
+use crate::shard::scrub::ScrubStats;
 use model::PartitionKey;
 use protocol::ErrorCode;
 use std::sync::Arc;
@@ -10,13 +11,15 @@ use tokio::sync::{mpsc, oneshot};
 #[derive(Clone)]
 pub struct Shards {
     inboxes: Arc<[mpsc::Sender<Message>]>,
+    /// What the scrub has found in their logs.
+    pub scrub: Arc<ScrubStats>,
 }
 
 impl Shards {
     /// Takes one sender for each shard. There must be at least one.
     pub fn new(inboxes: Vec<mpsc::Sender<Message>>) -> Shards {
         assert!(!inboxes.is_empty(), "a broker without shards");
-        Shards { inboxes: inboxes.into() }
+        Shards { inboxes: inboxes.into(), scrub: Arc::default() }
     }
 
     /// The number of shards.

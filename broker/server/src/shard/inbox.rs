@@ -69,6 +69,7 @@ fn order(message: &Message) -> Order {
         | Message::DescribeProducers(_)
         | Message::GetLogStats(_)
         | Message::DescribeReplica(..)
+        | Message::Scrub(_)
         | Message::ListDirtyLogs(_) => Order::Read,
         Message::Produce(_) | Message::ReplicatedData(_) | Message::StartVerification(_) => Order::Append,
         _ => Order::Barrier,

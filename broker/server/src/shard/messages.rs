@@ -45,6 +45,8 @@ pub enum Message {
     GetLogStats(oneshot::Sender<Vec<LogStats>>),
     /// Describe one replica, if its log is open.
     DescribeReplica(PartitionKey, oneshot::Sender<Option<ReplicaLog>>),
+    /// List the logs to scrub, or plan a step in one.
+    Scrub(super::scrub::ScrubRequest),
     /// List the logs that may need compaction.
     ListDirtyLogs(oneshot::Sender<Vec<DirtyLog>>),
     /// Begin the compaction of a log, if that is possible now.

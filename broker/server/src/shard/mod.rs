@@ -33,6 +33,7 @@ mod pending_appends;
 pub(crate) mod produce;
 pub(crate) mod purgatory;
 pub(crate) mod replica;
+pub(crate) mod scrub;
 
 pub use inbox::INBOX_MAX;
 pub use produce::placement::produce_rules;
@@ -344,6 +345,7 @@ impl<R: Runtime> Shard<R> {
             Message::DescribeReplica(key, reply) => {
                 let _ = reply.send(self.partitions.get(&key).map(|partition| partition.describe_replica()));
             }
+            Message::Scrub(request) => self.scrub(request),
             Message::ListDirtyLogs(reply) => drop(reply.send(self.dirty())),
             Message::Clean { partition, up_to, all_in_sync_at, settings, rate, reply } => {
                 let _ = reply.send(self.clean(partition, up_to, all_in_sync_at, *settings, rate));
