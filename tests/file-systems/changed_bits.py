@@ -95,8 +95,12 @@ def segment_bit(cluster: Cluster, node: Member, rng: random.Random) -> str:
     if not is_alone:
         cluster.start(node)
         cluster.settle()
-        assert node.logged(CORRUPT), f"node {node.id} does not report the corrupt segment"
-        return "repaired"
+        if node.logged(CORRUPT):
+            return "repaired"
+        # A higher offset in the last batch looks like a log that has diverged from the leader's.
+        may_diverge = offset == max(batches) and bit.position in parts[2]
+        assert may_diverge and node.logged("diverges"), f"node {node.id} does not report the corrupt segment"
+        return "truncated and fetched again"
 
     def is_detected() -> bool:
         if node.logged(CORRUPT):

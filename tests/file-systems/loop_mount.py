@@ -214,7 +214,7 @@ class LoopMount:
     def take_inodes(self) -> None:
         """Creates empty files until no inode is free. A further call takes the inodes that have become free."""
         directory = self.path / "inodes"
-        with self._root():
+        with self._root() as root:
             try:
                 directory.mkdir(exist_ok=True)
                 for number in self.inode_names:
@@ -222,6 +222,8 @@ class LoopMount:
             except OSError as error:
                 if error.errno != errno.ENOSPC:
                     raise
+            # The fault lasts across a power cut.
+            LIBC.syncfs(root)
 
     def free_inodes(self) -> None:
         shutil.rmtree(self.path / "inodes")
@@ -239,6 +241,7 @@ class LoopMount:
                     if error.errno != errno.ENOSPC:
                         raise
                     length //= 16
+            os.fsync(filler)
         finally:
             os.close(filler)
 

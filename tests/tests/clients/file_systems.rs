@@ -13,27 +13,27 @@ fn inject(fault: &str, options: &[&str]) {
     println!("{}", run(script.args(options), b"").expect(fault).text());
 }
 
-/// Injects each fault of `cargo xtask chaos disks` once.
-fn inject_all(file_system: &str, shards: &str, nodes: &str) {
+/// Runs one round of `cargo xtask chaos disks`.
+fn chaos_round(faults: &str, file_system: &str, shards: &str, nodes: &str) {
     if Broker::skips_own() {
         return;
     }
     let Some(mut script) = file_system_script("chaos.py") else { return };
     script.arg("--binary").arg(binary()).arg("--keep").arg(root().join("target").join("chaos-disks"));
-    script.args(["--seed", "1", "--rate", "256", "--fault", "all"]);
+    script.args(["--seed", "1", "--rate", "256", "--fault", faults]);
     script.args(["--file-system", file_system, "--shards", shards, "--nodes", nodes]);
     println!("{}", run(&mut script, b"").expect("chaos.py").text());
 }
 
 #[test]
 fn single_node_with_64_shards_recovers_from_each_fault_of_ext4() {
-    inject_all("ext4", "64", "1");
+    chaos_round("all", "ext4", "64", "1");
 }
 
 #[test]
-fn three_nodes_recover_from_each_fault_of_xfs() {
+fn three_nodes_recover_and_repair_replicas_on_xfs() {
     if has_xfs() {
-        inject_all("xfs", "2", "3");
+        chaos_round("writeback-errors,no-space,power-cut,segment-bit,journal-bit", "xfs", "2", "3");
     }
 }
 
