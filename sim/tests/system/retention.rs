@@ -38,10 +38,25 @@ pub(super) struct Fixture {
     pub(super) world: World,
     pub(super) nodes: Vec<NodeHandle>,
     pub(super) client: SimRuntime,
+    /// Further settings of each broker.
+    settings: &'static [(&'static str, &'static str)],
 }
 
 pub(super) fn run<F, Fut>(seed: u64, configs: &'static [(&str, &str)], main: F)
 where
+    F: FnOnce(Fixture) -> Fut + Send + 'static,
+    Fut: Future<Output = ()>,
+{
+    run_with(seed, &[], configs, main);
+}
+
+/// Like `run`, with further settings of each broker.
+pub(super) fn run_with<F, Fut>(
+    seed: u64,
+    settings: &'static [(&str, &str)],
+    configs: &'static [(&str, &str)],
+    main: F,
+) where
     F: FnOnce(Fixture) -> Fut + Send + 'static,
     Fut: Future<Output = ()>,
 {
@@ -52,7 +67,7 @@ where
             client = Some(runtime);
             std::future::pending()
         });
-        let fixture = Fixture { world, nodes, client: client.unwrap() };
+        let fixture = Fixture { world, nodes, client: client.unwrap(), settings };
         (0..3).for_each(|node| fixture.boot(node));
         fixture.wait_for_brokers().await;
         fixture.create(NAME, 1, configs).await;
@@ -92,8 +107,9 @@ impl Fixture {
             ),
             ("max.incremental.fetch.session.cache.slots", "2".to_string()),
         ];
+        let further = self.settings.iter().map(|(key, value)| (*key, value.to_string()));
         self.nodes[node].boot(move |runtime| async move {
-            let pairs = pairs.into_iter().map(|(key, value)| (key.to_string(), value));
+            let pairs = pairs.into_iter().chain(further).map(|(key, value)| (key.to_string(), value));
             let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
             let broker = start_broker(runtime.clone(), settings, 1024).await.unwrap();
             let Some(seconds) = seconds else {
@@ -212,7 +228,7 @@ impl Fixture {
     }
 
     /// Produces a batch of `records` records with acks=all.
-    async fn append(&self, records: usize, timeout_ms: i32) -> ErrorCode {
+    pub(super) async fn append(&self, records: usize, timeout_ms: i32) -> ErrorCode {
         let mut batch = BatchBuilder::produced();
         for _ in 0..records {
             batch.push(Timestamp(self.client.wall_ms()), None, Some(&[b'x'; VALUE]));
