@@ -43,7 +43,7 @@ pub struct ScrubStep<D: Disk> {
 }
 
 impl<D: Disk> Log<D> {
-    /// Plans the next step from `at` on. `None` if no fsynced, sealed segment is left that starts below `until`.
+    /// Plans the step at `at`. `None` if no further fsynced, sealed segment starts below `until`.
     #[doc(hidden)]
     pub fn scrub(&self, at: ScrubPosition, until: Offset) -> Option<ScrubStep<D>> {
         let view = self.view();

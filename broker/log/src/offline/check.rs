@@ -263,13 +263,16 @@ impl<'a, D: Disk> Checker<'a, D> {
         }
     }
 
-    /// Checks the offsets between the previous segment and the one at `base`. Returns whether the log goes on.
+    /// Checks the offsets between the last segment and the one at `base`. Returns whether the log goes on.
     fn check_gap(&mut self, base: Offset) -> bool {
         let (end, Recovery { clean, killed, recovery_point, log_start, clean_to, .. }) =
             (self.check.end, self.recovery);
         // Apache Kafka's cleaner leaves gaps between segments.
-        let is_compacted = base <= clean_to && !self.has_index_in(end..base);
-        if base <= end.max(log_start) || base.0 - end.0 >= GAP_MIN || is_compacted || self.check.plan.has_swap
+        let is_compacted = || base <= clean_to && !self.has_index_in(end..base);
+        if base <= end.max(log_start)
+            || base.0 - end.0 >= GAP_MIN
+            || is_compacted()
+            || self.check.plan.has_swap
         {
             return true;
         }
@@ -280,7 +283,7 @@ impl<'a, D: Disk> Checker<'a, D> {
                 Finding::new(Severity::Repairable, path, "torn write before this segment, which is removed")
             }
             false => {
-                self.add_hole(Hole { offsets: end..base, lacks_segment: true });
+                self.add_hole(Hole { offsets: end..base, lacks_segment: !self.has_index_in(end..base) });
                 self.extend_to(base);
                 Finding::corrupt(path, "the segment before this one is missing or too short")
                     .losing(end, Some(base))
@@ -297,7 +300,7 @@ impl<'a, D: Disk> Checker<'a, D> {
         }
     }
 
-    /// Plans to continue the log from its current end to `end`, in a new segment unless the last is rewritten.
+    /// Plans to continue the log up to `end`, in a new segment unless the last one is rewritten.
     fn extend_to(&mut self, end: Offset) -> &mut Rewrite {
         let (base, rewrites) = (std::mem::replace(&mut self.check.end, end), &mut self.check.plan.rewrites);
         let exists = self.bases.contains(&base);
@@ -452,8 +455,7 @@ impl<'a, D: Disk> Checker<'a, D> {
             self.add_hole(Hole { offsets: end..from, lacks_segment });
             for batch in journal_batches(&data.disk, path, entry.range.clone()).await? {
                 if batch.header.base_offset >= self.check.end {
-                    self.transactions.add(&batch);
-                    self.check.end = batch.header.next_offset();
+                    self.add_batch(&batch);
                 }
             }
             from_journal.push((path.clone(), entry.range.clone()));
@@ -514,22 +516,23 @@ impl<'a, D: Disk> Checker<'a, D> {
                 indexes.push(path);
             }
         }
-        let mut complete_below = snapshots.last().copied().filter(|_| is_index_valid && !indexes.is_empty());
+        let latest = snapshots.last().copied().filter(|_| is_index_valid && !indexes.is_empty());
         // Apache Kafka can write a snapshot before it has fsynced the transaction index.
-        let fsynced = if self.recovery.clean { self.check.end } else { self.recovery.recovery_point };
-        complete_below = complete_below.map(|below| below.min(fsynced));
-        if let Some(marker) =
-            complete_below.and_then(|below| self.transactions.first_mismatch(&aborted, below))
+        let may_be_lost = !self.data.clean && !self.data.killed;
+        let limit = if may_be_lost { self.recovery.recovery_point } else { self.check.end };
+        let mut complete_below = latest.map_or(Offset::ZERO, |latest| latest.min(limit));
+        let log = self.check.start..self.check.end;
+        if !self.check.plan.has_swap
+            && let Some(marker) = self.transactions.first_mismatch(&aborted, log, complete_below)
         {
             let base = self.bases.iter().rfind(|base| **base <= marker).copied().unwrap_or_default();
-            let message = format!("the entry for the abort marker at offset {marker} is wrong or missing");
+            let message = format!("the entries and the abort markers differ at offset {marker}");
             self.check
                 .findings
                 .push(Finding::corrupt(segment_file(&dir, base, names::TRANSACTION_INDEX), message));
             self.check.plan.set_aside.append(&mut indexes);
-            (complete_below, aborted) = (None, BTreeMap::new());
+            (complete_below, aborted) = (Offset::ZERO, BTreeMap::new());
         }
-        let complete_below = complete_below.unwrap_or(Offset::ZERO);
         let evidence = Evidence { dir: &dir, aborted: &aborted, snapshots: &snapshots, complete_below };
         self.check.markers = self.transactions.repairs(disk, &evidence).await?;
         Ok(())

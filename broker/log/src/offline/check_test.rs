@@ -43,9 +43,14 @@ fn a_torn_write_is_what_recovery_would_truncate() {
 
 #[test]
 fn a_changed_byte_in_an_index_or_a_snapshot_is_found_and_repaired() {
-    for (file, byte) in
-        [("0.index", 7), ("0.timeindex", 7), ("0.timeindex", 11), ("0.txnindex", 9), ("7.snapshot", 20)]
-    {
+    for (file, byte) in [
+        ("0.index", 7),
+        ("0.timeindex", 7),
+        ("0.timeindex", 11),
+        ("0.txnindex", 9),
+        ("0.txnindex", 59),
+        ("7.snapshot", 20),
+    ] {
         let disk = with_transactions(
             Stop::Clean,
             &[Write(1), Write(1), Write(1), Write(1), Write(2), Abort(1), Abort(2)],

@@ -5,7 +5,7 @@ use super::finding::{Finding, Severity};
 use super::metadata;
 use crate::checkpoint::{CheckpointError, OffsetCheckpoint, read_offsets};
 use crate::dir::{boot_id, clean_shutdown};
-use crate::{JournalEntryReport, MetaProperties, PartitionName, Recovery, inspect_journal};
+use crate::{JournalEntryReport, JournalReplay, MetaProperties, PartitionName, Recovery, inspect_journal};
 use model::{BrokerId, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,6 +53,8 @@ pub struct DataDir<D: Disk> {
     pub(super) journal: BTreeMap<PartitionName, Vec<(PathBuf, JournalEntryReport)>>,
     /// The location of fsynced frames of the journal that are lost.
     pub(super) lost_frames: Option<String>,
+    /// The journal as a start reads it, once a salvage has needed it.
+    pub(super) replay: Option<JournalReplay>,
 }
 
 impl<D: Disk> DataDir<D> {
@@ -82,6 +84,7 @@ impl<D: Disk> DataDir<D> {
             corrupt_checkpoints,
             journal: BTreeMap::new(),
             lost_frames: None,
+            replay: None,
         };
         if is_data_dir {
             dir.check_bootstrap().await?;

@@ -151,7 +151,7 @@ impl Replicas {
 }
 
 impl<D: Disk> DataDir<D> {
-    /// Reads the intact batches of the latest metadata snapshot and of the metadata log.
+    /// Reads the latest intact snapshot of the metadata, and the intact batches of the metadata log.
     pub async fn replicas(&self) -> Result<Replicas, DiskError> {
         let mut replicas = Replicas { node: self.node, ..Replicas::default() };
         let dir = PartitionName::new(METADATA_TOPIC, PartitionIndex(0)).dir();
@@ -160,7 +160,13 @@ impl<D: Disk> DataDir<D> {
             listing => listing?,
         };
         let names = || listing.iter().map(|entry| entry.name.as_str());
-        let snapshot = names().rfind(|name| snapshot_end(name).is_some());
+        let mut snapshot = None;
+        for name in names().rev().filter(|name| snapshot_end(name).is_some()) {
+            if check_snapshot(&self.disk, &dir.join(name)).await?.is_none() {
+                snapshot = Some(name);
+                break;
+            }
+        }
         let covered = snapshot.and_then(snapshot_end).unwrap_or(Offset::ZERO);
         let segments = names().filter(|name| matches!(FileName::parse(name), FileName::Log(_)));
         for path in snapshot.into_iter().chain(segments).map(|name| dir.join(name)) {

@@ -95,12 +95,15 @@ impl<D: Disk> DataDir<D> {
     }
 
     /// Rebuilds the indexes and the producer state, and removes the corruption marker and the journal tokens.
-    async fn reopen(&self, name: &PartitionName) -> Result<(), SalvageError> {
+    async fn reopen(&mut self, name: &PartitionName) -> Result<(), SalvageError> {
         let config = LogConfig { producers: name.topic != METADATA_TOPIC, ..LogConfig::default() };
         let recovery = Recovery { clean: false, ..self.recovery(Some(name)) };
         let (mut log, _) = Log::open(self.disk.clone(), name.dir(), config, recovery).await?;
-        if !self.clean {
-            log.replay_and_leave_journal(&JournalReplay::read(&self.disk).await?).await?;
+        if !self.clean && self.replay.is_none() {
+            self.replay = Some(JournalReplay::read(&self.disk).await?);
+        }
+        if let Some(journal) = &self.replay {
+            log.replay_and_leave_journal(journal).await?;
         }
         log.close().await?;
         Ok(())

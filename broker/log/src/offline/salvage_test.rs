@@ -2,10 +2,10 @@
 
 use super::super::fixture::*;
 use super::super::{DataDir, METADATA_TOPIC, Outcome, Severity};
-use crate::PartitionName;
 use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::transactions_fixture::Step::{self, Abort, Commit, Write};
 use crate::transactions_fixture::consume;
+use crate::{JournalWriter, PartitionName, journal};
 use model::{Offset, PartitionIndex, Uuid};
 use std::ops::Range;
 
@@ -56,6 +56,45 @@ fn a_missing_or_unreadable_segment_loses_only_its_records() {
             assert_salvaged(&disk, base..base + PER_SEGMENT);
         }
     }
+}
+
+#[test]
+fn an_unreadable_block_loses_only_its_batches() {
+    let disk = MemoryDisk::default();
+    disk.put(segment(0), &(0..100).map(|offset| batch(offset, 1, &[7; 100])).collect::<Vec<_>>().concat());
+    disk.make_range_unreadable(segment(0), 5000..5001);
+    let check = finish(salvage(&disk, &name())).unwrap();
+    let block = Offset(4096 / BATCH_LEN as i64)..Offset(8192 / BATCH_LEN as i64 + 1);
+    assert_eq!((check.lost(), consume(&start(&disk, &name()), 500).len()), (&[block][..], 75));
+}
+
+#[test]
+fn records_after_a_corrupt_entry_of_the_journal_are_recovered() {
+    let disk = written(&name(), Stop::PowerLoss, |log| {
+        let mut writer = JournalWriter::new(log.disk.clone(), 0, 1 << 20, 4);
+        log.use_journal(true);
+        for offset in 0..5 {
+            finish(log.append(&[journal::tests::batch(Offset(offset), 1, &[offset as u8 + 10; 100])]))
+                .unwrap();
+            log.prepare_journal(|| 7);
+            let Some(tickets) = log.begin_journal().map(|ticket| [ticket]) else {
+                finish(log.sync_now()).unwrap();
+                continue;
+            };
+            let (pin, [ticket]) = (finish(writer.write(&tickets, || 9)).unwrap(), tickets);
+            assert!(log.finish_journal(ticket.done(pin)).is_some());
+        }
+    });
+    change(&disk, &segment(0), |content| content.truncate(2 * BATCH_LEN));
+    assert!(!check(&disk, &name()).is_corrupt(), "the journal has the other records");
+    let file = disk.paths().into_iter().find(|path| path.ends_with(".journal")).unwrap();
+    change(&disk, &file, |content| {
+        let value = content.windows(100).position(|bytes| bytes == [13; 100]).unwrap();
+        content[value] ^= 1;
+    });
+    assert_eq!(finish(salvage(&disk, &name())).unwrap().lost(), [Offset(3)..Offset(4)]);
+    assert!(!check(&disk, &name()).is_corrupt());
+    assert_eq!(consume(&start(&disk, &name()), 500), [0, 1, 2, 4].map(|offset| (Offset(offset), false)));
 }
 
 #[test]
@@ -127,6 +166,16 @@ fn a_transaction_with_an_unknown_outcome_never_becomes_visible() {
     let killed = |steps: &[Step]| without_marker(Stop::Kill, steps);
     assert_eq!(killed(&[Write(1), Abort(1), Write(1), Commit(1)]), (vec![Outcome::AssumedAborted], vec![2]));
     assert_eq!(killed(&[Write(1), Abort(1), Write(2), Commit(2)]), (vec![Outcome::LeftOpen], vec![]));
+}
+
+#[test]
+fn a_wrong_transaction_index_is_no_evidence() {
+    let disk = with_transactions(Stop::Clean, &[Write(1), Abort(1), Write(2), Abort(2), Write(3), Commit(3)]);
+    change(&disk, "t-0/00000000000000000000.txnindex", |content| content[34 + 9] ^= 1);
+    zero_batches(&disk, 1..2);
+    assert_eq!(finish(salvage(&disk, &name())).unwrap().markers[0].outcome, Outcome::AssumedAborted);
+    let read = consume(&start(&disk, &name()), 500);
+    assert_eq!(read, [(Offset(0), true), (Offset(2), true), (Offset(4), false)]);
 }
 
 #[test]

@@ -47,7 +47,7 @@ pub enum Outcome {
 #[derive(Clone, Debug)]
 pub(super) struct Hole {
     pub(super) offsets: Range<Offset>,
-    /// Whether the segment is missing, and with it perhaps its transaction index.
+    /// Whether all files of the segment are missing, and with them perhaps a transaction index.
     pub(super) lacks_segment: bool,
 }
 
@@ -71,14 +71,23 @@ struct Open {
     interrupted: Vec<usize>,
 }
 
+/// An abort marker, and what it implies for its index entry.
+struct Abort {
+    producer: ProducerId,
+    /// The offsets at which the transaction may have begun.
+    firsts: Range<Offset>,
+    /// Whether the log has records that certainly belong to the transaction.
+    needs_entry: bool,
+}
+
 /// The transactions in the batches so far.
 #[derive(Default)]
 pub(super) struct Transactions {
     open: BTreeMap<ProducerId, Open>,
     /// The offset after each producer's last marker.
     after_marker: BTreeMap<ProducerId, Offset>,
-    /// By abort marker: the producer, and the offsets that the index entry may have as the first.
-    aborts: BTreeMap<Offset, (ProducerId, Range<Offset>)>,
+    /// By the marker's offset.
+    aborts: BTreeMap<Offset, Abort>,
     interrupted: Vec<Interrupted>,
     holes: Vec<Range<Offset>>,
 }
@@ -103,10 +112,14 @@ impl Transactions {
         if header.is_control() {
             let marker = TransactionMarker::read(header, bytes);
             let after = self.after_marker.insert(producer, header.next_offset()).unwrap_or(Offset::ZERO);
-            let (Some(open), Some(marker)) = (self.open.remove(&producer), marker) else { return };
-            if !marker.committed && open.interrupted.is_empty() {
-                self.aborts.insert(offset, (producer, after..open.first.plus(1)));
+            let open = self.open.remove(&producer);
+            if marker.is_none_or(|marker| !marker.committed) {
+                let first = open.as_ref().filter(|open| open.interrupted.is_empty()).map(|open| open.first);
+                let (firsts, needs_entry) =
+                    (after..first.unwrap_or(offset).plus(1), marker.and(first).is_some());
+                self.aborts.insert(offset, Abort { producer, firsts, needs_entry });
             }
+            let (Some(open), Some(marker)) = (open, marker) else { return };
             for at in open.interrupted {
                 self.interrupted[at].next_marker = Some((offset, marker));
             }
@@ -148,17 +161,23 @@ impl Transactions {
         self.holes.push(hole.offsets);
     }
 
-    /// The first abort marker below `below` whose entry in `aborted` is wrong or missing.
+    /// The first offset in `log` at which `aborted` and the markers differ. The index has no checksum. It may
+    /// lack entries from `complete_below` on.
     pub(super) fn first_mismatch(
         &self,
         aborted: &BTreeMap<Offset, AbortedTransaction>,
-        below: Offset,
+        log: Range<Offset>,
+        complete_below: Offset,
     ) -> Option<Offset> {
-        self.aborts.range(..below).find_map(|(marker, (producer, firsts))| {
-            let is_right =
-                |entry: &AbortedTransaction| entry.producer == *producer && firsts.contains(&entry.first);
-            (!aborted.get(marker).is_some_and(is_right)).then_some(*marker)
-        })
+        let wrong = aborted.range(log.start..log.end.max(log.start)).find(|(marker, entry)| {
+            match self.aborts.get(marker) {
+                Some(abort) => entry.producer != abort.producer || !abort.firsts.contains(&entry.first),
+                None => !self.holes.iter().any(|hole| hole.contains(marker)),
+            }
+        });
+        let mut needed = self.aborts.range(..complete_below).filter(|(_, abort)| abort.needs_entry);
+        let missing = needed.find(|(marker, _)| !aborted.contains_key(marker));
+        wrong.map(|(marker, _)| *marker).into_iter().chain(missing.map(|(marker, _)| *marker)).min()
     }
 
     /// The markers that the holes need.

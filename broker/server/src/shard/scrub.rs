@@ -159,7 +159,7 @@ impl<R: Runtime> Scrub<R> {
         }
     }
 
-    /// Verifies the segments that are sealed now, so a log that grows faster than the rate does not prolong it.
+    /// Verifies the segments that are sealed now, so a log that grows fast does not prolong the pass.
     async fn pass(&mut self, resumed: Option<(PartitionKey, ScrubPosition)>) -> Option<()> {
         let mut logs = Vec::new();
         for shard in 0..self.shards.count() {

@@ -26,7 +26,8 @@ pub struct Salvage {
     /// Also salvage a log that other nodes replicate, because none of them has an intact copy.
     #[arg(long)]
     last_copy: bool,
-    /// Keep no record: rename the partition's directory to *-stray, so that the node starts with an empty log.
+    /// Keep no record: rename the partition's directory to *-stray, so that the node starts with an empty
+    /// log.
     #[arg(long, conflicts_with = "last_copy")]
     discard: bool,
     /// Change the files.

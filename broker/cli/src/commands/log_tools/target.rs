@@ -80,7 +80,7 @@ impl Target {
             .map_err(|error| self.failed(error))
     }
 
-    /// Keeps a broker from starting. Without write access there is no lock, and no broker of this user either.
+    /// Keeps a broker from starting. A directory without write access is read without the lock.
     pub async fn lock_for_reading<D: Disk>(&self, disk: &D) -> Result<Option<D::Lock>, Exit> {
         match log::lock_existing(disk).await {
             Err(DirectoryError::InUse) => Err(self.in_use()),
