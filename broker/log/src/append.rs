@@ -289,8 +289,8 @@ impl<D: Disk> Log<D> {
         self.seal(Some(base)).await?;
         let next = ActiveSegment::create(&self.disk, &self.dir, base).await?;
         self.durability.file_created();
-        self.durability.snapshot.rolled();
         let sealed = std::mem::replace(&mut self.active, next);
+        self.durability.snapshot.rolled();
         if sealed.size == 0 {
             // The next batch was too far ahead for this segment. An empty segment after a gap would look
             // corrupt.
@@ -299,7 +299,7 @@ impl<D: Disk> Log<D> {
         self.sealed = Arc::new(self.sealed.iter().copied().chain([sealed.sealed()]).collect());
         self.durability.segment_sealed(sealed.file);
         self.assert_invariants();
-        Ok(())
+        self.remove_sealed_mark().await
     }
 
     /// Completes and fsyncs the indexes of the active segment. The next sync ticket covers its batches.

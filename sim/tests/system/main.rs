@@ -33,6 +33,7 @@ mod quorum_admin;
 mod quotas;
 mod reading;
 mod recoveries;
+mod recovery_cost;
 mod released_swarm;
 mod retention;
 mod sequence_gaps;

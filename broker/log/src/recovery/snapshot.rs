@@ -200,6 +200,15 @@ impl<D: Disk> Log<D> {
         }
     }
 
+    /// Removes the mark after a roll, unless a ticket is using it. A crash may safely restore it.
+    pub(crate) async fn remove_sealed_mark(&mut self) -> Result<(), DiskError> {
+        let state = &mut self.durability.snapshot;
+        if !state.is_running {
+            state.mark = index_mark::replace(&self.disk, &self.dir, state.mark, None).await?;
+        }
+        Ok(())
+    }
+
     /// Marks the sealed and durable indexes of a log that is being closed. The next process may be killed
     /// before it has stored a snapshot.
     pub(crate) async fn mark_closed_indexes(&mut self) -> Result<(), DiskError> {

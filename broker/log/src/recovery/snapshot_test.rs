@@ -136,6 +136,13 @@ fn truncation_durably_lowers_the_mark() {
 }
 
 #[test]
+fn roll_removes_the_mark() {
+    let (disk, mut log) = with_snapshot(5);
+    finish(log.roll()).expect("rolls");
+    assert_eq!(names(&disk, ".deleted"), [""; 0]);
+}
+
+#[test]
 fn roll_during_a_snapshot_keeps_both_segments_valid() {
     let (disk, mut log) = with_snapshot(5);
     append(&mut log, 5);

@@ -12,7 +12,7 @@ use model::config::Durability;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
 use runtime::{OfflineReason, Runtime};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
 use tracing::error;
 
@@ -32,7 +32,7 @@ pub(crate) struct SnapshotSchedule {
 
 /// Logs that take turns.
 struct SnapshotQueue {
-    /// Size limit: the partitions that the shard had when the queue was last empty, and those added since.
+    /// Size limit: twice the shard's partitions, because removed ones are dropped only then.
     logs: BTreeSet<PartitionKey>,
     /// The last log that was taken.
     cursor: Option<PartitionKey>,
@@ -83,6 +83,13 @@ impl SnapshotSchedule {
         }
     }
 
+    /// Drops the logs that are not in `partitions`, if they are the majority of a queue.
+    fn drop_removed<T>(&mut self, partitions: &BTreeMap<PartitionKey, T>) {
+        for queue in self.queues.iter_mut().filter(|queue| queue.logs.len() > 2 * partitions.len()) {
+            queue.logs.retain(|key| partitions.contains_key(key));
+        }
+    }
+
     /// When the next snapshot is due.
     pub(crate) fn due(&self) -> Option<Instant> {
         let waiting = self.queues.iter().filter(|queue| !queue.logs.is_empty());
@@ -129,6 +136,7 @@ impl<R: Runtime> Shard<R> {
             }
             return;
         }
+        self.snapshots.drop_removed(&self.partitions);
         for key in self.snapshots.take(self.rt.now()) {
             if !self.dir_failure.has_failed() && self.write_buffer(key).await {
                 self.prepare_snapshot(key).await;

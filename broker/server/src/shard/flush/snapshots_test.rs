@@ -37,3 +37,11 @@ fn idle_shard_stores_all_snapshots_and_then_needs_a_checkpoint() {
     assert_eq!([500, 501].map(|ms| schedule.take(at(ms)).len()), [5, 2]);
     assert_eq!((schedule.due(), schedule.needs_checkpoint), (None, true));
 }
+
+#[test]
+fn removed_partitions_do_not_accumulate() {
+    let mut schedule = SnapshotSchedule::new(at(0), 64 * MIB);
+    (0..3).for_each(|index| schedule.record(key(index), MIB, at(0)));
+    schedule.drop_removed(&BTreeMap::from([(key(1), ())]));
+    assert_eq!(schedule.take(at(500)), [key(1)]);
+}

@@ -37,7 +37,8 @@ impl RecoveryProgress {
     }
 
     fn is_message_due(&mut self, remaining: usize, now: Instant) -> bool {
-        let has_advanced = remaining < std::mem::replace(&mut self.remaining, remaining);
+        let has_advanced = remaining < self.remaining;
+        self.remaining = self.remaining.min(remaining);
         let is_due = has_advanced && (remaining == 0 || now.since(self.last_message) >= INTERVAL);
         if is_due {
             self.last_message = now;

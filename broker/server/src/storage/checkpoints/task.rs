@@ -57,8 +57,10 @@ impl<R: Runtime> CheckpointTask<R> {
         high_watermarks_every: Duration,
         retention_clock: RetentionClock,
     ) -> CheckpointTask<R> {
+        // A directory without a saved time has only been formatted.
+        let logs = directory.last_time().map_or(0, |_| directory.logs_to_recover());
         CheckpointTask {
-            progress: RecoveryProgress::start(directory.logs_to_recover(), rt.now()),
+            progress: RecoveryProgress::start(logs, rt.now()),
             rt,
             table: CheckpointTable::of(&directory),
             directory,
