@@ -14,7 +14,7 @@
 //!   power loss is a crash.
 //! * **After a failed `sync`, no data written to that file since its last successful `sync` can be trusted**,
 //!   even if it reads back correctly and a second `sync` succeeds. The caller must not retry on that file,
-//!   and the log directory goes offline. Bytes that the next process writes again, in place, do become durable
+//!   and the log directory goes offline. Bytes that the next process writes again, in place, become durable
 //!   by a successful `sync`, which also stores the file's length.
 //! * **Readable does not mean durable.** Data that recovery finds after a kill may be only in the page cache.
 //!   It counts as durable once this incarnation has synced it.
