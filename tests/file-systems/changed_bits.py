@@ -20,6 +20,8 @@ BATCH_HEADER_BYTES = 61
 # The base offset and the length. No checksum covers them, or the leader epoch after them.
 BATCH_FRAMING_BYTES = 12
 FRAME_HEADER_BYTES = 32
+# A recovery point that is too high looks like a log that has lost its end.
+BELOW_RECOVERY_POINT = "but had reached offset"
 CHECKPOINTS = ["*-offset-checkpoint", f"{TOPIC}-*/leader-epoch-checkpoint"]
 
 
@@ -91,6 +93,9 @@ def segment_bit(cluster: Cluster, node: Member, rng: random.Random) -> str:
     offset = rng.choice([offset for offset in batches if offset in cluster.ledger.required[partition]])
     batch = batches[offset]
     parts = [batch[BATCH_PREFIX_BYTES:], batch[BATCH_PREFIX_BYTES:BATCH_HEADER_BYTES], batch[:BATCH_FRAMING_BYTES]]
+    if is_alone and offset == max(batches):
+        # After a clean stop, the header of the last batch gives the log end offset without a check of its CRC.
+        parts = [batch[BATCH_HEADER_BYTES:]]
     bit = ChangedBit(cluster, file, rng.choice(rng.choice(parts[:2] if is_alone else parts)), rng)
     if not is_alone:
         cluster.start(node)
@@ -183,6 +188,6 @@ def checkpoint_bit(cluster: Cluster, node: Member, rng: random.Random) -> str:
     cluster.stop(node, "clean")
     file = rng.choice(sorted(node.data.glob(rng.choice(CHECKPOINTS))))
     bit = ChangedBit(cluster, file, rng.randrange(file.stat().st_size), rng)
-    effect = settle_or_restore(cluster, node, bit, f"{CORRUPT}|{re.escape(file.name)}")
+    effect = settle_or_restore(cluster, node, bit, f"{CORRUPT}|{re.escape(file.name)}|{BELOW_RECOVERY_POINT}")
     forbid(node, DISK_FULL)
     return effect

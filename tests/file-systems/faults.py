@@ -89,6 +89,32 @@ def power_cuts(node: Node, ledger: Ledger, rounds: int) -> None:
     assert reused_files and rolls >= rounds, "the load was too small to reuse journal files and to roll segments"
 
 
+def frozen(node: Node, ledger: Ledger) -> None:
+    """While the file system is frozen, only produce requests wait."""
+    start_with_topic(node, ledger, UNBUFFERED)
+    freeze_under_load(node, ledger)
+    assert node.terminate() == 0
+    node.start(buffered(8))
+    ledger.check(node.port)
+    freeze_under_load(node, ledger)
+
+
+def freeze_under_load(node: Node, ledger: Ledger) -> None:
+    with producer_for(ledger, node.port) as producer:
+        producer.run_for(SECONDS_UNTIL_BUFFERED, batches=10)
+        producer.drain()
+        with node.disk.frozen():
+            for partition in [*range(PARTITIONS)] * 2:
+                producer.send(partition, small=True)
+            assert not producer.receive(0.3), "a produce request got a response while the file system was frozen"
+            node.assert_responsive()
+            ledger.check(node.port)
+            assert not producer.receive(0), "a produce request got a response while the file system was frozen"
+        producer.drain()
+        assert not producer.errors, f"produce requests got these error codes: {dict(producer.errors)}"
+    ledger.check(node.port)
+
+
 def fill_under_load(node: Node, producer: Producer) -> None:
     """Fills the disk while the broker buffers appends, and keeps it full until the broker rejects them."""
     producer.run_for(SECONDS_UNTIL_BUFFERED, batches=10)
@@ -154,7 +180,7 @@ def many_shards(node: Node) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("fault", choices=["power-cuts", "full-disk", "many-shards"])
+    parser.add_argument("fault", choices=["power-cuts", "frozen", "full-disk", "many-shards"])
     parser.add_argument("--binary", type=Path, required=True)
     parser.add_argument("--port", type=int, required=True)
     parser.add_argument("--rounds", type=int, default=12, help="the number of power cuts and kills")
@@ -166,6 +192,8 @@ def main() -> None:
     with node_on_ext4(args.binary, args.port, max(DISK_MEBIBYTES, 32 * args.rounds)) as node:
         if args.fault == "power-cuts":
             power_cuts(node, ledger, args.rounds)
+        elif args.fault == "frozen":
+            frozen(node, ledger)
         elif args.fault == "full-disk":
             full_disk(node, ledger)
         else:

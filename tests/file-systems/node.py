@@ -6,6 +6,7 @@ import signal
 import subprocess
 import sys
 import time
+import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -65,6 +66,15 @@ class Node:
 
     def assert_running(self) -> None:
         assert self.process.poll() is None, f"the broker exited with code {self.process.returncode}"
+
+    def assert_responsive(self) -> None:
+        """Requires responses to the requests that need no disk."""
+        with Connection(self.port) as connection:
+            assert connection.api_versions_error() == 0
+            assert connection.metadata_has_topic()
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with direct.open(f"http://{HOST}:{self.port}/health", timeout=TIMEOUT_SECONDS) as response:
+            assert response.status == 200
 
     def kill(self) -> None:
         self.process.kill()

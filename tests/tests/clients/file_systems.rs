@@ -51,6 +51,11 @@ fn power_cuts_and_kills_lose_no_acknowledged_record() {
 }
 
 #[test]
+fn frozen_file_system_delays_only_produce_requests() {
+    inject("frozen", &[]);
+}
+
+#[test]
 fn disk_that_fills_under_buffered_appends_loses_no_acknowledged_record() {
     inject("full-disk", &[]);
 }
