@@ -3,6 +3,7 @@
 //! The scanner does not trust the file: it bounds every length by the file size, and distinguishes invalid
 //! bytes from the end. It reads a batch's body only on request.
 
+use crate::Recovery;
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset};
 use records::batch::{BatchError, BatchHeader, HEADER_LEN, check_crc};
@@ -174,4 +175,11 @@ impl OrderValidator {
         self.epoch = header.leader_epoch;
         Ok(())
     }
+}
+
+/// Whether a batch of the last segment has a corrupt base offset, which no checksum covers: it follows a gap
+/// and leads past the log end that a clean shutdown recorded. `end` is that of the previous batch.
+pub(crate) fn skips_clean_end(end: Offset, header: &BatchHeader, recovery: &Recovery) -> bool {
+    let clean_end = recovery.recovery_point;
+    recovery.clean && end < header.base_offset && end < clean_end && clean_end < header.next_offset()
 }

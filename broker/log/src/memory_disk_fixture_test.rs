@@ -72,7 +72,7 @@ struct Inode {
     /// Changes since the last fsync, whether it succeeded or failed.
     dirty: Vec<Change>,
     modified_ms: i64,
-    unreadable: bool,
+    unreadable: std::ops::Range<u64>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -388,9 +388,13 @@ impl MemoryDisk {
 
     /// Makes every read of a file fail, until another file replaces it.
     pub(crate) fn make_unreadable(&self, path: impl AsRef<Path>) {
+        self.make_range_unreadable(path, 0..u64::MAX);
+    }
+
+    pub(crate) fn make_range_unreadable(&self, path: impl AsRef<Path>, range: std::ops::Range<u64>) {
         let mut state = self.state();
         let inode = state.file(path.as_ref()).expect("a file");
-        state.inodes.get_mut(&inode).expect("an inode").unreadable = true;
+        state.inodes.get_mut(&inode).expect("an inode").unreadable = range;
     }
 
     /// All existing paths.
@@ -554,7 +558,7 @@ impl File for MemoryFile {
         self.disk.step().await;
         let mut state = self.disk.state();
         let Inode { visible: data, unreadable, .. } = &state.inodes[&self.inode];
-        if *unreadable {
+        if offset < unreadable.end && unreadable.start < offset + len.max(1) as u64 {
             return Err(error(DiskErrorKind::Unreadable, "read", Path::new("")));
         }
         let from = data.len().min(offset as usize);

@@ -122,7 +122,7 @@ pub fn is_deleted_dir(name: &str) -> bool {
     name.ends_with(DELETED_DIR)
 }
 
-/// The original name of a stray or quarantined partition directory. A long topic name may be shortened.
+/// The original name of a stray partition directory. A long topic name may be shortened.
 pub fn stray_dir_partition(name: &str) -> Option<&str> {
     let (partition, _) = name.strip_suffix(STRAY_DIR)?.rsplit_once('.')?;
     Some(partition)

@@ -401,7 +401,9 @@ async fn open_clean<D: Disk>(
     let Some(mut sealed) = sealed else { return Ok(None) };
     let last = sealed.pop().expect("a segment at least");
     let Some((active, end)) = ActiveSegment::load(disk, dir, last, config).await? else { return Ok(None) };
-    if end < recovery.recovery_point || end < recovery.log_start {
+    // A clean shutdown checkpoints the log end, so a higher end may come from a corrupt base offset.
+    let is_beyond = (last.base.plus(1)..end).contains(&recovery.recovery_point);
+    if end < recovery.recovery_point || end < recovery.log_start || is_beyond {
         return Ok(None);
     }
     let start = recovery.log_start.max(segments[0].base);

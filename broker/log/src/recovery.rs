@@ -24,7 +24,7 @@ pub(crate) mod snapshot;
 mod start;
 
 use crate::append::GAP_MIN;
-use crate::batch_scanner::{BatchScanner, InvalidBatch, OrderValidator, ScanStep};
+use crate::batch_scanner::{BatchScanner, InvalidBatch, OrderValidator, ScanStep, skips_clean_end};
 use crate::checkpoint::non_retriable;
 use crate::cleaner::Compaction;
 use crate::epochs::{self, LeaderEpochCache};
@@ -314,7 +314,7 @@ impl<'a, D: Disk> Repair<'a, D> {
             let next = segments.get(index + 1).map(|next| next.base);
             let from = from.take().unwrap_or_else(|| ScanStart::beginning(segment.base));
             let validated =
-                validate_segment(disk, dir, config, (segment, from), recovery_point, next, epochs).await?;
+                validate_segment(disk, dir, config, (segment, from), recovery, next, epochs).await?;
             end = validated.end;
             // No record is missing if the next segment starts where the valid batches end.
             if let Some(defect) = validated.defect
@@ -358,7 +358,7 @@ async fn validate_segment<D: Disk>(
     dir: &Path,
     config: &LogConfig,
     (segment, from): (&ListedSegment, ScanStart),
-    recovery_point: Offset,
+    recovery: &Recovery,
     next_base: Option<Offset>,
     epochs: &mut LeaderEpochCache,
 ) -> Result<ValidatedSegment<D::File>, OpenError> {
@@ -386,9 +386,13 @@ async fn validate_segment<D: Disk>(
         if next_base.is_some_and(|next| at.header.base_offset >= next) {
             return Ok(validated);
         }
-        let trusted = at.header.next_offset() <= recovery_point;
+        let trusted = at.header.next_offset() <= recovery.recovery_point;
         if let Err(defect) = order.admit(&at.header, at.position) {
             validated.defect = Some(defect);
+            return Ok(validated);
+        }
+        if next_base.is_none() && skips_clean_end(validated.end, &at.header, recovery) {
+            validated.defect = Some(InvalidBatch::TooFar);
             return Ok(validated);
         }
         if !trusted {
@@ -456,9 +460,10 @@ async fn rebuild_indexes<D: Disk>(
     staged: &mut StagedFiles<'_, D>,
 ) -> Result<SealedSegment, OpenError> {
     let mut ignored_epochs = LeaderEpochCache::default();
-    let (whole, all) = ((segment, ScanStart::beginning(segment.base)), Offset(i64::MAX));
+    let whole = (segment, ScanStart::beginning(segment.base));
+    let trusted = Recovery { recovery_point: Offset(i64::MAX), ..Recovery::default() };
     let validated =
-        validate_segment(disk, dir, config, whole, all, Some(next_base), &mut ignored_epochs).await?;
+        validate_segment(disk, dir, config, whole, &trusted, Some(next_base), &mut ignored_epochs).await?;
     if let Some(defect) = validated.defect
         && validated.end < next_base
     {

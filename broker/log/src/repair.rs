@@ -9,7 +9,7 @@
 //! Setting the rest aside deletes no record, and can be interrupted and repeated.
 
 use crate::append::GAP_MIN;
-use crate::batch_scanner::{BatchScanner, InvalidBatch, OrderValidator, ScanStep};
+use crate::batch_scanner::{BatchScanner, InvalidBatch, OrderValidator, ScanStep, skips_clean_end};
 use crate::checkpoint::non_retriable;
 use crate::epochs::{self, LeaderEpochCache};
 use crate::names::{self, FileName, segment_file};
@@ -47,6 +47,8 @@ impl Damage {
             Some(FileName::Log(base) | FileName::OffsetIndex(base) | FileName::TimeIndex(base)) => {
                 Damage::Segment(base)
             }
+            _ if path.extension().is_some_and(|it| it == "journal") => Damage::End,
+            _ if path.ends_with(partition_metadata::FILE) => Damage::Whole,
             _ => Damage::AnyFile,
         }
     }
@@ -149,7 +151,7 @@ impl ValidPrefix {
             let mut search =
                 Search { epochs: stored.clone().unwrap_or_default(), last: None, previous: None };
             search.epochs.truncate_from_end(segments[first].0);
-            search.verify(disk, dir, &segments[first..], recovery.clean_to).await?;
+            search.verify(disk, dir, &segments[first..], recovery).await?;
             let Some(BatchEnd { segment, position, offset }) = search.last else { continue };
             if offset <= start {
                 break;
@@ -178,6 +180,11 @@ impl ValidPrefix {
         self.end
     }
 
+    /// Whether the segments are empty or missing.
+    pub fn is_log_missing(&self) -> bool {
+        matches!(self.damage, Damage::Segment(_)) && self.bytes == (0, 0)
+    }
+
     /// The size of what a repair sets aside.
     pub fn rest_bytes(&self) -> u64 {
         self.bytes.1
@@ -197,7 +204,8 @@ impl ValidPrefix {
         Recovery { clean: false, settled: false, recovery_point, log_start, clean_to: Offset::ZERO, ..before }
     }
 
-    /// Durably moves everything after the prefix to `*.corrupt` files, and removes the files that describe it.
+    /// Durably moves everything after the prefix to `*.corrupt` files, and removes the files that describe
+    /// it.
     pub async fn set_rest_aside<D: Disk>(&self, disk: &D, dir: &Path) -> Result<(), DiskError> {
         let listing = disk.list(dir).await?;
         let mut names = AsideNames { dir, taken: listing.iter().map(|entry| entry.name.clone()).collect() };
@@ -207,12 +215,15 @@ impl ValidPrefix {
         disk.sync_dir(dir).await.map_err(non_retriable)?;
         // The last segment goes first, so that a crash leaves a log without a gap.
         for entry in listing.iter().rev().filter(|entry| self.is_rest(&entry.name)) {
-            match entry.kind {
-                EntryKind::File { len: 0 } => disk.remove_file(&dir.join(&entry.name)).await?,
-                _ => disk.rename(&dir.join(&entry.name), &names.next(&entry.name)).await?,
+            let path = dir.join(&entry.name);
+            if entry.kind == (EntryKind::File { len: 0 }) {
+                disk.remove_file(&path).await?;
+            } else {
+                disk.open(&path, OpenMode::Write).await?.sync().await.map_err(non_retriable)?;
+                disk.rename(&path, &names.next(&entry.name)).await?;
             }
+            disk.sync_dir(dir).await.map_err(non_retriable)?;
         }
-        disk.sync_dir(dir).await.map_err(non_retriable)?;
         if self.damage == Damage::Whole && names.taken.contains(partition_metadata::FILE) {
             disk.rename(&dir.join(partition_metadata::FILE), &names.next(partition_metadata::FILE)).await?;
             disk.sync_dir(dir).await.map_err(non_retriable)?;
@@ -271,18 +282,19 @@ impl Search {
         disk: &D,
         dir: &Path,
         segments: &[(Offset, u64)],
-        clean_to: Offset,
+        recovery: &Recovery,
     ) -> Result<(), DiskError> {
         for (index, segment) in segments.iter().enumerate() {
             let next = segments.get(index + 1).map(|(base, _)| *base);
-            let is_valid = match self.verify_segment(disk, dir, *segment, next).await {
+            let is_valid = match self.verify_segment(disk, dir, *segment, next, recovery).await {
                 Err(error) if error.kind == DiskErrorKind::Unreadable => false,
                 result => result?,
             };
             let end = self.last.map_or(segment.0, |last| last.offset.max(segment.0));
             // Apache Kafka's cleaner leaves gaps between segments, and so does a gap too wide for an index.
-            let continues =
-                |next: Offset| next == end || (is_valid && (next <= clean_to || next.0 - end.0 >= GAP_MIN));
+            let continues = |next: Offset| {
+                next == end || (is_valid && (next <= recovery.clean_to || next.0 - end.0 >= GAP_MIN))
+            };
             if !next.is_some_and(continues) {
                 break;
             }
@@ -297,6 +309,7 @@ impl Search {
         dir: &Path,
         (base, size): (Offset, u64),
         next: Option<Offset>,
+        recovery: &Recovery,
     ) -> Result<bool, DiskError> {
         let file = disk.open(&segment_file(dir, base, names::LOG), OpenMode::Read).await?;
         let (mut scanner, mut order) = (BatchScanner::new(file, 0, size), OrderValidator::new(base));
@@ -308,6 +321,9 @@ impl Search {
             if next.is_some_and(|next| at.header.next_offset() > next)
                 || scanner.read_verified(&at).await?.is_err()
             {
+                return Ok(false);
+            }
+            if next.is_none() && skips_clean_end(order.expected, &at.header, recovery) {
                 return Ok(false);
             }
             if let Err(flaw) = order.admit(&at.header, at.position) {

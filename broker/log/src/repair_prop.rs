@@ -92,6 +92,19 @@ fn batch_with_a_raised_offset_or_epoch_is_not_part_of_the_prefix() {
 }
 
 #[test]
+fn raised_offset_of_the_last_batch_is_found_after_a_clean_shutdown() {
+    let (disk, len) = (written(8), batch(0).head.len());
+    let mut content = disk.content(segment(7)).unwrap();
+    content[len + 6] ^= 1;
+    disk.put(segment(7), &content);
+    let recovery = Recovery { clean: true, ..point(8) };
+    let opened = finish(Log::open(disk.clone(), DIR.into(), crate::LogConfig::default(), recovery));
+    let damage = Damage::of(&opened.map(drop).unwrap_err());
+    let prefix = finish(ValidPrefix::find(&disk, Path::new(DIR), damage, &recovery)).unwrap();
+    assert_eq!(repaired_end(&disk, &prefix, 8), 7);
+}
+
+#[test]
 fn prefix_ends_before_a_missing_or_unreadable_segment() {
     for is_missing in [false, true] {
         let disk = written(11);

@@ -1,5 +1,5 @@
 //! Tests a log that is corrupt on one replica and intact on the others: which broker serves it, and that it
-//! is re-replicated.
+//! is repaired from its valid prefix.
 
 use crate::disk::{DiskOp, NextFailure, SimFile};
 use crate::retention::{Fixture, SMALL, run};
@@ -78,21 +78,38 @@ impl Fixture {
         self.nodes[node].ended().await;
     }
 
-    /// Whether a node has quarantined a corrupt log.
-    fn has_quarantined_log(&self, node: usize) -> bool {
-        self.nodes[node].disk().live().dirs().any(|dir| dir.to_string_lossy().ends_with("-stray"))
+    /// The files that a repair has set aside on a node.
+    fn set_aside(&self, node: usize) -> Vec<String> {
+        let live = self.nodes[node].disk().live();
+        let paths = live.files().map(|(path, _)| path.to_string_lossy().into_owned());
+        paths.filter(|path| path.ends_with(".corrupt")).collect()
     }
 
-    /// Waits until a node has quarantined its log, and all replicas are in sync and readable from offset 0.
-    pub(super) async fn wait_repaired(&self, node: usize) {
+    fn has_set_aside(&self, node: usize) -> bool {
+        !self.set_aside(node).is_empty()
+    }
+
+    /// Waits until a node has set files aside, and then until the partition is whole.
+    async fn wait_repaired(&self, node: usize) {
         for _ in 0..60 {
-            if self.has_quarantined_log(node) && self.leader().await.1 == 3 {
+            if self.has_set_aside(node) {
+                return self.wait_whole().await;
+            }
+            self.seconds(1).await;
+        }
+        panic!("nothing was set aside within a minute");
+    }
+
+    /// Waits until all replicas are in sync and readable from offset 0.
+    pub(super) async fn wait_whole(&self) {
+        for _ in 0..12 {
+            self.seconds(FOLLOWS_AFTER).await;
+            if self.leader().await.1 == 3 {
                 for node in 0..3 {
                     assert_eq!(self.fetch_at(node, 0).await, ErrorCode::None, "node {node}");
                 }
                 return;
             }
-            self.seconds(1).await;
         }
         panic!("the replica was not repaired within a minute");
     }
@@ -111,16 +128,16 @@ async fn invert_last(file: SimFile) -> Result<(), DiskError> {
 }
 
 #[test]
-fn leader_with_unreadable_record_resigns_and_re_replicates() {
+fn leader_with_a_read_error_resigns_and_keeps_the_records_that_it_can_verify() {
     run(60, CONFIGS, |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(30, 1).await;
         fixture.seconds(COLD_AFTER).await;
         let (leader, _) = fixture.leader().await;
         assert_eq!(fixture.fetch_unreadable(leader).await, ErrorCode::KafkaStorageError);
-        fixture.wait_repaired(leader).await;
+        fixture.wait_whole().await;
         assert_ne!(fixture.leader().await.0, leader);
-        assert_eq!((0..3).filter(|node| fixture.has_quarantined_log(*node)).count(), 1);
+        assert!(!(0..3).any(|node| fixture.has_set_aside(node)));
         fixture.produce(1, 1).await;
     });
 }
@@ -141,7 +158,7 @@ fn leader_finds_corruption_when_a_follower_fetches_the_same_batches_again() {
         fixture.nodes[leader].disk().rot(&[second_batch]).expect("the segment has those bytes");
         fixture.boot(stopped);
         fixture.wait_repaired(leader).await;
-        assert_eq!((0..3).filter(|node| fixture.has_quarantined_log(*node)).count(), 1);
+        assert_eq!((0..3).filter(|node| fixture.has_set_aside(*node)).count(), 1);
         for node in 0..3 {
             assert_eq!(fixture.fetch_at(node, 101).await, ErrorCode::None, "node {node}");
         }
@@ -160,11 +177,11 @@ fn corrupt_log_is_kept_while_too_few_other_replicas_are_in_sync() {
         fixture.in_sync(2).await;
         assert_eq!(fixture.fetch_unreadable(leader).await, ErrorCode::KafkaStorageError);
         fixture.seconds(RETRY_AFTER).await;
-        assert_eq!((fixture.leader().await, fixture.has_quarantined_log(leader)), ((leader, 2), false));
+        assert_eq!((fixture.leader().await, fixture.has_set_aside(leader)), ((leader, 2), false));
         fixture.boot(stopped);
         fixture.in_sync(3).await;
-        assert_eq!(fixture.fetch_unreadable(leader).await, ErrorCode::KafkaStorageError);
-        fixture.wait_repaired(leader).await;
+        fixture.wait_whole().await;
+        assert_ne!(fixture.leader().await.0, leader);
     });
 }
 
@@ -186,6 +203,7 @@ fn follower_with_corrupt_record_re_replicates() {
         assert_eq!(fixture.fetch_at(follower, 4).await, ErrorCode::KafkaStorageError);
         fixture.wait_repaired(follower).await;
         assert_eq!(fixture.fetch_at(follower, 4).await, ErrorCode::None);
+        assert_eq!(fixture.set_aside(follower)[0], "t-0/00000000000000000004.log.corrupt");
     });
 }
 
@@ -200,7 +218,11 @@ fn broker_starts_and_re_replicates_log_that_lost_its_tail() {
         let last = fixture.segments(follower).pop().unwrap();
         fixture.modify_file(follower, last, |file| async move { file.set_len(0).await }).await;
         fixture.boot(follower);
-        fixture.wait_repaired(follower).await;
+        fixture.wait_whole().await;
+        assert_eq!(
+            (fixture.fetch_at(follower, 29).await, fixture.has_set_aside(follower)),
+            (ErrorCode::None, false)
+        );
     });
 }
 
@@ -238,7 +260,7 @@ fn lost_log_start_is_remembered_until_replica_can_leave_isr() {
             }
             fixture.boot(follower);
             fixture.seconds(2 * RETRY_AFTER).await;
-            assert_eq!((fixture.leader().await.0, fixture.has_quarantined_log(follower)), (leader, false));
+            assert_eq!((fixture.leader().await.0, fixture.has_set_aside(follower)), (leader, false));
             fixture.boot(stopped);
             fixture.wait_repaired(follower).await;
         });
@@ -262,6 +284,25 @@ fn killed_leader_with_corrupt_record_does_not_lead_with_truncated_log() {
     });
 }
 
+/// The leader may have removed a tombstone for a record in the prefix.
+#[test]
+fn corrupt_compacted_log_is_fetched_from_its_start() {
+    run(68, CONFIGS, |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(30, 1).await;
+        fixture
+            .configure(&[("log.cleanup.policy", "compact"), ("log.cleaner.min.compaction.lag.ms", "3600000")])
+            .await;
+        fixture.seconds(1).await;
+        let follower = if fixture.leader().await.0 == 2 { 1 } else { 2 };
+        fixture.nodes[follower].kill();
+        fixture.modify_file(follower, fixture.segments(follower).pop().unwrap(), invert_last).await;
+        fixture.boot(follower);
+        fixture.wait_repaired(follower).await;
+        assert_eq!(fixture.set_aside(follower)[0], "t-0/00000000000000000000.log.corrupt");
+    });
+}
+
 #[test]
 fn broker_starts_with_one_unreadable_log() {
     run(65, CONFIGS, |fixture| async move {
@@ -273,7 +314,7 @@ fn broker_starts_with_one_unreadable_log() {
         fixture.fail_reads(follower, &first);
         fixture.boot(follower);
         for _ in 0..60 {
-            if fixture.has_quarantined_log(follower) {
+            if fixture.has_set_aside(follower) {
                 break;
             }
             fixture.seconds(1).await;
@@ -295,14 +336,14 @@ fn log_is_kept_after_transient_read_error() {
         fixture.boot(follower);
         fixture.in_sync(3).await;
         fixture.seconds(RETRY_AFTER).await;
-        assert!(!fixture.has_quarantined_log(follower));
+        assert!(!fixture.has_set_aside(follower));
         assert_eq!(fixture.fetch_at(follower, 0).await, ErrorCode::None);
     });
 }
 
 /// Re-replicating to a failing disk would be pointless.
 #[test]
-fn broker_with_many_unreadable_logs_exits_without_quarantining() {
+fn broker_with_many_unreadable_logs_exits_without_repairing_them() {
     run(67, CONFIGS, |fixture| async move {
         fixture.create("many", MANY, &[]).await;
         fixture.in_sync(3).await;
@@ -316,9 +357,9 @@ fn broker_with_many_unreadable_logs_exits_without_quarantining() {
             () = fixture.seconds(60) => panic!("the broker did not exit"),
         }
         dirs.iter().for_each(|dir| fixture.restore_reads(2, dir));
-        assert!(!fixture.has_quarantined_log(2));
+        assert!(!fixture.has_set_aside(2));
         fixture.boot(2);
         fixture.in_sync(3).await;
-        assert!(!fixture.has_quarantined_log(2));
+        assert!(!fixture.has_set_aside(2));
     });
 }

@@ -4,6 +4,8 @@ use crate::runtime::NodeHandle;
 use crate::{kafka_files, retention};
 use ::runtime::{Disk, File, OpenMode, Runtime};
 use bytes::Bytes;
+use model::time::Duration;
+use protocol::messages::elect_leaders::ElectLeadersRequest;
 use records::batch::split;
 use retention::LATEST;
 use std::path::{Path, PathBuf};
@@ -16,16 +18,14 @@ const FRAME: u64 = 9 * 4096;
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Fault {
     ChangedByte(u64),
+    /// A frame's entries and their copy.
+    TwoZeroedFrames,
     MissingFile,
 }
 
-/// In a batch, in a length field, and in the first bytes of the file.
-const FAULTS: [Fault; 4] = [
-    Fault::ChangedByte(FRAME + 100),
-    Fault::ChangedByte(FRAME + 39),
-    Fault::ChangedByte(0),
-    Fault::MissingFile,
-];
+/// The faults that lose records, with the number of records that remain.
+const FAULTS: [(Fault, i64); 3] = [(IN_A_BATCH, 10), (Fault::TwoZeroedFrames, 10), (Fault::MissingFile, 1)];
+const IN_A_BATCH: Fault = Fault::ChangedByte(FRAME + 100);
 
 fn files(node: &NodeHandle, extension: &str) -> Vec<PathBuf> {
     let disk = node.disk().live();
@@ -49,6 +49,11 @@ async fn corrupt(node: &NodeHandle, fault: Fault) {
                 file.write_at(at, vec![Bytes::from(vec![!byte])]).await.unwrap();
                 file.sync().await.unwrap();
             }
+            Fault::TwoZeroedFrames => {
+                let file = disk.open(&journal, OpenMode::Write).await.unwrap();
+                file.write_at(FRAME, vec![Bytes::from(vec![0; 2 * 4096])]).await.unwrap();
+                file.sync().await.unwrap();
+            }
             Fault::MissingFile => disk.remove_file(&journal).await.unwrap(),
         }
         disk.sync_dir(Path::new("")).await.unwrap();
@@ -62,7 +67,7 @@ fn assert_journal_is_quarantined(node: &NodeHandle, fault: Fault) {
 
 #[test]
 fn replica_with_corrupt_journal_is_repaired_from_the_others() {
-    let cases = FAULTS.into_iter().flat_map(|fault| [(fault, false), (fault, true)]);
+    let cases = FAULTS.into_iter().flat_map(|(fault, _)| [(fault, false), (fault, true)]);
     for (seed, (fault, all_lose_power)) in (0..).zip(cases) {
         retention::run(seed, &[("min.insync.replicas", "2")], move |fixture| async move {
             fixture.in_sync(3).await;
@@ -72,40 +77,68 @@ fn replica_with_corrupt_journal_is_repaired_from_the_others() {
             stopped.clone().for_each(|node| fixture.nodes[node].power_loss());
             corrupt(&fixture.nodes[leader], fault).await;
             stopped.for_each(|node| fixture.boot(node));
-            fixture.wait_repaired(leader).await;
+            fixture.wait_whole().await;
             assert_eq!(fixture.offset(LATEST).await, RECORDS as i64, "{fault:?}");
             assert_journal_is_quarantined(&fixture.nodes[leader], fault);
         });
     }
 }
 
+/// Leaves the only replica of `t-0` with a corrupt journal.
+async fn corrupt_only_replica(fixture: &kafka_files::Fixture, fault: Fault) {
+    let _running = fixture.start(&[]).await.unwrap().unwrap();
+    for offset in 0..RECORDS as i64 {
+        assert_eq!(fixture.produce(0).await, offset);
+    }
+    fixture.node.power_loss();
+    corrupt(&fixture.node, fault).await;
+}
+
 #[test]
-fn only_replica_does_not_start_until_the_operator_accepts_the_loss() {
-    for (seed, (fault, restored)) in (0..).zip(FAULTS.into_iter().zip([10, 10, 1, 1])) {
+fn changed_byte_in_the_entries_of_a_frame_loses_nothing() {
+    for (seed, at) in (0..).zip([0, FRAME + 20, FRAME + 39]) {
         kafka_files::run(seed, move |fixture| async move {
+            corrupt_only_replica(&fixture, Fault::ChangedByte(at)).await;
             let _running = fixture.start(&[]).await.unwrap().unwrap();
-            for offset in 0..RECORDS as i64 {
-                assert_eq!(fixture.produce(0).await, offset);
-            }
-            fixture.node.power_loss();
-            corrupt(&fixture.node, fault).await;
+            assert_eq!(fixture.produce(0).await, RECORDS as i64);
+        });
+    }
+}
+
+#[test]
+fn only_replica_is_offline_until_the_operator_accepts_the_loss() {
+    let cases = FAULTS.into_iter().flat_map(|fault| [(fault, false), (fault, true)]);
+    for (seed, ((fault, restored), elects)) in (0..).zip(cases) {
+        kafka_files::run(seed, move |fixture| async move {
+            corrupt_only_replica(&fixture, fault).await;
             let journal = files(&fixture.node, "journal");
-            for _ in 0..3 {
-                fixture.start(&[]).await.unwrap().expect_err("the log is incomplete");
-                fixture.node.ended().await;
-                assert_eq!(files(&fixture.node, "journal"), journal);
+            for other_offset in 0..2 {
+                let _running = fixture.start(&[]).await.unwrap().unwrap();
+                fixture.world.sleep(Duration::from_secs(40)).await;
+                assert_eq!([fixture.produce(0).await, fixture.produce(1).await], [-1, other_offset]);
+                assert!(files(&fixture.node, "journal").starts_with(&journal));
+                fixture.node.kill();
             }
 
             let accept = Path::new("accept-journal-loss");
-            fixture.node.boot(move |runtime| async move {
-                runtime.disk().open(accept, OpenMode::CreateNew).await.unwrap();
-            });
-            fixture.node.ended().await;
+            if !elects {
+                fixture.node.boot(move |runtime| async move {
+                    runtime.disk().open(accept, OpenMode::CreateNew).await.unwrap();
+                });
+                fixture.node.ended().await;
+            }
             let running = fixture.start(&[]).await.unwrap().unwrap();
-            assert_eq!(fixture.produce(0).await, restored, "{fault:?}");
+            if elects {
+                let request =
+                    ElectLeadersRequest { election_type: 1, topic_partitions: None, timeout_ms: 5000 };
+                fixture.call(9092, 2, &request).await;
+            }
+            fixture.world.sleep(Duration::from_secs(2)).await;
+            assert_eq!([fixture.produce(0).await, fixture.produce(1).await], [restored, 2], "{fault:?}");
             drop(running);
             fixture.node.ended().await;
-            assert_journal_is_quarantined(&fixture.node, fault);
+            let kept = files(&fixture.node, "journal-corrupt");
+            assert!(journal.iter().all(|path| kept.contains(&path.with_extension("journal-corrupt"))));
             assert!(!fixture.files().contains_key(accept));
         });
     }
@@ -119,13 +152,13 @@ fn corrupt_replica_is_kept_until_another_replica_has_opened_its_log() {
             fixture.in_sync(3).await;
             fixture.produce(RECORDS, 1).await;
             fixture.nodes.iter().for_each(NodeHandle::power_loss);
-            corrupt(&fixture.nodes[1], Fault::ChangedByte(FRAME + 100)).await;
+            corrupt(&fixture.nodes[1], IN_A_BATCH).await;
             (0..2).for_each(|node| fixture.boot(node));
             fixture.seconds(20).await;
-            let disk = fixture.nodes[1].disk().live();
-            assert!(!disk.dirs().any(|dir| dir.to_string_lossy().ends_with("-stray")), "seed {seed}");
+            assert!(files(&fixture.nodes[1], "journal-corrupt").is_empty(), "seed {seed}");
             fixture.boot(2);
-            fixture.wait_repaired(1).await;
+            fixture.wait_whole().await;
+            assert_journal_is_quarantined(&fixture.nodes[1], IN_A_BATCH);
             assert_eq!(fixture.offset(LATEST).await, RECORDS as i64);
         });
     }

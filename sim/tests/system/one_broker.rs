@@ -90,6 +90,14 @@ impl Fixture {
         }
     }
 
+    /// Starts the broker and kills it again. Returns whether it has accepted a record for the topic.
+    async fn serves(&self, topic: &str) -> bool {
+        assert!(self.starts().await);
+        let code = self.produce(&mut self.connect().await, topic).await;
+        self.broker.kill();
+        code == ErrorCode::None
+    }
+
     /// Inverts one byte of a file while the broker is stopped. A second call restores it.
     async fn invert(&self, path: &'static Path, at: u64) {
         self.broker.boot(move |runtime| async move {
@@ -241,18 +249,16 @@ fn corrupt_only_replica_is_never_truncated() {
         fixture.invert(path, at).await;
         let corrupt = stored();
         for start in ["first", "second"] {
-            assert!(!fixture.starts().await, "the {start} time");
+            assert!(!fixture.serves("topic").await, "the {start} time");
             assert!(stored() == corrupt, "the {start} time");
         }
         fixture.invert(path, at).await;
-        assert!(fixture.starts().await);
-        let mut connection = fixture.connect().await;
-        assert_eq!(fixture.produce(&mut connection, "topic").await, ErrorCode::None);
+        assert!(fixture.serves("topic").await);
     });
 }
 
 #[test]
-fn startup_failing_on_corrupt_log_does_not_mark_other_logs_as_recovered() {
+fn corrupt_log_neither_stops_other_logs_nor_hides_their_later_corruption() {
     run(1, |fixture| async move {
         let mut connection = fixture.connect().await;
         for topic in ["one", "other"] {
@@ -268,13 +274,12 @@ fn startup_failing_on_corrupt_log_does_not_mark_other_logs_as_recovered() {
         // In the second batch.
         let at = stored(one).len() as u64 / 2;
         fixture.invert(one, at).await;
-        assert!(!fixture.starts().await);
-        // Repair the first log and corrupt the second in the same way. No startup has seen this corruption
-        // yet.
-        fixture.invert(one, at).await;
-        fixture.invert(other, at).await;
+        assert!(fixture.serves("other").await);
+        // Corrupt the record that the broker has just written.
+        let corrupted_at = stored(other).len() as u64 - 1;
+        fixture.invert(other, corrupted_at).await;
         let corrupt = stored(other);
-        assert!(!fixture.starts().await);
+        assert!(!fixture.serves("other").await);
         assert!(stored(other) == corrupt);
     });
 }

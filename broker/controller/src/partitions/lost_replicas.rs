@@ -1,6 +1,7 @@
 //! AssignReplicasToDirs (key 73): a broker reports replicas as lost because their logs are corrupt.
 //!
-//! A lost replica leaves the ISR and the ELR, and its directory is LOST until it has caught up (`directories`).
+//! A lost replica leaves the ISR and the ELR, and its directory is LOST until it has caught up
+//! (`directories`).
 //!
 //! | another ISR or ELR member can lead, and its log is open | the corrupt log | marked as lost | response |
 //! |---|---|---|---|

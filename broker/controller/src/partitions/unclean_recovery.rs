@@ -14,8 +14,8 @@
 //! (Raft, figure 8). The KIP queries only the last ISR members. This module queries all replicas, and prefers
 //! one to the last leader only if the last leader's whole log is a prefix of its own.
 //!
-//! A replica whose directory is offline is *incomplete* (`brokers::directories`). It takes part with the valid
-//! prefix of its log. If it is the last leader, that prefix does not show what was committed. But
+//! A replica whose directory is offline is *incomplete* (`brokers::directories`). It takes part with the
+//! valid prefix of its log. If it is the last leader, that prefix does not show what was committed. But
 //! `min.insync.replicas` replicas had each committed record. So if fewer than that are incomplete or absent,
 //! one of the others has all committed records, and the best log is safe if it contains all that may be that
 //! one. In any other case, only an unclean election chooses a leader.
@@ -159,8 +159,12 @@ impl Recovery {
         let (Some(copies), Some(last), Some(best)) = (self.copies_min, self.last(), self.best()) else {
             return true;
         };
-        // The only replica has opened its log again, so an operator has restored or salvaged it.
-        let is_restored = self.replicas == 1 && last.is_marked_lost && last.tip.is_some() && !last.is_closed;
+        // A marked last leader has had no permission to truncate its log. If the log is open again and is not
+        // on a new disk, an operator has restored or salvaged it.
+        let is_reopened =
+            last.is_marked_lost && !last.is_closed && last.tip.is_some_and(|tip| tip.end > Offset::ZERO);
+        let is_restored =
+            is_reopened && self.candidates.iter().filter(|it| it.tip.is_some()).count() == self.replicas;
         let intact =
             || self.candidates.iter().filter(|it| it.tip.is_some() && !it.is_incomplete && !it.is_adding);
         // A log that lacks a part of the last leader's prefix has no committed record beyond that prefix.

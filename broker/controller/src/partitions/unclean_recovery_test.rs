@@ -35,7 +35,8 @@ fn leader(fixture: &Fixture) -> Option<i32> {
     topic.partition(PartitionIndex(0)).unwrap().leader.map(|id| id.0)
 }
 
-/// Responds to all queries for the replicas that have a log in `logs`, which starts with broker 1.
+/// Responds to all queries for the replicas that have a log in `logs`, which starts with broker 1. The
+/// logs of those that are marked as lost are closed.
 fn respond(recovery: &mut Recovery, logs: [Option<&[i32]>; 3]) {
     for _ in 0..2 {
         let queries: Vec<_> = recovery.pending_queries().map(|(broker, up_to)| (broker.id, up_to)).collect();
@@ -43,7 +44,9 @@ fn respond(recovery: &mut Recovery, logs: [Option<&[i32]>; 3]) {
             let Some(log) = logs[id.0 as usize - 1] else { continue };
             let count = log.partition_point(|epoch| *epoch <= up_to.0);
             let epoch = log[..count].last().map_or(LeaderEpoch::UNKNOWN, |epoch| LeaderEpoch(*epoch));
-            recovery.record_epoch_end(id, up_to, EpochEnd { epoch, end: Offset(count as i64) });
+            let end = EpochEnd { epoch, end: Offset(count as i64) };
+            recovery.record_prefix_end(id, up_to, end);
+            recovery.record_epoch_end(id, up_to, end);
         }
     }
 }
@@ -144,11 +147,18 @@ fn only_replica_is_elected_when_it_has_opened_its_log_again() {
     let topic = fixture.topic("t");
     fixture.create(vec![topic]).unwrap();
     mark_lost(&mut fixture, 1);
-    let mut due = fixture.controller.recoveries();
-    let (epoch, end) = (due[0].epoch, EpochEnd { epoch: LeaderEpoch(0), end: Offset(1) });
-    due[0].record_prefix_end(BrokerId(1), epoch, end);
-    assert_eq!(fixture.controller.recover(&due).unwrap().records, []);
-    assert_eq!(recover_by(&mut fixture, [Some(&[0]), None, None]), Some(1));
+    assert_eq!(recover_by(&mut fixture, [Some(&[0]), None, None]), None);
+    for (epoch, end, elected) in [(-1, 0, None), (0, 1, Some(1))] {
+        let mut recovery = fixture.controller.recoveries().remove(0);
+        recovery.record_epoch_end(
+            BrokerId(1),
+            recovery.epoch,
+            EpochEnd { epoch: LeaderEpoch(epoch), end: Offset(end) },
+        );
+        let decision = fixture.controller.recover(&[recovery]).unwrap();
+        fixture.append(decision);
+        assert_eq!(leader(&fixture), elected, "an empty log may be on a new disk");
+    }
 }
 
 #[test]

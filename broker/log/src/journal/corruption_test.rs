@@ -130,6 +130,24 @@ fn zeroed_block_affects_only_the_logs_that_it_held() {
 }
 
 #[test]
+fn unreadable_block_fails_the_start_only_if_its_frame_is_unknown() {
+    for frame in 0..9 {
+        let disk = crashed(false);
+        let block = frame % 3 * BLOCK;
+        disk.make_range_unreadable(&journal_files(&disk)[frame as usize / 3], block..block + BLOCK);
+        if frame == 8 {
+            finish(JournalReplay::read(&disk)).expect_err("it may have acknowledged records of any log");
+            continue;
+        }
+        let (mut log, journal) = open(&disk, "t-0");
+        let restored = finish(log.restore_from_journal(&journal, false));
+        assert!(matches!(restored, Err(RestoreError::Disk(_))), "{restored:?}");
+        finish(log.replay_and_leave_journal(&journal)).unwrap();
+        assert_eq!(log.end().0.0, 1 + frame as i64);
+    }
+}
+
+#[test]
 fn lost_frame_after_a_kill_is_a_loss_only_if_appends_were_buffered() {
     for is_buffered in [false, true] {
         let disk = MemoryDisk::default();

@@ -83,7 +83,8 @@ pub async fn inspect_journal<D: Disk>(disk: &D) -> Result<JournalReport, DiskErr
                         partition: owners.get(&entry.key).cloned(),
                         offsets: entry.from..entry.to,
                         range: position..position + u64::from(entry.len),
-                        is_valid: frames::read_data(&file, position, entry).await?.is_some(),
+                        is_valid: frames::or_unreadable(frames::read_data(&file, position, entry).await)?
+                            .is_some(),
                         was_fsynced: integrity.was_fsynced(Location { file: id.number, position }),
                     });
                 }

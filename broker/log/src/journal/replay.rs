@@ -18,6 +18,7 @@ use model::Offset;
 use records::batch::{BatchHeader, split};
 use runtime::{Disk, DiskError, EntryKind, OpenMode};
 use std::collections::BTreeMap;
+use std::convert::identity;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -63,6 +64,8 @@ pub enum RestoreError {
     #[error("{0}")]
     Loss(String),
 }
+
+type EntryData = Result<Option<Bytes>, DiskError>;
 
 /// The result of appending a log's entries.
 #[derive(Default)]
@@ -191,7 +194,7 @@ impl<D: Disk> Log<D> {
     /// Durably appends the batches that only the journal has, up to the first that is torn or corrupt. Call
     /// it first after [`Log::open`]. After an error, drop the log; opening and replaying can be repeated.
     pub async fn replay_journal(&mut self, journal: &JournalReplay) -> Result<Replayed, DiskError> {
-        let applied = self.apply_entries(journal).await?;
+        let applied = self.apply_entries(journal, identity).await?;
         self.finish_replay(journal, applied).await
     }
 
@@ -204,7 +207,7 @@ impl<D: Disk> Log<D> {
         journal: &JournalReplay,
         was_killed: bool,
     ) -> Result<Replayed, RestoreError> {
-        let applied = self.apply_entries(journal).await?;
+        let applied = self.apply_entries(journal, identity).await?;
         if let Some(evidence) = self.find_loss(journal, &applied, was_killed) {
             removal::request_quarantine(&self.disk).await?;
             return Err(RestoreError::Loss(format!("the log ends at offset {}, but {evidence}", self.end)));
@@ -217,8 +220,9 @@ impl<D: Disk> Log<D> {
     /// the journal's files.
     #[doc(hidden)]
     pub async fn replay_and_leave_journal(&mut self, journal: &JournalReplay) -> Result<Replayed, DiskError> {
-        let applied = self.apply_entries(journal).await?;
-        if self.find_loss(journal, &applied, false).is_some() {
+        let applied = self.apply_entries(journal, frames::or_unreadable).await?;
+        let is_short = self.journal_entries(journal).iter().any(|stored| stored.entry.to > self.end.0);
+        if is_short || self.find_loss(journal, &applied, false).is_some() {
             removal::request_quarantine(&self.disk).await?;
         }
         let replayed = self.finish_replay(journal, applied).await?;
@@ -253,8 +257,12 @@ impl<D: Disk> Log<D> {
             .then(|| format!("the journal shows that it was fsynced up to offset {durable}"))
     }
 
-    /// Durably appends the entries that continue the log.
-    async fn apply_entries(&mut self, journal: &JournalReplay) -> Result<Applied, DiskError> {
+    /// Durably appends the entries that continue the log. `on_read` may replace the result of a read.
+    async fn apply_entries(
+        &mut self,
+        journal: &JournalReplay,
+        on_read: fn(EntryData) -> EntryData,
+    ) -> Result<Applied, DiskError> {
         let mut open: Option<(usize, D::File)> = None;
         let mut applied = Applied::default();
         for stored in self.journal_entries(journal) {
@@ -268,7 +276,7 @@ impl<D: Disk> Log<D> {
                 None => self.disk.open(&journal.files[*index].path(), OpenMode::Read).await?,
             };
             applied.corrupt = Some(journal.location(stored)).filter(|at| journal.integrity.was_fsynced(*at));
-            if let Some(bytes) = frames::read_data(&file, *position, entry).await? {
+            if let Some(bytes) = on_read(frames::read_data(&file, *position, entry).await)? {
                 let appended = self.append_entry(bytes).await?;
                 applied =
                     Applied { bytes: applied.bytes + appended, corrupt: None, is_rewritten: appended == 0 };

@@ -194,8 +194,9 @@ impl<R: Runtime> LocalReplicas<R> {
         self.handle_rename_result(renamed)
     }
 
-    /// Whether an open log is corrupt and the controller has marked it as lost (`replication::replica_repair`). No
-    /// shard has seen the new epoch yet, so the old log was never used in it.
+    /// Whether an open log is corrupt and the controller has marked it as lost
+    /// (`replication::replica_repair`). No shard has seen the new epoch yet, so the old log was never used in
+    /// it.
     async fn is_given_up(&self, change: &PartitionChange) -> Result<bool, ShardStopped> {
         if !is_marked_lost(change, self.settings.node_id) {
             return Ok(false);
@@ -329,9 +330,11 @@ impl<R: Runtime> LocalReplicas<R> {
                 Role::Follower { epoch, leader }
             };
             let (done, opened) = oneshot::channel();
-            let (topic, is_lost) = (topic.clone(), partition.directory(me) == Some(DirectoryId::LOST));
+            let (topic, has_others) = (topic.clone(), partition.replicas.len() > 1);
+            let is_lost = partition.directory(me) == Some(DirectoryId::LOST);
             let traffic = self.traffic.get_or_create(key.topic, &topic);
-            let assignment = AssignReplica { partition: *key, topic, role, is_lost, config, traffic, done };
+            let assignment =
+                AssignReplica { partition: *key, topic, role, has_others, is_lost, config, traffic, done };
             self.send(*key, Message::AssignReplica(Box::new(assignment))).await?;
             if leader == Some(me) {
                 leading.push(opened);

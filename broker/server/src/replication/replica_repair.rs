@@ -1,8 +1,9 @@
-//! Repair of corrupt replicas: logs with an unreadable sector, a corrupt batch, or a missing start or end. The
-//! replica keeps its valid prefix, sets the rest aside, and fetches it from the leader again.
+//! Repair of corrupt replicas: logs with an unreadable sector, a corrupt batch, or a missing start or end.
+//! The replica keeps its valid prefix, sets the rest aside, and fetches it from the leader again.
 //!
 //! ```text
-//! the shards' corrupt logs ─▶ AssignReplicasToDirs(LOST) ─┬─ a complete replica leads ─▶ the shard repairs the log
+//! the shards' corrupt logs ─▶ AssignReplicasToDirs(LOST) ─┬─ a complete replica leads ─▶ the shard repairs
+//! the log
 //!            ▲                                            └─ there is none ─┐
 //!            └──────────────────────── a second later ◀─────────────────────┘
 //! ```
@@ -18,8 +19,8 @@
 //! * A late or duplicate request may remove a healthy replica from the ISR. It rejoins, and its log is
 //!   untouched.
 //!
-//! An open log is readable except at the corruption, and commits wait for it. It is not reported while the ISR
-//! would fall below `min.insync.replicas` without it. If more than eight logs are unreadable, the disk is
+//! An open log is readable except at the corruption, and commits wait for it. It is not reported while the
+//! ISR would fall below `min.insync.replicas` without it. If more than eight logs are unreadable, the disk is
 //! failing and the process exits.
 
 use super::fetcher::Cluster;

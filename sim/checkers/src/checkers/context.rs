@@ -27,7 +27,7 @@ pub struct Context {
     /// Topics with reassignments. The value is the base era for a single-replica topic, whose eras are
     /// counted as for a replicated topic from then on.
     pub(super) moved: BTreeMap<String, u32>,
-    /// Partitions of which some broker has removed or quarantined a replica.
+    /// Partitions of which some broker has removed or repaired a replica.
     pub(super) left: BTreeSet<TopicPartition>,
     /// The offset at which each follower has last begun again with an empty log.
     started_over: BTreeMap<(i32, PartitionKey), Offset>,

@@ -179,14 +179,12 @@ pub fn summaries(files: &Files, cleaned: impl Fn(PartitionKey) -> Offset) -> Vec
 }
 
 /// The byte ranges in which the next startup must detect corruption: the checksummed part of each batch after
-/// the recovery point. Excludes the metadata log, which a broker cannot run without, and logs that already
-/// have a quarantined copy, because a broker does not quarantine a second one.
+/// the recovery point. Excludes the metadata log, which a broker cannot run without.
 pub fn unproven(files: &Files) -> Vec<(PathBuf, Range<u64>)> {
     let points = checkpoint(files, RECOVERY_POINTS);
     let mut found = Vec::new();
     for log in logs(files, &checkpoint(files, LOG_STARTS)) {
-        let quarantine_prefix = format!("{}.", log.dir);
-        if log.dir.starts_with(METADATA) || files.keys().any(|path| path.starts_with(&quarantine_prefix)) {
+        if log.dir.starts_with(METADATA) {
             continue;
         }
         let point = points.get(log.dir).copied().unwrap_or(0);

@@ -152,8 +152,6 @@ fn only_checksummed_bytes_after_recovery_point_may_be_corrupted() {
         (PathBuf::from("t-0/00000000000000000004.log"), 21..last),
     ];
     assert_eq!(unproven(&files), expected);
-    files.insert("t-0.1-stray/00000000000000000000.log".into(), Bytes::new());
-    assert!(unproven(&files).is_empty());
 }
 
 #[track_caller]

@@ -3,6 +3,7 @@
 use super::data_dir::Files;
 use bytes::{Buf, Bytes};
 use records::batch::crc32c;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 const BLOCK: usize = 4096;
@@ -28,14 +29,49 @@ pub(super) struct Journal(Vec<Entry>);
 
 impl Journal {
     pub(super) fn read(files: &Files) -> Journal {
-        let mut entries = Vec::new();
         // A clean shutdown leaves no journal, so such files are from an earlier run.
-        for (path, bytes) in files.iter().filter(|_| !files.contains_key(".kafka_cleanshutdown")) {
-            let Some(salt) = salt(path) else { continue };
+        let listed = || files.iter().filter(|_| !files.contains_key(".kafka_cleanshutdown"));
+        let manifests: Vec<Manifest> = listed().filter_map(|(path, bytes)| manifest(path, bytes)).collect();
+        let is_needed =
+            |path: &str| !manifests.iter().any(|it| number(path).is_some_and(|n| it.spare.contains(&n)));
+        let needed = listed().filter(|(path, _)| is_needed(path));
+        let contents: BTreeMap<_, _> =
+            needed.filter_map(|(path, bytes)| Some(((number(path)?, salt(path)?), bytes))).collect();
+        let mut tables: BTreeMap<(FileId, usize), &[u8]> = BTreeMap::new();
+        for (id, bytes) in &contents {
             let mut position = 0;
             while position < bytes.len() {
-                let len = read_frame(bytes, position, salt, &mut entries).unwrap_or(BLOCK);
-                position += len.next_multiple_of(BLOCK);
+                let table = table_at(bytes, position, id.1);
+                tables.extend(table.map(|table| ((*id, position), table)));
+                let end = table
+                    .and_then(|table| rows(position, table).last())
+                    .map_or(position + 1, |row| row.data.end);
+                position = end.next_multiple_of(BLOCK);
+            }
+        }
+        let copy_in = |file: FileId, position, table| {
+            rows(position, table).last().filter(|row| row.from == -1)?.intact(contents[&file])
+        };
+        let mut copies: Vec<&[u8]> = manifests.iter().map(|it| it.copy).collect();
+        copies.extend(tables.iter().filter_map(|((file, position), table)| copy_in(*file, *position, table)));
+        while let Some(mut copy) = copies.pop() {
+            let (Ok(number), Ok(salt), Ok(at)) = (copy.try_get_u64(), copy.try_get_u64(), copy.try_get_u64())
+            else {
+                continue;
+            };
+            if contents.contains_key(&(number, salt))
+                && tables.insert(((number, salt), at as usize), copy).is_none()
+            {
+                copies.extend(copy_in((number, salt), at as usize, copy));
+            }
+        }
+        let mut entries = Vec::new();
+        for ((file, start), table) in tables {
+            for row in rows(start, table).filter(|row| row.from >= 0 && row.intact(contents[&file]).is_some())
+            {
+                let (Row { key, from, to, data, .. }, table) = (row, start..start + 12 + table.len());
+                let (position, batches) = (data.start, contents[&file].slice(data));
+                entries.push(Entry { key, from, to, batches, salt: file.1, table, position });
             }
         }
         Journal(entries)
@@ -57,29 +93,69 @@ impl Journal {
     }
 }
 
+/// Whether the file is one that [`Journal::read`] uses.
+pub(super) fn is_part(path: &str) -> bool {
+    salt(path).is_some() || path.ends_with(".journal-manifest")
+}
+
 /// The salt in the name of a journal file; `None` for any other file.
 pub(super) fn salt(path: &str) -> Option<u64> {
     let (_, salt) = path.strip_prefix("tidemark-")?.strip_suffix(".journal")?.split_once('-')?;
     u64::from_str_radix(salt, 16).ok()
 }
 
-/// Adds the entries of the frame at `position` whose batches are intact, and returns the frame's length.
-fn read_frame(file: &Bytes, position: usize, salt: u64, entries: &mut Vec<Entry>) -> Option<usize> {
+/// The number in the name of a journal file or a manifest.
+fn number(path: &str) -> Option<u64> {
+    path.strip_prefix("tidemark-")?.get(..20)?.parse().ok()
+}
+
+/// The number and the salt of a journal file.
+type FileId = (u64, u64);
+
+struct Manifest<'a> {
+    /// The numbers of its process's files that no log needs.
+    spare: Range<u64>,
+    /// The copy of the last frame's entries.
+    copy: &'a [u8],
+}
+
+fn manifest<'a>(path: &str, bytes: &'a [u8]) -> Option<Manifest<'a>> {
+    let own = number(path.strip_suffix(".journal-manifest")?)?;
+    let (body, _) = bytes.split_last_chunk().filter(|(body, crc)| crc32c(body).to_be_bytes() == **crc)?;
+    let mut rest = body.strip_prefix(b"TMM2")?;
+    let (first, files) = (rest.get_u64(), rest.get_u32() as usize);
+    Some(Manifest { spare: own..first, copy: &rest[8 * files..] })
+}
+
+/// The entries of the frame at `position`, if they are intact.
+fn table_at(file: &[u8], position: usize, salt: u64) -> Option<&[u8]> {
     let mut header = file.get(position..position + 12)?.strip_prefix(b"TMJ1")?;
     let (checksum, count) = (header.get_u32(), header.get_u32() as usize);
     let table = file.get(position + 8..position + 12 + 32 * count)?;
-    if crc32c(&[&salt.to_be_bytes(), &(position as u64).to_be_bytes(), table].concat()) != checksum {
-        return None;
+    let covered = [&salt.to_be_bytes(), &(position as u64).to_be_bytes(), table].concat();
+    (crc32c(&covered) == checksum).then(|| &table[4..])
+}
+
+/// An entry in a frame's table.
+struct Row {
+    key: u64,
+    from: i64,
+    to: i64,
+    /// The position of its data in the file.
+    data: Range<usize>,
+    crc: u32,
+}
+
+impl Row {
+    fn intact<'a>(&self, file: &'a [u8]) -> Option<&'a [u8]> {
+        file.get(self.data.clone()).filter(|data| crc32c(data) == self.crc)
     }
-    let mut at = position + 8 + table.len();
-    for mut row in table[4..].chunks(32) {
-        let (key, from, to, len, crc) =
-            (row.get_u64(), row.get_i64(), row.get_i64(), row.get_u32() as usize, row.get_u32());
-        if file.get(at..at + len).is_some_and(|batches| crc32c(batches) == crc) {
-            let (batches, table) = (file.slice(at..at + len), position..position + 8 + table.len());
-            entries.push(Entry { key, from, to, batches, salt, table, position: at });
-        }
-        at += len;
-    }
-    Some(at - position)
+}
+
+fn rows(position: usize, table: &[u8]) -> impl Iterator<Item = Row> {
+    table.chunks(32).scan(position + 12 + table.len(), |at, mut row| {
+        let (key, from, to, len) = (row.get_u64(), row.get_i64(), row.get_i64(), row.get_u32() as usize);
+        *at += len;
+        Some(Row { key, from, to, data: *at - len..*at, crc: row.get_u32() })
+    })
 }

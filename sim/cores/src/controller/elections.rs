@@ -26,7 +26,7 @@ pub(super) fn completes(it: &Partition, isr: &[BrokerId], min_isr: usize) -> boo
 }
 
 pub(super) fn is_available(image: &ClusterImage, partition: &Partition, id: BrokerId) -> bool {
-    image.broker(id).is_some_and(|it| it.is_active()) && partition.directory(id) != Some(DirectoryId::LOST)
+    image.broker(id).is_some_and(|it| it.is_active() && it.has_online(partition.directory(id)))
 }
 
 /// Checks one decision's change of a partition. `lost` is a broker that registers after an unclean shutdown,
@@ -85,33 +85,51 @@ pub(super) fn check_change(
     Ok(())
 }
 
-/// Runs the due log comparisons. Three bits of `logs` select each broker's log. The new leader must have the
-/// latest log among those that contain the last leader's.
-pub(super) fn compare_logs(node: &mut Node, logs: u32) -> Checked {
-    let log = |id: BrokerId| LOGS[(logs >> (3 * id.0)) as usize % LOGS.len()];
-    let (before, mut recoveries) = (node.image().clone(), node.controller.recoveries());
-    for recovery in &mut recoveries {
-        for _ in 0..2 {
-            for (id, up_to) in Vec::from_iter(recovery.pending_queries().map(|(it, epoch)| (it.id, epoch))) {
-                let end = log(id).partition_point(|it| up_to == recovery.epoch || EPOCH_BASE + it <= up_to.0);
-                let epoch = LeaderEpoch(EPOCH_BASE + log(id)[..end].last().required()?);
-                recovery.record_epoch_end(id, up_to, EpochEnd { epoch, end: Offset(end as i64) });
+/// Responds to a comparison's queries. `replica` returns a broker's log and whether it is closed as corrupt.
+pub(super) fn respond<'a>(recovery: &mut Recovery, replica: impl Fn(BrokerId) -> Option<(&'a [i32], bool)>) {
+    for _ in 0..2 {
+        for (id, up_to) in Vec::from_iter(recovery.pending_queries().map(|(it, epoch)| (it.id, epoch))) {
+            let Some((log, is_closed)) = replica(id) else { continue };
+            let count = log.partition_point(|it| up_to == recovery.epoch || EPOCH_BASE + it <= up_to.0);
+            let epoch = log[..count].last().map_or(LeaderEpoch::UNKNOWN, |it| LeaderEpoch(EPOCH_BASE + it));
+            let end = EpochEnd { epoch, end: Offset(count as i64) };
+            match is_closed {
+                true => recovery.record_prefix_end(id, up_to, end),
+                false => recovery.record_epoch_end(id, up_to, end),
             }
         }
+    }
+}
+
+/// Runs the due log comparisons. Three bits of `logs` select each broker's log. The new leader must have the
+/// latest log among those that contain the last leader's. There may be none if the last leader is lost.
+pub(super) fn compare_logs(node: &mut Node, logs: u32) -> Checked {
+    let log = |id: BrokerId| LOGS[(logs >> (3 * id.0)) as usize % LOGS.len()];
+    let is_lost = |it: &Partition, id| it.directory(id) == Some(DirectoryId::LOST);
+    let (before, mut recoveries) = (node.image().clone(), node.controller.recoveries());
+    for recovery in &mut recoveries {
+        let old = before.partition(recovery.key).required()?;
+        respond(recovery, |id| Some((log(id), is_lost(old, id))));
     }
     node.append_unclean(node.controller.recover(&recoveries).required()?)?;
     for recovery in recoveries {
         let old = before.partition(recovery.key).required()?;
         let new = node.image().partition(recovery.key).required()?;
-        let leader = new.leader.required()?;
-        if old.is_moving() || old.isr.contains(&leader) || old.elr.contains(&leader) {
+        let active =
+            || old.replicas.iter().copied().filter(|id| before.broker(*id).is_some_and(|it| it.is_active()));
+        let last = active().find(|id| old.isr.first().or(old.last_known_elr.first()) == Some(id));
+        if new.leader.is_none() && last.is_some_and(|id| is_lost(old, id)) {
             continue;
         }
-        let available = || old.replicas.iter().copied().filter(|id| is_available(&before, old, *id));
-        let prefix =
-            available().find(|id| old.last_known_elr.first() == Some(id)).map(log).unwrap_or_default();
+        let leader = new.leader.required()?;
+        if old.is_moving()
+            || (!is_lost(old, leader) && (old.isr.contains(&leader) || old.elr.contains(&leader)))
+        {
+            continue;
+        }
+        let prefix = last.map(log).unwrap_or_default();
         let best =
-            available().map(log).filter(|it| it.starts_with(prefix)).max_by_key(|it| (it.last(), it.len()));
+            active().map(log).filter(|it| it.starts_with(prefix)).max_by_key(|it| (it.last(), it.len()));
         ensure_eq!(Some(log(leader)), best, "the comparison elects a wrong log: {old:?}, {new:?}");
     }
     Ok(())

@@ -6,6 +6,9 @@ mod features;
 mod heartbeats;
 mod images;
 mod node;
+#[cfg(test)]
+#[path = "outages_test.rs"]
+mod outages;
 mod partitions;
 mod rejections;
 mod security;
@@ -70,7 +73,8 @@ pub(crate) enum Step {
         stale: Option<Stale>,
     },
     /// A broker loses its replica of a topic's first partition. The brokers in the mask `open` respond from
-    /// an open log, and the broker `restarts` registers again between its response and the decision.
+    /// an open log, or for `id` from a closed one. The broker `restarts` registers again between its response
+    /// and the decision.
     Lose {
         name: usize,
         id: i32,
@@ -291,7 +295,8 @@ fn apply(node: &mut Node, step: &Step) -> Checked {
         Step::CompareLogs(logs) => elections::compare_logs(node, *logs)?,
         Step::Recover => {
             node.append_unclean(node.controller.recover(&node.controller.recoveries()).required()?)?;
-            ensure_eq!(node.controller.recoveries(), [], "every due recovery elected a leader");
+            let due = node.controller.recoveries();
+            ensure!(due.iter().all(|it| !it.can_elect()), "a due recovery has elected no leader: {due:?}");
         }
         Step::Alter { name, mask, stale } => alter(node, NAMES[*name], *mask, *stale)?,
         Step::Lose { name, id, open, restarts } if registered(node, id) => {
@@ -418,7 +423,7 @@ impl Machine for Node {
             apply(self, &Step::Unfence(id))?;
         }
         for partition in self.image().topics().flat_map(|topic| topic.partitions.values()) {
-            let is_active = |id: &BrokerId| self.image().broker(*id).is_some_and(|broker| broker.is_active());
+            let is_active = |id: &BrokerId| elections::is_available(self.image(), partition, *id);
             let has_candidate = partition.isr.iter().chain(partition.elr.iter()).any(is_active);
             ensure_eq!(partition.leader.as_ref().is_some_and(is_active), has_candidate, "{partition:?}");
         }

@@ -10,6 +10,9 @@ use model::{BrokerEpoch, BrokerId, ClusterId, DirectoryId, Instant, LeaderEpoch,
 use records::metadata::MetadataRecord;
 use std::collections::BTreeMap;
 
+/// The disk that a broker has until it is replaced.
+pub(super) const FIRST_DISK: u64 = 7;
+
 pub(super) fn cluster_id() -> ClusterId {
     ClusterId("cluster".into())
 }
@@ -197,6 +200,17 @@ impl Node {
 
     /// Registers a new incarnation, which has lost no records if it `restarts`.
     pub(super) fn register(&mut self, id: i32, restarts: bool, rack: Option<u8>) -> Checked<BrokerEpoch> {
+        self.register_with_disk(id, restarts, rack, FIRST_DISK)
+    }
+
+    /// As [`Node::register`]. Another `disk` than before has another directory ID.
+    pub(super) fn register_with_disk(
+        &mut self,
+        id: i32,
+        restarts: bool,
+        rack: Option<u8>,
+        disk: u64,
+    ) -> Checked<BrokerEpoch> {
         let request = BrokerRegistration {
             id: BrokerId(id),
             cluster_id: cluster_id(),
@@ -209,11 +223,13 @@ impl Node {
             }],
             features: features::supported(),
             rack: rack.map(|rack| rack.to_string()),
-            directories: vec![DirectoryId(Uuid::from_random_bits(id as u64, 7))],
+            directories: vec![DirectoryId(Uuid::from_random_bits(id as u64, disk))],
             previous_epoch: restarts.then(|| self.epoch_of(id)),
         };
         let previous = self.epoch_of(id);
-        super::rejections::check_registration(self, &request)?;
+        if disk == FIRST_DISK {
+            super::rejections::check_registration(self, &request)?;
+        }
         self.lost = (!restarts).then_some(request.id);
         let epoch = self.append(self.controller.register_broker(&request, self.end(), false).required()?)?;
         self.lost = None;

@@ -5,7 +5,7 @@ use super::images::{allows_unclean_election, min_isr};
 use super::{NAMES, Node, Step, apply};
 use crate::check::{Checked, Required};
 use controller::*;
-use model::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex};
+use model::{BrokerId, DirectoryId, LeaderEpoch, PartitionEpoch, PartitionIndex};
 
 /// The epoch in an AlterPartition request that is out of date.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -82,7 +82,7 @@ pub(super) fn alter(node: &mut Node, name: &str, mask: u8, stale: Option<Stale>)
 }
 
 /// Checks that a lost replica leaves the ISR and ELR, and that a complete replica whose current incarnation
-/// has opened its log leads in a newer epoch.
+/// has opened its log leads in a newer epoch. Without such a replica, only a closed log is marked.
 pub(super) fn lose(node: &mut Node, name: &str, id: i32, open: u8, restarts: Option<i32>) -> Checked {
     let Some(topic) = node.image().topic_named(name).cloned() else { return Ok(()) };
     let key = topic.key(PartitionIndex(0));
@@ -90,6 +90,7 @@ pub(super) fn lose(node: &mut Node, name: &str, id: i32, open: u8, restarts: Opt
     let request = LoseReplicas { broker, epoch, partitions: [key].into() };
     let mut confirmed = node.controller.open_log_queries(&request);
     confirmed.retain(|query| open & (1 << query.broker.id.0) != 0);
+    let queried_in = node.image().partition(key).required()?.leader_epoch;
     if let Some(id) = restarts {
         apply(node, &Step::Register { id, lossless: true, rack: None })?;
         apply(node, &Step::Unfence(id))?;
@@ -109,18 +110,23 @@ pub(super) fn lose(node: &mut Node, name: &str, id: i32, open: u8, restarts: Opt
     let expected = if stays.is_some() { stays.filter(can_lead) } else { successor };
     let expected =
         expected.filter(|_| before.is_replica(broker) && !before.is_moving() && restarts.is_none());
+    let is_closed = open & (1 << id) != 0 && before.is_replica(broker) && before.leader_epoch == queried_in;
+    let is_retry = is_closed && before.directory(broker) == Some(DirectoryId::LOST);
+    let after = node.image().partition(key).required()?;
+    ensure!(!is_retry || node.image() == &image, "a retry for a closed log changes {before:?} to {after:?}");
     if outcome.is_err() {
-        ensure_eq!(node.image(), &image, "a rejected request changes nothing");
+        let is_marked =
+            after.directory(broker).is_none_or(|it| it == DirectoryId::LOST) && after.leader != Some(broker);
+        ensure!(if is_closed { is_marked } else { node.image() == &image }, "{before:?}, {after:?}");
         ensure_eq!(expected, None, "the report is rejected although a replica can lead: {before:?}");
         return Ok(());
     }
-    let after = node.image().partition(key).required()?;
     ensure!(!after.isr.contains(&broker) && !after.elr.contains(&broker), "{after:?}");
     let was_complete = |id: BrokerId| before.isr.contains(&id) || before.elr.contains(&id);
     ensure!(after.leader.is_some_and(was_complete), "{before:?}, {after:?}");
     ensure!(after.leader.is_some_and(is_open), "the leader has not opened its log: {before:?}, {after:?}");
     ensure!(expected.is_none() || expected == after.leader, "a wrong replica leads: {before:?}, {after:?}");
-    ensure!(after.leader_epoch > before.leader_epoch);
+    ensure!(is_retry || after.leader_epoch > before.leader_epoch);
     Ok(())
 }
 

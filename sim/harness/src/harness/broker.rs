@@ -107,7 +107,7 @@ struct State {
     /// Whether power was lost while the disk ignored fsyncs.
     disk_lied: bool,
     /// Whether the last process exited with an error.
-    exited_with_error: bool,
+    needs_operator: bool,
     /// The last corruption of the journal, unless the file was restored.
     corrupt_journal: Option<Rot>,
     stop: Option<watch::Sender<bool>>,
@@ -152,7 +152,7 @@ impl Broker {
             heals: Vec::new(),
             wiped: false,
             disk_lied: false,
-            exited_with_error: false,
+            needs_operator: false,
             corrupt_journal: None,
             stop: None,
         };
@@ -201,11 +201,11 @@ impl Broker {
         }
     }
 
-    /// Replaces the disk, as an operator would, if it has ignored fsyncs and the broker has since exited with
-    /// an error.
+    /// Replaces the disk, as an operator would, if it has ignored fsyncs and the broker has since needed
+    /// one.
     fn replace_lying_disk(&self) {
         let mut state = self.lock();
-        if std::mem::take(&mut state.exited_with_error) && std::mem::take(&mut state.disk_lied) {
+        if std::mem::take(&mut state.needs_operator) && std::mem::take(&mut state.disk_lied) {
             self.node.disk().wipe();
             state.wiped = true;
             drop(state);
@@ -345,9 +345,10 @@ impl Broker {
         self.node.boot(move |runtime| async move {
             if let Err(why) = main(runtime, spec, Stop(stop_requested)).await {
                 broker.inner.recorder.remark(format!("b{} exited with an error: {why}", broker.id));
-                broker.lock().exited_with_error = true;
+                broker.lock().needs_operator = true;
             }
         });
+        self.watch_for_closed_logs();
         for fault in heals {
             recorder.healed(&fault);
         }

@@ -86,7 +86,7 @@ pub enum EventKind {
     Served,
     /// A log directory failed.
     Fenced,
-    /// The broker removed or quarantined its replica of a partition.
+    /// The broker removed its replica of a partition, or began to repair it.
     Left,
     /// The broker leads a partition, or the metadata quorum.
     BecameLeader,

@@ -114,6 +114,8 @@ pub struct AssignReplica {
     pub topic: Arc<str>,
     /// The role in the latest image.
     pub role: Role,
+    /// Whether other brokers have replicas too.
+    pub has_others: bool,
     /// Whether the controller has marked this replica as lost.
     pub is_lost: bool,
     /// The topic's configuration.

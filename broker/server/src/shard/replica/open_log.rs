@@ -106,8 +106,7 @@ pub async fn open<D: Disk>(
         Err(Failure::Other(OpenLogError::Unreadable(error)))
             if corrupt.retries_until.is_some_and(|at| at <= now) =>
         {
-            let is_owner = error.path.ends_with("partition.metadata");
-            (error.to_string(), if is_owner { Damage::Whole } else { Damage::in_file(&error.path) })
+            (error.to_string(), Damage::in_file(&error.path))
         }
         Err(Failure::Other(error)) => return Err(error),
     };

@@ -49,6 +49,8 @@ pub struct PendingReplica {
     pub topic: Arc<str>,
     /// The latest assigned role.
     pub role: Role,
+    /// Whether other brokers have replicas too.
+    pub has_others: bool,
     /// Whether the controller has marked the replica as lost.
     pub is_lost: bool,
     /// Its topic's configuration.
@@ -113,9 +115,10 @@ impl<R: Runtime> OpenQueue<R> {
     /// Queues an assigned partition that is not open. One that is already pending is opened only once, and
     /// one that is backing off is retried at once.
     pub fn enqueue(&mut self, assignment: AssignReplica) {
-        let AssignReplica { partition, topic, role, is_lost, config, traffic, done } = assignment;
+        let AssignReplica { partition, topic, role, has_others, is_lost, config, traffic, done } = assignment;
         if let Some(pending) = self.pending.get_mut(&partition) {
-            (pending.role, pending.is_lost, pending.config) = (role, is_lost, config);
+            (pending.role, pending.config) = (role, config);
+            (pending.has_others, pending.is_lost) = (has_others, is_lost);
             pending.waiting.push(done);
             match pending.state {
                 OpenState::Backoff(until) => {
@@ -129,8 +132,10 @@ impl<R: Runtime> OpenQueue<R> {
         }
         let state = OpenState::InProgress;
         let waiting = vec![done];
-        self.pending
-            .insert(partition, PendingReplica { topic, role, is_lost, config, traffic, state, waiting });
+        self.pending.insert(
+            partition,
+            PendingReplica { topic, role, has_others, is_lost, config, traffic, state, waiting },
+        );
         self.queue(partition);
     }
 

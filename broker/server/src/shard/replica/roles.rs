@@ -142,6 +142,12 @@ impl<R: Runtime> Shard<R> {
                 pending.reply(Ok(()));
                 self.open_queue.retry_later(key, pending, self.rt.now());
             }
+            // There is no prefix to continue from, and the directory may only have been moved.
+            Err(OpenLogError::Corrupt(error, prefix)) if !pending.has_others && prefix.is_log_missing() => {
+                error!(%topic, partition = %key.index, error, "all records of a partition's only replica are missing");
+                self.fail_dir(OfflineReason::Damaged);
+                pending.reply(Err(ErrorCode::KafkaStorageError));
+            }
             Err(OpenLogError::Corrupt(error, prefix)) => {
                 error!(%topic, partition = %key.index, error, valid_up_to = %prefix.end(), "cannot open a corrupt log. It is repaired \
                  as soon as a complete replica leads. If there is none, run `tidemark cluster elect-leaders --unclean` to \

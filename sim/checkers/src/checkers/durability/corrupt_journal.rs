@@ -1,6 +1,6 @@
 //! Invariant I107: a broker never opens a log that a corrupt journal has left without fsynced records.
 //!
-//! It may quarantine the log and replicate it again, or fail to start until the journal is restored.
+//! It may give up the replica and fetch the rest again, or keep the log closed until the journal is restored.
 
 use crate::checkers::audits::Observation;
 use crate::checkers::context::Context;

@@ -7,6 +7,7 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
+use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Batch, Checker, Report, Rule, Seen, Sequenced};
 use crate::history::Note;
 use model::{LogEnd, Offset, PartitionKey};
@@ -51,6 +52,8 @@ pub struct Recovered {
     expected: BTreeMap<(i32, PartitionKey), (Offset, LogEnd)>,
     /// Brokers whose disks have ignored fsyncs.
     lying_disks: BTreeSet<i32>,
+    /// Replicas that were given up after a disk fault. They may continue from a prefix, which I108 checks.
+    repaired: BTreeSet<(i32, PartitionKey)>,
 }
 
 impl Checker for Recovered {
@@ -77,6 +80,7 @@ impl Checker for Recovered {
             Seen::Event { broker, event: Event::Recovered { partition, start, end, clean, .. } } => {
                 // With nothing on disk, the log is new. Each log is opened once per start.
                 let new = (*partition != METADATA).then_some((Offset::ZERO, LogEnd(Offset::ZERO)));
+                let new = new.filter(|_| !self.repaired.remove(&(*broker, *partition)));
                 let Some(expected) = self.expected.remove(&(*broker, *partition)).or(new) else { return };
                 report.evaluated(OFFSETS);
                 if expected != (*start, *end) {
@@ -91,6 +95,13 @@ impl Checker for Recovered {
             }
             Seen::Event { broker, event: Event::Left { partition } } => {
                 self.expected.remove(&(*broker, *partition));
+                if context.conditions.faults.on_broker_since(
+                    *broker,
+                    &[FaultKind::DiskError, FaultKind::DataLoss],
+                    0,
+                ) {
+                    self.repaired.insert((*broker, *partition));
+                }
             }
             Seen::Scrubbed { broker, rubbish: inconsistent } => {
                 report.evaluated(DERIVED_FILES);

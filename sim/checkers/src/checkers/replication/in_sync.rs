@@ -11,7 +11,7 @@
 //! records that the leader commits in the meantime must also be on the replicas that the controller has
 //! added.
 //!
-//! A replica that has quarantined its log and restarts from an empty one must not be in that ISR. Reports
+//! A replica that has given up its log and restarts from a shorter one must not be in that ISR. Reports
 //! from earlier epochs refer to its old log.
 
 use crate::checkers::context::Context;
@@ -46,7 +46,7 @@ pub struct InSync {
     written: BTreeMap<PartitionKey, ControllerIsr>,
     /// The highest offset that any leader has committed, and its era.
     committed: BTreeMap<PartitionKey, (Offset, u32)>,
-    /// Replicas whose logs were removed or quarantined.
+    /// Replicas whose logs were removed or given up as corrupt.
     left: BTreeSet<(i32, PartitionKey)>,
     /// Replicas that have been recreated since, and the leader epoch in which they were.
     recreated: BTreeMap<(i32, PartitionKey), LeaderEpoch>,

@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
 
-/// The batches that no segment has, and the tables of their frames. It leaves out the last frame of each
+/// The batches that no segment has, and the tables of their frames, which a copy must replace.
+/// It leaves out the last frame of each
 /// file, whose corruption may look like a torn write.
 ///
 /// No later entry of a log reveals the loss of its last one, so the broker needs other evidence there. The

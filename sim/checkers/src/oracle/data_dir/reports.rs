@@ -12,7 +12,7 @@ use crate::checkers::durability::stored_files::{
     CHECKPOINTS, CLEAN_SHUTDOWN, COMPACTION, EPOCHS, INDEXES, LOG_START, QUORUM, RECORDS, RENAMES, TRUNCATION,
 };
 use crate::checkers::quorum::committed;
-use crate::oracle::journal::{Journal, salt};
+use crate::oracle::journal::{Journal, is_part};
 use crate::oracle::{compaction, metadata, transactions};
 use bytes::Bytes;
 use model::PartitionKey;
@@ -292,14 +292,14 @@ impl<'a> Check<'a> {
 
     fn add_journal(&mut self, log: &mut Log<'_>, files: &Files) {
         if has_token(files) {
-            continue_from_journal(log, files, &Journal::read(&self.read("", |name| salt(name).is_some())));
+            continue_from_journal(log, files, &Journal::read(&self.read("", is_part)));
         }
     }
 
     /// The log's fsynced journal entries that end after `end`.
     fn journaled_after(&mut self, dir: &str, end: i64) -> Vec<Bytes> {
         let tokens = self.read(dir, |name| name.ends_with(".journal-token"));
-        let journal = Journal::read(&self.read("", |name| salt(name).is_some()));
+        let journal = Journal::read(&self.read("", is_part));
         let later = journal.entries_of(&tokens, dir).filter(|entry| entry.to > end);
         later.map(|entry| entry.batches.clone()).collect()
     }

@@ -2,10 +2,17 @@
 //! the scenario says so, in the journal after a power loss.
 
 use super::Broker;
+use model::time::Duration;
 use sim_checkers::checkers::Audited;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::oracle::data_dir::{journal_frames, replay, unproven};
 use sim_scenario::scenario::settings::RunSettings;
+use std::path::Path;
+
+/// Time after which the operator restores a corrupt journal that a log still needs.
+const RESTORE_AFTER: Duration = Duration::from_secs(8);
+/// Time after which the operator replaces a disk that has ignored fsyncs and has a log that is not open.
+const REPLACE_AFTER: Duration = Duration::from_secs(30);
 
 impl Broker {
     /// The settings of the run, while the disk has the fault `rots`.
@@ -44,10 +51,37 @@ impl Broker {
         }
     }
 
-    /// Restores the journal if the broker has failed, as it does if no other replica is complete.
+    /// Kills the process for the operator if it does not open all logs after a fault that corrupts them. That
+    /// happens if no other replica is complete.
+    pub(super) fn watch_for_closed_logs(&self) {
+        let state = self.lock();
+        let Some(delay) = state
+            .corrupt_journal
+            .as_ref()
+            .map(|_| RESTORE_AFTER)
+            .or(state.disk_lied.then_some(REPLACE_AFTER))
+        else {
+            return;
+        };
+        let (broker, incarnation) = (self.clone(), self.node.incarnation());
+        self.inner.world.spawn(async move {
+            broker.inner.world.sleep(delay).await;
+            let boot_file = broker.node.disk().live().read(Path::new(".tidemark-boot")).unwrap_or_default();
+            if broker.node.is_up()
+                && broker.node.incarnation() == incarnation
+                && boot_file.ends_with(b"recovered=false\n")
+            {
+                broker.inner.recorder.remark(format!("b{} has a log that is not open", broker.id));
+                broker.lock().needs_operator = true;
+                broker.node.kill();
+            }
+        });
+    }
+
+    /// Restores the journal if the broker needs an operator.
     pub(super) fn restore_journal(&self) {
         let mut state = self.lock();
-        if state.exited_with_error
+        if state.needs_operator
             && let Some(rot) = state.corrupt_journal.take()
         {
             drop(state);
