@@ -37,7 +37,7 @@ impl Fixture {
         single::produced(&response).unwrap().base_offset
     }
 
-    async fn put_each(&self, keys: u8, times: usize) -> LastOffsets {
+    pub(super) async fn put_each(&self, keys: u8, times: usize) -> LastOffsets {
         let mut last_offsets = LastOffsets::new();
         for _ in 0..times {
             for key in 0..keys {

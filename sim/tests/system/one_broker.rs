@@ -30,14 +30,14 @@ const OUTSIDE: u16 = 9099;
 
 /// A broker with one shard, and a client connected to it.
 #[derive(Clone)]
-struct Fixture {
-    world: World,
-    broker: NodeHandle,
+pub(super) struct Fixture {
+    pub(super) world: World,
+    pub(super) broker: NodeHandle,
     client: SimRuntime,
     addr: SocketAddr,
 }
 
-fn run<T, F, Fut>(seed: u64, main: F) -> T
+pub(super) fn run<T, F, Fut>(seed: u64, main: F) -> T
 where
     F: FnOnce(Fixture) -> Fut + Send + 'static,
     Fut: Future<Output = T>,
@@ -77,7 +77,7 @@ fn settings(listen: Vec<(&'static str, String)>) -> BrokerSettings {
 
 impl Fixture {
     /// Restarts the broker. Returns whether it is still running ten seconds later.
-    async fn starts(&self) -> bool {
+    pub(super) async fn starts(&self) -> bool {
         let listen = vec![("listeners", format!("PLAINTEXT://{}", self.addr))];
         self.broker.boot(move |runtime| async move {
             if let Ok(broker) = start_broker(runtime, settings(listen), 1024).await {
@@ -112,7 +112,7 @@ impl Fixture {
         self.client.now() + Duration::from_secs(60)
     }
 
-    async fn connect(&self) -> Connection<SimRuntime> {
+    pub(super) async fn connect(&self) -> Connection<SimRuntime> {
         loop {
             match Connection::open(&self.client, self.addr, "test", self.soon()).await {
                 Ok(connection) => return connection,
@@ -121,7 +121,7 @@ impl Fixture {
         }
     }
 
-    async fn create(
+    pub(super) async fn create(
         &self,
         connection: &mut Connection<SimRuntime>,
         name: &str,
@@ -132,7 +132,7 @@ impl Fixture {
         ErrorCode::from_code(single::created(&response).unwrap().error_code)
     }
 
-    async fn produce(&self, connection: &mut Connection<SimRuntime>, name: &str) -> ErrorCode {
+    pub(super) async fn produce(&self, connection: &mut Connection<SimRuntime>, name: &str) -> ErrorCode {
         let topic = Topic { name: name.to_string(), id: TopicId(Uuid::ZERO) };
         let mut batch = BatchBuilder::produced();
         batch.push(model::Timestamp(self.client.wall_ms()), None, Some(b"value"));

@@ -25,6 +25,7 @@ mod idempotence;
 mod kcat;
 mod kill;
 mod local;
+mod log_commands;
 mod metrics_page;
 mod migration;
 mod mixed;

@@ -27,7 +27,7 @@ impl Fixture {
 
     fn has_files_of_topic(&self) -> [bool; 3] {
         let is_of_topic = |path: &Path| path.to_string_lossy().starts_with("t-0");
-        NODES.map(|node| self.nodes[node].disk().live().files().any(|(path, _)| is_of_topic(path.as_ref())))
+        NODES.map(|node| self.nodes[node].disk().live().files().any(|(path, _)| is_of_topic(path)))
     }
 }
 
