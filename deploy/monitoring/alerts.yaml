@@ -98,6 +98,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has not opened the logs of {{ $value }} replicas."
+      - alert: TidemarkCorruptSegments
+        expr: increase(tidemark_scrub_corrupt_segments_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has found corrupt segments. Its log says whether they are repaired."
       - alert: TidemarkSlowFsyncs
         expr: histogram_quantile(0.99, rate(tidemark_fsync_seconds_bucket[5m])) > 0.5
         for: 10m

@@ -40,7 +40,7 @@ tests:
         eval_time: 8m
         exp_samples: [{ labels: '{alertname="TidemarkPartitionsAtMinIsr",job="bad"}', value: 1 }]
 
-  - name: a disk is full, almost full or filling up, or a log stays closed
+  - name: a disk is full, almost full or filling up, or a log stays closed or is corrupt
     interval: 1m
     input_series:
       - { series: 'tidemark_disk_full{job="bad",instance="full"}', values: 1x20 }
@@ -50,6 +50,8 @@ tests:
       - { series: 'tidemark_disk_usable_bytes{job="slow"}', values: 10000-10x20 }
       - { series: 'tidemark_replicas_not_open{job="bad"}', values: 2x20 }
       - { series: 'tidemark_replicas_not_open{job="restart"}', values: 0x16 900x3 }
+      - { series: 'tidemark_scrub_corrupt_segments_total{job="bad"}', values: 0x10 1x9 }
+      - { series: 'tidemark_scrub_corrupt_segments_total{job="earlier"}', values: 3x20 }
     promql_expr_test:
       - expr: *firing
         eval_time: 20m
@@ -57,6 +59,7 @@ tests:
           - { labels: '{alertname="TidemarkDiskFull",job="bad"}', value: 1 }
           - { labels: '{alertname="TidemarkDiskAlmostFull",job="bad"}', value: 2 }
           - { labels: '{alertname="TidemarkReplicasNotOpen",job="bad"}', value: 1 }
+          - { labels: '{alertname="TidemarkCorruptSegments",job="bad"}', value: 1 }
 
   - name: over one fsync in a hundred is slow
     interval: 1m

@@ -5,14 +5,15 @@
 //! Any other defect is corruption of data that may have been acknowledged. After a power loss the two cannot
 //! be distinguished, so recovery truncates the log at the first invalid batch.
 //!
-//! A later start may no longer know about the kill, and would truncate. So a marker file in the log's
+//! A later start may no longer know how the process ended, and would truncate. So a marker file in the log's
 //! directory records the corruption. It remains until the log opens successfully, or an operator removes it
 //! to allow the truncation.
 
-use crate::OpenError;
 use crate::batch_scanner::InvalidBatch;
 use crate::checkpoint::replace;
+use crate::{OpenError, Recovery};
 use bytes::Bytes;
+use model::Offset;
 use records::batch::{BatchError, BatchHeader, CRC_COVERS_FROM, HEADER_LEN, crc32c_append};
 use runtime::{Disk, DiskError, File, OpenMode};
 use std::path::Path;
@@ -33,6 +34,12 @@ pub(crate) async fn write_marker<D: Disk>(disk: &D, dir: &Path, error: &OpenErro
 pub(crate) async fn remove_marker<D: Disk>(disk: &D, dir: &Path) -> Result<(), DiskError> {
     disk.remove_file(&dir.join(FILE)).await?;
     disk.sync_dir(dir).await
+}
+
+/// The offset that no batch after a gap may skip: the log end of a clean shutdown. A start that finds the
+/// marker must find the same corruption as the one that wrote it, which may have followed a clean shutdown.
+pub(crate) fn clean_end(recovery: &Recovery, has_marker: bool) -> Option<Offset> {
+    (recovery.clean || has_marker).then_some(recovery.recovery_point)
 }
 
 /// Whether a kill explains the invalid batch at `position` in the last segment: the rest of the file must be

@@ -133,6 +133,7 @@ impl<D: Disk> Log<D> {
             index_marks,
         } = list_files(&disk, &dir, entries).await?;
         let dir: Arc<Path> = dir.into();
+        let clean_end = corruption::clean_end(&recovery, is_corrupt);
         // If an earlier start found corruption, never truncate, however the previous process stopped.
         let recovery =
             if is_corrupt { Recovery { clean: false, killed: true, ..recovery } } else { recovery };
@@ -178,7 +179,7 @@ impl<D: Disk> Log<D> {
             return Ok((log, found));
         }
         let (disk_handle, at) = (disk.clone(), dir.clone());
-        let files = FoundFiles { segments, epochs, snapshots: &mut snapshots, mark: &mut mark };
+        let files = FoundFiles { segments, epochs, snapshots: &mut snapshots, mark: &mut mark, clean_end };
         let recovered = recovery::recover(disk, dir, config, recovery, files).await;
         let failed = recovered.as_ref().err();
         if failed.is_some() {
@@ -186,7 +187,7 @@ impl<D: Disk> Log<D> {
         }
         match failed {
             Some(OpenError::Disk(_)) => {}
-            Some(error) if recovery.killed && !is_corrupt => {
+            Some(error) if (recovery.killed || recovery.clean) && !is_corrupt => {
                 corruption::write_marker(&disk_handle, &at, error).await?
             }
             None if is_corrupt => corruption::remove_marker(&disk_handle, &at).await?,

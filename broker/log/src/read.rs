@@ -535,7 +535,7 @@ impl<'a, F: File> Window<'a, F> {
     }
 
     fn header(&self) -> Result<BatchHeader, BatchError> {
-        BatchHeader::parse(self.bytes.get(self.cursor..).unwrap_or_default())
+        crate::batch_scanner::parse_stored(self.bytes.get(self.cursor..).unwrap_or_default())
     }
 
     /// Moves the cursor past a batch.

@@ -90,6 +90,8 @@ pub(crate) struct FoundFiles<'a> {
     pub(crate) snapshots: &'a mut BTreeSet<Offset>,
     /// The index mark of the last segment. Recovery lowers it to the entries that it keeps.
     pub(crate) mark: &'a mut Option<IndexMark>,
+    /// The log end offset, if it is known.
+    pub(crate) clean_end: Option<Offset>,
 }
 
 /// Validates, repairs and opens the log.
@@ -98,7 +100,7 @@ pub(crate) async fn recover<D: Disk>(
     dir: Arc<Path>,
     config: LogConfig,
     recovery: Recovery,
-    FoundFiles { segments, epochs, snapshots, mark }: FoundFiles<'_>,
+    FoundFiles { segments, epochs, snapshots, mark, clean_end }: FoundFiles<'_>,
 ) -> Result<(Log<D>, Recovered), OpenError> {
     let recovery_point = recovery.recovery_point;
     // A killed process may have left the creation or the removal of a file only in the page cache.
@@ -125,7 +127,8 @@ pub(crate) async fn recover<D: Disk>(
     let mut epochs = epochs.filter(|_| first > 0 || from.position > 0).unwrap_or_default();
     // Later epochs are rebuilt from the batches that are kept.
     epochs.truncate_from_end(from.offset);
-    let (end, dropped) = repair.validate_and_repair(&segments[first..], from, &recovery, &mut epochs).await?;
+    let (end, dropped) =
+        repair.validate_and_repair(&segments[first..], from, (&recovery, clean_end), &mut epochs).await?;
     if end < recovery_point {
         return Err(OpenError::Lost { end, reached: recovery_point });
     }
@@ -297,7 +300,7 @@ impl<'a, D: Disk> Repair<'a, D> {
         &mut self,
         segments: &'s [ListedSegment],
         from: ScanStart,
-        recovery: &Recovery,
+        (recovery, clean_end): (&Recovery, Option<Offset>),
         epochs: &mut LeaderEpochCache,
     ) -> Result<(Offset, &'s [ListedSegment]), OpenError> {
         let Repair { disk, dir, config, .. } = *self;
@@ -313,8 +316,16 @@ impl<'a, D: Disk> Repair<'a, D> {
             }
             let next = segments.get(index + 1).map(|next| next.base);
             let from = from.take().unwrap_or_else(|| ScanStart::beginning(segment.base));
-            let validated =
-                validate_segment(disk, dir, config, (segment, from), recovery, next, epochs).await?;
+            let validated = validate_segment(
+                disk,
+                dir,
+                config,
+                (segment, from),
+                (recovery_point, clean_end),
+                next,
+                epochs,
+            )
+            .await?;
             end = validated.end;
             // No record is missing if the next segment starts where the valid batches end.
             if let Some(defect) = validated.defect
@@ -358,7 +369,7 @@ async fn validate_segment<D: Disk>(
     dir: &Path,
     config: &LogConfig,
     (segment, from): (&ListedSegment, ScanStart),
-    recovery: &Recovery,
+    (recovery_point, clean_end): (Offset, Option<Offset>),
     next_base: Option<Offset>,
     epochs: &mut LeaderEpochCache,
 ) -> Result<ValidatedSegment<D::File>, OpenError> {
@@ -386,12 +397,12 @@ async fn validate_segment<D: Disk>(
         if next_base.is_some_and(|next| at.header.base_offset >= next) {
             return Ok(validated);
         }
-        let trusted = at.header.next_offset() <= recovery.recovery_point;
+        let trusted = at.header.next_offset() <= recovery_point;
         if let Err(defect) = order.admit(&at.header, at.position) {
             validated.defect = Some(defect);
             return Ok(validated);
         }
-        if next_base.is_none() && skips_clean_end(validated.end, &at.header, recovery) {
+        if next_base.is_none() && skips_clean_end(validated.end, &at.header, clean_end) {
             validated.defect = Some(InvalidBatch::TooFar);
             return Ok(validated);
         }
@@ -461,9 +472,9 @@ async fn rebuild_indexes<D: Disk>(
 ) -> Result<SealedSegment, OpenError> {
     let mut ignored_epochs = LeaderEpochCache::default();
     let whole = (segment, ScanStart::beginning(segment.base));
-    let trusted = Recovery { recovery_point: Offset(i64::MAX), ..Recovery::default() };
+    let trusted = (Offset(i64::MAX), None);
     let validated =
-        validate_segment(disk, dir, config, whole, &trusted, Some(next_base), &mut ignored_epochs).await?;
+        validate_segment(disk, dir, config, whole, trusted, Some(next_base), &mut ignored_epochs).await?;
     if let Some(defect) = validated.defect
         && validated.end < next_base
     {

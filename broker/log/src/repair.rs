@@ -13,7 +13,7 @@ use crate::batch_scanner::{BatchScanner, InvalidBatch, OrderValidator, ScanStep,
 use crate::checkpoint::non_retriable;
 use crate::epochs::{self, LeaderEpochCache};
 use crate::names::{self, FileName, segment_file};
-use crate::{Log, OpenError, Recovery, journal, partition_metadata};
+use crate::{Log, OpenError, Recovery, corruption, journal, partition_metadata};
 use bytes::Bytes;
 use model::{EpochEnd, LeaderEpoch, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
@@ -84,6 +84,8 @@ pub struct ValidPrefix {
     last: Option<(Offset, u64)>,
     /// The size of the prefix, and that of the rest of the segments.
     bytes: (u64, u64),
+    /// The part of the rest that is in the segment of the last valid batch.
+    copied_bytes: u64,
 }
 
 /// The end of a valid batch.
@@ -99,6 +101,7 @@ struct Search {
     epochs: LeaderEpochCache,
     last: Option<BatchEnd>,
     previous: Option<BatchEnd>,
+    clean_end: Option<Offset>,
 }
 
 impl<D: Disk> Log<D> {
@@ -107,7 +110,7 @@ impl<D: Disk> Log<D> {
     pub fn as_prefix(&self, damage: Damage) -> ValidPrefix {
         let last = Some((self.active.base, self.active.size));
         let (start, end, epochs) = (self.start, self.end.0, self.epochs.clone());
-        ValidPrefix { damage, start, end, epochs, last, bytes: (self.size_bytes(), 0) }
+        ValidPrefix { damage, start, end, epochs, last, bytes: (self.size_bytes(), 0), copied_bytes: 0 }
     }
 
     /// The size of the segments from the one with `offset` on.
@@ -127,7 +130,9 @@ impl ValidPrefix {
         damage: Damage,
         recovery: &Recovery,
     ) -> Result<ValidPrefix, DiskError> {
-        let segments = segments(&disk.list(dir).await?);
+        let listing = disk.list(dir).await?;
+        let clean_end = corruption::clean_end(recovery, listing.iter().any(|it| it.name == corruption::FILE));
+        let segments = segments(&listing);
         let total = segments.iter().map(|(_, size)| size).sum();
         let start = segments.first().map_or(recovery.log_start, |(base, _)| recovery.log_start.max(*base));
         let epochs = LeaderEpochCache::default();
@@ -137,7 +142,8 @@ impl ValidPrefix {
             }
             other => other,
         };
-        let empty = ValidPrefix { damage, start, end: start, epochs, last: None, bytes: (0, total) };
+        let empty =
+            ValidPrefix { damage, start, end: start, epochs, last: None, bytes: (0, total), copied_bytes: 0 };
         let (first, stored) = match damage {
             Damage::Whole => return Ok(empty.into_nothing()),
             Damage::AnyFile => (0, None),
@@ -149,7 +155,7 @@ impl ValidPrefix {
         // If the damage is at the start of a segment, the prefix ends in an earlier one.
         for first in (0..first.max(1).min(segments.len())).rev() {
             let mut search =
-                Search { epochs: stored.clone().unwrap_or_default(), last: None, previous: None };
+                Search { epochs: stored.clone().unwrap_or_default(), last: None, previous: None, clean_end };
             search.epochs.truncate_from_end(segments[first].0);
             search.verify(disk, dir, &segments[first..], recovery).await?;
             let Some(BatchEnd { segment, position, offset }) = search.last else { continue };
@@ -159,7 +165,15 @@ impl ValidPrefix {
             let kept =
                 position + segments.iter().filter(|(base, _)| *base < segment).map(|it| it.1).sum::<u64>();
             let (epochs, last) = (search.epochs.within(start, offset), Some((segment, position)));
-            return Ok(ValidPrefix { end: offset, epochs, last, bytes: (kept, total - kept), ..empty });
+            let copied_bytes = segments.iter().find(|it| it.0 == segment).map_or(0, |it| it.1 - position);
+            return Ok(ValidPrefix {
+                end: offset,
+                epochs,
+                last,
+                bytes: (kept, total - kept),
+                copied_bytes,
+                ..empty
+            });
         }
         Ok(empty)
     }
@@ -167,7 +181,15 @@ impl ValidPrefix {
     /// A prefix without records, from which a replica fetches the whole log again.
     pub fn into_nothing(self) -> ValidPrefix {
         let (start, end, epochs) = (Offset::ZERO, Offset::ZERO, LeaderEpochCache::default());
-        ValidPrefix { start, end, epochs, last: None, bytes: (0, self.bytes.0 + self.bytes.1), ..self }
+        ValidPrefix {
+            start,
+            end,
+            epochs,
+            last: None,
+            bytes: (0, self.bytes.0 + self.bytes.1),
+            copied_bytes: 0,
+            ..self
+        }
     }
 
     /// The damage that follows the prefix.
@@ -188,6 +210,11 @@ impl ValidPrefix {
     /// The size of what a repair sets aside.
     pub fn rest_bytes(&self) -> u64 {
         self.bytes.1
+    }
+
+    /// The free space that [`ValidPrefix::set_rest_aside`] needs.
+    pub fn copied_bytes(&self) -> u64 {
+        self.copied_bytes
     }
 
     /// As [`Log::records_up_to`].
@@ -286,7 +313,7 @@ impl Search {
     ) -> Result<(), DiskError> {
         for (index, segment) in segments.iter().enumerate() {
             let next = segments.get(index + 1).map(|(base, _)| *base);
-            let is_valid = match self.verify_segment(disk, dir, *segment, next, recovery).await {
+            let is_valid = match self.verify_segment(disk, dir, *segment, next).await {
                 Err(error) if error.kind == DiskErrorKind::Unreadable => false,
                 result => result?,
             };
@@ -309,7 +336,6 @@ impl Search {
         dir: &Path,
         (base, size): (Offset, u64),
         next: Option<Offset>,
-        recovery: &Recovery,
     ) -> Result<bool, DiskError> {
         let file = disk.open(&segment_file(dir, base, names::LOG), OpenMode::Read).await?;
         let (mut scanner, mut order) = (BatchScanner::new(file, 0, size), OrderValidator::new(base));
@@ -323,7 +349,7 @@ impl Search {
             {
                 return Ok(false);
             }
-            if next.is_none() && skips_clean_end(order.expected, &at.header, recovery) {
+            if next.is_none() && skips_clean_end(order.expected, &at.header, self.clean_end) {
                 return Ok(false);
             }
             if let Err(flaw) = order.admit(&at.header, at.position) {

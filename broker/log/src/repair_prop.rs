@@ -97,11 +97,31 @@ fn raised_offset_of_the_last_batch_is_found_after_a_clean_shutdown() {
     let mut content = disk.content(segment(7)).unwrap();
     content[len + 6] ^= 1;
     disk.put(segment(7), &content);
-    let recovery = Recovery { clean: true, ..point(8) };
-    let opened = finish(Log::open(disk.clone(), DIR.into(), crate::LogConfig::default(), recovery));
-    let damage = Damage::of(&opened.map(drop).unwrap_err());
-    let prefix = finish(ValidPrefix::find(&disk, Path::new(DIR), damage, &recovery)).unwrap();
-    assert_eq!(repaired_end(&disk, &prefix, 8), 7);
+    // Each later start must find it too, however the process before it ended.
+    let prefixes = [(true, false), (false, true), (false, false)].map(|(clean, killed)| {
+        let recovery = Recovery { clean, killed, ..point(8) };
+        let opened = finish(Log::open(disk.clone(), DIR.into(), crate::LogConfig::default(), recovery));
+        let damage = Damage::of(&opened.map(drop).unwrap_err());
+        finish(ValidPrefix::find(&disk, Path::new(DIR), damage, &recovery)).unwrap()
+    });
+    assert!(prefixes.iter().all(|prefix| *prefix == prefixes[0] && prefix.copied_bytes() == len as u64));
+    assert_eq!(repaired_end(&disk, &prefixes[2], 8), 7);
+}
+
+#[test]
+fn only_a_message_of_an_old_format_is_reported_with_its_version() {
+    use crate::batch_scanner::parse_stored;
+    use records::batch::BatchError::UnsupportedMagic;
+    for version in [0u8, 1] {
+        let mut changed = batch(0).head.to_vec();
+        changed[16] = version;
+        assert_eq!(parse_stored(&changed), Err(UnsupportedMagic(-1)));
+        let timestamp = vec![1; 8 * usize::from(version)];
+        let body = [&[9, 9, 9, 9, version, 0][..], &timestamp, &[0, 0, 0, 1, b'k'], &[0xff; 4]].concat();
+        let message = [&[0; 8][..], &(body.len() as u32).to_be_bytes(), &body].concat();
+        assert_eq!(parse_stored(&message), Err(UnsupportedMagic(version as i8)));
+    }
+    assert_eq!(parse_stored(&[0; 512]), Err(UnsupportedMagic(-1)));
 }
 
 #[test]

@@ -5,12 +5,12 @@
 //! replaced. A defect therefore counts only if a second pass over the same segment finds it again.
 
 use crate::append::GAP_MIN;
-use crate::batch_scanner::{InvalidBatch, OrderValidator};
+use crate::batch_scanner::{InvalidBatch, OrderValidator, parse_stored};
 use crate::names::{self, segment_file};
 use crate::read::LogView;
 use crate::{Log, ReadError};
 use model::Offset;
-use records::batch::{BatchError, BatchHeader, CRC_COVERS_FROM, HEADER_LEN, crc32c, crc32c_append};
+use records::batch::{BatchError, CRC_COVERS_FROM, HEADER_LEN, crc32c, crc32c_append};
 use runtime::{Disk, File};
 
 /// A position in a log's sealed segments.
@@ -70,6 +70,11 @@ impl<D: Disk> ScrubStep<D> {
         self.from
     }
 
+    /// Accepts a gap before the next segment. A truncation discards the record of how far a log is compacted.
+    pub fn allow_gap(&mut self) {
+        self.may_end_early = true;
+    }
+
     /// Verifies about `max_bytes`, and at least one batch. Returns the next position and the bytes verified.
     pub async fn run(self, max_bytes: usize) -> Result<(ScrubPosition, u64), ReadError> {
         let ScrubPosition { base, size, byte: start, order } = self.from;
@@ -84,7 +89,7 @@ impl<D: Disk> ScrubStep<D> {
         // Recovery may have moved the batches from `next_base` on to the next segment.
         while position < size && order.expected < self.next_base {
             let rest = chunk.get((position - start) as usize..).unwrap_or_default();
-            let header = BatchHeader::parse(rest);
+            let header = parse_stored(rest);
             if position > start
                 && (rest.len() < HEADER_LEN || header.is_ok_and(|it| it.total_len() > rest.len()))
             {

@@ -23,6 +23,7 @@ use crate::segment::{SealedSegment, remove_files, remove_segment};
 use crate::temp_segment::temp_path;
 use model::Offset;
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
+use std::future::ready;
 use std::path::Path;
 use std::sync::{Arc, Weak};
 
@@ -79,6 +80,15 @@ pub struct Swapped {
 impl<D: Disk> Swap<D> {
     /// Renames and removes the files. After an error the caller must take the log directory offline.
     pub async fn run(self) -> Result<Swapped, DiskError> {
+        self.run_with(|_| ready(false)).await
+    }
+
+    /// Like [`Swap::run`], but repeats a rename that found no space for as long as `free_space` returns true.
+    #[doc(hidden)]
+    pub async fn run_with<F: Future<Output = bool>>(
+        self,
+        mut free_space: impl FnMut(DiskError) -> F,
+    ) -> Result<Swapped, DiskError> {
         let Swap { disk, old, new, stale_snapshots, done } = self;
         for at in stale_snapshots {
             files::remove(&disk, &done.dir, at).await?;
@@ -89,11 +99,12 @@ impl<D: Disk> Swap<D> {
         for base in new.iter().rev() {
             // Rename the `.log` last, because recovery ignores indexes without it.
             for suffix in [names::OFFSET_INDEX, names::TIME_INDEX, names::LOG] {
-                disk.rename(&temp_path(&done.dir, *base, suffix), &swap(&done.dir, *base, suffix)).await?;
+                let (from, to) = (temp_path(&done.dir, *base, suffix), swap(&done.dir, *base, suffix));
+                rename(&disk, &from, &to, &mut free_space).await?;
             }
             disk.sync_dir(&done.dir).await?;
         }
-        complete(&disk, &done.dir, &old, &new).await?;
+        complete(&disk, &done.dir, &old, &new, free_space).await?;
         for at in &done.snapshots {
             files::remove(&disk, &done.dir, *at).await?;
         }
@@ -181,7 +192,7 @@ pub(crate) async fn recover<D: Disk>(disk: &D, dir: &Path, entries: &[Entry]) ->
     let old: Vec<Offset> =
         logs.filter(|base| new.iter().any(|(from, to)| (*from..*to).contains(base))).collect();
     let new: Vec<Offset> = new.into_iter().map(|(base, _)| base).collect();
-    complete(disk, dir, &old, &new).await?;
+    complete(disk, dir, &old, &new, |_| ready(false)).await?;
     Ok(true)
 }
 
@@ -201,7 +212,13 @@ async fn end_of<D: Disk>(disk: &D, dir: &Path, base: Offset, size: u64) -> Resul
 }
 
 /// Replaces the old segments with committed new ones.
-async fn complete<D: Disk>(disk: &D, dir: &Path, old: &[Offset], new: &[Offset]) -> Result<(), DiskError> {
+async fn complete<D: Disk, F: Future<Output = bool>>(
+    disk: &D,
+    dir: &Path,
+    old: &[Offset],
+    new: &[Offset],
+    mut free_space: impl FnMut(DiskError) -> F,
+) -> Result<(), DiskError> {
     for base in old {
         match new.contains(base) {
             // The rename of the new `.log` replaces the old one.
@@ -213,7 +230,8 @@ async fn complete<D: Disk>(disk: &D, dir: &Path, old: &[Offset], new: &[Offset])
     disk.sync_dir(dir).await?;
     for base in new {
         for suffix in [names::OFFSET_INDEX, names::TIME_INDEX, names::LOG] {
-            match disk.rename(&swap(dir, *base, suffix), &segment_file(dir, *base, suffix)).await {
+            let (from, to) = (swap(dir, *base, suffix), segment_file(dir, *base, suffix));
+            match rename(disk, &from, &to, &mut free_space).await {
                 // Some files may have been renamed before a crash.
                 Err(error) if error.kind == DiskErrorKind::NotFound => {}
                 moved => moved?,
@@ -221,6 +239,21 @@ async fn complete<D: Disk>(disk: &D, dir: &Path, old: &[Offset], new: &[Offset])
         }
     }
     disk.sync_dir(dir).await
+}
+
+/// Renames a file. A rename that fails for lack of space has changed nothing, so it can be repeated.
+async fn rename<D: Disk, F: Future<Output = bool>>(
+    disk: &D,
+    from: &Path,
+    to: &Path,
+    free_space: &mut impl FnMut(DiskError) -> F,
+) -> Result<(), DiskError> {
+    loop {
+        match disk.rename(from, to).await {
+            Err(error) if error.kind == DiskErrorKind::NoSpace && free_space(error.clone()).await => {}
+            result => return result,
+        }
+    }
 }
 
 fn swap(dir: &Path, base: Offset, suffix: &str) -> std::path::PathBuf {

@@ -69,6 +69,20 @@ fn interrupted_swap() -> MemoryDisk {
 }
 
 #[test]
+fn swap_continues_after_a_rename_that_found_no_space() {
+    let disk = MemoryDisk::default();
+    let mut log = open(&disk);
+    segment(&mut log, "aab", Some(b"1"));
+    segment(&mut log, "abc", Some(b"2"));
+    let ticket = log.begin_sync().unwrap();
+    log.finish_sync(finish(ticket.run(&disk)).unwrap());
+    disk.fail_renames(2);
+    clean(&mut log, NOW, NOW).unwrap();
+    assert_eq!(offsets(&log), [3, 4, 5]);
+    assert!(disk.paths().iter().all(|path| !path.ends_with(".swap") && !path.ends_with(".cleaned")));
+}
+
+#[test]
 fn committed_swap_is_completed() {
     let disk = interrupted_swap();
     assert_eq!(offsets(&open(&disk)), [3, 4, 5, 6]);

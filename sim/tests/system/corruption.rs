@@ -186,6 +186,42 @@ fn corrupt_log_is_kept_while_too_few_other_replicas_are_in_sync() {
 }
 
 #[test]
+fn corrupt_leader_resigns_if_a_follower_cannot_reach_the_isr_without_its_records() {
+    run(58, CONFIGS, |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(1, 1).await;
+        let (leader, _) = fixture.leader().await;
+        let stopped = if leader == 2 { 1 } else { 2 };
+        fixture.nodes[stopped].kill();
+        fixture.in_sync(2).await;
+        fixture.produce(3, 100).await;
+        fixture.seconds(COLD_AFTER).await;
+        let batch = (fixture.segments(leader).remove(1), 50_000..60_000);
+        fixture.nodes[leader].disk().rot(&[batch]).expect("the segment has those bytes");
+        fixture.boot(stopped);
+        fixture.wait_repaired(leader).await;
+        assert_eq!(fixture.fetch_at(stopped, 1).await, ErrorCode::None);
+    });
+}
+
+#[test]
+fn follower_that_starts_with_zeros_in_place_of_a_batch_is_repaired() {
+    run(57, CONFIGS, |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(30, 1).await;
+        fixture.seconds(CHECKPOINTED_AFTER).await;
+        let follower = if fixture.leader().await.0 == 2 { 1 } else { 2 };
+        fixture.nodes[follower].kill();
+        let last = fixture.segments(follower).pop().unwrap();
+        let zero = |file: SimFile| async move { file.write_at(0, vec![Bytes::from(vec![0; 512])]).await };
+        fixture.modify_file(follower, last, zero).await;
+        fixture.boot(follower);
+        fixture.wait_repaired(follower).await;
+        assert_eq!(fixture.fetch_at(follower, 29).await, ErrorCode::None);
+    });
+}
+
+#[test]
 fn follower_with_corrupt_record_re_replicates() {
     run(62, CONFIGS, |fixture| async move {
         fixture.in_sync(3).await;

@@ -197,7 +197,8 @@ fn recovery_points_keep_up_with_a_fast_producer() {
         for _ in 0..70 {
             assert_eq!(fixture.produce_one(PRODUCE, 1_000_000, Compression::None).await.error_code, 0);
         }
-        fixture.seconds(1).await;
+        // After half a second, an idle shard would advance the recovery point to the log end.
+        fixture.world.sleep(model::time::Duration::from_millis(400)).await;
         for node in &fixture.nodes {
             let file = node.disk().live().read("recovery-point-offset-checkpoint".as_ref());
             let text = String::from_utf8(file.unwrap_or_default().to_vec()).unwrap();

@@ -124,8 +124,10 @@ fn serial_dump_log_reads_producer_snapshots() {
     let partition = broker.data().join("dumped-0");
     let (segments, snapshots) = (files(&partition, ".log"), files(&partition, ".snapshot"));
     assert!(segments.len() > 2, "{segments:?}");
-    // One snapshot per segment except the first, and one at the log end.
-    assert_eq!(snapshots.len(), segments.len(), "{snapshots:?}");
+    // Each segment except the first has one at its start. There may be further ones within segments.
+    let has_snapshot =
+        |segment: &&std::path::PathBuf| snapshots.contains(&segment.with_extension("snapshot"));
+    assert_eq!(segments.iter().filter(has_snapshot).count(), segments.len() - 1, "{snapshots:?}");
     let dumped = dump(&[], &snapshots).expect("checked earlier");
     assert!(dumped.contains("producerEpoch: 0"), "{dumped}");
     assert!(dumped.contains("lastSequence: 2999"), "the last sequence is missing:\n{dumped}");

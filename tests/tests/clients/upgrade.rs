@@ -143,9 +143,7 @@ fn format_2_1_opens_on_three_nodes_after_a_power_loss() {
 
 /// Only the journal's manifest shows that the removed file had records.
 #[test]
-fn format_2_1_without_its_journal_file_is_rejected() {
-    let Some(mut broker) = Broker::start_own(&[]) else { return };
-    broker.stop();
+fn format_2_1_without_its_journal_file_keeps_its_logs_closed() {
     let data = extract("2.1", "one-node-power-loss");
     let node = data.path().join("node-1");
     for entry in std::fs::read_dir(&node).expect("listing the fixture") {
@@ -154,8 +152,15 @@ fn format_2_1_without_its_journal_file_is_rejected() {
             std::fs::remove_file(path).expect("removing the journal");
         }
     }
-    let (status, printed) = broker.run_second_process(&[&format!("log.dirs={}", node.display())]);
-    assert!(!status.success() && printed.contains("accept-journal-loss"), "{printed}");
+    let Some(nodes) = start("2.1", data.path(), 1) else { return };
+    let mut status = Command::new(tidemark_tests::binary());
+    let status = status.args(["status", "-b", &nodes[0].address()]).output().expect("running status");
+    let (listed, printed) = (String::from_utf8_lossy(&status.stdout), nodes[0].output());
+    assert!(!status.status.success() && listed.contains("not open on: 1"), "{listed}");
+    assert!(
+        printed.contains("cannot open a corrupt log") && printed.contains("accept-journal-loss"),
+        "{printed}"
+    );
 }
 
 fn raise_transaction_version() -> Option<()> {

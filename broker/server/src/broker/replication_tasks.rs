@@ -76,6 +76,7 @@ impl<R: Runtime> Startup<R> {
             cluster.clone(),
             shards.clone(),
             failure,
+            storage.space.clone(),
             for_repair,
             from_shards.corruption,
         );

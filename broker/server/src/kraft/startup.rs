@@ -82,6 +82,12 @@ pub async fn open<R: Runtime>(
         let recovery = Recovery { killed: known.killed && votes, ..known };
         match Log::open(rt.disk().clone(), name.dir(), log_config(settings), recovery).await {
             Err(OpenError::Disk(error)) if space.release_for(&error).await => {}
+            Err(error @ OpenError::Lost { .. }) => {
+                return Err(BootError(format!(
+                    "{METADATA_TOPIC}-0: {error}; a segment or recovery-point-offset-checkpoint is corrupt. \
+                     Run `tidemark log verify`"
+                )));
+            }
             opened => break opened.map_err(|error| BootError(error.to_string()))?,
         }
     };

@@ -160,7 +160,8 @@ impl<R: Runtime> UncleanRecoveryManager<R> {
             first = %format_args!("{}-{}", first.topic, first.key.index),
             "cannot elect a leader: the last one is corrupt or has a new disk, and no other replica is known to \
              have all committed records. Start the brokers that are down. If that does not help, run `tidemark \
-             cluster elect-leaders --unclean`, which elects the most complete replica"
+             cluster elect-leaders --unclean --topic TOPIC:PARTITION`, which elects the most complete replica and can \
+             lose records"
         );
     }
 

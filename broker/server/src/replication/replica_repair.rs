@@ -2,8 +2,7 @@
 //! The replica keeps its valid prefix, sets the rest aside, and fetches it from the leader again.
 //!
 //! ```text
-//! the shards' corrupt logs ─▶ AssignReplicasToDirs(LOST) ─┬─ a complete replica leads ─▶ the shard repairs
-//! the log
+//! the shards' corrupt logs ─▶ AssignReplicasToDirs(LOST) ─┬─ a complete replica leads ─▶ repair
 //!            ▲                                            └─ there is none ─┐
 //!            └──────────────────────── a second later ◀─────────────────────┘
 //! ```
@@ -20,7 +19,8 @@
 //!   untouched.
 //!
 //! An open log is readable except at the corruption, and commits wait for it. It is not reported while the
-//! ISR would fall below `min.insync.replicas` without it. If more than eight logs are unreadable, the disk is
+//! ISR would fall below `min.insync.replicas` without it, unless it leads and keeps a running follower from
+//! catching up. If more than eight logs are unreadable, the disk is
 //! failing and the process exits.
 
 use super::fetcher::Cluster;
@@ -29,6 +29,7 @@ use crate::shard::corruption::{CorruptLogStatus, CorruptionReceiver, CorruptionR
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
 use crate::storage::dir_failure::LogDirFailure;
+use crate::storage::disk_space::DiskSpaceMonitor;
 use controller::{ClusterImage, LoseReplicas};
 use model::time::Duration;
 use model::{DirectoryId, Instant, PartitionIndex, PartitionKey, TopicId};
@@ -37,7 +38,7 @@ use protocol::messages::assign_replicas_to_dirs::{
     AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, RequestedDirectoryData,
     RequestedPartitionData, RequestedTopicData,
 };
-use runtime::{Disk, Event, OfflineReason, Runtime};
+use runtime::{Event, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, error, warn};
@@ -52,6 +53,8 @@ const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 const ROUND_PAUSE: Duration = Duration::from_millis(100);
 /// Time after which an accepted report of a log that is still open is repeated.
 const REPEAT_AFTER: Duration = Duration::from_secs(10);
+/// Time for which a running follower may stay out of the ISR before a corrupt leader counts as the cause.
+const CATCH_UP_TIME: Duration = Duration::from_secs(15);
 /// Maximum number of unreadable logs before the disk counts as failing.
 const UNREADABLE_MAX: usize = 8;
 
@@ -61,11 +64,16 @@ struct ReplicaRepairer<R: Runtime> {
     cluster: Cluster,
     shards: Shards,
     dir_failure: LogDirFailure,
+    space: DiskSpaceMonitor,
     channel: ControllerChannel<R>,
     /// The open logs whose report was accepted, with the time to repeat it.
     accepted: BTreeMap<PartitionKey, Instant>,
     /// The logs of which the broker has logged why their repair waits.
     postponed: BTreeSet<PartitionKey>,
+    /// The corrupt logs that this broker leads while a running follower is out of sync, and since when.
+    lagging_since: BTreeMap<PartitionKey, Instant>,
+    /// The disk space that each repair may take, until its replica is in the ISR again.
+    reserved: BTreeMap<PartitionKey, u64>,
 }
 
 /// Starts the repair task, which runs until all senders are dropped or the log directory fails.
@@ -74,12 +82,22 @@ pub fn start<R: Runtime>(
     cluster: Cluster,
     shards: Shards,
     dir_failure: LogDirFailure,
+    space: DiskSpaceMonitor,
     channel: ControllerChannel<R>,
     receiver: CorruptionReceiver,
 ) {
-    let (accepted, postponed) = (BTreeMap::new(), BTreeSet::new());
-    let repairer =
-        ReplicaRepairer { rt: rt.clone(), cluster, shards, dir_failure, channel, accepted, postponed };
+    let repairer = ReplicaRepairer {
+        rt: rt.clone(),
+        cluster,
+        shards,
+        dir_failure,
+        space,
+        channel,
+        accepted: BTreeMap::new(),
+        postponed: BTreeSet::new(),
+        lagging_since: BTreeMap::new(),
+        reserved: BTreeMap::new(),
+    };
     rt.spawn_detached("damage", repairer.run(receiver.reports));
 }
 
@@ -126,23 +144,34 @@ impl<R: Runtime> ReplicaRepairer<R> {
         let now = self.rt.now();
         self.accepted.retain(|_, until| now < *until);
         self.postponed.retain(|key| logs.binary_search_by_key(key, |log| log.partition).is_ok());
+        self.lagging_since.retain(|key, _| self.postponed.contains(key));
         logs.retain(|log| {
             log.refetched_bytes.is_some() && !(log.is_open && self.accepted.contains_key(&log.partition))
         });
         if logs.is_empty() {
             return;
         }
-        let (image, mut free) = (self.cluster.image.load(), self.rt.disk().free().await.unwrap_or(0));
+        let (image, me) = (self.cluster.image.load(), self.cluster.settings.node_id);
+        self.reserved.retain(|key, _| {
+            let is_fetching =
+                image.partition(*key).is_some_and(|it| it.replicas.contains(&me) && !it.isr.contains(&me));
+            is_fetching && logs.binary_search_by_key(key, |log| log.partition).is_err()
+        });
+        let mut usable = self.space.usable_bytes().saturating_sub(self.reserved.values().sum());
         let (mut reported, mut repairable) = (Vec::new(), BTreeMap::new());
         for CorruptLogStatus { partition: key, is_open, refetched_bytes, .. } in logs {
-            let obstacle = match free.checked_sub(refetched_bytes.unwrap_or(0)) {
-                _ if is_open && !self.is_dispensable(&image, key) => {
+            let bytes = refetched_bytes.unwrap_or(0);
+            let obstacle = match image.partition(key) {
+                Some(partition) if is_open && partition.replicas.len() == 1 => {
+                    Some("it is the only replica. Stop the node and run `tidemark log salvage`")
+                }
+                _ if is_open && !self.is_dispensable(&image, key) && !self.blocks_follower(&image, key) => {
                     Some("the ISR would be too small without it")
                 }
-                None => Some("the disk has no space to fetch its records again"),
-                Some(rest) => {
-                    free = rest;
-                    repairable.insert(key, is_open);
+                _ if bytes > usable => Some("the disk has no space to fetch its records again"),
+                _ => {
+                    usable -= bytes;
+                    repairable.insert(key, (is_open, bytes));
                     None
                 }
             };
@@ -155,15 +184,31 @@ impl<R: Runtime> ReplicaRepairer<R> {
         }
         for keys in reported.chunks(REQUEST_PARTITIONS_MAX) {
             for key in self.report_lost(keys).await {
-                match repairable.get(&key) {
-                    Some(true) => drop(self.accepted.insert(key, now + REPEAT_AFTER)),
-                    Some(false) => {
-                        self.shards.send(self.shards.shard_of(key), Message::Repair(key)).await;
-                    }
-                    None => {}
+                let Some(&(is_open, bytes)) = repairable.get(&key) else { continue };
+                self.reserved.insert(key, bytes);
+                if is_open {
+                    self.accepted.insert(key, now + REPEAT_AFTER);
+                } else {
+                    self.shards.send(self.shards.shard_of(key), Message::Repair(key)).await;
                 }
             }
         }
+    }
+
+    /// Whether this broker leads, another ISR member could, and a running follower does not catch up. That
+    /// follower may need the corrupt records, so the ISR grows only under the other member.
+    fn blocks_follower(&mut self, image: &ClusterImage, key: PartitionKey) -> bool {
+        let (me, now) = (self.cluster.settings.node_id, self.rt.now());
+        let is_lagging = image.partition(key).is_some_and(|partition| {
+            let mut outside = partition.replicas.iter().filter(|id| !partition.isr.contains(id));
+            partition.leader == Some(me)
+                && partition.isr.len() > 1
+                && outside.any(|id| image.broker(*id).is_some_and(|broker| broker.is_active()))
+        });
+        if !is_lagging {
+            self.lagging_since.remove(&key);
+        }
+        is_lagging && now.since(*self.lagging_since.entry(key).or_insert(now)) >= CATCH_UP_TIME
     }
 
     /// Whether the ISR meets `min.insync.replicas` without this broker.

@@ -46,7 +46,7 @@ pub enum Message {
     /// Describe one replica, if its log is open.
     DescribeReplica(PartitionKey, oneshot::Sender<Option<ReplicaLog>>),
     /// List the logs to scrub, or plan a step in one.
-    Scrub(super::scrub::ScrubRequest),
+    Scrub(Box<super::scrub::ScrubRequest>),
     /// List the logs that may need compaction.
     ListDirtyLogs(oneshot::Sender<Vec<DirtyLog>>),
     /// Begin the compaction of a log, if that is possible now.

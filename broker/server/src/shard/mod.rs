@@ -345,7 +345,7 @@ impl<R: Runtime> Shard<R> {
             Message::DescribeReplica(key, reply) => {
                 let _ = reply.send(self.partitions.get(&key).map(|partition| partition.describe_replica()));
             }
-            Message::Scrub(request) => self.scrub(request),
+            Message::Scrub(request) => self.scrub(*request),
             Message::ListDirtyLogs(reply) => drop(reply.send(self.dirty())),
             Message::Clean { partition, up_to, all_in_sync_at, settings, rate, reply } => {
                 let _ = reply.send(self.clean(partition, up_to, all_in_sync_at, *settings, rate));
@@ -376,7 +376,7 @@ impl<R: Runtime> Shard<R> {
         if self.dir_failure.has_failed() {
             self.open_queue.fail_queued(ErrorCode::KafkaStorageError);
         } else {
-            self.open_queue.start(&self.rt, &self.checkpoints, &self.corrupt, now);
+            self.open_queue.start(&self.rt, &self.checkpoints, &self.corrupt, &self.others.space, now);
         }
     }
 

@@ -75,8 +75,13 @@ impl<R: Runtime> Shard<R> {
                 );
             }
             ScrubRequest::Step { partition, at, until, max_bytes, reply } => {
-                let step =
-                    self.partitions.get(&partition).and_then(|partition| partition.log.scrub(at, until));
+                let step = self.partitions.get(&partition).and_then(|partition| {
+                    let mut step = partition.log.scrub(at, until)?;
+                    if partition.config.cleanup.compact {
+                        step.allow_gap();
+                    }
+                    Some(step)
+                });
                 drop(reply.send(
                     step.map(|step| Step { from: step.position(), work: Box::pin(step.run(max_bytes)) }),
                 ));
@@ -164,7 +169,7 @@ impl<R: Runtime> Scrub<R> {
         let mut logs = Vec::new();
         for shard in 0..self.shards.count() {
             let (reply, response) = oneshot::channel();
-            self.shards.send(shard, Message::Scrub(ScrubRequest::List(reply))).await;
+            self.shards.send(shard, Message::Scrub(Box::new(ScrubRequest::List(reply)))).await;
             logs.extend(response.await.ok()?);
         }
         if logs.is_empty() && resumed.is_none() {
@@ -194,7 +199,7 @@ impl<R: Runtime> Scrub<R> {
             let (reply, response) = oneshot::channel();
             let max_bytes = (self.rate / 4).clamp(STEP_BYTES_MIN, STEP_BYTES_MAX) as usize;
             let request = ScrubRequest::Step { partition: key, at, until, max_bytes, reply };
-            self.shards.send(self.shards.shard_of(key), Message::Scrub(request)).await;
+            self.shards.send(self.shards.shard_of(key), Message::Scrub(Box::new(request))).await;
             let Some(Step { from, work }) = response.await.ok()? else { return Some(()) };
             // This plan also shows whether the log still has the segment that has failed.
             let segment = (from.base, from.size);

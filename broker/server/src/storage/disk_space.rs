@@ -111,6 +111,12 @@ impl DiskSpaceMonitor {
         self.published.rejection_changes.get() % 2 == 1
     }
 
+    /// The bytes that records may use, as of the latest measurement.
+    pub fn usable_bytes(&self) -> u64 {
+        let state = self.state();
+        state.usable_bytes(state.sample.free)
+    }
+
     /// As [`SpaceState::is_short`].
     pub fn is_short(&self) -> bool {
         self.state().is_short()

@@ -4,7 +4,7 @@ use super::features::has_elr;
 use super::node::cluster_id;
 use crate::check::{Checked, Required};
 use controller::*;
-use model::{BrokerId, Offset, PartitionKey};
+use model::{BrokerId, DirectoryId, Offset, PartitionKey};
 use std::collections::BTreeMap;
 
 /// All partitions of an image.
@@ -114,11 +114,13 @@ pub(super) fn check_other_brokers(older: &ClusterImage, newer: &ClusterImage, ch
     Ok(())
 }
 
-/// After a preferred election, each preferred replica leads if it is active and in the ISR.
+/// After a preferred election, each preferred replica leads if it is active, in the ISR and not lost.
 pub(super) fn check_preferred_leaders(image: &ClusterImage) -> Checked {
     for partition in image.topics().flat_map(|topic| topic.partitions.values()) {
         let id = partition.replicas[0];
-        let may_lead = partition.isr.contains(&id) && image.broker(id).is_some_and(|it| it.is_active());
+        let is_lost = partition.directories.first() == Some(&DirectoryId::LOST);
+        let may_lead =
+            !is_lost && partition.isr.contains(&id) && image.broker(id).is_some_and(|it| it.is_active());
         ensure!(
             !may_lead || partition.leader == Some(id),
             "the preferred replica does not lead {partition:?}"

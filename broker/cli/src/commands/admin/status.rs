@@ -17,6 +17,13 @@ use std::fmt::Write as _;
 /// Maximum number of lines for unhealthy partitions, and for groups, so that both lists fit on one screen.
 const LINES_MAX: usize = 10;
 
+/// The next steps for a partition without a leader whose log a running broker has not opened.
+const CORRUPT_LOG_ADVICE: [&str; 3] = [
+    "A log that stays closed may be corrupt; its broker logs the cause. Start all of the partition's brokers.",
+    "If it then has no leader, stop the node and run `tidemark log salvage`, or accept a loss of records",
+    "with `tidemark cluster elect-leaders --unclean --topic TOPIC:PARTITION`.",
+];
+
 /// The time that a fenced broker gets to respond. It is usually down.
 pub(super) const FENCED_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -166,6 +173,9 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus) -> 
         line(format!("  {name}-{}: {problem}{min_isr_warning}", partition.index));
     }
     overflow_line(unhealthy.len()).into_iter().for_each(&mut line);
+    if unhealthy.iter().any(|(name, at)| at.leader.is_none() && !not_open(storage, name, at).is_empty()) {
+        CORRUPT_LOG_ADVICE.map(str::to_owned).into_iter().for_each(&mut line);
+    }
     line(String::new());
     line(match groups.len() {
         0 => "no groups".to_owned(),

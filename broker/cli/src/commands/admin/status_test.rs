@@ -169,6 +169,17 @@ fn partition_whose_log_is_not_open_is_unhealthy() {
 }
 
 #[test]
+fn closed_log_without_a_leader_gets_the_next_steps() {
+    let not_open = BTreeMap::from([(TopicPartition::new("tide", 1), vec![1])]);
+    let (storage, lags) = (StorageStatus { not_open, ..StorageStatus::default() }, GroupLags::new());
+    let mut status = cluster(&[1, 2], 2);
+    assert!(!super::render(&status, &lags, &storage).contains("salvage"));
+    status.topics[0].partitions[1].leader = None;
+    let output = super::render(&status, &lags, &storage);
+    assert!(output.contains("tide-1: no leader, not open on: 1\n") && output.contains("salvage"), "{output}");
+}
+
+#[test]
 fn sizes_use_decimal_units() {
     let output: Vec<String> = [0, 999, 1_000, 1_500_000, u64::MAX].into_iter().map(format_size).collect();
     assert_eq!(output, ["0 B", "999 B", "1.0 KB", "1.5 MB", "18446.7 PB"]);

@@ -15,6 +15,7 @@ use super::io_throttler::{IoRateLimit, IoThrottler};
 use super::messages::{CleaningWork, DirtyLog};
 use crate::shard::Shard;
 use crate::storage::dir_failure::LogDirFailure;
+use crate::storage::disk_space::DiskSpaceMonitor;
 use log::cleaner::{Cleaned, CleanerError, CleanerParams, CleanerThresholds, DedupeBuffer, Host, Skipped};
 use log::{Replacement, Swap, Swapped};
 use model::config::{CleanerSettings, TopicConfig};
@@ -146,7 +147,8 @@ impl<R: Runtime> Shard<R> {
         let cancelled = Arc::new(SetOnce::new());
         let throttler = IoThrottler::new(self.rt.clone(), rate, cancelled.clone());
         let (dir_failure, shard) = (self.dir_failure.clone(), self.cleaning.sender.clone());
-        let mut host = CompactionHost { partition: key, throttler, dir_failure, shard };
+        let space = self.others.space.clone();
+        let mut host = CompactionHost { partition: key, throttler, dir_failure, space, shard };
         self.cleaning.running.insert(key, RunningCompaction { swapping: false, cancelled });
         Some(Box::pin(async move {
             let cleaned = cleaning.run(options, &mut host).await;
@@ -239,6 +241,7 @@ struct CompactionHost<R: Runtime> {
     partition: PartitionKey,
     throttler: IoThrottler<R>,
     dir_failure: LogDirFailure,
+    space: DiskSpaceMonitor,
     shard: mpsc::Sender<(PartitionKey, CompactionRequest<R::Disk>)>,
 }
 
@@ -265,7 +268,11 @@ impl<R: Runtime> Host<R::Disk> for CompactionHost<R> {
         let (reply, response) = oneshot::channel();
         self.send(CompactionRequest::Swap(replacement, reply)).await;
         let swap = response.await.ok().flatten().ok_or(CleanerError::Over)?;
-        let swapped = swap.run().await.map_err(CleanerError::Failed)?;
+        let free_space = |error| {
+            let space = self.space.clone();
+            async move { space.release_for(&error).await }
+        };
+        let swapped = swap.run_with(free_space).await.map_err(CleanerError::Failed)?;
         self.send(CompactionRequest::Swapped(swapped)).await;
         Ok(())
     }

@@ -37,6 +37,8 @@ pub struct CorruptLog {
     pub retries_until: Option<Instant>,
     /// Whether a read error has kept the log from opening.
     is_unreadable: bool,
+    /// Whether the broker has logged that the repair waits for disk space.
+    pub lacks_space: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -147,7 +149,8 @@ impl<R: Runtime> Shard<R> {
     /// Repairs a closed log that the controller has elected although it was marked as lost.
     pub(super) fn repair_as_leader(&mut self, key: PartitionKey) {
         if let Some(Stage::Closed(prefix)) = self.corrupt.get(&key).map(|log| log.stage.clone()) {
-            warn!(partition = %key, end = %prefix.end(), "elected with the valid prefix of a corrupt log, which is the most complete replica");
+            let topic = self.open_queue.get(key).map_or("", |pending| &pending.topic);
+            warn!(topic, partition = %key.index, end = %prefix.end(), "elected with the valid prefix of a corrupt log, which is the most complete replica");
             self.start_repair(key, prefix);
         }
     }

@@ -34,6 +34,9 @@ pub enum OpenLogError {
     /// There was no disk space or no file descriptor. A retry may succeed.
     #[error("{0}")]
     NoSpace(DiskError),
+    /// A repair would need this many bytes of the reserve, or more than are free. No write has failed.
+    #[error("the repair needs {0} bytes of free space")]
+    NoSpaceForRepair(u64),
     /// Data that was fsynced is missing, has changed or cannot be read.
     #[error("{0}")]
     Corrupt(String, Box<ValidPrefix>),
@@ -81,7 +84,8 @@ impl From<OpenError> for Failure {
 }
 
 /// Opens or creates a partition's log. It can be retried after an error, because recovery and repair are
-/// repeatable and all other writes replace whole files. `corrupt` is the result of earlier attempts.
+/// repeatable and all other writes replace whole files. `corrupt` is the result of earlier attempts, and
+/// `usable_bytes` the space that records may use.
 ///
 /// Opening a cleanly closed log writes nothing, even for a leader: its epoch is checkpointed with its first
 /// record.
@@ -91,10 +95,13 @@ pub async fn open<D: Disk>(
     key: PartitionKey,
     topic: &str,
     config: &TopicConfig,
-    (corrupt, now): (&CorruptLog, Instant),
+    (corrupt, usable_bytes, now): (&CorruptLog, u64, Instant),
 ) -> Result<OpenedLog<D>, OpenLogError> {
     let name = PartitionName::new(topic, key.index);
     let attempt = match corrupt.stage {
+        Stage::Repairing(ref prefix) if prefix.copied_bytes() > usable_bytes => {
+            return Err(OpenLogError::NoSpaceForRepair(prefix.copied_bytes()));
+        }
         Stage::Searching(damage) => {
             Err(Failure::Corrupt("it was found corrupt while open".to_owned(), damage))
         }

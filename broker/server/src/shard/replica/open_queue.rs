@@ -14,6 +14,7 @@ use super::corrupt_logs::CorruptLogs;
 use super::messages::{AssignReplica, Role};
 use super::open_log::{OpenLogError, OpenedLog, open};
 use crate::storage::checkpoints::Checkpoints;
+use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::support::fd_permits::{FdPermits, LOGS_PER_SHARD_MAX};
 use crate::support::topic_stats::TopicStats;
 use model::config::TopicConfig;
@@ -181,7 +182,14 @@ impl<R: Runtime> OpenQueue<R> {
     }
 
     /// Starts tasks for queued partitions and those whose backoff has ended, up to the concurrency limit.
-    pub fn start(&mut self, rt: &R, checkpoints: &Checkpoints, corrupt: &CorruptLogs, now: Instant) {
+    pub fn start(
+        &mut self,
+        rt: &R,
+        checkpoints: &Checkpoints,
+        corrupt: &CorruptLogs,
+        space: &DiskSpaceMonitor,
+        now: Instant,
+    ) {
         while let Some((until, key)) = self.backoffs.first().copied().filter(|(until, _)| *until <= now) {
             self.backoffs.remove(&(until, key));
             self.queue(key);
@@ -194,10 +202,12 @@ impl<R: Runtime> OpenQueue<R> {
             let (disk, checkpoints) = (rt.disk().clone(), checkpoints.clone());
             let (finished, permits) = (self.finished.clone(), self.permits.clone());
             let corrupt = corrupt.get(&key).cloned().unwrap_or_default();
+            let usable_bytes = space.usable_bytes();
             self.in_progress += 1;
             rt.spawn_detached("opening", async move {
                 let permit = permits.open_or_close().await;
-                let result = open(disk, &checkpoints, key, &topic, &config, (&corrupt, now)).await;
+                let result =
+                    open(disk, &checkpoints, key, &topic, &config, (&corrupt, usable_bytes, now)).await;
                 drop(permit);
                 // The shard ends only with the process.
                 let _ = finished.send((key, result)).await;

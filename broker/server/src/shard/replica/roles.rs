@@ -17,6 +17,7 @@ use super::open_queue;
 use crate::shard::Shard;
 use crate::shard::partition::{BrokerEnv, Partition};
 use crate::storage::recovery_report::report_recovery;
+use log::Damage;
 use model::PartitionKey;
 use model::config::TopicConfig;
 use model::time::Duration;
@@ -129,15 +130,26 @@ impl<R: Runtime> Shard<R> {
                 self.update_fetcher(key);
                 pending.reply(Ok(()));
             }
-            Err(OpenLogError::NoSpace(_) | OpenLogError::Corrupt(..) | OpenLogError::Unreadable(_))
-                if self.pending_removals.contains_key(&key) =>
-            {
+            Err(
+                OpenLogError::NoSpace(_)
+                | OpenLogError::NoSpaceForRepair(_)
+                | OpenLogError::Corrupt(..)
+                | OpenLogError::Unreadable(_),
+            ) if self.pending_removals.contains_key(&key) => {
                 pending.reply(Err(ErrorCode::NotLeaderOrFollower));
             }
             Err(OpenLogError::NoSpace(error)) => {
                 // Report it like a failed append: a broker without space for a log should not lead.
                 if self.full.record(self.rt.now(), &error) {
                     warn!(%topic, partition = %key.index, %error, "cannot open a log: {}; will retry", error.shortage());
+                }
+                pending.reply(Ok(()));
+                self.open_queue.retry_later(key, pending, self.rt.now());
+            }
+            Err(OpenLogError::NoSpaceForRepair(bytes)) => {
+                if !std::mem::replace(&mut self.corrupt.entry(key).or_default().lacks_space, true) {
+                    warn!(%topic, partition = %key.index, bytes, "postponing the repair of a corrupt log: the disk has no space \
+                     to set its end aside");
                 }
                 pending.reply(Ok(()));
                 self.open_queue.retry_later(key, pending, self.rt.now());
@@ -149,9 +161,19 @@ impl<R: Runtime> Shard<R> {
                 pending.reply(Err(ErrorCode::KafkaStorageError));
             }
             Err(OpenLogError::Corrupt(error, prefix)) => {
-                error!(%topic, partition = %key.index, error, valid_up_to = %prefix.end(), "cannot open a corrupt log. It is repaired \
-                 as soon as a complete replica leads. If there is none, run `tidemark cluster elect-leaders --unclean` to \
-                 continue from the most complete replica, or stop this node and run `tidemark log salvage`");
+                let others = if pending.has_others {
+                    "It is repaired as soon as a complete replica leads. If there is none"
+                } else {
+                    "It is the only replica"
+                };
+                let journal = if prefix.damage() == Damage::End {
+                    " The file accept-journal-loss accepts the journal's loss for all logs."
+                } else {
+                    ""
+                };
+                error!(%topic, partition = %key.index, error, valid_up_to = %prefix.end(), "cannot open a corrupt log. {others}: \
+                 stop this node and run `tidemark log salvage`, or give up the records that no replica can read with \
+                 `tidemark cluster elect-leaders --unclean --topic {topic}:{}`.{journal}", key.index);
                 let corrupt = self.corrupt.entry(key).or_default();
                 (corrupt.stage, corrupt.retries_until) = (Stage::Closed(Arc::from(prefix)), None);
                 self.others.corruption.wake();
