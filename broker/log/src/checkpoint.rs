@@ -9,6 +9,11 @@
 //!
 //! A replacement writes and fsyncs a new file, renames it over the old one, and fsyncs the directory. A crash
 //! leaves either the old or the new content.
+//!
+//! A changed digit in a log start offset would delete records, so that file has a checksum. Kafka's format
+//! has no field for one, and a separate file would be stale after Kafka or an earlier release has run. So the
+//! last line ends with a space and the bits of the CRC-32C, as spaces and tabs. Those programs ignore and
+//! drop them.
 
 use crate::PartitionName;
 use bytes::Bytes;
@@ -176,6 +181,12 @@ pub(crate) async fn read_offsets<D: Disk>(
     path: &Path,
 ) -> Result<OffsetCheckpoint, CheckpointError> {
     let text = read_text(disk, path).await?.unwrap_or_default();
+    let content = text.trim_end_matches([' ', '\t', '\n']);
+    let end = &text[content.len()..];
+    // A corrupt checksum may be shorter. Stray blanks from an editor are not one.
+    if end.len() > 16 && end != checksum_text(content) {
+        return Err(malformed(path, "checksum mismatch".into()));
+    }
     let entries = decode_lines(&text, |fields| match fields {
         [topic, index, offset] => {
             let index = PartitionIndex(index.parse().ok()?);
@@ -192,8 +203,32 @@ pub(crate) async fn write_offsets<D: Disk>(
     name: &str,
     offsets: &OffsetCheckpoint,
 ) -> Result<(), DiskError> {
-    let lines = offsets.iter().map(|(name, offset)| format!("{} {} {offset}", name.topic, name.index));
-    replace(disk, Path::new(""), name, encode_lines(lines)).await
+    replace(disk, Path::new(""), name, encode_offsets(offsets)).await
+}
+
+/// As [`write_offsets`], with a checksum.
+pub(crate) async fn write_checked_offsets<D: Disk>(
+    disk: &D,
+    name: &str,
+    offsets: &OffsetCheckpoint,
+) -> Result<(), DiskError> {
+    let mut bytes = encode_offsets(offsets);
+    if !offsets.is_empty() {
+        let content = str::from_utf8(&bytes).expect("encoded as text").trim_end();
+        bytes = Bytes::from([content, &checksum_text(content)].concat());
+    }
+    replace(disk, Path::new(""), name, bytes).await
+}
+
+fn encode_offsets(offsets: &OffsetCheckpoint) -> Bytes {
+    encode_lines(offsets.iter().map(|(name, offset)| format!("{} {} {offset}", name.topic, name.index)))
+}
+
+/// The end of the last line of a file with this content.
+fn checksum_text(content: &str) -> String {
+    let crc = records::batch::crc32c_append(0, content.as_bytes());
+    let bits: String = (0..32).rev().map(|bit| if crc >> bit & 1 == 1 { '\t' } else { ' ' }).collect();
+    format!(" {bits}\n")
 }
 
 #[cfg(test)]

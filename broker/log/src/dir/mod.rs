@@ -6,7 +6,9 @@ pub(crate) mod clock_file;
 pub(crate) mod meta_properties;
 pub(crate) mod properties;
 
-use crate::checkpoint::{CheckpointError, OffsetCheckpoint, read_offsets, write_offsets};
+use crate::checkpoint::{
+    CheckpointError, OffsetCheckpoint, read_offsets, write_checked_offsets, write_offsets,
+};
 use boot_id::BootFile;
 use clean_shutdown::CleanShutdown;
 use std::sync::Arc;
@@ -344,7 +346,7 @@ impl<D: Disk> Directory<D> {
     /// Durably replaces the log start offsets of all partitions. Kafka omits those that equal the base offset
     /// of the first segment. Both forms can be read.
     pub async fn write_log_starts(&self, offsets: &OffsetCheckpoint) -> Result<(), DiskError> {
-        write_offsets(&self.disk, LOG_STARTS, offsets).await
+        write_checked_offsets(&self.disk, LOG_STARTS, offsets).await
     }
 
     /// Durably replaces the cleaner offsets. Take them from `Log::clean_to`. Only compacted logs need one.

@@ -173,6 +173,29 @@ fn corrupt_checkpoints_are_treated_as_empty() {
 }
 
 #[test]
+fn no_changed_bit_gives_another_log_start_offset() {
+    let offsets: OffsetCheckpoint = [(name(0), Offset(0)), (name(1), Offset(17))].into();
+    let disk = MemoryDisk::default();
+    finish(open(&disk).write_log_starts(&offsets)).unwrap();
+    let written = disk.content(LOG_STARTS).unwrap();
+    for bit in 0..written.len() * 8 {
+        let mut changed = written.clone();
+        changed[bit / 8] ^= 1 << (bit % 8);
+        disk.put(LOG_STARTS, &changed);
+        let directory = open(&disk);
+        let is_reported = directory.log_starts().is_empty() && directory.corrupt_checkpoints().len() == 1;
+        assert!(is_reported || *directory.log_starts() == offsets, "bit {bit}");
+    }
+    // Without its blanks, the file is the one that Kafka writes.
+    let plain = format!("{}\n", str::from_utf8(&written).unwrap().trim_end());
+    assert_eq!(plain, format!("0\n2\n{0} 0 0\n{0} 1 17\n", name(0).topic));
+    for content in [&written, plain.as_bytes()] {
+        disk.put(LOG_STARTS, content);
+        assert_eq!(*open(&disk).log_starts(), offsets);
+    }
+}
+
+#[test]
 fn partitions_are_listed_from_directory_names() {
     let disk = MemoryDisk::default();
     for path in ["t-0/x", "t-10/x", "a-b-3/x", "t-1.0123-delete/x", "other/x"] {

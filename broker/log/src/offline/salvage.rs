@@ -13,7 +13,7 @@ use super::files::{self, KEPT};
 use super::metadata::{METADATA_TOPIC, Replicas};
 use super::transactions::{MarkerRepair, Outcome};
 use super::walk::{Batch, Item, Walk};
-use crate::checkpoint::write_offsets;
+use crate::checkpoint::{write_checked_offsets, write_offsets};
 use crate::dir::{boot_id, clean_shutdown};
 use crate::epochs::LeaderEpochCache;
 use crate::names::{self, FileName, segment_file};
@@ -160,7 +160,11 @@ impl<D: Disk> DataDir<D> {
         let old = offsets.remove(name);
         let new = change(old);
         offsets.extend(new.map(|new| (name.clone(), new)));
-        if new == old { Ok(()) } else { write_offsets(&self.disk, checkpoint.file(), offsets).await }
+        match checkpoint {
+            _ if new == old => Ok(()),
+            Checkpoint::LogStarts => write_checked_offsets(&self.disk, checkpoint.file(), offsets).await,
+            _ => write_offsets(&self.disk, checkpoint.file(), offsets).await,
+        }
     }
 }
 

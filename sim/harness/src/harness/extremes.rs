@@ -89,7 +89,7 @@ fn moved(files: Files, topics: &[TopicSpec], first: i64) -> Files {
         let is_moved =
             |line: &&str| logs.iter().any(|(topic, index)| line.starts_with(&format!("{topic} {index} ")));
         let mut lines: Vec<String> =
-            old.lines().skip(2).filter(|line| !is_moved(line)).map(Into::into).collect();
+            old.trim_end().lines().skip(2).filter(|line| !is_moved(line)).map(Into::into).collect();
         lines.extend(logs.iter().map(|(topic, index)| format!("{topic} {index} {first}")));
         let mut text = format!("0\n{}\n", lines.len());
         lines.iter().for_each(|line| writeln!(text, "{line}").expect("a string accepts every write"));

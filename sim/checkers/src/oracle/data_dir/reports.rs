@@ -320,7 +320,7 @@ impl<'a> Check<'a> {
         self.cost += bytes.len() as i64 + BYTES_PER_FILE;
         let entry = dir.rsplit_once('-').and_then(|(topic, index)| {
             let (_, rest) = std::str::from_utf8(&bytes).ok()?.split_once(&format!("\n{topic} {index} "))?;
-            rest.lines().next()?.parse().ok()
+            rest.split_whitespace().next()?.parse().ok()
         });
         entry.unwrap_or(0)
     }
