@@ -69,6 +69,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::runtime::Handle;
@@ -155,7 +156,8 @@ impl Runtime for TokioRuntime {
         F: Future + Send + 'static,
         F::Output: Send + 'static,
     {
-        TokioTask(self.shared.handle.spawn(threads::boxed(future)))
+        let handle = Some(self.shared.handle.spawn(threads::boxed(future)));
+        TokioTask { handle, is_aborted: AtomicBool::new(false) }
     }
 
     fn spawn_detached<F>(&self, _name: &'static str, future: F)
@@ -223,11 +225,16 @@ impl Runtime for TokioRuntime {
 }
 
 /// A task on tokio's runtime.
-pub struct TokioTask<T>(JoinHandle<T>);
+pub struct TokioTask<T> {
+    /// `None` once the shutdown of the runtime has dropped the task.
+    handle: Option<JoinHandle<T>>,
+    is_aborted: AtomicBool,
+}
 
 impl<T: Send + 'static> Task<T> for TokioTask<T> {
     fn abort(&self) {
-        self.0.abort();
+        self.is_aborted.store(true, Ordering::Relaxed);
+        self.handle.iter().for_each(JoinHandle::abort);
     }
 }
 
@@ -235,12 +242,16 @@ impl<T> Future for TokioTask<T> {
     type Output = Result<T, Aborted>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        Pin::new(&mut self.0).poll(cx).map(|joined| match joined {
-            Ok(output) => Ok(output),
-            // Binaries abort on a panic. Tests unwind, so propagate the panic to the awaiting task.
-            Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-            Err(_) => Err(Aborted),
-        })
+        if let Some(handle) = &mut self.handle {
+            match std::task::ready!(Pin::new(handle).poll(cx)) {
+                Ok(output) => return Poll::Ready(Ok(output)),
+                // Binaries abort on a panic. Tests unwind, so propagate the panic to the awaiting task.
+                Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+                Err(_) => self.handle = None,
+            }
+        }
+        // A shutdown drops the tasks one by one, while others still run. The waiting task is dropped too.
+        if self.is_aborted.load(Ordering::Relaxed) { Poll::Ready(Err(Aborted)) } else { Poll::Pending }
     }
 }
 

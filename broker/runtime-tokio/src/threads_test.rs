@@ -3,7 +3,7 @@
 use super::*;
 use crate::tests::directory;
 use bytes::Bytes;
-use runtime::{Disk, File, OpenMode, Runtime};
+use runtime::{Disk, File, OpenMode, Runtime, Task};
 use std::path::PathBuf;
 
 #[test]
@@ -26,4 +26,17 @@ fn shutdown_succeeds_while_tasks_are_writing() {
         });
         ran.unwrap();
     }
+}
+
+#[test]
+fn task_that_the_shutdown_drops_is_not_reported_as_aborted() {
+    let dir = directory();
+    let spawn = |rt: TokioRuntime| std::future::ready((rt.spawn("idle", std::future::pending::<()>()),));
+    let (mut task,) = Threads::default().run(dir.path(), spawn).unwrap();
+    let mut context = std::task::Context::from_waker(std::task::Waker::noop());
+    for _ in 0..2 {
+        assert!(Pin::new(&mut task).poll(&mut context).is_pending());
+    }
+    task.abort();
+    assert!(matches!(Pin::new(&mut task).poll(&mut context), std::task::Poll::Ready(Err(_))));
 }

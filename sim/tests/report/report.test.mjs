@@ -61,6 +61,7 @@ async function withReport(name, source, use) {
       tab.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
     const page = {
       tab,
+      drawn,
       text: (selector) => tab.$eval(selector, (node) => node.textContent),
       rows: () => tab.$$eval(".row", (rows) => rows.map((row) => row.textContent)),
       shown: async () => Number((await page.text("#count")).split(" ")[0].replaceAll(",", "")),
@@ -166,6 +167,7 @@ test("a run without a violation has a report with its faults and messages", asyn
     assert.match((await page.rows()).join("\n"), /fault f: Kill.* of b2\n.*fault f healed/);
     await page.tab.click("#search", { count: 3 });
     await page.tab.keyboard.sendCharacter("vote response vote_granted=true");
+    await page.drawn();
     await page.tab.click(".row");
     assert.match(await page.text("#details"), /It was received after/);
     await page.tab.click("#details button");

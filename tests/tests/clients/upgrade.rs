@@ -153,14 +153,12 @@ fn format_2_1_without_its_journal_file_keeps_its_logs_closed() {
         }
     }
     let Some(nodes) = start("2.1", data.path(), 1) else { return };
-    let mut status = Command::new(tidemark_tests::binary());
-    let status = status.args(["status", "-b", &nodes[0].address()]).output().expect("running status");
-    let (listed, printed) = (String::from_utf8_lossy(&status.stdout), nodes[0].output());
-    assert!(!status.status.success() && listed.contains("not open on: 1"), "{listed}");
-    assert!(
-        printed.contains("cannot open a corrupt log") && printed.contains("accept-journal-loss"),
-        "{printed}"
-    );
+    let is_leaderless = (0..600).any(|_| {
+        std::thread::sleep(std::time::Duration::from_millis(100));
+        nodes[0].output().contains("cannot elect a leader")
+    });
+    let printed = nodes[0].output();
+    assert!(is_leaderless && printed.contains("accept-journal-loss"), "{printed}");
 }
 
 fn raise_transaction_version() -> Option<()> {

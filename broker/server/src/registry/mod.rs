@@ -135,6 +135,8 @@ impl SchemaRegistry {
         // The work keeps its slot even if the client disconnects.
         let work = move || drop((done.send(work()), slot));
         self.host.compute(Box::new(work)).await;
-        result.await.expect("the work has run")
+        // The end of the process can drop the work before it has run.
+        let Ok(result) = result.await else { return std::future::pending().await };
+        result
     }
 }

@@ -134,7 +134,9 @@ impl<R: Runtime> BackgroundWrites<R> {
 
     /// Waits for the running writes. Cancel-safe.
     pub(crate) async fn done(&mut self) -> WritesOutcome {
-        self.outcomes.recv().await.expect("the task is never aborted")
+        // The end of the process can drop the task before the shard.
+        let Some(outcome) = self.outcomes.recv().await else { return std::future::pending().await };
+        outcome
     }
 
     /// The time of the next turn.
@@ -212,7 +214,7 @@ impl<R: Runtime> Shard<R> {
         }
         queues.running = Some(group.tickets);
         let sent = queues.requests.try_send((group.writes, checks_free));
-        assert!(sent.is_ok(), "the task is idle and is never aborted");
+        assert!(sent.is_ok() || queues.requests.is_closed(), "the task is idle");
     }
 
     /// Adds the oldest buffers, up to an eighth of their memory. A round trip for each would cost too much.

@@ -153,8 +153,9 @@ impl<R: Runtime> GroupCommit<R> {
             return;
         }
         self.covered = keys.iter().copied().collect();
-        self.is_running = self.groups.try_send(SyncGroup { keys, tickets, awaited }).is_ok();
-        assert!(self.is_running, "the fsync task is idle and is never aborted");
+        let sent = self.groups.try_send(SyncGroup { keys, tickets, awaited });
+        assert!(sent.is_ok() || self.groups.is_closed(), "the fsync task is idle");
+        self.is_running = true;
     }
 
     /// Whether the running group commit covers `partition`, so that its files are in use.
@@ -170,7 +171,8 @@ impl<R: Runtime> GroupCommit<R> {
     /// Waits for the group commit, which must be running. Cancel-safe.
     pub async fn done(&mut self) -> SyncOutcome {
         assert!(self.is_running, "no group commit is running");
-        let outcome = self.outcomes.recv().await.expect("the fsync task is never aborted");
+        // The end of the process can drop the task before the shard.
+        let Some(outcome) = self.outcomes.recv().await else { return std::future::pending().await };
         self.is_running = false;
         self.covered.clear();
         outcome
