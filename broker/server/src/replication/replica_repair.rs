@@ -20,8 +20,7 @@
 //!
 //! An open log is readable except at the corruption, and commits wait for it. It is not reported while the
 //! ISR would fall below `min.insync.replicas` without it, unless it leads and keeps a running follower from
-//! catching up. If more than eight logs are unreadable, the disk is
-//! failing and the process exits.
+//! catching up. If more than eight logs are unreadable, the disk is failing and the process exits.
 
 use super::fetcher::Cluster;
 use crate::cluster::controller_channel::{ControllerChannel, ControllerTarget};
