@@ -1,4 +1,4 @@
-//! Scans the batches of a segment file header by header, with large reads.
+//! Scans the batches of a segment file header by header. Small batches share large reads.
 //!
 //! The scanner does not trust the file: it bounds every length by the file size, and distinguishes invalid
 //! bytes from the end. It reads a batch's body only on request.
@@ -10,6 +10,9 @@ use runtime::{DiskError, File};
 
 /// Sizes of the first and the largest read in bytes. Many scans need only a header or two.
 const CHUNK_LEN: (usize, usize) = (16 << 10, 256 << 10);
+
+/// After it has skipped this many unread bytes of a batch, the scanner reads only the next header.
+const SKIP_MIN: u64 = 32 << 10;
 
 /// The reason why the bytes at a position are not a valid next batch of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -133,7 +136,9 @@ impl<F: File> BatchScanner<F> {
                 return Ok(self.chunk.slice(skip..skip + len));
             }
         }
-        let chunk_len = (4 * self.chunk.len()).clamp(CHUNK_LEN.0, CHUNK_LEN.1);
+        let has_skipped =
+            !self.chunk.is_empty() && position >= self.chunk_at + self.chunk.len() as u64 + SKIP_MIN;
+        let chunk_len = if has_skipped { 0 } else { (4 * self.chunk.len()).clamp(CHUNK_LEN.0, CHUNK_LEN.1) };
         let ahead = len.max(chunk_len).min((self.limit - position) as usize);
         self.chunk = self.file.read_at(position, ahead).await?;
         self.chunk_at = position;

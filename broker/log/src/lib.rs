@@ -104,6 +104,9 @@ mod model_properties;
 #[cfg(test)]
 #[path = "recovery_test.rs"]
 mod recovery_tests;
+#[cfg(test)]
+#[path = "executor_fixture_test.rs"]
+mod test_executor;
 
 #[cfg(test)]
 #[path = "kafka_compat_test.rs"]

@@ -6,45 +6,15 @@
 //! the lost data.
 #![allow(clippy::disallowed_types, reason = "the state that all handles of a disk share")]
 
+pub(crate) use crate::test_executor::{finish, run};
 use bytes::{Bytes, BytesMut};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
 use std::collections::{BTreeMap, BTreeSet};
-use std::future::Future;
 use std::path::{Path, PathBuf};
-use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::task::{Context, Poll, Wake, Waker};
+use std::task::Poll;
 
 const SECTOR: usize = 512;
-
-/// Runs a future on the in-memory disk. Returns `None` if it blocks, which simulates a crash.
-pub(crate) fn run<T>(future: impl Future<Output = T>) -> Option<T> {
-    let mut future = pin!(future);
-    let woken = Arc::new(Woken::default());
-    let waker = Waker::from(woken.clone());
-    loop {
-        match future.as_mut().poll(&mut Context::from_waker(&waker)) {
-            Poll::Ready(value) => return Some(value),
-            // The future only yielded.
-            Poll::Pending if std::mem::take(&mut *woken.0.lock().unwrap()) => {}
-            Poll::Pending => return None,
-        }
-    }
-}
-
-#[derive(Default)]
-struct Woken(Mutex<bool>);
-
-impl Wake for Woken {
-    fn wake(self: Arc<Self>) {
-        *self.0.lock().unwrap() = true;
-    }
-}
-
-/// Runs a future that must not block.
-pub(crate) fn finish<T>(future: impl Future<Output = T>) -> T {
-    run(future).expect("the disk operation must not block")
-}
 
 /// A deterministic random number generator for faults.
 pub(crate) struct FaultRng(pub(crate) u64);

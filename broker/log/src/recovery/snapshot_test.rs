@@ -2,8 +2,9 @@
 
 use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::recovery_tests::{TestLog, append, batch, check, config, point, sync};
-use crate::{Log, LogConfig, Recovery};
-use model::Offset;
+use crate::{AppendBatch, Log, LogConfig, Recovery};
+use model::{LeaderEpoch, Offset, Timestamp};
+use records::batch::{BatchBuilder, BatchHeader};
 use std::path::PathBuf;
 
 const SEGMENT: &str = "t-0/00000000000000000000";
@@ -45,6 +46,27 @@ fn recovery_reads_only_from_the_snapshot_or_the_recovery_point() {
         let (log, read) = open(&disk, point(recovery_point));
         check(&log, 190);
         assert!(read < size / 4, "read {read} of {size} bytes from {recovery_point}");
+    }
+}
+
+#[test]
+fn recovery_reads_only_the_headers_of_large_batches_below_the_recovery_point() {
+    let disk = MemoryDisk::default();
+    let (mut log, _) = open(&disk, point(0));
+    for base in 0..50 {
+        let mut builder = BatchBuilder::new(Offset(base), LeaderEpoch(0));
+        builder.push(Timestamp(base), None, Some(&[7; 100_000]));
+        let bytes = builder.build();
+        let batch = AppendBatch::whole(BatchHeader::parse(&bytes).expect("just built"), bytes);
+        finish(log.append(&[batch])).expect("appends");
+    }
+    sync(&disk, &mut log);
+    let size = log.size_bytes();
+    drop(log);
+    for (recovery_point, read_max) in [(50, size / 50), (45, size / 7)] {
+        let (log, read) = open(&disk, point(recovery_point));
+        assert_eq!((log.end().0, log.size_bytes()), (Offset(50), size));
+        assert!(read < read_max, "read {read} of {size} bytes from {recovery_point}");
     }
 }
 
