@@ -102,6 +102,14 @@ impl CheckpointTable {
         Ok(())
     }
 
+    /// Writes only the recovery points if they have only risen, which saves two fsyncs.
+    pub(super) async fn write_raised<D: Disk>(&mut self, directory: &Directory<D>) -> Result<(), DiskError> {
+        if self.has_unknown_file || !self.unsaved.is_empty() {
+            return self.write(directory).await;
+        }
+        directory.write_recovery_points(&self.recovery_points).await
+    }
+
     /// Also writes the high watermarks, so that a removed log's entry cannot apply to the next log of that
     /// name.
     pub(super) async fn write_all<D: Disk>(&mut self, directory: &Directory<D>) -> Result<(), DiskError> {

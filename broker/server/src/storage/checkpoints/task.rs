@@ -18,13 +18,13 @@ use tracing::warn;
 const WRITE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Delay of a requested early write, so that one write serves all shards that request it.
-const WRITE_SOON: Duration = Duration::from_millis(50);
+const WRITE_SOON: Duration = Duration::from_millis(10);
 
 /// Minimum time from the end of a write to a requested early write.
-const PAUSE_MIN: Duration = Duration::from_millis(500);
+const PAUSE_MIN: Duration = Duration::from_millis(50);
 
-/// The pause is at least this multiple of the write's duration, which grows with the number of partitions.
-const PAUSE_FACTOR: u32 = 19;
+/// The pause for each log, because every write lists all of them.
+const PAUSE_PER_LOG: Duration = Duration::from_micros(100);
 
 pub(super) struct CheckpointTask<R: Runtime> {
     rt: R,
@@ -42,6 +42,8 @@ pub(super) struct CheckpointTask<R: Runtime> {
     /// Whether the table has changes for the periodic write at `next_write`.
     changed: bool,
     next_write: Instant,
+    /// When to write the recovery points early, if a shard has requested it.
+    early_write: Option<Instant>,
     /// The earliest time of a requested early write.
     pause_until: Instant,
     high_watermarks_every: Duration,
@@ -71,6 +73,7 @@ impl<R: Runtime> CheckpointTask<R> {
             handled: 0,
             changed: false,
             next_write: Instant::default(),
+            early_write: None,
             pause_until: Instant::default(),
             high_watermarks_every,
             high_watermarks_at: None,
@@ -87,6 +90,7 @@ impl<R: Runtime> CheckpointTask<R> {
         self.write_first_time().await;
         let (epoch, reply) = loop {
             let high_watermarks_at = self.high_watermarks_at.unwrap_or_default();
+            let early_write = self.early_write.unwrap_or_default();
             tokio::select! { biased;
                 why = self.dir_failure.wait(), if !marked_unclean.initialized() => {
                     self.mark_unclean(why).await;
@@ -98,6 +102,7 @@ impl<R: Runtime> CheckpointTask<R> {
                     None => return,
                 },
                 () = self.rt.sleep_until(self.next_write), if self.changed => self.write_changes().await,
+                () = self.rt.sleep_until(early_write), if self.early_write.is_some() => self.write_early().await,
                 () = self.rt.sleep_until(high_watermarks_at), if self.high_watermarks_at.is_some() => {
                     self.write_high_watermarks().await;
                 }
@@ -120,7 +125,7 @@ impl<R: Runtime> CheckpointTask<R> {
             CheckpointMessage::LogOffsets(points) => self.record(points).await,
             CheckpointMessage::Closed(points) => self.record_closed(points),
             CheckpointMessage::WriteSoon => {
-                self.next_write = self.next_write.min(self.pause_until.max(self.rt.now() + WRITE_SOON));
+                self.early_write.get_or_insert(self.pause_until.max(self.rt.now() + WRITE_SOON));
             }
             CheckpointMessage::HighWatermarks(offsets) => {
                 self.table.high_watermarks.extend(offsets);
@@ -251,9 +256,8 @@ impl<R: Runtime> CheckpointTask<R> {
 
     /// The periodic write of the checkpoints and the current time.
     async fn write_changes(&mut self) {
-        let began = self.rt.now();
         self.changed = false;
-        self.next_write = began + WRITE_INTERVAL;
+        self.next_write = self.rt.now() + WRITE_INTERVAL;
         if self.dir_failure.has_failed() {
             return;
         }
@@ -262,11 +266,24 @@ impl<R: Runtime> CheckpointTask<R> {
             self.table.write(&self.directory).await?;
             self.directory.write_time(wall_time).await
         };
-        if let Err(error) = write.await {
+        let written = write.await;
+        self.check_recovery_points(written);
+    }
+
+    async fn write_early(&mut self) {
+        self.early_write = None;
+        if !self.dir_failure.has_failed() {
+            let written = self.table.write_raised(&self.directory).await;
+            self.check_recovery_points(written);
+            self.pause_until = self.rt.now() + pause(self.table.recovery_points.len());
+        }
+    }
+
+    fn check_recovery_points(&mut self, written: Result<(), DiskError>) {
+        if let Err(error) = written {
             warn!(%error, "cannot write the recovery points; the next recovery will take longer");
             self.handle_write_error(&error);
         }
-        self.pause_until = pause_until(began, self.rt.now());
     }
 
     async fn write_high_watermarks(&mut self) {
@@ -349,9 +366,10 @@ impl<R: Runtime> CheckpointTask<R> {
     }
 }
 
-/// The end of the pause after a write. Early writes thus take at most 5 % of the time, whatever the load.
-fn pause_until(began: Instant, ended: Instant) -> Instant {
-    ended + (ended.since(began) * PAUSE_FACTOR).max(PAUSE_MIN)
+/// The pause after an early write. It does not depend on the write's duration: on a busy disk an fsync is
+/// slow, and that is when the most data waits for a recovery point.
+fn pause(logs: usize) -> Duration {
+    (PAUSE_PER_LOG * u32::try_from(logs).unwrap_or(u32::MAX)).max(PAUSE_MIN)
 }
 
 /// The error for a durable update after a log directory failure. It stops the caller from changing a log,

@@ -3,8 +3,6 @@
 use super::*;
 
 #[test]
-fn early_writes_take_at_most_a_twentieth_of_the_time() {
-    let at = |ms| Instant::default() + Duration::from_millis(ms);
-    assert_eq!(pause_until(at(1000), at(1002)), at(1502));
-    assert_eq!(pause_until(at(1000), at(1100)), at(3000));
+fn pause_grows_with_the_number_of_logs() {
+    assert_eq!([0, 200, 10_000, 100_000].map(|logs| pause(logs).as_millis()), [50, 50, 1000, 10_000]);
 }
