@@ -86,6 +86,7 @@ class Run:
                     done.append(name)
                     self.inject(cluster, name, random.Random(f"{seed}/{layout}/{name}/{done.count(name)}"))
             except Exception as error:  # noqa: BLE001
+                print(cluster.last_events(), end="")
                 cluster.note(f"failure: {traceback.format_exc()}")
                 cluster.close()
                 evidence = self.args.keep / f"{seed}-{layout}"

@@ -3,6 +3,7 @@
 import contextlib
 import random
 import re
+import subprocess
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -22,7 +23,9 @@ CLIENT_PORTS, CONTROLLER_PORTS = 9100, 9200
 RECOVERY_TIMEOUT_SECONDS = 60
 RESTART_DELAY_SECONDS = 0.3
 POLL_INTERVAL_SECONDS = 0.05
+EXIT_SECONDS = 2
 LAG_SECONDS = 4
+EVENTS_MAX = 12
 # The exit codes of a data directory that cannot be used, and of a failed log directory.
 DISK_EXIT_CODES = (4, 5)
 SETTINGS = [
@@ -59,6 +62,18 @@ class Member(Node):
         with self.output.open("rb") as output:
             output.seek(mark)
             return output.read().decode(errors="replace")
+
+    def is_blocked_in_exit(self) -> bool:
+        """Whether the process has called `exit`, and the kernel does not release one of its threads."""
+        if not self.is_running or Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(") ")[2][0] != "Z":
+            return False
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self.process.wait(EXIT_SECONDS)
+        return self.process.returncode is None
+
+    def warnings(self) -> list[str]:
+        """The warnings and errors since the fault began, with the marks of the timeline that precede them."""
+        return re.findall(r"^(?:── .*\n)?.* (?:WARN|ERROR) .*$", self.output_since(self.fault_mark), re.MULTILINE)
 
     def logged(self, pattern: str) -> str | None:
         """The first line since the fault began that matches."""
@@ -252,6 +267,13 @@ class Cluster:
         for node in self.nodes:
             if node.is_running:
                 node.kill()
+
+    def last_events(self) -> str:
+        """The last steps, and the first warnings of each node. They explain a failure if its files are not kept."""
+        lines = [f"{at:4} {line}" for at, line in enumerate(self.timeline, 1)][-EVENTS_MAX:]
+        for node in self.nodes:
+            lines += [f"node {node.id}:", *"\n".join(node.warnings()[:EVENTS_MAX]).splitlines()]
+        return "".join(f"  {line[:300]}\n" for line in lines)
 
     def save(self, directory: Path) -> None:
         """Copies the timeline, the ledger, and each node's output and disk."""

@@ -16,6 +16,7 @@ from wire import KAFKA_STORAGE_ERROR, Connection
 from workload import PARTITIONS
 
 # Patterns for a node's output.
+UNREADABLE = "cannot read a log"
 DISK_FULL = "disk (is )?full"
 CORRUPT = "corrupt"
 # The kernel's error. It is usually EIO, ENOSPC or EROFS, but ext4 returns ENOMEM for a directory beyond the device's end.
@@ -42,10 +43,12 @@ def forbid(node: Member, pattern: str) -> None:
 
 
 def recover_from_errors(cluster: Cluster, node: Member) -> None:
-    """Errors in its metadata can fail the file system, also some time later. The machine is then rebooted."""
+    """The file system can fail, or become unable to read a file, also some time later. The machine is then rebooted."""
 
     def reboot_if_failed() -> None:
-        if node.disk.has_failed():
+        # The error shows only when the kernel evicts the block, which it may do at any time.
+        is_unreadable = UNREADABLE in node.output_since(node.process_mark) and node.disk.has_unreadable_file()
+        if is_unreadable or node.disk.has_failed():
             cluster.stop(node, "kill")
             cluster.note(f"node {node.id} is rebooted, because its file system has failed")
             node.reboot()
@@ -67,7 +70,12 @@ def fail_device(cluster: Cluster, node: Member, rng: random.Random, errors: cont
     node.exit_cause = DEVICE_ERROR
     exits, evicts = rng.choice([1, 1, 2]), rng.random() < 0.5
     with errors, high_rate(cluster):
-        cluster.until(f"node {node.id} exits", lambda: node.exits >= exits)
+        # ext4 can retry a failed write without end. The process cannot finish its exit until the device works again.
+        cluster.until(f"node {node.id} exits", lambda: node.exits >= exits or node.is_blocked_in_exit())
+        if node.exits >= exits:
+            cluster.stop(node, "kill")
+    if node.is_running:
+        cluster.until(f"node {node.id} finishes its exit", lambda: not node.is_running)
         cluster.stop(node, "kill")
     effect = "exit, then an eviction" if evicts else "exit"
     if evicts and not node.disk.has_failed():

@@ -206,7 +206,8 @@ class LoopMount:
     def has_unreadable_file(self) -> bool:
         try:
             for file in self.path.rglob("*.log"):
-                file.read_bytes()
+                with contextlib.suppress(FileNotFoundError):
+                    file.read_bytes()
         except OSError:
             return True
         return False
