@@ -18,8 +18,9 @@ use crate::commands::manual::{Completions, Man};
 use crate::commands::perf::Perf;
 use crate::commands::probe::Probe;
 use crate::commands::produce::Produce;
+use crate::commands::profiles::Profiles;
 use clap::error::{ContextKind, ContextValue};
-use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{Arg, ArgAction, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -34,9 +35,13 @@ pub const LOCAL_DATA: &str = "tidemark-cluster";
 /// The version and, if the build knows it, the commit. The binary sets it before it parses the arguments.
 pub static LONG_VERSION: OnceLock<&str> = OnceLock::new();
 
-fn long_version() -> &'static str {
+/// The text of `--version`, without the program's name.
+pub fn long_version() -> &'static str {
     LONG_VERSION.get().unwrap_or(&env!("CARGO_PKG_VERSION"))
 }
+
+/// The id of the option `-X`.
+const PROPERTY: &str = "property";
 
 /// Examples shown at the end of `--help`.
 const EXAMPLES: &str = "\
@@ -81,6 +86,10 @@ pub struct Arguments {
     /// output once the node serves clients.
     #[arg(long, hide = true)]
     pub supervised: bool,
+
+    /// The values of a client command's `-X`, which [`command_line`] defines.
+    #[arg(skip)]
+    pub properties: Vec<String>,
 }
 
 /// The subcommands.
@@ -99,25 +108,36 @@ pub enum Command {
     /// Print the records of topics to standard output: as lines, by a format string, or as JSON or CSV.
     Consume(Consume),
     /// List, create, describe or delete topics, add partitions, show offsets or delete records.
+    #[command(alias = "topic")]
     Topics(Topics),
     /// List, describe or delete consumer groups, show their lag or reset their offsets.
+    #[command(alias = "group")]
     Groups(Groups),
     /// Show or change the configs of a topic, a broker, a logger or a group.
+    #[command(alias = "config")]
     Configs(Configs),
     /// Plan, start, follow or cancel partition reassignments, to add or drain a broker.
     Reassign(Reassign),
     /// List, set or delete client quotas.
+    #[command(alias = "quota")]
     Quotas(Quotas),
     /// List, describe or abort transactions, or find hanging ones.
+    #[command(aliases = ["transaction", "txn"])]
     Transactions(Transactions),
     /// Show the brokers, their disks, the quorum and the features, or elect leaders.
     Cluster(Cluster),
     /// List, show, register, check or delete the schemas in the schema registry.
+    #[command(alias = "schema")]
     Schemas(Schemas),
     /// List, create, update or delete the users that log in with SCRAM.
+    #[command(alias = "user")]
     Users(Users),
     /// List, add or remove ACLs.
+    #[command(alias = "acl")]
     Acls(Acls),
+    /// Store the brokers, TLS settings and login of a cluster under a name, or choose such a profile.
+    #[command(alias = "profile")]
+    Profiles(Profiles),
     /// Show the cluster's brokers, unhealthy partitions and consumer group lag.
     ///
     /// Exits with 0 if the cluster is healthy, 1 if a controller, broker or replica is offline or lagging,
@@ -133,6 +153,8 @@ pub enum Command {
     Perf(Perf),
     /// Print a random ID for a new cluster.
     RandomUuid,
+    /// Print the version, as --version does.
+    Version,
     /// Print a completion script for a shell.
     Completions(Completions),
     /// Write the man pages of all commands to a directory.
@@ -191,7 +213,7 @@ pub struct Local {
     #[command(subcommand)]
     pub action: Option<Action>,
 
-    /// Number of nodes.
+    /// Number of nodes at the first start. `tidemark local add` adds brokers later.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=i64::from(NODES_MAX)))]
     pub nodes: u16,
 
@@ -214,7 +236,7 @@ impl Arguments {
     /// the exit code.
     pub fn read() -> Result<Arguments, ExitCode> {
         Arguments::from_words(std::env::args_os()).map_err(|mut error| {
-            let hint = kafka_option_hint(&error);
+            let hint = kafka_option_hint(&error).or_else(|| rpk_command_hint(&error));
             if hint.is_some() {
                 // Drop clap's suggestion to pass the option as a value.
                 error.remove(ContextKind::Suggested);
@@ -238,6 +260,14 @@ impl Arguments {
             Ok(arguments) => return Ok(arguments),
             Err(error) => error,
         };
+        // rpk has these two commands below `topic`.
+        if let Some(name @ ("produce" | "consume")) = unknown_command(&error)
+            && words.get(2).is_some_and(|word| word == name)
+            && (words[1] == "topic" || words[1] == "topics")
+        {
+            words.remove(1);
+            return Arguments::from_options(&words);
+        }
         // A positional argument would also accept every mistyped subcommand.
         let file = unknown_command(&error).filter(|name| name.ends_with(".properties"));
         let Some(at) = file.and_then(|file| words.iter().position(|word| word == file)) else {
@@ -261,7 +291,7 @@ impl Arguments {
         Ok(arguments)
     }
 
-    /// Adds the settings options that follow a subcommand. See [`command_line`].
+    /// Adds the settings options and the `-X` that follow a subcommand. See [`command_line`].
     fn add_settings(&mut self, matches: &ArgMatches) {
         if let Ok(Some(file)) = matches.try_get_one::<PathBuf>("config") {
             self.config = Some(file.clone());
@@ -269,6 +299,9 @@ impl Arguments {
         self.settings_from_env |= matches!(matches.try_get_one("settings_from_env"), Ok(Some(true)));
         if let Ok(Some(pairs)) = matches.try_get_many::<(String, String)>("set") {
             self.set.extend(pairs.cloned());
+        }
+        if let Ok(Some(properties)) = matches.try_get_many::<String>(PROPERTY) {
+            self.properties.extend(properties.cloned());
         }
     }
 }
@@ -283,7 +316,12 @@ pub fn command_line() -> clap::Command {
     let config =
         option("config").help("Read settings from a file in the format of Kafka's server.properties");
     let (from_env, set) = (option("settings_from_env"), option("set"));
-    let topic_config = set.clone().visible_alias("config").help("Set a topic config. May be repeated");
+    let topic_config = set
+        .clone()
+        .short('c')
+        .visible_alias("config")
+        .help("Set a topic config, such as retention.ms=7d. May be repeated");
+    let root = root.mut_subcommands(|command| with_property_option(command, false));
     root.mut_subcommands(|command| match command.get_name() {
         "format" => command.args([&config, &from_env, &set]),
         "local" => command.args([&config, &set]),
@@ -293,6 +331,28 @@ pub fn command_line() -> clap::Command {
         }),
         _ => command,
     })
+}
+
+/// Adds `-X` to each command that has `--bootstrap-server`, and to its subcommands. It is not a global
+/// option, because clap would then drop the values before a subcommand if another one follows it.
+fn with_property_option(command: clap::Command, is_inherited: bool) -> clap::Command {
+    let has_option = is_inherited || command.get_arguments().any(|it| it.get_id() == "bootstrap_server");
+    let help = "Set a client property that is not a secret, such as security.protocol=SSL. May be repeated";
+    let option = Arg::new(PROPERTY).short('X').value_name("KEY=VALUE").action(ArgAction::Append).help(help);
+    let command = command.mut_subcommands(|subcommand| with_property_option(subcommand, has_option));
+    if has_option { command.arg(option) } else { command }
+}
+
+/// A hint that names Tidemark's equivalent of a subcommand of rpk.
+fn rpk_command_hint(error: &clap::Error) -> Option<&'static str> {
+    match unknown_command(error)? {
+        "alter-config" => Some("for example: tidemark configs set --topic orders retention.ms=7d"),
+        "seek" => Some("for example: tidemark groups reset billing --to-earliest"),
+        "trim-prefix" => Some("for example: tidemark topics delete-records orders --before-offset 1000"),
+        "registry" => Some("the commands of the schema registry are those of `tidemark schemas`"),
+        "security" => Some("use `tidemark users` and `tidemark acls`"),
+        _ => None,
+    }
 }
 
 /// A hint that names Tidemark's equivalent of an option of Kafka's tools.
@@ -305,6 +365,9 @@ fn kafka_option_hint(error: &clap::Error) -> Option<&'static str> {
         }
         "--config" | "-c" => Some(
             "--config is a node's settings file: a client command takes its properties with --command-config",
+        ),
+        "-X" | "--profile" | "-b" | "--bootstrap-server" | "--brokers" | "--command-config" => Some(
+            "a connection option follows a client command, for example: tidemark topics -b 127.0.0.1:9092",
         ),
         "--set" | "--override" => Some("--set applies only to nodes and to `tidemark topics create`"),
         "--settings-from-env" => Some("--settings-from-env applies only to a node and to `tidemark format`"),

@@ -28,7 +28,7 @@ fn write_command(page: &mut String, command: &Command, inherited: &[String]) {
         if !inherited.contains(&row) {
             rows.push_str(&row);
         }
-        if argument.is_global_set() {
+        if argument.is_global_set() || argument.get_id() == super::PROPERTY {
             shared.push(row);
         }
     }

@@ -29,6 +29,8 @@ fn documented_commands_parse() {
         read("README.md"),
         read("docs/getting-started.md"),
         read("docs/use/command-line.md"),
+        read("docs/use/client-properties.md"),
+        read("docs/use/local-cluster.md"),
         read("docs/use/transactions.md"),
         read("docs/operate/administration.md"),
         read("docs/operate/deployment.md"),
@@ -56,6 +58,7 @@ fn kafka_tool_options_get_a_hint_with_the_equivalent() {
     for (typed, expected) in [
         ("consume --topic tide --from-beginning", "tidemark consume orders"),
         ("topics --create --topic tide", "tidemark topics create orders"),
+        ("-X brokers=a:1 topics", "follows a client command"),
         ("consume tide --property print.key=true", "--print-key"),
     ] {
         let read = Arguments::from_words(["tidemark"].into_iter().chain(typed.split(' ')));
@@ -123,4 +126,32 @@ fn help_of_a_client_command_omits_the_options_of_a_node() {
         assert!(!["--set <", "--config <", "--settings-from-env"].iter().any(|o| help.contains(o)), "{help}");
     }
     assert!(!parsed("tidemark local --help").unwrap_err().to_string().contains("--settings-from-env"));
+}
+
+#[test]
+fn spellings_of_rpk_are_the_same_commands() {
+    for (rpk, own) in [
+        ("topic create a b --replicas 1 -c a=1", "topics create a b -r 1 --set a=1"),
+        ("topic produce a --brokers a:1", "produce a -b a:1"),
+        ("topic consume a -n 1", "consume a -n 1"),
+        ("group describe a", "groups describe a"),
+        ("cluster info", "cluster brokers"),
+        ("profile print", "profiles show"),
+    ] {
+        let [rpk, own] =
+            [rpk, own].map(|typed| format!("{:?}", parsed(&format!("tidemark {typed}")).unwrap()));
+        assert_eq!(rpk, own);
+    }
+    let hint = rpk_command_hint(&parsed("tidemark group seek a --to start").unwrap_err());
+    assert!(hint.unwrap().contains("groups reset"));
+}
+
+#[test]
+fn properties_before_and_after_a_subcommand_are_all_kept() {
+    assert_eq!(
+        parsed("tidemark topics -X a=1 list -X b=2 -X c=3").unwrap().properties,
+        ["a=1", "b=2", "c=3"]
+    );
+    assert_eq!(parsed("tidemark profiles create a -X a=1").unwrap().properties, ["a=1"]);
+    assert!(parsed("tidemark profiles use a -X a=1").is_err());
 }

@@ -9,20 +9,23 @@
 mod arguments;
 mod cgroup;
 mod commands;
+mod console_url;
 mod encoding;
 mod exit;
 mod format_string;
 mod logging;
 mod output;
 mod pool_sizes;
+mod private_file;
 mod registry;
 mod separator;
 mod settings;
 mod signals;
 mod times;
+mod units;
 
 use arguments::{Arguments, Command};
-use commands::{admin, consume, format, local, log_tools, manual, perf, probe, produce};
+use commands::{admin, consume, format, local, log_tools, manual, perf, probe, produce, profiles};
 use logging::Logging;
 use model::config::BrokerSettings;
 use output::eprintln_escaped;
@@ -31,6 +34,8 @@ use std::sync::Arc;
 use tracing::{Level, enabled, error, info, warn};
 
 pub use commands::local::node::READY;
+#[doc(hidden)]
+pub use console_url::console_url;
 pub use exit::Exit;
 pub use signals::Signals;
 
@@ -129,6 +134,10 @@ fn run(arguments: &Arguments, logging: Logging, run_node: RunNode) -> Result<(),
         Some(Command::Schemas(options)) => admin::schemas::run(arguments, options),
         Some(Command::Users(options)) => admin::users::run(arguments, options),
         Some(Command::Acls(options)) => admin::acls::run(arguments, options),
+        Some(Command::Profiles(options)) => profiles::run(arguments, options),
+        Some(Command::Version) => {
+            commands::bootstrap::print(&format!("tidemark {}\n", arguments::long_version()))
+        }
         Some(Command::Log(options)) => log_tools::run(options),
         Some(Command::RandomUuid) => {
             println!("{}", format::random_uuid());

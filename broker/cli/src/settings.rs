@@ -6,6 +6,7 @@
 
 mod bitnami;
 mod client;
+mod client_sources;
 mod container;
 mod environment;
 mod file;
@@ -13,6 +14,8 @@ mod java_security;
 mod listeners;
 mod misapplied;
 mod notices;
+mod profile_contents;
+pub(crate) mod profiles;
 mod providers;
 mod redaction;
 mod system_properties;
@@ -22,14 +25,16 @@ pub use self::client::ClientProperties;
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 pub use bitnami::FirstStart;
+pub use client_sources::ClientOptions;
 pub use environment::secret_variable;
 use environment::{DEFAULT_CLUSTER_ID, Environment};
 use file::Property;
-pub use file::{text, text_of};
+pub use file::{java_escape, text, text_of};
 use listeners::{Given, value};
 use model::config::{self, BrokerSettings, JAAS_FILE};
 use model::{ClusterId, CollectByInsert};
 pub use notices::closest_name;
+pub use profile_contents::{NewProfile, shown_properties};
 use providers::References;
 pub use redaction::Redaction;
 pub use redaction::is_secret;
@@ -212,7 +217,7 @@ impl Loaded {
         };
         let given: Vec<String> = self.settings.given.iter().map(shown).collect();
         let given = if given.is_empty() { "default settings".to_owned() } else { given.join(", ") };
-        format!("starting tidemark {} with {given}", env!("CARGO_PKG_VERSION"))
+        format!("starting tidemark {} with {given}", crate::arguments::long_version())
     }
 }
 

@@ -8,7 +8,7 @@
 
 mod systemd;
 
-use cli::{Exit, Node, READY, Signals};
+use cli::{Exit, Node, READY, Signals, console_url};
 use model::config::BrokerSettings;
 use runtime_tokio::{Threads, TokioRuntime, descriptors_max};
 use server::{Broker, Stopped};
@@ -31,7 +31,7 @@ async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> 
     // The nodes of `tidemark local` inherit its socket, but are not the service.
     let notify: fn(State) = if supervised { |_| () } else { systemd::notify };
     let lacks_controller: fn() = if supervised { || () } else { || systemd::notify(State::Waiting) };
-    let starting = Broker::start_reporting(rt, settings, descriptors_max(), lacks_controller);
+    let starting = Broker::start_reporting(rt, settings.clone(), descriptors_max(), lacks_controller);
     let broker = tokio::select! { biased;
         () = signals.next() => {
             warn!("stopped before startup finished: the next start runs log recovery");
@@ -43,6 +43,8 @@ async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> 
     info!("listening on {}, storing in {}", broker.addr(), absolute_dir.display());
     if supervised {
         println!("{}", READY);
+    } else if let Some(url) = console_url(&settings, broker.addr()) {
+        info!("the console is at {url}");
     }
     notify(State::Serving);
     let stopped = tokio::select! { biased;

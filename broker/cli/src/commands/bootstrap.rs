@@ -1,10 +1,12 @@
 //! Code shared by the client commands: bootstrap servers, connecting, and common messages.
 
+use super::local::control;
 use super::progress::REPORT_AFTER;
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
-use crate::settings::{ClientProperties, Redaction};
+use crate::settings::profiles::parse_name;
+use crate::settings::{ClientOptions, ClientProperties, Redaction};
 use clap::Args;
 use client::admin::{Admin, AdminError};
 use client::{CallError, ClusterConfig, Ending, Endpoint, Security};
@@ -13,6 +15,7 @@ use model::time::Duration;
 use runtime::Runtime;
 use runtime_tokio::{Threads, TokioRuntime};
 use std::collections::BTreeMap;
+use std::fmt;
 use std::future::Future;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -27,9 +30,9 @@ const DEFAULT_BROKER: &str = "127.0.0.1:9092";
 #[derive(Debug, Args)]
 pub struct Bootstrap {
     /// Comma-separated list of brokers to connect to. At least one must be reachable. Defaults to
-    /// bootstrap.servers in --command-config, or else to $TIDEMARK_BOOTSTRAP_SERVER, or else to
-    /// 127.0.0.1:9092.
-    #[arg(short, long, value_name = "HOST:PORT,…", value_parser = parse_endpoints, global = true)]
+    /// bootstrap.servers in --command-config or --profile, or else to $TIDEMARK_BOOTSTRAP_SERVER, or else to
+    /// the brokers of the current profile, or else to 127.0.0.1:9092.
+    #[arg(short, long, alias = "brokers", value_name = "HOST:PORT,…", value_parser = parse_endpoints, global = true)]
     pub bootstrap_server: Option<Brokers>,
 
     /// Read TLS and SASL settings from a client properties file, in the format of Kafka's tools or of kcat.
@@ -37,16 +40,39 @@ pub struct Bootstrap {
     /// property.
     #[arg(long, value_name = "FILE", aliases = ["producer.config", "consumer.config"], global = true)]
     pub command_config: Option<PathBuf>,
+
+    /// Use the brokers, TLS settings and login of this profile. Defaults to $TIDEMARK_PROFILE. See `tidemark
+    /// profiles`.
+    #[arg(long, value_name = "NAME", value_parser = parse_name, global = true)]
+    pub profile: Option<String>,
 }
 
 /// A list of broker endpoints.
 #[derive(Clone, Debug)]
 pub struct Brokers(Vec<Endpoint>);
 
+impl fmt::Display for Brokers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0.iter().map(Endpoint::to_string).collect::<Vec<_>>().join(","))
+    }
+}
+
+/// Where the brokers of a command come from.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum BrokerSource {
+    /// `--bootstrap-server`.
+    Option,
+    /// The client properties from these sources.
+    Properties(String),
+    /// The default broker, followed by the other nodes if it belongs to the local cluster.
+    Default,
+}
+
 /// The cluster that a command works on.
 #[derive(Clone, Debug)]
 pub struct Target {
     pub cluster: ClusterConfig,
+    pub broker_source: BrokerSource,
     pub security: Security,
     /// See [`ClientProperties::schema_registry`].
     pub registry_properties: BTreeMap<String, Secret>,
@@ -61,7 +87,7 @@ impl Bootstrap {
         command: impl FnOnce(TokioRuntime, Target) -> F,
     ) -> Result<(), Exit> {
         run(arguments, |rt| async move {
-            let (target, redaction) = self.target(&rt, client_id).await?;
+            let (target, redaction) = self.target(&rt, arguments, client_id).await?;
             let security = target.security.clone();
             let done = command(rt, target).await.map_err(|exit| match (exit, security.last_failure()) {
                 (Exit::Client(why), Some(cause)) if !why.contains(&cause.to_string()) => {
@@ -73,29 +99,41 @@ impl Bootstrap {
         })
     }
 
-    async fn target(&self, rt: &TokioRuntime, client_id: &str) -> Result<(Target, Redaction), Exit> {
+    async fn target(
+        &self,
+        rt: &TokioRuntime,
+        arguments: &Arguments,
+        client_id: &str,
+    ) -> Result<(Target, Redaction), Exit> {
         let mut brokers = self.bootstrap_server.clone().map(|Brokers(brokers)| brokers);
         let (mut client_id, mut security) = (client_id.to_owned(), Security::default());
         let (mut registry_properties, mut redaction) = (BTreeMap::new(), Redaction::default());
-        if let Some(properties) =
-            ClientProperties::read(self.command_config.as_deref()).map_err(Exit::Usage)?
-        {
+        let options = ClientOptions {
+            file: self.command_config.as_deref(),
+            profile: self.profile.as_deref(),
+            properties: &arguments.properties,
+            has_brokers: brokers.is_some(),
+        };
+        let mut source = BrokerSource::Option;
+        if let Some(properties) = ClientProperties::read(options).map_err(Exit::Usage)? {
             let invalid = |why: String| Exit::Usage(format!("{}: {why}", properties.origin()));
             if let Some(warning) = properties.warning() {
                 eprintln_escaped!("{}: {warning}", properties.origin());
             }
             if brokers.is_none() {
                 brokers = properties.bootstrap_servers().map_err(invalid)?;
+                source = BrokerSource::Properties(properties.origin().to_owned());
             }
             client_id = properties.get("client.id").map_or(client_id, str::to_owned);
             security = properties.security(rt).await.map_err(invalid)?;
             registry_properties = properties.schema_registry();
             redaction = properties.redaction;
         }
-        let brokers = brokers.unwrap_or_else(|| vec![DEFAULT_BROKER.parse().expect("the endpoint is valid")]);
+        let broker_source = if brokers.is_some() { source } else { BrokerSource::Default };
+        let brokers = brokers.unwrap_or_else(|| default_brokers(&control::addresses()));
         let cluster =
             ClusterConfig { setup_timeout: SETUP_TIMEOUT, ..ClusterConfig::new(brokers, &client_id) };
-        Ok((Target { cluster, security, registry_properties }, redaction))
+        Ok((Target { cluster, broker_source, security, registry_properties }, redaction))
     }
 }
 
@@ -110,13 +148,36 @@ impl Target {
                 AdminError::Unreachable(why) if why.contains("security.protocol") => {
                     format!("{why} in a client properties file, and pass that with --command-config")
                 }
-                error => format!(
-                    "{error}; no broker responded: start one with `tidemark`, or pass another address with \
-                     --bootstrap-server"
-                ),
+                error => format!("{error}; no broker responded: {}", self.broker_source.remedy()),
             })
         })
     }
+}
+
+impl BrokerSource {
+    /// What to do if none of the brokers responds.
+    fn remedy(&self) -> String {
+        match self {
+            BrokerSource::Option => "check the addresses in --bootstrap-server".to_owned(),
+            BrokerSource::Properties(origin) => {
+                format!("check the addresses in {origin}, or pass others with --bootstrap-server")
+            }
+            BrokerSource::Default => {
+                "pass the address of a running one with --bootstrap-server, or start one \
+                                      with `tidemark`"
+                    .to_owned()
+            }
+        }
+    }
+}
+
+/// The default broker. If it is one of the `local` cluster's nodes, the others follow it, so that the
+/// commands work while it is down.
+fn default_brokers(local: &[String]) -> Vec<Endpoint> {
+    let is_member = local.iter().any(|address| address == DEFAULT_BROKER);
+    let others = local.iter().map(String::as_str).filter(|address| is_member && *address != DEFAULT_BROKER);
+    let endpoints = [DEFAULT_BROKER].into_iter().chain(others).filter_map(|address| address.parse().ok());
+    endpoints.filter(|endpoint: &Endpoint| endpoint.host == "127.0.0.1").collect()
 }
 
 /// Runs a client command on a new runtime.
@@ -172,8 +233,7 @@ pub async fn with_progress<T>(
 
 /// The bootstrap servers as a comma-separated list.
 pub fn brokers(cluster: &ClusterConfig) -> String {
-    let brokers: Vec<String> = cluster.bootstrap.iter().map(Endpoint::to_string).collect();
-    brokers.join(",")
+    Brokers(cluster.bootstrap.clone()).to_string()
 }
 
 /// The progress message for a wait on a topic.
@@ -211,7 +271,8 @@ pub fn admin_error(error: &AdminError) -> Exit {
     })
 }
 
-fn parse_endpoints(text: &str) -> Result<Brokers, String> {
+/// Parses the value of `--bootstrap-server`.
+pub fn parse_endpoints(text: &str) -> Result<Brokers, String> {
     Endpoint::parse_list(text).map(Brokers).map_err(|error| error.to_string())
 }
 

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 /// Shown at the end of `tidemark completions --help`.
 const EXAMPLES: &str = "\
 Examples:
+  mkdir -p ~/.local/share/bash-completion/completions ~/.config/fish/completions
   tidemark completions bash > ~/.local/share/bash-completion/completions/tidemark
   tidemark completions zsh > \"${fpath[1]}/_tidemark\"
   tidemark completions fish > ~/.config/fish/completions/tidemark.fish";

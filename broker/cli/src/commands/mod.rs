@@ -10,4 +10,5 @@ pub(crate) mod manual;
 pub(crate) mod perf;
 pub(crate) mod probe;
 pub(crate) mod produce;
+pub(crate) mod profiles;
 mod progress;

@@ -1,6 +1,6 @@
 //! `tidemark probe`: asks one node for its own state, for health checks and rolling restarts.
 
-use super::bootstrap::{self, Bootstrap, Target};
+use super::bootstrap::{self, Bootstrap, BrokerSource, Target};
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 use clap::{Args, ValueEnum};
@@ -48,11 +48,12 @@ pub fn run(arguments: &Arguments, options: &Probe) -> Result<(), Exit> {
 }
 
 async fn probe(rt: TokioRuntime, target: Target, options: &Probe) -> Result<(), Exit> {
-    let [node] = &target.cluster.bootstrap[..] else {
+    let node = &target.cluster.bootstrap[0];
+    if target.cluster.bootstrap.len() > 1 && target.broker_source != BrokerSource::Default {
         return Err(Exit::Usage(
             "a probe asks one node: pass its address with --bootstrap-server".to_owned(),
         ));
-    };
+    }
     let path = match options.state {
         State::Health => "/health",
         State::Ready => "/ready",

@@ -1,11 +1,7 @@
 //! The properties of the client commands, in the format of Kafka's tools or of kcat.
-//!
-//! ```text
-//! $TIDEMARK_COMMAND_CONFIG < TIDEMARK_CLIENT_* < $TIDEMARK_BOOTSTRAP_SERVER < --command-config
-//! ```
-//!
-//! `--command-config` replaces the file of `TIDEMARK_COMMAND_CONFIG`. A node reads none of these variables.
+//! `client_sources` has their sources. A node reads none of those.
 
+use super::client_sources::{ClientOptions, Sources};
 use super::environment::Environment;
 use super::file::{self, Property};
 use super::providers;
@@ -17,13 +13,6 @@ use runtime::Runtime;
 use sasl::{JaasConfig, JaasFile};
 use std::collections::BTreeMap;
 use std::path::Path;
-
-/// The variable that names the brokers.
-const BOOTSTRAP_VARIABLE: &str = "TIDEMARK_BOOTSTRAP_SERVER";
-/// The variable that names a properties file.
-const FILE_VARIABLE: &str = "TIDEMARK_COMMAND_CONFIG";
-/// The prefix of the variables that each set one property.
-const PROPERTY_PREFIX: &str = "TIDEMARK_CLIENT_";
 
 /// The names and prefixes of the properties that the commands read.
 const READ: &[&str] = &[
@@ -51,58 +40,34 @@ pub struct ClientProperties {
 }
 
 impl ClientProperties {
-    /// Reads the file of `--command-config` and the environment, and resolves references to config providers.
-    /// Returns `None` if neither gives any properties.
-    pub fn read(option: Option<&Path>) -> Result<Option<ClientProperties>, String> {
-        ClientProperties::gather(option, &std::env::vars_os().collect())
+    /// Reads all sources, and resolves references to config providers. Returns `None` if there is no source.
+    pub fn read(options: ClientOptions<'_>) -> Result<Option<ClientProperties>, String> {
+        ClientProperties::gather(options, &std::env::vars_os().collect())
     }
 
-    fn gather(option: Option<&Path>, environment: &Environment) -> Result<Option<ClientProperties>, String> {
-        let variable = |name| environment.get(name).map(|value| value.filter(|value| !value.is_empty()));
-        let (mut pairs, mut origins) = (Vec::new(), Vec::new());
-        let read = |origin: String, path: &Path| match file::read(path) {
-            Ok(pairs) => Ok((origin, pairs)),
-            Err(why) => Err(format!("{origin}: {why}")),
-        };
-        let mut add = |(origin, more): (String, Vec<Property>)| {
-            origins.push(origin);
-            // Within one source, the JAAS entry has precedence. It must not hide the login of a later source.
-            if more.iter().any(|Property { name, .. }| name == "sasl.username" || name == "sasl.password") {
-                pairs.retain(|property: &Property| property.name != "sasl.jaas.config");
-            }
-            pairs.extend(more);
-        };
-        if let Some(path) = variable(FILE_VARIABLE)?.filter(|_| option.is_none()) {
-            add(read(format!("{FILE_VARIABLE}={path}"), Path::new(path))?);
-        }
-        let properties = environment.prefixed(PROPERTY_PREFIX)?;
-        if !properties.is_empty() {
-            add((format!("{PROPERTY_PREFIX}*"), properties.into_iter().map(Property::from).collect()));
-        }
-        if let Some(brokers) = variable(BOOTSTRAP_VARIABLE)? {
-            add((
-                BOOTSTRAP_VARIABLE.to_owned(),
-                vec![("bootstrap.servers".to_owned(), brokers.to_owned()).into()],
-            ));
-        }
-        if let Some(path) = option {
-            add(read(format!("--command-config {}", path.display()), path)?);
-        }
+    fn gather(
+        options: ClientOptions<'_>,
+        environment: &Environment,
+    ) -> Result<Option<ClientProperties>, String> {
+        let Sources { properties, origins } = Sources::gather(options, environment)?;
         if origins.is_empty() {
             return Ok(None);
         }
         let origin = origins.join(" and ");
         let properties =
-            ClientProperties::new(pairs, environment).map_err(|why| format!("{origin}: {why}"))?;
+            ClientProperties::new(properties, environment).map_err(|why| format!("{origin}: {why}"))?;
         Ok(Some(ClientProperties { origin, ..properties }))
     }
 
-    /// The file and the variables that the properties come from, for messages.
+    /// The sources that the properties come from, for messages.
     pub fn origin(&self) -> &str {
         &self.origin
     }
 
-    fn new(properties: Vec<Property>, environment: &Environment) -> Result<ClientProperties, String> {
+    pub(super) fn new(
+        properties: Vec<Property>,
+        environment: &Environment,
+    ) -> Result<ClientProperties, String> {
         let redaction = Redaction::of(&properties);
         let mut errors: Vec<String> = joined_settings(&properties).collect();
         let pairs = properties.into_iter().map(|property| (property.name, property.value));
@@ -183,7 +148,8 @@ impl ClientProperties {
     }
 }
 
-fn is_read(name: &str) -> bool {
+/// Whether the commands read this property.
+pub(super) fn is_read(name: &str) -> bool {
     READ.iter().any(|read| name == *read || read.ends_with('.') && name.starts_with(read))
 }
 

@@ -1,6 +1,11 @@
 //! Tests the reading of client properties.
 
 use super::*;
+use crate::settings::client_sources::{BOOTSTRAP_VARIABLE, FILE_VARIABLE};
+
+fn gather(file: Option<&Path>, environment: &Environment) -> Result<Option<ClientProperties>, String> {
+    ClientProperties::gather(ClientOptions { file, ..ClientOptions::default() }, environment)
+}
 
 fn read(text: &str) -> Result<ClientProperties, String> {
     let environment = [("PASSWORD", "hunter2")].into_iter().collect();
@@ -56,7 +61,7 @@ fn option_overrides_variables_which_override_their_file() {
         ("TIDEMARK_CLIENT_SECURITY_PROTOCOL", ""),
     ]);
     let values = |option| {
-        let properties = ClientProperties::gather(option, &environment).unwrap().unwrap();
+        let properties = gather(option, &environment).unwrap().unwrap();
         ["bootstrap.servers", "client.id", "security.protocol"]
             .map(|name| properties.get(name).unwrap_or("-"))
             .join(" ")
@@ -68,7 +73,7 @@ fn option_overrides_variables_which_override_their_file() {
         [],
         "a node takes none of them for a setting"
     );
-    assert!(ClientProperties::gather(None, &Environment::default()).unwrap().is_none());
+    assert!(gather(None, &Environment::default()).unwrap().is_none());
 }
 
 #[test]
@@ -81,8 +86,8 @@ fn login_of_the_variables_replaces_the_jaas_entry_of_their_file() {
         ("TIDEMARK_CLIENT_SASL_USERNAME", "alice"),
         ("TIDEMARK_CLIENT_SASL_PASSWORD", "secret"),
     ]);
-    let properties = ClientProperties::gather(None, &environment).unwrap().unwrap();
+    let properties = gather(None, &environment).unwrap().unwrap();
     assert_eq!((properties.get("sasl.jaas.config"), properties.get("sasl.username")), (None, Some("alice")));
-    let properties = ClientProperties::gather(Some(&file), &environment).unwrap().unwrap();
+    let properties = gather(Some(&file), &environment).unwrap().unwrap();
     assert_eq!(properties.get("sasl.jaas.config"), Some("admin"), "--command-config overrides the variables");
 }

@@ -8,7 +8,7 @@ use model::CollectByInsert;
 use model::config::{Kind, broker_entry};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The cluster id that the images use when `CLUSTER_ID` is not set.
 pub const DEFAULT_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
@@ -73,6 +73,11 @@ impl Environment {
     pub fn get(&self, name: &str) -> Result<Option<&str>, String> {
         let not_text = || format!("the environment variable {name} is not valid UTF-8");
         self.0.get(name).map(|value| value.to_str().ok_or_else(not_text)).transpose()
+    }
+
+    /// The path in a variable, unless it is unset or empty.
+    pub fn path(&self, name: &str) -> Option<PathBuf> {
+        self.0.get(name).filter(|value| !value.is_empty()).map(PathBuf::from)
     }
 
     /// The value of a variable, or the empty string. Bytes that are not UTF-8 are replaced.

@@ -1,4 +1,4 @@
-//! Reading a properties file or a secret from disk.
+//! Reading a properties file or a secret from disk, and escaping a value for such a file.
 
 use crate::encoding;
 use model::config::properties;
@@ -37,6 +37,15 @@ pub fn parse(text: &str) -> Result<Vec<Property>, String> {
         Property { name, value, lines: Some(lines), is_continued }
     };
     Ok(parsed.into_iter().map(property).collect())
+}
+
+/// A value for a properties file, which Java reads as ISO 8859-1 and without leading spaces.
+pub fn java_escape(value: &str) -> String {
+    let escape = |(at, unit): (usize, u16)| match u8::try_from(unit) {
+        Ok(byte @ b' '..=b'~') if byte != b'\\' && (byte != b' ' || at > 0) => char::from(byte).to_string(),
+        _ => format!("\\u{unit:04x}"),
+    };
+    value.encode_utf16().enumerate().map(escape).collect()
 }
 
 /// The path in a Java system property, whose value may be a `file:` URL and start with `=`.

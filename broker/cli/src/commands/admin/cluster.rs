@@ -5,7 +5,7 @@ use super::report::{
     split_failures, waiting_for_brokers,
 };
 use super::selection::{SELECTION, parse_selection};
-use super::status::FENCED_TIMEOUT;
+use super::status::{self, FENCED_TIMEOUT};
 use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap};
 use crate::exit::Exit;
@@ -32,8 +32,12 @@ pub struct Cluster {
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// List the registered brokers with their racks and their numbers of replicas.
+    #[command(aliases = ["info", "metadata"])]
     Brokers,
+    /// Show whether the cluster is healthy, as `tidemark status` does.
+    Health,
     /// Show each broker's disk usage, or the size of each replica of a topic.
+    #[command(alias = "logdirs")]
     LogDirs {
         /// Show the replicas of this topic.
         #[arg(long, value_name = "NAME")]
@@ -80,10 +84,15 @@ pub enum Command {
 pub fn run(arguments: &Arguments, options: &Cluster) -> Result<(), Exit> {
     bootstrap::reject_settings(arguments)?;
     options.bootstrap.run(arguments, "tidemark-cluster", |rt, target| async move {
+        let command = options.command.as_ref().unwrap_or(&Command::Brokers);
+        if matches!(command, Command::Health) {
+            return status::status(rt, target, options.output).await;
+        }
         let admin = &mut target.connect(&rt).await?;
         let running = async {
-            match options.command.as_ref().unwrap_or(&Command::Brokers) {
+            match command {
                 Command::Brokers => brokers(admin).await,
+                Command::Health => unreachable!("handled above"),
                 Command::LogDirs { topic } => log_dirs(admin, topic.as_deref()).await,
                 Command::Quorum => quorum(admin).await,
                 Command::Features => features(admin).await,

@@ -5,7 +5,7 @@ use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap};
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
-use crate::settings;
+use crate::{settings, units};
 use clap::{Args, Subcommand, value_parser};
 use client::admin::{Admin, AdminError, ConfigChange, ConfigEntry, ConfigResource};
 use model::config::{Effect, Lookup, Scope, lookup};
@@ -40,7 +40,7 @@ pub enum Command {
         #[arg(long, conflicts_with = "keys")]
         all: bool,
     },
-    /// Set configs, for example: tidemark configs set --topic orders retention.ms=86400000
+    /// Set configs, for example: tidemark configs set --topic orders retention.ms=1d
     Set(Values),
     /// Delete configs, so that the inherited values apply.
     Delete {
@@ -64,7 +64,8 @@ pub enum Command {
 pub struct Values {
     #[command(flatten)]
     resource: Resource,
-    /// The configs and their values. A list is separated by commas.
+    /// The configs and their values. A list is separated by commas. A time or a size may have a unit, such as
+    /// 7d or 10GB.
     #[arg(required = true, value_name = "KEY=VALUE", value_parser = parse_pair)]
     pairs: Vec<(String, String)>,
     /// Only let the broker check the change.
@@ -222,5 +223,5 @@ pub fn warn_of_ignored(resource: &ConfigResource, keys: &[&str]) {
 fn parse_pair(text: &str) -> Result<(String, String), String> {
     let pair = text.split_once('=').filter(|(key, _)| !key.trim().is_empty());
     let (key, value) = pair.ok_or("expected KEY=VALUE")?;
-    Ok((key.trim().to_owned(), value.trim().to_owned()))
+    Ok((key.trim().to_owned(), units::config_value(key.trim(), value.trim())))
 }

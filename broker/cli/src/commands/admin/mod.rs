@@ -8,7 +8,7 @@ pub(crate) mod quotas;
 pub(crate) mod reassign;
 pub(super) mod report;
 pub(crate) mod schemas;
-mod selection;
+pub(super) mod selection;
 pub(crate) mod status;
 pub(crate) mod topics;
 pub(crate) mod transactions;

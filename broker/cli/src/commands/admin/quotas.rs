@@ -4,6 +4,7 @@ use super::report::{Output, Report, Table, optional};
 use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap};
 use crate::exit::Exit;
+use crate::units;
 use clap::{ArgGroup, Args, Subcommand};
 use client::admin::{Admin, Quota, QuotaEntity, QuotaName};
 use model::CollectByInsert;
@@ -29,7 +30,7 @@ pub struct Quotas {
 pub enum Command {
     /// List all quotas.
     List,
-    /// Set quotas, for example: tidemark quotas set --user alice producer_byte_rate=1048576
+    /// Set quotas, for example: tidemark quotas set --user alice producer_byte_rate=1MiB
     Set {
         #[command(flatten)]
         entity: Entity,
@@ -167,6 +168,9 @@ impl Entity {
 
 fn parse_limit(text: &str) -> Result<(String, f64), String> {
     let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
+    if key.ends_with("_byte_rate") && value.ends_with(|c: char| c.is_ascii_alphabetic()) {
+        return Ok((key.to_owned(), units::rate(value)? as f64));
+    }
     let value = value.parse().ok().filter(|value: &f64| value.is_finite() && *value > 0.0);
     Ok((key.to_owned(), value.ok_or("expected a number above 0")?))
 }

@@ -8,6 +8,7 @@ use client::admin::{AdminError, PerPartition, TopicPartition};
 use model::text::{escape, needs_escape};
 use serde_json::{Value, json};
 use std::fmt::{Display, Write as _};
+use std::io::IsTerminal;
 
 /// The maximum number of failures that a command prints. It counts the others.
 const FAILURES_SHOWN_MAX: usize = 10;
@@ -17,7 +18,7 @@ const COLUMN_WIDTH_MAX: usize = 64;
 /// The `--output` option.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct Output {
-    /// Print the result as text or as one JSON document.
+    /// Print the result as text or as one JSON document. `table` is the text for a terminal, also in a pipe.
     #[arg(id = "output", long = "output", value_name = "FORMAT", default_value = "text", global = true)]
     format: OutputFormat,
 }
@@ -26,6 +27,7 @@ pub struct Output {
 enum OutputFormat {
     Text,
     Json,
+    Table,
 }
 
 /// The result of a command.
@@ -56,6 +58,11 @@ impl Report {
 impl Output {
     pub fn is_json(self) -> bool {
         self.format == OutputFormat::Json
+    }
+
+    /// Whether a command that prints lines for scripts should print a table for a person instead.
+    pub fn wants_table(self) -> bool {
+        self.format == OutputFormat::Table || std::io::stdout().is_terminal()
     }
 
     /// Prints a report. Its failures go to standard error and make the command fail.

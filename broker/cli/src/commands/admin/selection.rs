@@ -1,6 +1,9 @@
-//! The argument that selects a topic or some of its partitions: `orders` or `orders:0,2,5-7`.
+//! The arguments that select topics or partitions: `orders`, `orders:0,2,5-7` or a regular expression.
 
-use client::admin::TopicSelection;
+use crate::exit::Exit;
+use client::admin::{Admin, TopicDescription, TopicSelection};
+use regex_lite::Regex;
+use runtime_tokio::TokioRuntime;
 
 /// The placeholder in help texts.
 pub const SELECTION: &str = "TOPIC[:PARTITIONS]";
@@ -29,6 +32,25 @@ fn parse_partitions(list: &str) -> Result<Vec<i32>, String> {
         partitions.extend(first..=last);
     }
     Ok(partitions)
+}
+
+/// Compiles regular expressions that must match a whole name.
+pub fn whole_names(patterns: &[String]) -> Result<Vec<Regex>, Exit> {
+    let whole_name = |pattern: &String| {
+        let compiled = Regex::new(pattern).and_then(|_| Regex::new(&format!("^(?:{pattern})$")));
+        compiled.map_err(|why| Exit::Usage(format!("{pattern} is not a regular expression: {why}")))
+    };
+    patterns.iter().map(whole_name).collect()
+}
+
+/// The topics that match one of the patterns, except the internal ones.
+pub async fn matching_topics(
+    admin: &mut Admin<TokioRuntime>,
+    patterns: &[Regex],
+) -> Result<Vec<TopicDescription>, Exit> {
+    let mut topics = admin.topics().await?;
+    topics.retain(|topic| !topic.internal && patterns.iter().any(|pattern| pattern.is_match(&topic.name)));
+    Ok(topics)
 }
 
 #[cfg(test)]

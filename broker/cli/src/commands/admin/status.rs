@@ -1,7 +1,7 @@
 //! `tidemark status`: a one-screen summary of a cluster. It counts healthy partitions and lists unhealthy
 //! ones.
 
-use super::report::{Output, count, format_size, json_document, waiting_for_brokers};
+use super::report::{Output, Table, count, format_size, json_document, waiting_for_brokers};
 use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap, Target};
 use crate::exit::Exit;
@@ -43,7 +43,7 @@ pub fn run(arguments: &Arguments, options: &Status) -> Result<(), Exit> {
     options.bootstrap.run(arguments, "tidemark-status", |rt, target| status(rt, target, options.output))
 }
 
-async fn status(rt: TokioRuntime, target: Target, output: Output) -> Result<(), Exit> {
+pub(super) async fn status(rt: TokioRuntime, target: Target, output: Output) -> Result<(), Exit> {
     let mut admin = target.connect(&rt).await?;
     let collect = async {
         let (status, lags, directories) = admin.status_with_lags().await?;
@@ -118,7 +118,7 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus) -> 
         line(format!("controllers that are offline or lagging: {}", list(behind)));
     }
     line(String::new());
-    line(format!("{:<8}{:<28}{:>8}{:>10}{:>12}", "broker", "address", "leads", "replicas", "stored"));
+    let mut table = Table::new(["BROKER", "ADDRESS", "LEADERS", "REPLICAS", "STORED"]);
     let partitions = || {
         topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition)))
     };
@@ -132,8 +132,9 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus) -> 
         let reported =
             directories.map(|all| all.iter().flat_map(|it| &it.replicas).map(|log| log.bytes).sum());
         let stored = bytes.or(reported).map_or("no response".to_owned(), format_size);
-        line(format!("{id:<8}{address:<28}{leads:>8}{replicas:>10}{stored:>12}"));
+        table.row([id, &address, &leads, &replicas, &stored]);
     }
+    table.render().lines().map(str::to_owned).for_each(&mut line);
     for (id, state, usable) in storage.disks() {
         match state {
             DiskState::Ok => {}
@@ -177,10 +178,7 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus) -> 
         CORRUPT_LOG_ADVICE.map(str::to_owned).into_iter().for_each(&mut line);
     }
     line(String::new());
-    line(match groups.len() {
-        0 => "no groups".to_owned(),
-        _ => format!("{:<36}{:<22}{:>8}{:>12}", "group", "state", "members", "lag"),
-    });
+    let mut table = Table::new(["GROUP", "STATE", "MEMBERS", "LAG"]);
     let mut groups: Vec<&GroupStatus> = groups.iter().collect();
     let total = |name: &str| lags.get(name).copied().unwrap_or(TotalLag::Unknown);
     // A lag that is unknown comes before a lag of 0.
@@ -193,10 +191,10 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus) -> 
             TotalLag::AtLeast(records) => format!(">={records}"),
             TotalLag::Exact(records) => records.to_string(),
         };
-        // Escaped before it is padded, so that the columns line up.
-        let name = escape(name);
-        line(format!("{name:<36}{state:<22}{members:>8}{lag:>12}"));
+        table.row([name, state, members, &lag]);
     }
+    let text = if groups.is_empty() { "no groups".to_owned() } else { table.render() };
+    text.lines().map(str::to_owned).for_each(&mut line);
     overflow_line(groups.len()).into_iter().for_each(&mut line);
     output
 }

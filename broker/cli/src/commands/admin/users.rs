@@ -1,7 +1,7 @@
 //! `tidemark users`: manages the users that log in with SCRAM. A password is never an argument, because other
 //! users of the machine can read those.
 
-use super::report::{Output, Report};
+use super::report::{Output, Report, Table};
 use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap, Target};
 use crate::exit::Exit;
@@ -80,7 +80,8 @@ pub fn run(arguments: &Arguments, options: &Users) -> Result<(), Exit> {
     bootstrap::reject_settings(arguments)?;
     let password = match &options.command {
         Some(Command::Create(credential) | Command::Update(credential)) => {
-            credential.password().map_err(Exit::Usage)?
+            supplied_password(credential.password_file.as_deref(), credential.password_stdin)
+                .map_err(Exit::Usage)?
         }
         _ => None,
     };
@@ -103,8 +104,12 @@ async fn users(
         |name: &str| Exit::Client(format!("user {name:?} does not exist: list users with `tidemark users`"));
     let (verb, credential, old) = match &options.command {
         None | Some(Command::List) => {
-            let (text, json) = (users.iter().map(describe).collect(), users.iter().map(to_json).collect());
-            return options.output.print(Report::new(text, json));
+            let text = if options.output.wants_table() {
+                table(&users)
+            } else {
+                users.iter().map(describe).collect()
+            };
+            return options.output.print(Report::new(text, users.iter().map(to_json).collect()));
         }
         Some(Command::Delete { user, if_exists }) => {
             let Some(old) = mechanisms(user) else {
@@ -171,6 +176,16 @@ async fn delete(
     Ok(())
 }
 
+fn table(users: &[ScramUser]) -> String {
+    let mut table = Table::new(["USER", "MECHANISM", "ITERATIONS"]);
+    for ScramUser { name, credentials } in users {
+        credentials
+            .iter()
+            .for_each(|(mechanism, iterations)| table.row([name, &mechanism.name(), iterations]));
+    }
+    table.render()
+}
+
 fn describe(ScramUser { name, credentials }: &ScramUser) -> String {
     let describe = |(mechanism, iterations): &(ScramMechanism, i32)| {
         format!("{} ({iterations} iterations)", mechanism.name())
@@ -188,23 +203,21 @@ pub fn generate_password(rt: &TokioRuntime) -> Secret {
     Secret::new(format!("{:016x}{:016x}", rt.draw(), rt.draw()))
 }
 
-impl Credential {
-    /// The password that the user has supplied, if any.
-    fn password(&self) -> Result<Option<Secret>, String> {
-        let (text, source) = match &self.password_file {
-            Some(path) => (settings::text(path), path.display().to_string()),
-            None if !self.password_stdin => return Ok(None),
-            None if std::io::stdin().is_terminal() => {
-                return Err(
-                    "--password-stdin needs a pipe or a file, because a terminal would show the password"
-                        .to_owned(),
-                );
-            }
-            None => (settings::text_of(std::io::stdin()), "standard input".to_owned()),
-        };
-        let password = text.and_then(|text| password_line(&text));
-        password.map(Some).map_err(|why| format!("cannot read the password in {source}: {why}"))
-    }
+/// The password of `--password-file` or `--password-stdin`, if one of them is given.
+pub fn supplied_password(file: Option<&Path>, from_stdin: bool) -> Result<Option<Secret>, String> {
+    let (text, source) = match file {
+        Some(path) => (settings::text(path), path.display().to_string()),
+        None if !from_stdin => return Ok(None),
+        None if std::io::stdin().is_terminal() => {
+            return Err(
+                "--password-stdin needs a pipe or a file, because a terminal would show the password"
+                    .to_owned(),
+            );
+        }
+        None => (settings::text_of(std::io::stdin()), "standard input".to_owned()),
+    };
+    let password = text.and_then(|text| password_line(&text));
+    password.map(Some).map_err(|why| format!("cannot read the password in {source}: {why}"))
 }
 
 /// Reads a file that holds one password.

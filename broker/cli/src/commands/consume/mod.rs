@@ -5,6 +5,7 @@ mod last;
 pub(crate) mod output;
 mod reader;
 
+use super::admin::selection::{matching_topics, whole_names};
 use super::bootstrap;
 use super::bootstrap::{Bootstrap, Target};
 use crate::arguments::Arguments;
@@ -20,7 +21,6 @@ use client::group::{MemberError, TopicPartition};
 use model::time::Duration;
 use output::{OutputOptions, Printer};
 use reader::Reader;
-use regex_lite::Regex;
 use runtime_tokio::TokioRuntime;
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
@@ -186,17 +186,10 @@ async fn topics(
     target: &Target,
     options: &Consume,
 ) -> Result<Vec<TopicDescription>, Exit> {
-    let whole_name = |pattern: &String| {
-        let compiled = Regex::new(pattern).and_then(|_| Regex::new(&format!("^(?:{pattern})$")));
-        compiled.map_err(|why| Exit::Usage(format!("{pattern} is not a regular expression: {why}")))
-    };
-    let patterns = options.topics.iter().filter(|_| options.regex).map(whole_name);
-    let patterns: Vec<Regex> = patterns.collect::<Result<_, _>>()?;
+    let patterns = whole_names(if options.regex { &options.topics } else { &[] })?;
     let (mut admin, mut topics) = (target.connect(rt).await?, Vec::new());
     if options.regex {
-        topics = admin.topics().await.map_err(|error| bootstrap::admin_error(&error))?;
-        topics
-            .retain(|topic| !topic.internal && patterns.iter().any(|pattern| pattern.is_match(&topic.name)));
+        topics = matching_topics(&mut admin, &patterns).await?;
     } else {
         for name in BTreeSet::from_iter(&options.topics) {
             let topic =

@@ -3,6 +3,8 @@
 //! The supervising process listens on a Unix socket in the cluster's directory, which only its user can open.
 //! A connection carries one request and one response, each a line of JSON.
 
+use crate::arguments::LOCAL_DATA;
+use crate::commands::admin::report::{Table, optional};
 use crate::commands::bootstrap;
 use crate::commands::consume::output::Output;
 use crate::exit::Exit;
@@ -26,6 +28,8 @@ const LINE_BYTES_MAX: u64 = 64 << 10;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time that a client waits for a node to start or stop.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The time that a client command waits for the addresses of the nodes. The cluster may be suspended.
+const ADDRESSES_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The subcommands of `tidemark local`.
 #[derive(Clone, Copy, Debug, Subcommand)]
@@ -36,6 +40,8 @@ pub enum Action {
         #[arg(long, value_enum, value_name = "FORMAT", default_value = "text")]
         output: Output,
     },
+    /// Add a node that is only a broker, and wait until it is ready. Later starts of the cluster include it.
+    Add,
     /// Kill a node with SIGKILL, as a crash would.
     Kill {
         /// The node's ID.
@@ -65,6 +71,8 @@ pub enum Request {
     Kill(u16),
     Stop(u16),
     Start(u16),
+    /// Adds a node with an ID above all others.
+    Add,
 }
 
 /// The states of all nodes, or the reason why the request failed.
@@ -96,6 +104,12 @@ pub fn run(data: &Path, action: Action) -> Result<(), Exit> {
     bootstrap::print(&match action {
         Action::Status { output: Output::Text } => table(&call(data, Request::Status)?),
         Action::Status { output: Output::Json } => json_line(&call(data, Request::Status)?),
+        Action::Add => {
+            let added = call(data, Request::Add)?.pop().map(|it| (it.node, it.address));
+            added
+                .map(|(node, address)| format!("node {node} is running and listens on {address}\n"))
+                .unwrap_or_default()
+        }
         Action::Kill { node } => {
             call(data, Request::Kill(node)).map(|_| format!("node {node} is killed\n"))?
         }
@@ -107,20 +121,26 @@ pub fn run(data: &Path, action: Action) -> Result<(), Exit> {
     })
 }
 
+/// The addresses of the nodes, if a cluster is running in the default directory.
+pub fn addresses() -> Vec<String> {
+    let response = exchange(Path::new(LOCAL_DATA), Request::Status, ADDRESSES_TIMEOUT);
+    response.into_iter().flatten().flatten().map(|node| node.address).collect()
+}
+
 fn table(nodes: &[NodeStatus]) -> String {
-    let row = |NodeStatus { node, state, pid, address }: &NodeStatus| {
-        format!("{node:<6}{state:<10}{:<9}{address}\n", pid.map_or("-".to_owned(), |pid| pid.to_string()))
-    };
-    format!("NODE  STATE     PID      ADDRESS\n{}", nodes.iter().map(row).collect::<String>())
+    let mut table = Table::new(["NODE", "STATE", "PID", "ADDRESS"]);
+    nodes.iter().for_each(|it| table.row([&it.node, &it.state, &optional(it.pid), &it.address]));
+    table.render()
+}
+
+fn exchange(data: &Path, request: Request, timeout: Duration) -> io::Result<Response> {
+    let mut stream = with_socket_path(data, |path| UnixStream::connect(path))?;
+    stream.write_all(json_line(&request).as_bytes())?;
+    read_line(&stream, timeout)
 }
 
 fn call(data: &Path, request: Request) -> Result<Vec<NodeStatus>, Exit> {
-    let exchange = || {
-        let mut stream = with_socket_path(data, |path| UnixStream::connect(path))?;
-        stream.write_all(json_line(&request).as_bytes())?;
-        read_line::<Response>(&stream, RESPONSE_TIMEOUT)
-    };
-    let response = exchange().unwrap_or_else(|error| {
+    let response = exchange(data, request, RESPONSE_TIMEOUT).unwrap_or_else(|error| {
         Err(match error.kind() {
             ErrorKind::NotFound | ErrorKind::ConnectionRefused => format!(
                 "no local cluster is ready in {}: start one with `tidemark local`, or pass its directory with \

@@ -6,18 +6,20 @@
 //! | controllers | SSL with client certificates | the nodes |
 //!
 //! The controllers use certificates because SCRAM credentials are in the metadata log, which a node with a
-//! replaced disk does not have yet. The key of the certificate authority is not stored.
+//! replaced disk does not have yet. The key of the certificate authority is not stored, so an added broker
+//! uses the certificate of node 1.
 
 use crate::commands::admin::users::{generate_password, read_password};
+use crate::private_file;
+use crate::settings::java_escape;
 use model::config::JAAS_FILE;
 use model::security::{ScramMechanism, Secret};
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
 use sasl::LoginModule;
 use sasl::scram::{self, ScramUser};
-use std::fs::{DirBuilder, File, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::fs::File;
+use std::io;
 use std::path::{Path, PathBuf};
 use tls::Authority;
 
@@ -70,7 +72,7 @@ impl SecurityFiles {
             ("listener.security.protocol.map", format!("{LISTENER}:SASL_SSL,CONTROLLER:SSL")),
             ("listener.name.controller.ssl.client.auth", "required".to_owned()),
             ("ssl.keystore.type", "PEM".to_owned()),
-            ("ssl.keystore.location", self.path(&keystore_file(id))),
+            ("ssl.keystore.location", self.path(&keystore_file(if id <= self.nodes { id } else { 1 }))),
             ("ssl.truststore.type", "PEM".to_owned()),
             ("ssl.truststore.location", self.path(AUTHORITY_FILE)),
             ("sasl.enabled.mechanisms", ScramMechanism::ALL.map(ScramMechanism::name).join(",")),
@@ -83,7 +85,7 @@ impl SecurityFiles {
 
     /// Writes the certificates and passwords of a new cluster. Returns the users to format it with.
     pub fn create(&self, rt: &TokioRuntime) -> io::Result<Vec<ScramUser>> {
-        DirBuilder::new().recursive(true).mode(0o700).create(&self.dir)?;
+        private_file::create_dir(&self.dir)?;
         let authority = Authority::generate("tidemark local", rt.wall_ms(), CERTIFICATE_DAYS)
             .map_err(io::Error::other)?;
         self.write(AUTHORITY_FILE, authority.certificate_pem())?;
@@ -139,13 +141,7 @@ impl SecurityFiles {
 
     /// Replaces a file with one that only its owner can read.
     fn write(&self, name: &str, text: &str) -> io::Result<()> {
-        let temporary = self.dir.join(format!("{name}.tmp"));
-        // The mode applies only to a new file. The file usually does not exist.
-        let _ = std::fs::remove_file(&temporary);
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temporary)?;
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        std::fs::rename(temporary, self.dir.join(name))
+        private_file::write(&self.dir.join(name), text)
     }
 }
 
@@ -163,15 +159,6 @@ fn scram_user(rt: &TokioRuntime, name: &str, password: &Secret, mechanism: Scram
 fn jaas_entry(user: &str, password: &Secret) -> String {
     let password = password.expose().replace('\\', "\\\\").replace('"', "\\\"");
     format!("{} required username=\"{user}\" password=\"{password}\";", LoginModule::Scram.class_name())
-}
-
-/// A value for a properties file, which Java reads as ISO 8859-1.
-fn java_escape(value: &str) -> String {
-    let escape = |unit: u16| match u8::try_from(unit) {
-        Ok(byte @ b' '..=b'~') if byte != b'\\' => char::from(byte).to_string(),
-        _ => format!("\\u{unit:04x}"),
-    };
-    value.encode_utf16().map(escape).collect()
 }
 
 fn shell_quote(path: String) -> String {

@@ -7,16 +7,18 @@
 //!
 //! A node that exits is started again only on request, so that the user can watch the cluster run without it.
 
-use super::NodePlan;
 use super::control::{Call, Listener, NodeStatus, Request};
+use super::layout::{Layout, NodePlan, check_free};
 use super::node::{Node, NodeEvent};
-use super::security::SecurityFiles;
-use crate::arguments::LOCAL_DATA;
+use crate::arguments::{LOCAL_DATA, NODES_MAX};
+use crate::console_url;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
 use crate::signals::Signals;
-use model::CollectByInsert;
+use model::{ClusterId, CollectByInsert};
+use runtime_tokio::TokioRuntime;
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use tokio::sync::mpsc;
@@ -38,7 +40,11 @@ struct Supervised {
 
 /// The nodes of a cluster.
 struct Supervisor {
-    data: PathBuf,
+    rt: TokioRuntime,
+    layout: Layout,
+    cluster: ClusterId,
+    /// The URL of the first node's console.
+    console: Option<String>,
     /// This program's path when it started. After a rebuild, the system reports the old file as deleted.
     program: PathBuf,
     nodes: BTreeMap<u16, Supervised>,
@@ -49,32 +55,32 @@ struct Supervisor {
     listener: Option<Listener>,
     was_ready: bool,
     stopping: bool,
-    security: Option<SecurityFiles>,
 }
 
 /// Starts the nodes, and supervises them until a signal stops them or all have failed.
-pub async fn run(data: &Path, plans: Vec<NodePlan>, security: Option<SecurityFiles>) -> Result<(), Exit> {
+pub async fn run(
+    rt: TokioRuntime,
+    layout: Layout,
+    cluster: ClusterId,
+    plans: Vec<NodePlan>,
+) -> Result<(), Exit> {
     let mut signals = Signals::listen();
     let ((events, mut event_receiver), (calls, mut call_receiver)) =
         (mpsc::channel(EVENTS_MAX), mpsc::channel(EVENTS_MAX));
-    let node = |plan: NodePlan| {
-        (
-            plan.id,
-            Supervised { plan, process: None, is_ready: false, is_exit_requested: false, failure: None },
-        )
-    };
     let mut supervisor = Supervisor {
-        data: data.to_owned(),
+        rt,
+        console: console_url(&layout.settings(&plans[0])?, (Ipv4Addr::LOCALHOST, plans[0].port).into()),
+        layout,
+        cluster,
         program: std::env::current_exe()
             .map_err(|why| Exit::Node(format!("cannot find this program: {why}")))?,
-        nodes: plans.into_iter().map(node).collect_by_insert(),
+        nodes: plans.into_iter().map(|plan| (plan.id, Supervised::new(plan))).collect_by_insert(),
         events,
         calls,
         pending: Vec::new(),
         listener: None,
         was_ready: false,
         stopping: false,
-        security,
     };
     if !Vec::from_iter(supervisor.nodes.keys().copied()).into_iter().all(|id| supervisor.start(id)) {
         supervisor.stop();
@@ -93,7 +99,7 @@ pub async fn run(data: &Path, plans: Vec<NodePlan>, security: Option<SecurityFil
                 NodeEvent::Ready => supervisor.on_ready(id),
                 NodeEvent::Exited(status) => supervisor.on_exit(id, status, is_aborted),
             },
-            Some(call) = call_receiver.recv() => supervisor.on_call(call),
+            Some(call) = call_receiver.recv() => supervisor.on_call(call).await,
         }
         supervisor.respond();
     }
@@ -142,8 +148,8 @@ impl Supervisor {
     fn on_cluster_ready(&mut self) {
         self.was_ready = true;
         let addresses = Vec::from_iter(self.nodes.values().map(Supervised::address)).join(",");
-        let usage = self.security.as_ref().map(|files| files.write_client_files(&addresses));
-        match Listener::start(&self.data, self.calls.clone()) {
+        let usage = self.layout.security.as_ref().map(|files| files.write_client_files(&addresses));
+        match Listener::start(&self.layout.data, self.calls.clone()) {
             Ok(listener) => self.listener = Some(listener),
             Err(error) => {
                 warn!("the subcommands of `tidemark local` will not work: no control socket: {error}")
@@ -151,6 +157,7 @@ impl Supervisor {
         }
         self.nodes.values().for_each(|node| info!("{}", node.description()));
         info!("{} nodes are ready: connect to {addresses}; Ctrl-C stops them", self.nodes.len());
+        self.console.iter().for_each(|url| info!("the console is at {url}"));
         match usage.transpose() {
             Ok(lines) => lines.iter().flatten().for_each(|line| eprintln_escaped!("{line}")),
             Err(error) => warn!("cannot write the admin's client properties: {error}"),
@@ -170,8 +177,9 @@ impl Supervisor {
         if self.stopping {
             warn!("{why}");
         } else if self.was_ready {
-            let is_default = self.data == Path::new(LOCAL_DATA);
-            let data = if is_default { String::new() } else { format!(" --data {}", self.data.display()) };
+            let is_default = self.layout.data == Path::new(LOCAL_DATA);
+            let data =
+                if is_default { String::new() } else { format!(" --data {}", self.layout.data.display()) };
             warn!("{why}: start it again with `tidemark local start {id}{data}`");
         } else {
             error!("{why} before the cluster was ready");
@@ -179,11 +187,33 @@ impl Supervisor {
         }
     }
 
-    fn on_call(&mut self, (request, respond): Call) {
-        match self.perform(request) {
-            Ok(()) => self.pending.push((request, respond)),
+    async fn on_call(&mut self, (request, respond): Call) {
+        let request = match request {
+            Request::Add => self.add().await.map(Request::Start).map_err(|exit| exit.to_string()),
+            other => Ok(other),
+        };
+        match request.and_then(|request| self.perform(request).map(|()| request)) {
+            Ok(request) => self.pending.push((request, respond)),
             Err(why) => drop(respond.send(Err(why))),
         }
+    }
+
+    /// Formats the directory of another broker, and returns its ID.
+    async fn add(&mut self) -> Result<u16, Exit> {
+        let id = self.nodes.keys().last().map_or(1, |last| last + 1);
+        if self.stopping {
+            return Err(Exit::Client("the cluster is stopping".to_owned()));
+        }
+        if id > NODES_MAX {
+            return Err(Exit::Client(format!("a local cluster has at most {NODES_MAX} nodes")));
+        }
+        let plan = self.layout.plan(id, &Vec::from_iter(self.nodes.values().map(|node| node.plan.port)))?;
+        // Check before the directory exists, because every later start would include the node.
+        check_free(plan.port).and_then(|()| self.layout.settings(&plan))?;
+        super::format(&self.rt, &self.layout, std::slice::from_ref(&plan), Some(self.cluster.clone()))
+            .await?;
+        self.nodes.insert(id, Supervised::new(plan));
+        Ok(id)
     }
 
     fn perform(&mut self, request: Request) -> Result<(), String> {
@@ -214,7 +244,7 @@ impl Supervisor {
     fn respond(&mut self) {
         for (request, respond) in std::mem::take(&mut self.pending) {
             let outcome = match request {
-                Request::Status => Some(Ok(())),
+                Request::Status | Request::Add => Some(Ok(())),
                 Request::Kill(id) | Request::Stop(id) => self.nodes[&id].process.is_none().then_some(Ok(())),
                 Request::Start(id) => match &self.nodes[&id] {
                     Supervised { process: None, failure, .. } => {
@@ -234,6 +264,10 @@ impl Supervisor {
 }
 
 impl Supervised {
+    fn new(plan: NodePlan) -> Supervised {
+        Supervised { plan, process: None, is_ready: false, is_exit_requested: false, failure: None }
+    }
+
     fn address(&self) -> String {
         format!("127.0.0.1:{}", self.plan.port)
     }

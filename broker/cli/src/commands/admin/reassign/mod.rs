@@ -9,6 +9,7 @@ use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap};
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
+use crate::units;
 use clap::{Args, Subcommand};
 use client::admin::{
     Admin, Assignment, PlanGoal, TopicPartition, TopicSelection, assignment_of, plan_reassignment,
@@ -59,7 +60,7 @@ pub enum Command {
     /// Set or change the throttle of the reassignments in progress.
     Throttle {
         /// Bytes per second for each broker, such as 50MB.
-        #[arg(value_parser = parse_rate)]
+        #[arg(value_parser = units::rate)]
         rate: u64,
     },
     /// Cancel reassignments and remove their throttle. The partitions return to their original replicas.
@@ -97,7 +98,7 @@ pub struct Start {
     /// The plan, or - for standard input.
     file: PathBuf,
     /// Limit the copying of each broker to this many bytes per second, such as 50MB.
-    #[arg(long, value_name = "RATE", value_parser = parse_rate)]
+    #[arg(long, value_name = "RATE", value_parser = units::rate)]
     throttle: Option<u64>,
     /// First write a plan that restores the current replicas to this file, which must not exist.
     #[arg(long, value_name = "FILE")]
@@ -320,28 +321,3 @@ pub fn topics_of<'a>(partitions: impl IntoIterator<Item = &'a TopicPartition>) -
 pub fn assignment_json(assignment: &Assignment) -> Value {
     assignment.iter().map(|(at, replicas)| partition_json(at, json!({"replicas": replicas}))).collect()
 }
-
-/// Parses bytes per second, with an optional decimal or binary unit.
-fn parse_rate(text: &str) -> Result<u64, String> {
-    let text = text.trim().to_ascii_lowercase();
-    let text = text.strip_suffix("/s").unwrap_or(&text);
-    let (number, unit) = text.split_at(text.find(|c: char| c.is_ascii_alphabetic()).unwrap_or(text.len()));
-    let factor = match unit {
-        "" | "b" => Some(1.0),
-        "k" | "kb" => Some(1e3),
-        "m" | "mb" => Some(1e6),
-        "g" | "gb" => Some(1e9),
-        "kib" => Some(f64::from(1 << 10)),
-        "mib" => Some(f64::from(1 << 20)),
-        "gib" => Some(f64::from(1 << 30)),
-        _ => None,
-    };
-    let rate = number.trim().parse::<f64>().ok().zip(factor).map(|(number, factor)| number * factor);
-    let rate = rate.filter(|rate| (1.0..1e18).contains(rate));
-    rate.map(|rate| rate.round() as u64)
-        .ok_or("expected bytes per second, such as 50000000, 50MB or 48MiB".to_owned())
-}
-
-#[cfg(test)]
-#[path = "mod_test.rs"]
-mod tests;

@@ -1,20 +1,21 @@
-//! `tidemark topics`: the operations of kafka-topics. `partitions` has those on offsets and records.
+//! `tidemark topics`: the operations of kafka-topics. `batch` creates and deletes topics, and `partitions`
+//! has the operations on offsets and records.
 
+mod batch;
 mod partitions;
 
-use super::configs;
-use super::report::{Output, Report, comma_list, waiting_for_brokers};
+use super::report::{Output, Report, Table, comma_list, count, optional, waiting_for_brokers};
 use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap, Target};
 use crate::exit::Exit;
+use batch::{Create, Delete};
 use clap::{Args, Subcommand, value_parser};
-use client::admin::{Admin, ConfigResource, NewTopic, TopicDescription};
+use client::admin::{Admin, TopicDescription};
 use model::CollectByInsert;
 use model::text::escape;
 use partitions::{DeleteRecords, Offsets};
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 
 /// Options of `tidemark topics`.
 #[derive(Debug, Args)]
@@ -33,26 +34,16 @@ pub struct Topics {
 /// The subcommands of `tidemark topics`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// List the names of all topics.
+    /// List the topics: with their partitions and replicas on a terminal, and only their names in a pipe.
+    #[command(alias = "ls")]
     List,
-    /// Create a topic. Use --config KEY=VALUE to override topic configs.
-    Create {
-        /// The topic to create.
-        topic: String,
-        /// Number of partitions. Defaults to the cluster's num.partitions.
-        #[arg(short, long, value_name = "N")]
-        partitions: Option<i32>,
-        /// Number of replicas of each partition. Defaults to the cluster's default.replication.factor.
-        #[arg(short, long, value_name = "N")]
-        replication_factor: Option<i16>,
-        /// Succeed if the topic already exists.
-        #[arg(long)]
-        if_not_exists: bool,
-    },
-    /// Show the leader, replicas and ISR of each partition.
+    /// Create topics. Use --config KEY=VALUE to override topic configs.
+    Create(Create),
+    /// Show the leader, replicas and ISR of each partition. A pipe gets the format of kafka-topics.
     Describe {
-        /// The topic to describe. Defaults to all topics.
-        topic: Option<String>,
+        /// The topics to describe. Defaults to all topics.
+        #[arg(value_name = "TOPIC")]
+        topics: Vec<String>,
     },
     /// Add partitions to a topic. This changes the partition of most keys, and cannot be undone.
     AddPartitions {
@@ -66,19 +57,13 @@ pub enum Command {
     Offsets(Offsets),
     /// Preview the deletion of a topic's oldest records, or delete them with --execute.
     DeleteRecords(DeleteRecords),
-    /// Delete a topic.
-    Delete {
-        /// The topic to delete.
-        topic: String,
-        /// Succeed if the topic does not exist.
-        #[arg(long)]
-        if_exists: bool,
-    },
+    /// Delete topics, by their names or by regular expressions.
+    Delete(Delete),
 }
 
 /// Runs the subcommand.
 pub fn run(arguments: &Arguments, options: &Topics) -> Result<(), Exit> {
-    if !matches!(options.command, Some(Command::Create { .. })) {
+    if !matches!(options.command, Some(Command::Create(_))) {
         bootstrap::reject_settings(arguments)?;
     }
     options.bootstrap.run(arguments, "tidemark-topics", |rt, target| topics(rt, target, arguments, options))
@@ -93,24 +78,16 @@ async fn topics(
     let admin = &mut target.connect(&rt).await?;
     let command = options.command.as_ref().unwrap_or(&Command::List);
     let waiting = match command {
-        Command::Create { .. } | Command::AddPartitions { .. } | Command::Delete { .. } => {
+        Command::Create(_) | Command::AddPartitions { .. } | Command::Delete(_) => {
             bootstrap::waiting_for_controller
         }
         _ => waiting_for_brokers,
     };
     let running = async {
         match command {
-            Command::List => Ok(list(&admin.topics().await?)),
-            Command::Create { topic, partitions, replication_factor, if_not_exists } => {
-                let new = NewTopic {
-                    name: topic.clone(),
-                    partitions: *partitions,
-                    replication_factor: *replication_factor,
-                    configs: arguments.set.clone(),
-                };
-                create(admin, &new, *if_not_exists).await
-            }
-            Command::Describe { topic } => describe(admin, topic.as_deref()).await,
+            Command::List => Ok(list(&admin.topics().await?, options.output)),
+            Command::Create(create) => batch::create(admin, create, &arguments.set).await,
+            Command::Describe { topics } => describe(admin, topics, options.output).await,
             Command::AddPartitions { topic, total } => {
                 admin
                     .add_partitions(topic, *total)
@@ -121,68 +98,47 @@ async fn topics(
             }
             Command::Offsets(offsets) => partitions::offsets(admin, offsets).await,
             Command::DeleteRecords(records) => partitions::delete_records(admin, records).await,
-            Command::Delete { topic, if_exists } => delete(admin, topic, *if_exists).await,
+            Command::Delete(delete) => batch::delete(admin, delete).await,
         }
     };
     options.output.print(bootstrap::with_progress(&rt, waiting, running).await?)
 }
 
-fn list(topics: &[TopicDescription]) -> Report {
+fn list(topics: &[TopicDescription], output: Output) -> Report {
     let objects = topics.iter().map(|topic| {
         json!({
             "topic": topic.name, "internal": topic.internal, "partitions": topic.partitions.len(),
             "replication_factor": replication_factor(topic),
         })
     });
-    Report::lines(topics.iter().map(|topic| &topic.name), objects.collect())
-}
-
-async fn create(
-    admin: &mut Admin<TokioRuntime>,
-    new: &NewTopic,
-    if_not_exists: bool,
-) -> Result<Report, Exit> {
-    let (name, resource) = (&new.name, ConfigResource::Topic(new.name.clone()));
-    let keys: Vec<&str> = new.configs.iter().map(|(key, _)| key.as_str()).collect();
-    match admin.create_topic(new).await {
-        Ok(()) => {
-            configs::warn_of_ignored(&resource, &keys);
-            Ok(Report::lines([format!("created topic {name}")], json!({"topic": name, "created": true})))
-        }
-        Err(error) if if_not_exists && error.is_existing_topic() => {
-            Ok(Report::new(String::new(), json!({"topic": name, "created": false})))
-        }
-        Err(error) => Err(configs::with_suggestion(bootstrap::topic_error(name, &error), &resource, &keys)),
+    if !output.wants_table() {
+        return Report::lines(topics.iter().map(|topic| &topic.name), objects.collect());
     }
+    let mut table = Table::new(["TOPIC", "PARTITIONS", "REPLICAS"]);
+    topics
+        .iter()
+        .for_each(|topic| table.row([&topic.name, &topic.partitions.len(), &replication_factor(topic)]));
+    Report::new(table.render(), objects.collect())
 }
 
-async fn delete(admin: &mut Admin<TokioRuntime>, name: &str, if_exists: bool) -> Result<Report, Exit> {
-    match admin.delete_topic(name).await {
-        Ok(()) => {
-            Ok(Report::lines([format!("deleted topic {name}")], json!({"topic": name, "deleted": true})))
-        }
-        Err(error) if if_exists && error.is_unknown_topic() => {
-            Ok(Report::new(String::new(), json!({"topic": name, "deleted": false})))
-        }
-        Err(error) => Err(bootstrap::topic_error(name, &error)),
+async fn describe(admin: &mut Admin<TokioRuntime>, names: &[String], output: Output) -> Result<Report, Exit> {
+    let mut topics = if names.is_empty() { admin.topics().await? } else { Vec::new() };
+    for name in names {
+        topics.push(admin.topic(name).await.map_err(|error| bootstrap::topic_error(name, &error))?);
     }
-}
-
-async fn describe(admin: &mut Admin<TokioRuntime>, name: Option<&str>) -> Result<Report, Exit> {
-    let topics = match name {
-        Some(name) => vec![admin.topic(name).await.map_err(|error| bootstrap::topic_error(name, &error))?],
-        None => admin.topics().await?,
-    };
     let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
     let mut overrides = admin.topic_overrides(&names).await?;
-    let (mut text, mut objects) = (String::new(), Vec::new());
+    let (format, separator): (fn(&_, &_) -> String, _) =
+        if output.wants_table() { (as_table, "\n") } else { (as_kafka_topics, "") };
+    let (mut texts, mut objects) = (Vec::new(), Vec::new());
     for topic in &topics {
         let configs = match overrides.remove(&topic.name) {
             Some(configs) => configs,
             // The request for this topic alone returns the reason.
             None => admin.topic_configs(&topic.name).await?.into_iter().collect_by_insert(),
         };
-        text += &describe_topic(topic, &configs);
+        let pairs: Vec<String> = configs.iter().map(|(key, value)| format!("{key}={value}")).collect();
+        texts.push(format(topic, pairs.as_slice()));
         let partitions = topic.partitions.iter().map(|at| {
             json!({
                 "partition": at.index, "leader": at.leader, "leader_epoch": at.leader_epoch,
@@ -194,13 +150,25 @@ async fn describe(admin: &mut Admin<TokioRuntime>, name: Option<&str>) -> Result
             "replication_factor": replication_factor(topic), "partitions": partitions.collect::<Value>(),
         }));
     }
-    Ok(Report::new(text, objects.into()))
+    Ok(Report::new(texts.join(separator), objects.into()))
+}
+
+/// Formats a topic as the other commands format their results. `configs` are `KEY=VALUE`.
+fn as_table(topic: &TopicDescription, configs: &[String]) -> String {
+    let (partitions, replicas) = (count(topic.partitions.len(), "partition"), replication_factor(topic));
+    let mut lines =
+        vec![format!("topic {}: {partitions}, replication factor {replicas}, id {}", topic.name, topic.id)];
+    lines.extend(configs.iter().map(|config| format!("  {config}")));
+    let mut table = Table::new(["PARTITION", "LEADER", "REPLICAS", "ISR"]);
+    for at in &topic.partitions {
+        table.row([&at.index, &optional(at.leader), &comma_list(&at.replicas), &comma_list(&at.in_sync)]);
+    }
+    format!("{}\n{}", Report::lines(lines, Value::Null).text, table.render())
 }
 
 /// Formats a topic as `kafka-topics --describe` does.
-fn describe_topic(topic: &TopicDescription, configs: &BTreeMap<String, String>) -> String {
+fn as_kafka_topics(topic: &TopicDescription, configs: &[String]) -> String {
     let TopicDescription { name, id, partitions, .. } = topic;
-    let configs: Vec<String> = configs.iter().map(|(key, value)| format!("{key}={value}")).collect();
     let (name, configs) = (escape(name), escape(&configs.join(",")).into_owned());
     let replicas = replication_factor(topic);
     let mut output = format!(

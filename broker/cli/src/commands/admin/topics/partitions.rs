@@ -3,6 +3,7 @@
 use crate::commands::admin::report::{Report, Table, optional, partition_json, split_failures};
 use crate::commands::admin::selection::{SELECTION, parse_selection};
 use crate::exit::Exit;
+use crate::output::eprintln_escaped;
 use crate::times;
 use clap::{Args, value_parser};
 use client::admin::{Admin, OffsetRange, OffsetSpec, TopicPartition, TopicSelection};
@@ -103,6 +104,7 @@ pub async fn delete_records(
     options: &DeleteRecords,
 ) -> Result<Report, Exit> {
     let partitions = admin.selected_partitions(std::slice::from_ref(&options.topic)).await?;
+    let is_policy_known = check_cleanup_policy(admin, &options.topic.topic).await?;
     let (ranges, failures) = split_failures(admin.offset_ranges(&partitions).await?);
     fail_before_deleting(failures)?;
     let ranges: BTreeMap<TopicPartition, OffsetRange> = ranges.into_iter().collect_by_insert();
@@ -112,6 +114,12 @@ pub async fn delete_records(
         let deleted;
         (deleted, failures) = split_failures(admin.delete_records(&starts).await?);
         starts = deleted.into_iter().collect_by_insert();
+    }
+
+    if !is_policy_known && (!options.execute || !failures.is_empty()) {
+        eprintln_escaped!(
+            "cannot read the topic's cleanup.policy: the broker rejects the deletion if it is compact"
+        );
     }
 
     let mut table = Table::new(["TOPIC", "PARTITION", "START", "NEW-START", "END"]);
@@ -129,6 +137,24 @@ pub async fn delete_records(
     };
     let json = json!({"executed": options.execute, "partitions": objects});
     Ok(Report::new(format!("{}\n{outcome}\n", table.render()), json).with_failures(failures))
+}
+
+/// Fails if the topic is only compacted, because the broker then rejects DeleteRecords. Returns false if the
+/// policy is unknown: a user may have the ACL to delete records, and not the one to describe configs.
+async fn check_cleanup_policy(admin: &mut Admin<TokioRuntime>, topic: &str) -> Result<bool, Exit> {
+    let policy = match admin.topic_config(topic, "cleanup.policy").await {
+        Err(error) if error.is_denied() => None,
+        policy => policy?,
+    };
+    let has = |word| policy.iter().flat_map(|it| it.split(',')).any(|it| it.trim() == word);
+    if has("compact") && !has("delete") {
+        return Err(Exit::Client(format!(
+            "topic {topic} has cleanup.policy=compact, which forbids deleting records by offset; to allow it, \
+             run `tidemark configs append --topic {topic} cleanup.policy=delete`, after which retention.ms and \
+             retention.bytes also delete records"
+        )));
+    }
+    Ok(policy.is_some())
 }
 
 /// The log start offset that each partition gets. It is never beyond the end in `ranges`, so that records

@@ -1,6 +1,7 @@
 //! Tests how per-node settings combine with the settings common to all nodes.
 
 use super::*;
+use model::BrokerId;
 
 /// The single-broker settings from Kafka's default server.properties.
 const SINGLE_BROKER_SETTINGS: [(&str, &str); 5] = [
@@ -23,15 +24,12 @@ fn nodes(count: u16, set: &[(&str, &str)], file: &[(&str, &str)]) -> Vec<BrokerS
         settings_from_env: false,
         set: pairs(set),
         supervised: false,
+        properties: Vec::new(),
     };
     let options =
         Local { action: None, nodes: count, port: 9092, data: PathBuf::from("data"), secure: false };
-    let ports = ports(&options).expect("enough ports");
-    let common = common(&arguments, count, &pairs(file));
-    let node = |id| {
-        let planned = NodePlan::new(&arguments, &options, &common, &ports, None, id);
-        planned.read(&arguments).expect("the settings are valid")
-    };
+    let layout = Layout::new(&arguments, &options, &pairs(file), None).expect("enough ports");
+    let node = |id| layout.settings(&layout.plan(id, &[]).unwrap()).expect("the settings are valid");
     (1..=count).map(node).collect()
 }
 
@@ -64,7 +62,7 @@ fn secret_settings_are_not_on_the_command_line_of_a_node() {
         "tidemark local --set ssl.key.password=hunter2 --set listener.name.a.plain.sasl.jaas.config=hunter2";
     let arguments = Arguments::from_words(typed.split(' ')).unwrap();
     let Some(crate::arguments::Command::Local(options)) = &arguments.command else { panic!("{arguments:?}") };
-    let planned = NodePlan::new(&arguments, options, &arguments.set, &ports(options).unwrap(), None, 1);
+    let planned = Layout::new(&arguments, options, &[], None).unwrap().plan(1, &[]).unwrap();
     assert!(!planned.arguments.concat().contains("hunter2"), "{:?}", planned.arguments);
     assert_eq!(planned.secrets.len(), 2);
 }
@@ -77,4 +75,16 @@ fn each_node_advertises_its_own_listener() {
         assert_eq!(advertised, [format!("PLAINTEXT://127.0.0.1:{}", 9091 + id)]);
         assert!(settings.quorum_bootstrap_servers.is_empty(), "the voters are known");
     }
+}
+
+#[test]
+fn added_node_is_only_a_broker_and_follows_the_controller_ports() {
+    let arguments = Arguments::from_words(["tidemark", "local"]).unwrap();
+    let Some(crate::arguments::Command::Local(options)) = &arguments.command else { panic!("{arguments:?}") };
+    let layout = Layout::new(&arguments, options, &[], None).unwrap();
+    let planned = layout.plan(4, &[]).unwrap();
+    let settings = layout.settings(&planned).unwrap();
+    assert_eq!((layout.ports.last(), planned.port), (Some(&9097), 9098));
+    assert!(!settings.roles.controller && settings.quorum_voters.len() == 3);
+    assert_eq!(planned.dir, Path::new("tidemark-cluster/broker-4"));
 }
