@@ -79,7 +79,7 @@ def requests_are_timed_and_what_is_used_is_told(bootstrap):
 @check
 def health_has_pages_of_its_own(bootstrap):
     paths = ["/health", "/ready", "/metrics?x=1", "/", "/etc/passwd", "/" + "x" * 20_000]
-    equal([get(bootstrap, path)[0] for path in paths], [200, 200, 200, 404, 404, 431], "answers")
+    equal([get(bootstrap, path)[0] for path in paths], [200, 200, 200, 200, 404, 431], "answers")
 
 
 if __name__ == "__main__":

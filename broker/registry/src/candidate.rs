@@ -67,7 +67,9 @@ impl Candidate {
     fn is_equivalent_to(&self, stored: &Schema) -> bool {
         match stored.format() {
             Format::Avro | Format::Json => stored.normalized() == self.parsed.normalized(),
-            Format::Protobuf => stored.canonical() == self.content.text,
+            Format::Protobuf => {
+                stored.canonical() == self.content.text || self.parsed.is_descriptor_of(stored)
+            }
         }
     }
 }

@@ -12,8 +12,8 @@ use crate::{Error, Registry, Response, SchemaInfo, SchemaInput, Step, SubjectVer
 
 /// An authorized request, with its subjects resolved.
 pub(crate) enum Task {
-    /// Replaces the text in `info`, which shows the version `at`, with its Protobuf descriptor.
-    Serialize { at: SubjectVersion, info: Box<SchemaInfo> },
+    /// Replaces the text in `info`, which shows the version `at`, with the format of `view`.
+    Format { at: SubjectVersion, info: Box<SchemaInfo>, view: View },
     /// Searches `subject`, and then the subjects of its name in other contexts.
     Lookup {
         subject: String,
@@ -66,7 +66,7 @@ struct NewVersion {
     content: Content,
     dependencies: Vec<SubjectVersion>,
     /// The text for the response, if it is not the stored one.
-    serialized: Option<String>,
+    formatted: Option<String>,
 }
 
 impl Check {
@@ -121,14 +121,14 @@ impl Registry {
     }
 
     fn add(&mut self, new: NewVersion, now_ms: i64) -> Step {
-        let NewVersion { at, imported_id, content, serialized, .. } = new;
+        let NewVersion { at, imported_id, content, formatted, .. } = new;
         let records = self.add_version(&at.subject, at.version, imported_id, content);
         let mut step = self.step(records.map(|records| Decision::Done(records, Response::Empty)), now_ms);
         if let Step::Done(outcome) = &mut step
             && let Ok(response) = &mut outcome.response
         {
             let mut info = as_registered(self.at(&at.subject, at.version).expect("its record was replayed"));
-            info.schema = serialized.unwrap_or(info.schema);
+            info.schema = formatted.unwrap_or(info.schema);
             *response = Response::Schema(Box::new(info));
         }
         step
@@ -159,12 +159,11 @@ impl Registry {
 
     fn run(&self, task: &Task) -> Result<Verdict, Error> {
         match task {
-            Task::Serialize { at, info } => {
+            Task::Format { at, info, view } => {
                 let found = self.at(&at.subject, at.version);
                 let found = found
                     .filter(|found| found.entry.id == info.id && found.entry.content.text == info.schema);
-                let view = View { format: Some("serialized".to_owned()), qualified_references: false };
-                self.show(found.ok_or(Error::SchemaNotFound(None))?, (**info).clone(), &view)
+                self.show(found.ok_or(Error::SchemaNotFound(None))?, (**info).clone(), view)
             }
             Task::Lookup { subject, others, input, normalize, deleted, view } => {
                 let in_others = || {
@@ -188,10 +187,13 @@ impl Registry {
                     Registration::New(version, candidate) => Ok(Verdict::Adds(Box::new(NewVersion {
                         at: SubjectVersion { subject: subject.clone(), version },
                         imported_id: input.imported_id(),
-                        serialized: view
-                            .serializes(&candidate.content)?
-                            .then(|| candidate.parsed.serialized())
-                            .flatten(),
+                        formatted: if view.inlines_references(&candidate.content) {
+                            Some(self.inline_references(subject, &candidate.content)?)
+                        } else {
+                            view.serializes(&candidate.content)
+                                .then(|| candidate.parsed.serialized())
+                                .flatten()
+                        },
                         content: candidate.content,
                         dependencies: candidate.dependencies,
                     }))),
@@ -209,7 +211,9 @@ impl Registry {
     }
 
     fn show(&self, found: Found, mut info: SchemaInfo, view: &View) -> Result<Verdict, Error> {
-        if view.serializes(&found.entry.content)? {
+        if view.inlines_references(&found.entry.content) {
+            info.schema = self.inline_references(found.subject, &found.entry.content)?;
+        } else if view.serializes(&found.entry.content) {
             info.schema = self.parse_version(found).0?.serialized().unwrap_or(info.schema);
         }
         let at = SubjectVersion { subject: found.subject.to_owned(), version: found.version };

@@ -6,7 +6,7 @@ use crate::limits::MAX_COMPARED_BYTES;
 use crate::references::Strictness;
 use crate::state::Found;
 use crate::{Config, Error, Level, Registry, SchemaInput, Version};
-use schema::{Schema, incompatibilities};
+use schema::{Schema, incompatibilities, lenient_incompatibilities};
 use std::collections::BTreeSet;
 
 /// The property of the metadata that lists the field names that no version may use.
@@ -64,7 +64,7 @@ impl Registry {
                         format!("The versions to compare exceed the limit of {MAX_COMPARED_BYTES} bytes");
                     vec![message("CHECK_LIMIT_EXCEEDED", &text)]
                 }
-                Ok(old) => compare(&candidate.parsed, &old, level),
+                Ok(old) => compare(&candidate.parsed, &old, level, config.is_lenient()),
                 Err(error) => vec![message("OLD_SCHEMA_INVALID", &error.to_string())],
             };
             if !reasons.is_empty() {
@@ -82,14 +82,15 @@ impl Registry {
     }
 }
 
-fn compare(new: &Schema, old: &Schema, level: Level) -> Vec<String> {
+fn compare(new: &Schema, old: &Schema, level: Level, is_lenient: bool) -> Vec<String> {
     if new.format() != old.format() {
         return vec!["Incompatible because of different schema type".to_owned()];
     }
+    let check = if is_lenient { lenient_incompatibilities } else { incompatibilities };
     let directions = [(level.is_forward(), old, new, "old"), (level.is_backward(), new, old, "new")];
     let mut messages = Vec::new();
     for (_, reader, writer, name) in directions.into_iter().filter(|direction| direction.0) {
-        messages.extend(incompatibilities(reader, writer).into_iter().map(|found| {
+        messages.extend(check(reader, writer).into_iter().map(|found| {
             let path = if found.path.is_empty() { "/" } else { &found.path };
             message(found.rule, &format!("{} (at {path}; the {name} schema is the reader)", found.message))
         }));

@@ -76,3 +76,46 @@ fn earlier_version_that_cannot_be_parsed_rejects() {
     f.configure("s", json!({"compatibility": "NONE"}));
     assert_eq!(f.register("s", record("a")), Ok((2, 2)));
 }
+
+#[test]
+fn lenient_policy_accepts_an_optional_property_in_an_open_object() {
+    let mut f = Fixture::default();
+    let object =
+        |properties| json!({"schemaType": "JSON", "schema": json!({"properties": properties}).to_string()});
+    f.register("s", object(json!({}))).unwrap();
+    assert_eq!(f.register("s", object(json!({"a": {"type": "string"}}))), Err(409));
+    f.configure("s", json!({"compatibilityPolicy": "lenient"}));
+    assert_eq!(f.register("s", object(json!({"a": {"type": "string"}}))), Ok((2, 2)));
+    assert_eq!(f.register("s", object(json!({"a": {"type": "integer"}}))), Err(409));
+}
+
+#[test]
+fn invalid_schema_of_another_registry_is_imported_found_and_evolved() {
+    let avro = |field| format!(r#"{{"type":"record","name":"R","fields":[{{{field},"type":"int"}}]}}"#);
+    let proto = |rest| format!("syntax = 'proto3'; message M {{ int32 n = 1 [(x) = 1]; {rest} }}");
+    for (schema_type, old, new) in [
+        ("AVRO", avro(r#""name":"a-b""#), avro(r#""name":"a_b","aliases":["a-b"]"#)),
+        ("PROTOBUF", proto("reserved 1;"), proto("int32 more = 2;")),
+        ("JSON", r#"{"type":"string","required":true}"#.to_owned(), r#"{"type":"string"}"#.to_owned()),
+    ] {
+        let body = |text: &str| json!({"schemaType": schema_type, "schema": text});
+        let (mut adopted, mut imported) = (Fixture::default(), Fixture::default());
+        assert_eq!(imported.register("s", body(&old)), Err(42201));
+        let value = with(body(&old), json!({"id": 7, "version": 1}));
+        adopted
+            .adopt(r#"{"keytype":"SCHEMA","subject":"s","version":1,"magic":1}"#, &value.to_string())
+            .unwrap();
+        imported.set_mode("s", Mode::Import, false).unwrap();
+        assert_eq!(imported.register("s", value), Ok((7, 1)));
+        imported.set_mode("s", Mode::ReadWrite, false).unwrap();
+        for mut f in [adopted, imported] {
+            let view = View { format: Some("serialized".to_owned()), qualified_references: false };
+            let request = Request::SchemaById { id: 7, subject: None, view, fetch_max_id: false };
+            for text in [&old, &f.schema(request).unwrap().schema] {
+                assert_eq!(f.look_up("s", body(text)).map(|info| info.id), Ok(7), "{text}");
+                assert_eq!(f.register("s", body(text)), Ok((7, 1)));
+            }
+            assert_eq!(f.register("s", body(&new)), Ok((8, 2)), "{new}");
+        }
+    }
+}

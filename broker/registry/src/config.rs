@@ -100,7 +100,7 @@ pub struct Config {
     /// Whether a new version must respect the field names in the property `confluent:reserved`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub validate_fields: Option<bool>,
-    /// If false, a new version may have an invalid Avro default, or reference a soft-deleted version.
+    /// If false, a new version is checked only as a stored one, and may reference a soft-deleted version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub validate_new_schemas: Option<bool>,
     /// Stored and returned only.
@@ -109,7 +109,7 @@ pub struct Config {
     /// The compatibility level.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compatibility_level: Option<Level>,
-    /// Stored and returned only. Every check is `STRICT`.
+    /// `LENIENT` relaxes the rules for JSON Schema. Any other value means `STRICT`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compatibility_policy: Option<String>,
     /// A property of the metadata. A check compares only versions that have the same value for it.
@@ -130,6 +130,10 @@ pub struct Config {
 }
 
 impl Config {
+    pub(crate) fn is_lenient(&self) -> bool {
+        self.compatibility_policy.as_ref().is_some_and(|policy| policy.eq_ignore_ascii_case("LENIENT"))
+    }
+
     pub(crate) fn has_defaults_or_overrides(&self) -> bool {
         self.default_metadata.is_some()
             || self.override_metadata.is_some()

@@ -92,7 +92,12 @@ impl Registry {
             }
             Request::SchemaByGuid { guid, view } => {
                 let found = self.by_guid(&guid, authorize)?;
-                view.present(found, SchemaInfo { subject: None, version: None, ..found.info() })?
+                self.present(
+                    &view,
+                    found,
+                    SchemaInfo { subject: None, version: None, ..found.info() },
+                    authorize,
+                )?
             }
             Request::IdsOfGuid { guid } => Response::ContextIds(self.ids_of_guid(&guid, authorize)).into(),
             Request::SubjectsOfId { id, subject, deleted, page } => {
@@ -117,11 +122,11 @@ impl Registry {
             }
             Request::SchemaByVersion { subject, version, deleted, view } => {
                 let found = self.by_version(&open(&subject, Action::Read)?, version, deleted, authorize)?;
-                view.present(found, found.info())?
+                self.present(&view, found, found.info(), authorize)?
             }
             Request::SchemaByMetadata { subject, properties, deleted, view } => {
                 let found = self.by_metadata(&open(&subject, Action::Read)?, &properties, deleted)?;
-                view.present(found, found.info())?
+                self.present(&view, found, found.info(), authorize)?
             }
             Request::ReferencedBy { subject, version, deleted, page } => {
                 let found = self.by_version(&open(&subject, Action::Read)?, version, true, authorize)?;

@@ -14,33 +14,53 @@ use crate::{
 use std::collections::BTreeSet;
 
 impl View {
-    /// Whether the response has the schema as a Protobuf descriptor. Confluent's registry ignores a format
-    /// that it does not know for the schema type.
-    pub(crate) fn serializes(&self, content: &Content) -> Result<bool, Error> {
-        let is = |name: &str| self.format.as_ref().is_some_and(|format| format.eq_ignore_ascii_case(name));
-        if is("resolved") && content.schema_type == AVRO && !content.references.is_empty() {
-            return Err(Error::InvalidSchema("The format 'resolved' is not supported".to_owned()));
-        }
-        Ok(is("serialized") && content.schema_type == "PROTOBUF")
+    fn has_format(&self, name: &str) -> bool {
+        self.format.as_ref().is_some_and(|format| format.eq_ignore_ascii_case(name))
     }
 
+    /// Whether the response has the schema as a Protobuf descriptor. Confluent's registry ignores a format
+    /// that it does not know for the schema type.
+    pub(crate) fn serializes(&self, content: &Content) -> bool {
+        self.has_format("serialized") && content.schema_type == "PROTOBUF"
+    }
+
+    /// Whether the response may have the contents of referenced schemas. It then needs the right to read
+    /// them, so a cache must not serve it to another client.
+    #[doc(hidden)]
+    pub fn may_inline_references(&self) -> bool {
+        self.has_format("resolved")
+    }
+
+    pub(crate) fn inlines_references(&self, content: &Content) -> bool {
+        self.may_inline_references() && content.schema_type == AVRO && !content.references.is_empty()
+    }
+}
+
+impl Registry {
     /// Responds with `info`, which shows `found`.
-    pub(crate) fn present(&self, found: Found, mut info: SchemaInfo) -> Result<Decision, Error> {
-        if self.qualified_references {
+    pub(crate) fn present(
+        &self,
+        view: &View,
+        found: Found,
+        mut info: SchemaInfo,
+        authorize: Authorize,
+    ) -> Result<Decision, Error> {
+        if view.qualified_references {
             for reference in &mut info.references {
                 reference.subject = subject::relative_to(found.subject, &reference.subject);
             }
         }
         let info = Box::new(info);
-        if self.serializes(&found.entry.content)? {
-            let at = SubjectVersion { subject: found.subject.to_owned(), version: found.version };
-            return Ok(Task::Serialize { at, info }.into());
+        let content = &found.entry.content;
+        if view.inlines_references(content) {
+            self.require_readable([(found.subject, &content.references[..])], authorize)?;
+        } else if !view.serializes(content) {
+            return Ok(Response::Schema(info).into());
         }
-        Ok(Response::Schema(info).into())
+        let at = SubjectVersion { subject: found.subject.to_owned(), version: found.version };
+        Ok(Task::Format { at, info, view: view.clone() }.into())
     }
-}
 
-impl Registry {
     /// Normalizes a subject, and replaces an alias with its target. An alias of an alias is not followed.
     pub(crate) fn follow_alias(&self, subject: &str) -> String {
         let subject = subject::normalize(subject);
@@ -108,7 +128,7 @@ impl Registry {
         if fetch_max_id {
             info.max_id = self.ids.get(context_of(found.subject)).map(|ids| ids.highest());
         }
-        view.present(found, info)
+        self.present(view, found, info, authorize)
     }
 
     /// The versions with a GUID, by context and id.

@@ -81,3 +81,14 @@ fn search_beyond_the_limit_needs_a_right_on_the_registry() {
     assert!(registry.require_readable(roots(), &|resource, _| resource != Resource::Registry).is_err());
     assert_eq!(registry.require_readable(roots(), &|_, _| true), Ok(()));
 }
+
+#[test]
+fn resolved_format_inlines_the_references_for_a_client_that_may_read_them() {
+    let mut f = fixture();
+    let view = View { format: Some("resolved".to_owned()), qualified_references: false };
+    let request = Request::SchemaById { id: 3, subject: None, view, fetch_max_id: false };
+    assert_eq!(f.send_as(&all_but_hidden, request.clone()), Err(40301));
+    let text = f.schema(request).unwrap().schema;
+    let schema = schema::Schema::parse(schema::Format::Avro, &text, &[]).unwrap();
+    assert_eq!(schema.decode(&[2], schema::JsonForm::Plain).unwrap(), r#"{"f":{"f":{"a":1}}}"#);
+}

@@ -13,8 +13,8 @@ use std::collections::BTreeSet;
 pub(crate) enum Strictness {
     /// Those that may become a new version.
     New,
-    /// Also those that only a registry's data may have: with an invalid Avro default, or with a reference to
-    /// a soft-deleted version.
+    /// Also those that only a registry's data may have: with errors that other registries do not check,
+    /// or with a reference to a soft-deleted version.
     Stored,
 }
 
@@ -100,6 +100,13 @@ impl Registry {
             into.versions.push((&reference.name, found));
         }
         Ok(())
+    }
+
+    /// The text of an Avro schema of `subject`, with the definitions from its references.
+    pub(crate) fn inline_references(&self, subject: &str, content: &Content) -> Result<String, Error> {
+        let dependencies = self.dependencies(subject, &content.references)?;
+        schema::inline_avro_references(&content.text, &dependencies.texts())
+            .map_err(|error| invalid(&error.to_string()))
     }
 
     /// Parses a stored version. Also returns the size of the parsed text.

@@ -41,6 +41,7 @@ impl Registry {
         let (mut candidate, invalid_as_new) = match self.candidate(subject, &input, normalize, strictness) {
             Ok(candidate) => (candidate, None),
             Err(error) => match self.candidate(subject, &input, normalize, Strictness::Stored) {
+                Ok(candidate) if latest.is_some() => (candidate, Some(with_remedy(error))),
                 Ok(candidate) => (candidate, Some(error)),
                 Err(_) => return Err(error),
             },
@@ -183,6 +184,13 @@ fn with_schema_of(latest: Found, input: &SchemaInput) -> SchemaInput {
         references: content.references.clone(),
         ..input.clone()
     }
+}
+
+/// Adds the remedy to the error of a schema that is valid only as a stored one, as a subject's adopted
+/// versions may be.
+fn with_remedy(error: Error) -> Error {
+    let Error::InvalidSchema(message) = error else { return error };
+    Error::InvalidSchema(format!("{message} (the config validateNewSchemas=false accepts this schema)"))
 }
 
 fn not_in_mode(subject: &str, mode: &str) -> Error {

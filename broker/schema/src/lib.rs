@@ -11,6 +11,7 @@ mod format;
 mod incompatibility;
 mod json;
 pub mod limits;
+mod origin;
 mod protobuf;
 mod schema;
 mod tree;
@@ -22,3 +23,5 @@ pub use field::{Field, FieldType};
 pub use format::{Format, JsonForm, UnknownFormat};
 pub use incompatibility::Incompatibility;
 pub use schema::{Dependency, Schema, incompatibilities};
+#[doc(hidden)]
+pub use schema::{inline_avro_references, lenient_incompatibilities};

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::avro::{AvroSchema, Origin};
+use crate::avro::AvroSchema;
 use crate::json::JsonSchema;
 use crate::limits::{MAX_DEPENDENCIES, MAX_INCOMPATIBILITIES, MAX_SCHEMA_BYTES, MAX_TOTAL_SCHEMA_BYTES};
+use crate::origin::Origin;
 use crate::protobuf::ProtobufSchema;
 use crate::{BatchBudget, DataError, Field, Format, Incompatibility, JsonForm, ParseError};
 
@@ -42,8 +43,8 @@ impl Schema {
         Schema::parse_from(Origin::New, format, text, dependencies)
     }
 
-    /// Parses a text that a registry already holds. Older registries accepted Avro schemas with invalid
-    /// defaults and namespaces, so these are not checked.
+    /// Parses a text that a registry already holds. Other registries make fewer checks, so this accepts
+    /// invalid Avro names and defaults, unknown Protobuf types, and invalid JSON Schema keywords.
     pub fn parse_stored(
         format: Format,
         text: &str,
@@ -61,8 +62,8 @@ impl Schema {
         check_sizes(text, dependencies)?;
         Ok(Schema(Arc::new(match format {
             Format::Avro => Parsed::Avro(AvroSchema::parse(text, dependencies, origin)?),
-            Format::Json => Parsed::Json(JsonSchema::parse(text, dependencies)?),
-            Format::Protobuf => Parsed::Protobuf(ProtobufSchema::parse(text, dependencies)?),
+            Format::Json => Parsed::Json(JsonSchema::parse(text, dependencies, origin)?),
+            Format::Protobuf => Parsed::Protobuf(ProtobufSchema::parse_from(text, dependencies, origin)?),
         })))
     }
 
@@ -91,6 +92,13 @@ impl Schema {
             Parsed::Protobuf(schema) => Some(schema.serialized()),
             Parsed::Avro(_) | Parsed::Json(_) => None,
         }
+    }
+
+    /// Whether this schema was given as a Protobuf descriptor, and `stored` has the same descriptor. Their
+    /// texts may still differ, because a descriptor has no undeclared options and no missing imports.
+    #[doc(hidden)]
+    pub fn is_descriptor_of(&self, stored: &Schema) -> bool {
+        matches!((&*self.0, &*stored.0), (Parsed::Protobuf(a), Parsed::Protobuf(b)) if a.is_descriptor_of(b))
     }
 
     /// The name that the record name strategies use: the full name of the Avro type or of the first
@@ -155,6 +163,24 @@ pub fn incompatibilities(reader: &Schema, writer: &Schema) -> Vec<Incompatibilit
     };
     found.truncate(MAX_INCOMPATIBILITIES);
     found
+}
+
+/// As [`incompatibilities`], by Confluent's lenient policy. With it, a JSON Schema may add optional properties
+/// to an open object, remove properties from a closed one, and close an object.
+#[doc(hidden)]
+pub fn lenient_incompatibilities(reader: &Schema, writer: &Schema) -> Vec<Incompatibility> {
+    match (&*reader.0, &*writer.0) {
+        (Parsed::Json(reader), Parsed::Json(writer)) => reader.lenient_incompatibilities(writer),
+        _ => incompatibilities(reader, writer),
+    }
+}
+
+/// The canonical text of a stored Avro schema with the definitions from its references, for
+/// `format=resolved`.
+#[doc(hidden)]
+pub fn inline_avro_references(text: &str, dependencies: &[Dependency<'_>]) -> Result<String, ParseError> {
+    check_sizes(text, dependencies)?;
+    crate::avro::inline_references(text, dependencies)
 }
 
 fn check_sizes(text: &str, dependencies: &[Dependency<'_>]) -> Result<(), ParseError> {

@@ -114,7 +114,10 @@ const QUERIES: &[(&str, &str)] = &[
     ("deletedOnly", "Whether to list only what is soft-deleted"),
     ("fetchMaxId", "Whether to add the highest id of the context"),
     ("force", "Whether to start an import although subjects exist"),
-    ("format", "`serialized` returns a Protobuf schema as a descriptor in base64"),
+    (
+        "format",
+        "`serialized` returns a Protobuf schema as a descriptor in base64, and `resolved` an Avro schema with its references inlined",
+    ),
     ("key", "The name of a property of the metadata. It may be repeated"),
     ("latestOnly", "Whether to list only the latest version of each subject"),
     ("limit", "The maximum number of entries"),
@@ -147,7 +150,9 @@ pub(crate) fn routes() -> RouteSet {
     add(&mut routes, Method::DELETE, path, summary, requests::delete_context, Shape::Whole).status(204);
 
     type Fact = fn(&Session) -> Value;
-    let facts: [(_, _, Fact); 4] = [
+    let facts: [(_, _, Fact); 6] = [
+        ("/", "Check that the server responds", |_| json!({})),
+        ("/v1/metadata/deployment", "Get the attributes of the deployment", |_| json!({"attributes": []})),
         ("/schemas/types", "List the schema types", |_| json!(["JSON", "PROTOBUF", "AVRO"])),
         ("/contexts/{context}/schemas/types", "List the schema types", |_| {
             json!(["JSON", "PROTOBUF", "AVRO"])
@@ -168,6 +173,9 @@ pub(crate) fn routes() -> RouteSet {
         };
         let routes = if path.starts_with("/contexts") { &mut in_context } else { &mut routes };
         routes.get(path, summary, handler).produces(media::RESPONSE_TYPES);
+        if path == "/" {
+            routes.add(Method::POST, path, summary, handler).produces(media::RESPONSE_TYPES);
+        }
     }
     routes.finish().merge(in_context.finish())
 }

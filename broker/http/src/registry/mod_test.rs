@@ -228,3 +228,11 @@ async fn body_with_too_many_values_is_not_parsed() {
         assert_eq!(api.fails(line, &format!(r#"{{"{field}": [{values}{{}}]}}"#)).await, (422, json!(42209)));
     }
 }
+
+#[tokio::test]
+async fn root_and_deployment_respond_as_in_confluents_registry() {
+    let api = Api::new();
+    assert_eq!(api.get("/").await, json!({}));
+    assert_eq!(api.ok("POST /", json!({"a": "b"})).await, json!({}));
+    assert_eq!(api.get("/v1/metadata/deployment").await, json!({"attributes": []}));
+}

@@ -140,7 +140,7 @@ impl<'a> Checker<'a> {
             (Kind::Fixed(reader), Kind::Fixed(writer)) if reader != writer => {
                 self.found.push(finding(Rule::FixedSize));
             }
-            (Kind::Enum(reader), Kind::Enum(writer)) if reader.default.is_none() => {
+            (Kind::Enum(reader), Kind::Enum(writer)) if !reader.has_valid_default() => {
                 if self.budget.charge(writer.symbols.len())
                     && !writer.symbols.iter().all(|symbol| reader.positions.contains_key(symbol))
                 {

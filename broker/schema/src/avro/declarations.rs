@@ -3,12 +3,17 @@
 //!
 //! The library gets one declaration at a time, without nested types, defaults and logical types. So it never
 //! recurses, and it does not reject what Java accepts, such as a name that is used before its definition.
+//!
+//! A stored schema may have any names, symbols and aliases, as in Karapace. It is only checked for what would
+//! make its values ambiguous.
+
+use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
 use super::Origin;
 use super::resolve::Resolved;
-use super::types::{Kind, Name, Type};
+use super::types::{Kind, Type};
 use crate::ParseError;
 use crate::error::shorten;
 
@@ -22,12 +27,18 @@ pub(super) fn check(resolved: &Resolved, origin: Origin) -> Result<(), ParseErro
                 shorten(reason)
             )))
         };
-        let declaration = match &declared.kind {
-            Kind::Union(branches) => {
-                // A branch's own declaration checks its name.
-                branches.iter().map(|&branch| outline(&resolved.types[branch], Origin::Stored)).collect()
+        let declaration = match (&declared.kind, origin) {
+            (Kind::Union(branches), _) => {
+                // A branch's own declaration checks its name. Python's library lets a union repeat a name.
+                let mut seen = BTreeSet::new();
+                let branches =
+                    branches.iter().filter(|&&branch| seen.insert(branch) || origin == Origin::New);
+                branches.map(|&branch| outline(&resolved.types[branch], &format!("T{branch}"))).collect()
             }
-            _ if declared.named.is_some() => declaration(declared, origin),
+            (Kind::Record(record), Origin::Stored) if record.positions.len() < record.fields.len() => {
+                return reject("two fields have the same name");
+            }
+            (_, Origin::New) if declared.named.is_some() => declaration(declared),
             _ => continue,
         };
         if let Err(error) = apache_avro::Schema::parse(declaration) {
@@ -37,8 +48,9 @@ pub(super) fn check(resolved: &Resolved, origin: Origin) -> Result<(), ParseErro
     Ok(())
 }
 
-fn declaration(of: &Type, origin: Origin) -> Value {
-    let mut declaration = outline(of, origin);
+/// The specification allows any string as an alias, so that a new version can rename an invalid name.
+fn declaration(of: &Type) -> Value {
+    let mut declaration = outline(of, &ascii(of.branch_name()));
     match &of.kind {
         Kind::Record(record) => {
             let fields =
@@ -55,34 +67,18 @@ fn declaration(of: &Type, origin: Origin) -> Value {
         }
         _ => {}
     }
-    if let (Some(named), Some(aliases)) = (&of.named, declaration.as_object_mut()) {
-        aliases
-            .insert("aliases".to_owned(), named.aliases.iter().map(|alias| ascii(alias.simple())).collect());
-    }
     declaration
 }
 
-/// A type with the same kind or name and no contents.
-fn outline(of: &Type, origin: Origin) -> Value {
+/// A type with the same kind and no contents. A named type gets `name`.
+fn outline(of: &Type, name: &str) -> Value {
     match (&of.named, &of.kind) {
-        (Some(named), _) => json!({"type": "fixed", "name": full_name(&named.name, origin), "size": 1}),
+        (Some(_), _) => json!({"type": "fixed", "name": name, "size": 1}),
         (None, Kind::Array(_)) => json!({"type": "array", "items": "null"}),
         (None, Kind::Map(_)) => json!({"type": "map", "values": "null"}),
         (None, Kind::Union(_)) => json!(["null", "int"]),
         (None, primitive) => primitive.name().into(),
     }
-}
-
-fn full_name(name: &Name, origin: Origin) -> String {
-    let is_valid = |part: &str| {
-        part.starts_with(|c: char| c.is_alphabetic() || c == '_')
-            && part.chars().all(|c| c.is_alphanumeric() || c == '_')
-    };
-    if origin == Origin::New || name.namespace().is_empty() || name.namespace().split('.').all(is_valid) {
-        return ascii(name.full());
-    }
-    let namespace: String = name.namespace().bytes().map(|byte| format!("_{byte:02x}")).collect();
-    format!("{namespace}.{}", ascii(name.simple()))
 }
 
 /// Java accepts the letters and digits of every script in names, and the library only those of ASCII.

@@ -19,18 +19,10 @@ mod java_test;
 
 use serde_json::Value;
 
+use crate::origin::Origin;
 use crate::{DataError, Dependency, Field, FieldType, Incompatibility, JsonForm, ParseError};
 use logical::Logical;
 use types::{Kind, Type, TypeId};
-
-/// Where a schema's text comes from.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Origin {
-    /// A client submits it.
-    New,
-    /// A registry has accepted it before, possibly without checking defaults and namespaces.
-    Stored,
-}
 
 /// A parsed Avro schema.
 pub(crate) struct AvroSchema {
@@ -46,7 +38,7 @@ impl AvroSchema {
         dependencies: &[Dependency<'_>],
         origin: Origin,
     ) -> Result<AvroSchema, ParseError> {
-        let resolved = resolve::resolve(text, dependencies)?;
+        let resolved = resolve::resolve(text, dependencies, origin)?;
         declarations::check(&resolved, origin)?;
         if origin == Origin::New {
             defaults::check(&resolved)?;
@@ -102,6 +94,13 @@ impl AvroSchema {
     pub(crate) fn incompatibilities(&self, writer: &AvroSchema) -> Vec<Incompatibility> {
         compatibility::check(self, writer)
     }
+}
+
+/// The canonical text of a stored schema, with each referenced type defined where it is first used.
+pub(crate) fn inline_references(text: &str, dependencies: &[Dependency<'_>]) -> Result<String, ParseError> {
+    let mut resolved = resolve::resolve(text, dependencies, Origin::Stored)?;
+    resolved.imported.clear();
+    text::canonical(&resolved)
 }
 
 /// What a type holds in plain JSON, or `None` for null.

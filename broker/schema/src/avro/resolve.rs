@@ -11,6 +11,7 @@ use super::logical::Logical;
 use super::types::{Enum, Kind, Name, Named, Properties, Record, RecordField, Type, TypeId};
 use crate::ParseError::Invalid;
 use crate::limits::MAX_AVRO_NAME_BYTES;
+use crate::origin::Origin;
 use crate::tree::{Tree, java_double};
 use crate::{Dependency, ParseError};
 
@@ -28,19 +29,26 @@ pub(super) struct Resolved {
     pub(super) first_own: TypeId,
 }
 
-pub(super) fn resolve(text: &str, dependencies: &[Dependency<'_>]) -> Result<Resolved, ParseError> {
-    let mut resolver = Resolver::default();
+pub(super) fn resolve(
+    text: &str,
+    dependencies: &[Dependency<'_>],
+    origin: Origin,
+) -> Result<Resolved, ParseError> {
+    let mut resolver = Resolver { is_stored: true, ..Resolver::default() };
     let mut imported = BTreeSet::new();
     for (name, text) in dependencies {
         imported.insert(resolver.document(text).map_err(|error| error.in_dependency(name))?);
     }
     let first_own = resolver.types.len();
+    resolver.is_stored = origin == Origin::Stored;
     let root = resolver.document(text)?;
     Ok(Resolved { types: resolver.types, root, imported, first_own })
 }
 
 #[derive(Default)]
 struct Resolver {
+    /// Whether the current document is stored. Its invalid aliases and sort orders are ignored.
+    is_stored: bool,
     types: Vec<Type>,
     ids: BTreeMap<Name, TypeId>,
     /// Names that were used but not yet defined. Their types are placeholders.
@@ -74,7 +82,12 @@ impl Resolver {
                 let union = Kind::Union(branches.collect::<Result<_, _>>()?);
                 return Ok(self.push(Type::new(union)));
             }
-            Tree::Object(_) => required_text(tree, "type", "a type")?,
+            Tree::Object(_) => match tree.get("type") {
+                Some(inner @ (Tree::Object(_) | Tree::Array(_))) if self.is_stored => {
+                    return self.read(inner, namespace);
+                }
+                _ => required_text(tree, "type", "a type")?,
+            },
             _ => return Err(Invalid("a type must be a name, an object or an array".to_owned())),
         };
         let kind = match type_name {
@@ -123,7 +136,7 @@ impl Resolver {
             _ => self.record(tree, name.namespace(), &owner)?,
         };
         let aliases =
-            read_aliases(tree, &owner)?.into_iter().map(|alias| bounded_name(&alias, name.namespace()));
+            self.aliases(tree, &owner)?.into_iter().map(|alias| bounded_name(&alias, name.namespace()));
         let aliases = distinct(aliases.collect::<Result<_, _>>()?);
         // As in Java, a record counts as defined only after its fields.
         let is_first = self.undefined.remove(&name);
@@ -159,6 +172,7 @@ impl Resolver {
             None | Some("ascending") => None,
             Some("descending") => Some("descending"),
             Some("ignore") => Some("ignore"),
+            Some(_) if self.is_stored => None,
             Some(_) => {
                 return Err(Invalid(format!("the order of {owner} is not ascending, descending or ignore")));
             }
@@ -175,9 +189,17 @@ impl Resolver {
             doc: tree.text_at("doc").map(str::to_owned),
             default: default.map(|tree| (tree.clone(), tree.to_value())),
             order,
-            aliases: distinct(read_aliases(tree, &owner)?),
+            aliases: distinct(self.aliases(tree, &owner)?),
             properties: properties(tree, |key| FIELD_ATTRIBUTES.contains(&key)),
         })
+    }
+
+    fn aliases(&self, tree: &Tree, owner: &str) -> Result<Vec<String>, ParseError> {
+        let read = || strings(required_array(tree, "aliases", owner)?, "aliases", owner);
+        match tree.get("aliases").map(|_| read()) {
+            Some(Err(Invalid(_))) if self.is_stored => Ok(Vec::new()),
+            aliases => aliases.unwrap_or(Ok(Vec::new())),
+        }
     }
 
     fn push(&mut self, new: Type) -> TypeId {
@@ -224,13 +246,6 @@ fn read_fixed(tree: &Tree, owner: &str) -> Result<Kind, ParseError> {
     match required(tree, "size", owner)?.as_integer() {
         Some(size @ 0..=0x7fff_ffff) => Ok(Kind::Fixed(size as usize)),
         _ => Err(Invalid(format!("the size of {owner} must be a whole number from 0 to {}", i32::MAX))),
-    }
-}
-
-fn read_aliases(tree: &Tree, owner: &str) -> Result<Vec<String>, ParseError> {
-    match tree.get("aliases") {
-        None => Ok(Vec::new()),
-        Some(_) => strings(required_array(tree, "aliases", owner)?, "aliases", owner),
     }
 }
 

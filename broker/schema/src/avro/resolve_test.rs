@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::avro::fixture_test::{holding, parse, record, try_parse};
-use crate::{Field, FieldType, Format, ParseError, Schema};
+use crate::{Field, FieldType, Format, JsonForm, ParseError, Schema, incompatibilities};
 
 #[test]
 fn what_java_accepts_is_accepted() {
@@ -76,6 +76,46 @@ fn a_stored_schema_may_have_invalid_defaults_and_namespaces() {
         assert!(try_parse(&schema).is_err());
         assert_eq!(Schema::parse_stored(Format::Avro, &schema.to_string(), &[]).err(), None);
     }
+}
+
+fn stored(schema: &serde_json::Value) -> Schema {
+    assert!(try_parse(schema).is_err(), "{schema}");
+    Schema::parse_stored(Format::Avro, &schema.to_string(), &[]).unwrap()
+}
+
+#[test]
+fn a_stored_schema_with_invalid_names_or_attributes_is_decoded() {
+    let symbols = json!({"type": "enum", "name": "1 e", "symbols": ["a", "n/a", "a"], "default": "b"});
+    let fixed = json!({"type": "fixed", "name": "F", "size": 0});
+    for (schema, decoded) in [
+        (record("my-app.page-view", json!([{"name": "user-agent", "type": "int"}])), r#"{"user-agent":1}"#),
+        (record("R", json!([{"name": "", "type": "int", "aliases": "a", "order": 1}])), r#"{"":1}"#),
+        (holding(symbols), r#"{"f":"n/a"}"#),
+        (holding(json!({"type": {"type": "int"}})), r#"{"f":1}"#),
+        (json!([fixed, "F"]), r#""""#),
+    ] {
+        let schema = stored(&schema);
+        assert_eq!(schema.decode(&[2], JsonForm::Plain).unwrap(), decoded);
+        let again = Schema::parse_stored(Format::Avro, schema.canonical(), &[]).unwrap();
+        assert_eq!((again.canonical(), incompatibilities(&again, &schema)), (schema.canonical(), vec![]));
+    }
+    let twice = record("R", json!([{"name": "f", "type": "int"}, {"name": "f", "type": "int"}]));
+    assert!(Schema::parse_stored(Format::Avro, &twice.to_string(), &[]).is_err());
+}
+
+#[test]
+fn a_new_version_renames_invalid_names_with_aliases() {
+    let old = stored(&record("page-view", json!([{"name": "user-agent", "type": "int"}])));
+    let mut new = record("PageView", json!([{"name": "agent", "type": "int", "aliases": ["user-agent"]}]));
+    new["aliases"] = json!(["page-view"]);
+    assert_eq!(incompatibilities(&parse(&new), &old), []);
+}
+
+#[test]
+fn an_enum_default_that_is_no_symbol_does_not_replace_missing_symbols() {
+    let old = stored(&json!({"type": "enum", "name": "E", "symbols": ["A"], "default": "C"}));
+    let new = parse(&json!({"type": "enum", "name": "E", "symbols": ["A", "B"]}));
+    assert_eq!(incompatibilities(&old, &new)[0].rule, "MISSING_ENUM_SYMBOLS");
 }
 
 #[test]

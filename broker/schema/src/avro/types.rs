@@ -93,6 +93,13 @@ impl Name {
     }
 }
 
+impl Enum {
+    /// Whether the default is one of the symbols. In a stored schema it may not be.
+    pub(super) fn has_valid_default(&self) -> bool {
+        self.default.as_ref().is_some_and(|default| self.positions.contains_key(default))
+    }
+}
+
 impl Kind {
     pub(super) fn primitive(name: &str) -> Option<Kind> {
         use Kind::*;

@@ -23,6 +23,14 @@ const STATE_CACHE_BYTES: usize = 128 << 10;
 /// The validator, and whether it uses the backtracking engine for patterns.
 pub(super) fn compile(graph: &Graph) -> Result<(Validator, bool), ParseError> {
     let patterns = count_patterns(graph)?;
+    for node in graph.reachable().into_iter().map(|id| &graph.nodes[id]) {
+        if let Some(reference) = node.unresolved_reference() {
+            return Err(invalid(
+                &node.location,
+                &format!("the $ref to {:?} cannot be followed", shorten(reference)),
+            ));
+        }
+    }
     let mut document = json!({"allOf": [subschema(graph, graph.root)]});
     document["$defs"] = graph.targets.iter().map(|&id| (id.to_string(), definition(graph, id))).collect();
     build(&document, patterns).map_err(|error| {

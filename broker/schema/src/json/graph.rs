@@ -61,6 +61,11 @@ impl Node {
             || self.maps.contains_key(keyword)
     }
 
+    /// The text of a stored schema's `$ref` that cannot be followed. It is kept as an assertion.
+    pub(super) fn unresolved_reference(&self) -> Option<&str> {
+        self.assertions.get("$ref")?.as_str()
+    }
+
     /// The strings of `type` or `required`.
     pub(super) fn strings(&self, keyword: &str) -> impl Iterator<Item = &str> {
         let values = match self.assertions.get(keyword) {

@@ -9,10 +9,11 @@ use std::rc::Rc;
 use serde_json::Value;
 
 use super::graph::{Graph, Node, NodeId};
-use super::uri;
+use super::{stored, uri};
 use crate::ParseError;
 use crate::error::shorten;
 use crate::limits::{MAX_JSON_ID_BYTES, MAX_JSON_POINTER_BYTES, MAX_JSON_SUBSCHEMAS};
+use crate::origin::Origin;
 use crate::tree::Tree;
 
 /// `$recursiveRef` and `$dynamicRef` resolve like `$ref`, without the dynamic scope.
@@ -38,15 +39,19 @@ const MODERN: &[&str] = &[
     "unevaluatedProperties", "$dynamicRef", "$recursiveRef",
 ];
 
-pub(super) fn load<'a>(root: &'a Tree, dependencies: &'a [(&str, Tree)]) -> Result<Graph, ParseError> {
+pub(super) fn load<'a>(
+    root: &'a Tree,
+    dependencies: &'a [(&str, Tree)],
+    origin: Origin,
+) -> Result<Graph, ParseError> {
     let mut loader = Loader::default();
-    let root_scope = Scope::of_document(root, "", Draft::Seven);
+    let root_scope = Scope::of_document(root, "", Draft::Seven, origin);
     let root_id = loader.document(root, "", &root_scope)?;
     let root_base = Rc::clone(&loader.sources[root_id].1.base);
     for (name, tree) in dependencies {
         check_id_length(name)?;
         let address = uri::join(&root_base, uri::split(name).0);
-        let scope = Scope::of_document(tree, &address, root_scope.draft);
+        let scope = Scope::of_document(tree, &address, root_scope.draft, Origin::Stored);
         let id = loader.document(tree, name, &scope).map_err(|error| error.in_dependency(name))?;
         loader.resources.entry(uri::join("", uri::split(name).0)).or_insert(id);
     }
@@ -67,27 +72,30 @@ enum Draft {
 struct Scope {
     base: Rc<str>,
     draft: Draft,
+    origin: Origin,
 }
 
 impl Scope {
-    fn of_document(tree: &Tree, address: &str, default: Draft) -> Scope {
+    fn of_document(tree: &Tree, address: &str, default: Draft, origin: Origin) -> Scope {
         let draft = match tree.text_at("$schema") {
             None => default,
             Some(uri) if uri.contains("/draft-04/") => Draft::Four,
             Some(uri) if uri.contains("/2019-09/") || uri.contains("/2020-12/") => Draft::Modern,
             Some(_) => Draft::Seven,
         };
-        Scope { base: address.into(), draft }
+        Scope { base: address.into(), draft, origin }
     }
 
     /// Before draft 2019-09, a `$ref` replaces the keywords beside it.
     fn is_only_a_reference(&self, tree: &Tree) -> bool {
-        self.draft != Draft::Modern && tree.get("$ref").is_some()
+        self.draft != Draft::Modern && self.get(tree, "$ref").is_some()
     }
 
-    /// The value of a keyword that the draft defines.
+    /// The value of a keyword that the draft defines. A stored schema's invalid value is ignored.
     fn get<'a>(&self, tree: &'a Tree, keyword: &str) -> Option<&'a Tree> {
-        tree.get(keyword).filter(|_| self.draft == Draft::Modern || !MODERN.contains(&keyword))
+        tree.get(keyword)
+            .filter(|_| self.draft == Draft::Modern || !MODERN.contains(&keyword))
+            .filter(|value| self.origin == Origin::New || stored::is_well_formed(keyword, value))
     }
 }
 
@@ -131,6 +139,7 @@ impl<'a> Loader<'a> {
                     self.read_subschemas(tree, &scope, &mut node)?;
                 }
             }
+            _ if scope.origin == Origin::Stored => node.literal = Some(true),
             _ => return Err(invalid(&node.location, "a schema must be an object or a boolean")),
         }
         node.has_default = tree.get("default").is_some();
@@ -191,7 +200,7 @@ impl<'a> Loader<'a> {
                 node.lists.insert(keyword, self.list(value, &format!("{at}/{keyword}"), scope)?);
             }
         }
-        match tree.get("items") {
+        match tree.get("items").filter(|items| items.as_array().is_some()).or(scope.get(tree, "items")) {
             None => {}
             Some(tuple @ Tree::Array(_)) => {
                 node.lists.insert("prefixItems", self.list(tuple, &format!("{at}/items"), scope)?);
@@ -207,6 +216,12 @@ impl<'a> Loader<'a> {
             }
         }
         for (key, value) in tree.get("dependencies").map(Tree::members).unwrap_or_default() {
+            if scope.origin == Origin::Stored
+                && !stored::is_schema(value)
+                && !stored::is_well_formed("required", value)
+            {
+                continue;
+            }
             if value.as_array().is_none() {
                 let id = self.node(value, format!("{at}/dependencies/{}", uri::escape_token(key)), scope)?;
                 node.maps.entry("dependentSchemas").or_default().insert(key.to_owned(), id);
@@ -241,7 +256,11 @@ impl<'a> Loader<'a> {
             return Err(invalid(&format!("{at}/{keyword}"), "expected an object of schemas"));
         }
         let mut members = BTreeMap::new();
-        for (key, value) in object.members() {
+        // A definition that is no schema is an error only if a `$ref` points to it.
+        let holds_definitions = matches!(keyword, "definitions" | "$defs");
+        for (key, value) in
+            object.members().into_iter().filter(|(_, value)| !holds_definitions || stored::is_schema(value))
+        {
             let location = format!("{at}/{keyword}/{}", uri::escape_token(key));
             members.insert(key.to_owned(), self.node(value, location, scope)?);
         }
@@ -260,16 +279,23 @@ impl<'a> Loader<'a> {
                 let reference = reference.as_text();
                 let reference =
                     reference.ok_or_else(|| invalid(&self.nodes[id].location, "a $ref must be a string"))?;
-                let Some(target) = self.resolve(reference, &scope)? else {
-                    let problem =
-                        "is not in this schema or its references, and files and URLs are never read";
-                    return Err(invalid(
-                        &self.nodes[id].location,
-                        &format!("{:?} {problem}", shorten(reference)),
-                    ));
-                };
-                self.nodes[id].single.insert("$ref", target);
-                targets.insert(target);
+                match self.resolve(reference, &scope)? {
+                    Some(target) => {
+                        self.nodes[id].single.insert("$ref", target);
+                        targets.insert(target);
+                    }
+                    None if scope.origin == Origin::Stored => {
+                        self.nodes[id].assertions.insert("$ref".to_owned(), reference.into());
+                    }
+                    None => {
+                        let problem =
+                            "is not in this schema or its references, and files and URLs are never read";
+                        return Err(invalid(
+                            &self.nodes[id].location,
+                            &format!("{:?} {problem}", shorten(reference)),
+                        ));
+                    }
+                }
             }
             let node = &mut self.nodes[id];
             node.in_place = in_place(node);
@@ -315,15 +341,22 @@ fn read_assertions(tree: &Tree, scope: &Scope, node: &mut Node) {
             node.assertions.insert(keyword.to_owned(), value.to_value());
         }
     }
+    // Confluent accepts a name twice, and the meta-schema does not.
+    for keyword in ["required", "type"] {
+        if let Some(Value::Array(names)) = node.assertions.get_mut(keyword) {
+            let mut seen = BTreeSet::new();
+            names.retain(|name| seen.insert(name.to_string()));
+        }
+    }
     // Since draft 2019-09 a format is only an annotation. Checking `regex` would compile a producer's text.
     if let Some(format) =
         tree.text_at("format").filter(|&format| format != "regex" && scope.draft != Draft::Modern)
     {
         node.assertions.insert("format".to_owned(), format.into());
     }
-    // In draft 4, a boolean makes `maximum` or `minimum` exclusive.
+    // In draft 4, a boolean makes `maximum` or `minimum` exclusive. A stored schema may not name that draft.
     for (exclusive, bound) in [("exclusiveMaximum", "maximum"), ("exclusiveMinimum", "minimum")] {
-        if scope.draft == Draft::Four
+        if (scope.draft == Draft::Four || scope.origin == Origin::Stored)
             && node.assertions.get(exclusive).is_some_and(Value::is_boolean)
             && node.assertions.remove(exclusive) == Some(Value::Bool(true))
             && let Some(limit) = node.assertions.remove(bound)

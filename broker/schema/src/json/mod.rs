@@ -9,6 +9,7 @@ mod cost;
 mod fields;
 mod graph;
 mod load;
+mod stored;
 mod uri;
 
 #[cfg(test)]
@@ -20,8 +21,10 @@ use serde_json::Value;
 
 use crate::error::shorten;
 use crate::limits::MAX_CONVERTED_BYTES;
+use crate::origin::Origin;
 use crate::tree::{Style, Tree};
 use crate::{BatchBudget, DataError, Dependency, Field, Incompatibility, JsonForm, ParseError};
+use compatibility::Policy;
 use graph::Graph;
 
 /// The longest string of a value that a message quotes.
@@ -30,31 +33,42 @@ const MAX_QUOTED_STRING_BYTES: usize = 64;
 /// A parsed JSON Schema.
 pub(crate) struct JsonSchema {
     graph: Graph,
-    validator: Validator,
-    /// Whether a pattern needs the backtracking engine.
-    backtracks: bool,
+    /// The validator and whether a pattern needs the backtracking engine, or why a stored schema has none.
+    validator: Result<(Validator, bool), ParseError>,
     title: Option<String>,
     canonical: String,
     normalized: String,
 }
 
 impl JsonSchema {
-    pub(crate) fn parse(text: &str, dependencies: &[Dependency<'_>]) -> Result<JsonSchema, ParseError> {
+    pub(crate) fn parse(
+        text: &str,
+        dependencies: &[Dependency<'_>],
+        origin: Origin,
+    ) -> Result<JsonSchema, ParseError> {
         let tree = Tree::parse(text, false)?;
         let mut documents = Vec::new();
         for (name, text) in dependencies {
             documents.push((*name, Tree::parse(text, false).map_err(|error| error.in_dependency(name))?));
         }
-        let graph = load::load(&tree, &documents)?;
+        let mut graph = load::load(&tree, &documents, origin)?;
+        if origin == Origin::Stored {
+            stored::break_cycles(&mut graph);
+        }
         cost::check_expansion(&graph)?;
-        let (validator, backtracks) = compile::compile(&graph)?;
+        let validator = match compile::compile(&graph) {
+            Err(error) if origin == Origin::New || matches!(error, ParseError::Limit { .. }) => {
+                return Err(error);
+            }
+            result => result,
+        };
         let [canonical, normalized] = [false, true].map(|sort_keys| {
             let mut text = String::new();
             tree.write(Style { sort_keys, java_doubles: false }, &mut text);
             text
         });
         let title = tree.text_at("title").map(str::to_owned);
-        Ok(JsonSchema { graph, validator, backtracks, title, canonical, normalized })
+        Ok(JsonSchema { graph, validator, title, canonical, normalized })
     }
 
     pub(crate) fn canonical(&self) -> &str {
@@ -100,15 +114,21 @@ impl JsonSchema {
     }
 
     pub(crate) fn incompatibilities(&self, writer: &JsonSchema) -> Vec<Incompatibility> {
-        compatibility::check(&self.graph, &writer.graph)
+        compatibility::check(&self.graph, &writer.graph, Policy::Strict)
+    }
+
+    pub(crate) fn lenient_incompatibilities(&self, writer: &JsonSchema) -> Vec<Incompatibility> {
+        compatibility::check(&self.graph, &writer.graph, Policy::Lenient)
     }
 
     fn check(&self, value: &Value, bytes: usize, batch: &mut BatchBudget) -> Result<(), DataError> {
-        let can_explain = cost::check_value(&self.graph, self.backtracks, value, bytes, batch)?;
-        if self.validator.is_valid(value) {
+        let unusable = |error| DataError::new(format!("the value cannot be validated: {error}"));
+        let (validator, backtracks) = self.validator.as_ref().map_err(unusable)?;
+        let can_explain = cost::check_value(&self.graph, *backtracks, value, bytes, batch)?;
+        if validator.is_valid(value) {
             return Ok(());
         }
-        let error = can_explain.then(|| self.validator.validate(value).err()).flatten();
+        let error = can_explain.then(|| validator.validate(value).err()).flatten();
         Err(error.map_or_else(
             || DataError::new("the value does not match the schema"),
             |error| explain(&error, value),

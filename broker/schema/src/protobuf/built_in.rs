@@ -9,6 +9,9 @@ use prost_reflect::prost_types::FileDescriptorProto;
 /// The directory of the files that belong to Protobuf itself. A reference cannot replace them.
 pub(super) const STANDARD_DIRECTORY: &str = "google/protobuf/";
 
+/// Confluent's Python and JavaScript clients compile `confluent/type/decimal.proto` under this name.
+const DECIMAL_ALIAS: &str = "confluent/types/decimal.proto";
+
 /// The descriptor of one of Protobuf's own files.
 pub(super) fn standard(name: &str) -> Option<FileDescriptorProto> {
     if !name.starts_with(STANDARD_DIRECTORY) {
@@ -17,10 +20,14 @@ pub(super) fn standard(name: &str) -> Option<FileDescriptorProto> {
     Some(DescriptorPool::global().get_file_by_name(name)?.file_descriptor_proto().clone())
 }
 
+/// The names for which [`text`] has a file.
+pub(super) fn names() -> impl Iterator<Item = &'static str> {
+    FILES.iter().map(|(name, _)| *name).chain([DECIMAL_ALIAS])
+}
+
 /// The text of one of Google's common types or of Confluent's files.
 pub(super) fn text(name: &str) -> Option<String> {
-    // Confluent's Python and JavaScript clients compile this file under a second name.
-    let name = if name == "confluent/types/decimal.proto" { "confluent/type/decimal.proto" } else { name };
+    let name = if name == DECIMAL_ALIAS { "confluent/type/decimal.proto" } else { name };
     let (_, body) = FILES.iter().find(|(file, _)| *file == name)?;
     let package = name.rsplit_once('/')?.0.replace('/', ".");
     Some(format!("syntax = \"proto3\"; package {package}; {body}"))

@@ -9,6 +9,7 @@ use prost_reflect::{
     Cardinality, FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, OneofDescriptor, Syntax,
 };
 
+use super::names::WRAPPED_ENUM;
 use crate::Incompatibility;
 use crate::limits::{MAX_COMPATIBILITY_DEPTH, MAX_COMPATIBILITY_STEPS, MAX_INCOMPATIBILITIES};
 
@@ -89,7 +90,7 @@ impl Check<'_> {
 
     fn messages(&mut self, path: &str, readers: Vec<MessageDescriptor>, writers: Vec<MessageDescriptor>) {
         let readers: BTreeMap<&str, _> = readers.iter().map(|message| (message.name(), message)).collect();
-        for writer in writers.iter().filter(|message| !message.is_map_entry()) {
+        for writer in writers.iter().filter(|message| !message.is_map_entry() && !wraps_enum(message)) {
             let path = format!("{path}/{}", writer.name());
             if let Some(reader) = readers.get(writer.name()) {
                 self.fields(&path, reader, writer);
@@ -220,6 +221,11 @@ impl Check<'_> {
         self.compared.insert(pair, self.count == before);
         self.count == before
     }
+}
+
+/// Whether a repair has added the message in place of an enum.
+fn wraps_enum(message: &MessageDescriptor) -> bool {
+    message.fields().len() == 0 && message.child_enums().any(|declared| declared.name() == WRAPPED_ENUM)
 }
 
 /// Whether the text declares this oneof. A proto3 `optional` field has one of its own in the descriptor.

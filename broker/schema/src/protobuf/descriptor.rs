@@ -13,6 +13,9 @@ use super::wire::{self, Item};
 use crate::ParseError;
 use crate::error::shorten;
 
+/// The file that declares descriptors and the standard options.
+pub(super) const DESCRIPTOR_PROTO: &str = "google/protobuf/descriptor.proto";
+
 const FILE_TYPE: &str = "google.protobuf.FileDescriptorProto";
 
 /// The bytes of `text` if it is base64. A `.proto` text never is, because it has `;` or `{`.
@@ -31,7 +34,7 @@ pub(super) fn tree(pool: &DescriptorPool, bytes: &[u8]) -> Result<DynamicMessage
 /// The type of a descriptor. A pool's own is used only if it is the built-in one.
 fn file_type(pool: &DescriptorPool) -> MessageDescriptor {
     let own = pool.get_message_by_name(FILE_TYPE);
-    own.filter(|message| message.parent_file().name() == "google/protobuf/descriptor.proto")
+    own.filter(|message| message.parent_file().name() == DESCRIPTOR_PROTO)
         .or_else(|| DescriptorPool::global().get_message_by_name(FILE_TYPE))
         .expect("prost-reflect includes descriptor.proto")
 }
@@ -45,7 +48,10 @@ pub(super) fn check_names(part: &DynamicMessage, depth: usize) -> Result<(), Par
             (
                 "name" | "package" | "type_name" | "extendee" | "input_type" | "output_type",
                 Value::String(name),
-            ) if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.')) => {
+            ) if !name
+                .bytes()
+                .all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.' | b'-')) =>
+            {
                 return Err(ParseError::Invalid(format!("{:?} is not a valid name", shorten(name))));
             }
             (_, Value::List(items)) => {

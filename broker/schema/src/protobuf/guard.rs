@@ -18,7 +18,7 @@ use crate::error::shorten;
 pub(super) const MAX_NESTING: usize = 32;
 
 /// The longest name, with its package and the messages around it, in bytes.
-const MAX_NAME_BYTES: usize = 512;
+pub(super) const MAX_NAME_BYTES: usize = 512;
 
 /// The most dots in the name of an option or of a field's type. Each can add a level to an option's value.
 const MAX_NAME_DOTS: usize = 48;
@@ -30,7 +30,7 @@ const MAX_RANGES_WITH_OPTIONS: usize = 8;
 const MAX_RANGES: usize = 1000;
 
 /// The most messages, fields, enums and enum values of a schema with its imports.
-const MAX_DECLARATIONS: usize = 20_000;
+pub(super) const MAX_DECLARATIONS: usize = 20_000;
 
 /// The most extensions of a schema with its imports. prost-reflect finds one by a linear search.
 const MAX_EXTENSIONS: usize = 1000;
@@ -63,6 +63,17 @@ pub(super) fn prepare_text(text: &str) -> Result<String, ParseError> {
         rest = after;
     }
     Ok(prepared)
+}
+
+/// The strings, words and other characters of a prepared text.
+pub(super) fn tokens(mut text: &str) -> Vec<&str> {
+    let mut tokens = Vec::new();
+    while !text.is_empty() {
+        let (token, rest) = text.split_at(token_length(text).unwrap_or(text.len()));
+        tokens.push(token);
+        text = rest;
+    }
+    tokens
 }
 
 /// Appends a token, with escapes for the characters of a string that are not ASCII. Unless it is optimized,
@@ -186,7 +197,7 @@ impl Declarations {
 
 fn check_message(name: &str, message: &DescriptorProto) -> Result<(), ParseError> {
     if name.starts_with("google.protobuf.") && name.ends_with("Options") {
-        return invalid(name, "is built in: do not register descriptor.proto (set skip.known.types=true)");
+        return invalid(name, "is built in, and only descriptor.proto may declare it");
     }
     let mut options = message.options.iter().flat_map(|options| &options.uninterpreted_option);
     let declares_entry = options.any(|option| {

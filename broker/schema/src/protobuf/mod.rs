@@ -4,6 +4,8 @@
 //! text, so both forms pass the same checks and end in the same canonical text. protox parses the text and
 //! prost-reflect resolves its names. Payloads are read and written here, directly in the wire format, so that
 //! errors have a path and every step has a limit.
+//!
+//! A schema that `protoc` would reject gets a second attempt with the rules of other registries.
 
 mod built_in;
 mod compatibility;
@@ -16,9 +18,11 @@ mod indexes;
 mod names;
 mod options;
 mod print;
+mod tolerant;
 mod validate;
 mod well_known;
 mod wire;
+mod written_options;
 
 #[cfg(test)]
 mod fixture_test;
@@ -26,10 +30,12 @@ mod fixture_test;
 use prost_reflect::{Cardinality, FileDescriptor, MessageDescriptor};
 use serde_json::Value;
 
+use self::compile::Linked;
 use self::names::Names;
 use self::print::Style;
 use self::validate::RequiredFields;
 use crate::limits::MAX_SCHEMA_BYTES;
+use crate::origin::Origin;
 use crate::{DataError, Dependency, Field, FieldType, Incompatibility, JsonForm, ParseError};
 
 /// One `.proto` file, linked with its imports.
@@ -41,15 +47,42 @@ pub(crate) struct ProtobufSchema {
     canonical: String,
     normalized: String,
     record_name: Option<String>,
+    /// The canonical text of `file`, if that had to be repaired.
+    repaired: Option<String>,
+    /// Whether the schema was given as a descriptor.
+    is_descriptor: bool,
+    /// Why no payload can be read or written.
+    ambiguity: Option<String>,
 }
 
 impl ProtobufSchema {
-    pub(crate) fn parse(text: &str, dependencies: &[Dependency<'_>]) -> Result<ProtobufSchema, ParseError> {
-        let file = compile::compile(text, dependencies)?;
+    /// Parses a schema by the rules of `protoc`, or else by those of other registries.
+    pub(crate) fn parse_from(
+        text: &str,
+        dependencies: &[Dependency<'_>],
+        origin: Origin,
+    ) -> Result<ProtobufSchema, ParseError> {
+        match ProtobufSchema::parse(text, dependencies) {
+            Err(ParseError::Invalid(_) | ParseError::InvalidDependency { .. }) => {
+                ProtobufSchema::new(text, &|text| tolerant::link(text, dependencies, origin))
+            }
+            result => result,
+        }
+    }
+
+    /// Parses a schema by the rules of `protoc`.
+    fn parse(text: &str, dependencies: &[Dependency<'_>]) -> Result<ProtobufSchema, ParseError> {
+        ProtobufSchema::new(text, &|text| compile::link(text, dependencies).map(Linked::from))
+    }
+
+    fn new(text: &str, link: compile::Link<'_>) -> Result<ProtobufSchema, ParseError> {
+        let Linked { file, written, ambiguity } = compile::compile(text, link)?;
         let pool = file.parent_pool();
         let (tree, names) = (descriptor::tree(pool, &file.encode_to_vec())?, Names::of(pool));
+        let print = |style| print::file(&tree, Some(&names), style);
+        let repaired = written.is_some().then(|| print(Style::Canonical));
         let [canonical, normalized] =
-            [Style::Canonical, Style::Normalized].map(|style| print::file(&tree, Some(&names), style));
+            written.unwrap_or_else(|| [Style::Canonical, Style::Normalized].map(print));
         // The registry stores these texts, so they must be within the limits when it parses them again.
         for text in [&canonical, &normalized] {
             guard::at_most(text.len(), MAX_SCHEMA_BYTES, "bytes in canonical form")?;
@@ -63,7 +96,24 @@ impl ProtobufSchema {
         let first_message = types.messages().next().map(|message| message.full_name().to_owned());
         let record_name = first_message.or_else(|| Some(types.enums().next()?.full_name().to_owned()));
         let required = RequiredFields::of(pool);
-        Ok(ProtobufSchema { file, types, required, canonical, normalized, record_name })
+        let is_descriptor = descriptor::from_base64(text).is_some();
+        Ok(ProtobufSchema {
+            file,
+            types,
+            required,
+            canonical,
+            normalized,
+            record_name,
+            repaired,
+            is_descriptor,
+            ambiguity,
+        })
+    }
+
+    pub(crate) fn is_descriptor_of(&self, stored: &ProtobufSchema) -> bool {
+        let [ours, theirs] =
+            [self, stored].map(|schema| schema.repaired.as_ref().unwrap_or(&schema.canonical));
+        self.is_descriptor && ours == theirs
     }
 
     pub(crate) fn canonical(&self) -> &str {
@@ -95,7 +145,7 @@ impl ProtobufSchema {
     }
 
     pub(crate) fn validate(&self, mut payload: &[u8]) -> Result<(), DataError> {
-        let message = indexes::read(&self.types, &mut payload)?;
+        let message = indexes::read(self.payload_types()?, &mut payload)?;
         validate::message(&self.required, &message, payload, 0)
     }
 
@@ -105,7 +155,7 @@ impl ProtobufSchema {
     }
 
     pub(crate) fn decode(&self, mut payload: &[u8], form: JsonForm) -> Result<String, DataError> {
-        let message = indexes::read(&self.types, &mut payload)?;
+        let message = indexes::read(self.payload_types()?, &mut payload)?;
         decode::json(&message, payload, form)
     }
 
@@ -115,6 +165,16 @@ impl ProtobufSchema {
     }
 
     fn first_message(&self) -> Result<MessageDescriptor, DataError> {
-        self.types.messages().next().ok_or_else(|| DataError::new("the schema declares no message"))
+        self.payload_types()?
+            .messages()
+            .next()
+            .ok_or_else(|| DataError::new("the schema declares no message"))
+    }
+
+    fn payload_types(&self) -> Result<&FileDescriptor, DataError> {
+        match &self.ambiguity {
+            Some(cause) => Err(DataError::new(format!("the schema is ambiguous: {cause}"))),
+            None => Ok(&self.types),
+        }
     }
 }

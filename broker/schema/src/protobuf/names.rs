@@ -10,6 +10,9 @@ const KEYWORDS: &str = "bool bytes double enum extend extensions fixed32 fixed64
     message oneof option optional repeated required reserved sfixed32 sfixed64 sint32 sint64 stream string \
     uint32 uint64";
 
+/// The name of an enum that a repair has moved into a message, which has taken the enum's name.
+pub(super) const WRAPPED_ENUM: &str = "WrappedEnum_";
+
 /// The full names of everything in a pool that the first part of a relative name can mean.
 pub(super) struct Names(BTreeSet<String>);
 
@@ -54,7 +57,7 @@ impl Names {
 }
 
 /// `scope` and the scopes around it, innermost first. The last is empty.
-fn scopes(scope: &str) -> impl Iterator<Item = &str> {
+pub(super) fn scopes(scope: &str) -> impl Iterator<Item = &str> {
     let outer = |scope: &str| (!scope.is_empty()).then(|| scope.rfind('.').unwrap_or(0));
     std::iter::successors(Some(scope), move |scope| Some(&scope[..outer(scope)?]))
 }

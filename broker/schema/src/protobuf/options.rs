@@ -6,6 +6,7 @@ use prost_reflect::{DynamicMessage, Kind, MapKey, Value};
 
 use super::descriptor::Node;
 use super::names::Names;
+use super::written_options;
 
 /// Each option of a declaration in `scope`, as `name = value`. A repeated option appears once per value.
 pub(super) fn assignments(declaration: Node<'_>, names: Option<&Names>, scope: &str) -> Vec<String> {
@@ -24,6 +25,10 @@ pub(super) fn assignments(declaration: Node<'_>, names: Option<&Names>, scope: &
         let values = value.as_list().unwrap_or(std::slice::from_ref(*value));
         assignments.extend(values.iter().map(|value| format!("{name} = {}", constant(kind, value))));
     }
+    let unlinked = Node(options).children("uninterpreted_option");
+    let mut unlinked: Vec<_> = unlinked.into_iter().map(written_options::assignment).collect();
+    unlinked.sort_by(|a, b| a.0.cmp(&b.0));
+    assignments.extend(unlinked.into_iter().map(|(name, value)| format!("{name} = {value}")));
     assignments
 }
 
@@ -87,7 +92,7 @@ fn aggregate(message: &DynamicMessage) -> String {
     enclosed('{', &fields.chain(extensions).collect::<Vec<_>>(), '}')
 }
 
-fn enclosed(open: char, items: &[String], close: char) -> String {
+pub(super) fn enclosed(open: char, items: &[String], close: char) -> String {
     if items.is_empty() {
         return format!("{open}{close}");
     }

@@ -1,4 +1,4 @@
-//! Whether a reader's JSON Schema accepts what a writer's does, by the rules of Confluent's strict policy.
+//! Whether a reader's JSON Schema accepts what a writer's does, by the rules of Confluent's registry.
 //!
 //! The rules compare keywords, so they reject some safe changes, and they do not look at `if`, `contains`,
 //! `propertyNames` or `format`. A rule is named for the change from the writer's schema to the reader's.
@@ -24,12 +24,21 @@ use view::{Kind, View, Views};
 /// The steps that comparing and remembering a new pair costs.
 const STEPS_PER_PAIR: usize = 8;
 
-pub(super) fn check(reader: &Graph, writer: &Graph) -> Vec<Incompatibility> {
+/// Confluent's `compatibilityPolicy`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Policy {
+    Strict,
+    /// Assumes that a writer sets only the properties that it declares, and a reader ignores all others.
+    Lenient,
+}
+
+pub(super) fn check(reader: &Graph, writer: &Graph, policy: Policy) -> Vec<Incompatibility> {
     let (reader, writer) = (Views::new(reader), Views::new(writer));
     let roots = (reader.whole(reader.graph.root), writer.whole(writer.graph.root));
     let mut checker = Checker {
         reader: &reader,
         writer: &writer,
+        policy,
         is_swapped: false,
         budget: Budget::new(MAX_COMPATIBILITY_STEPS),
         depth: 0,
@@ -115,6 +124,7 @@ type Pair = (View, View, bool);
 struct Checker<'a> {
     reader: &'a Views<'a>,
     writer: &'a Views<'a>,
+    policy: Policy,
     /// Under `not`, the schemas change roles.
     is_swapped: bool,
     budget: Budget,
@@ -186,6 +196,11 @@ impl Checker<'_> {
             (Kind::Const, Kind::Const) => assertions::compare_constants(read, written, &mut found),
             (Kind::Object, Kind::Object) => self.compare_objects(read, written, &mut found),
             (Kind::Array, Kind::Array) => self.compare_arrays(read, written, &mut found),
+            (Kind::Unresolved, Kind::Unresolved)
+                if read.unresolved_reference() != written.unresolved_reference() =>
+            {
+                found.report("", "TYPE_CHANGED", "has different $refs, which cannot be followed");
+            }
             (Kind::Not, Kind::Not) => {
                 self.compare_negations(read.single["not"], written.single["not"], &mut found)
             }

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::incompatibilities;
 use crate::json::fixture_test::{chain, parse};
+use crate::{incompatibilities, lenient_incompatibilities};
 
 fn rules(reader: &Value, writer: &Value) -> Vec<&'static str> {
     incompatibilities(&parse(reader), &parse(writer)).iter().map(|found| found.rule).collect()
@@ -109,4 +109,28 @@ fn an_assumption_about_a_cycle_does_not_hide_a_violation() {
 fn a_shared_definition_is_compared_once() {
     let schema = chain(60, |next| closed(json!({"a": next, "b": next})));
     assert!(rules(&schema, &schema).is_empty());
+}
+
+#[test]
+fn the_lenient_policy_ignores_only_the_content_model_of_objects() {
+    let (string, object) = (json!({"type": "string"}), json!({"type": "object"}));
+    let optional = json!({"type": "object", "properties": {"a": string}});
+    for (reader, writer, is_compatible) in [
+        (optional.clone(), object.clone(), true),
+        (json!({"oneOf": [optional, string]}), json!({"oneOf": [object, string]}), true),
+        (
+            json!({"properties": {"a": {"type": "null", "default": null}}, "required": ["a"]}),
+            object.clone(),
+            true,
+        ),
+        (closed(json!({})), optional.clone(), true),
+        (json!({"additionalProperties": string}), object.clone(), true),
+        (json!({"properties": {"a": string}, "required": ["a"]}), object, false),
+        (json!({"properties": {"a": {"type": "integer"}}}), optional, false),
+        (json!({"items": [string], "additionalItems": false}), json!({"items": [string]}), false),
+    ] {
+        assert!(!rules(&reader, &writer).is_empty(), "{reader}");
+        let found = lenient_incompatibilities(&parse(&reader), &parse(&writer));
+        assert_eq!(found.is_empty(), is_compatible, "{reader}: {found:?}");
+    }
 }

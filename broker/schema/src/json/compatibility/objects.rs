@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::assertions::{Bound, compare_bounds, texts};
 use super::view::{Kind, Views};
-use super::{Checker, Findings};
+use super::{Checker, Findings, Policy};
 use crate::json::graph::{Node, NodeId};
 use crate::json::{compile, cost};
 use crate::limits::MAX_JSON_PATTERNS;
@@ -90,12 +90,14 @@ impl<'a> Checker<'a> {
         writer: &Node,
         found: &mut Findings,
     ) {
+        let may_narrow = self.policy == Policy::Lenient && *keywords == REST;
         for &(keyword, forbidden, restricted) in keywords {
             match (
                 Model::of_keyword(self.reader, reader, keyword),
                 Model::of_keyword(self.writer, writer, keyword),
             ) {
                 (Model::Open, _) | (_, Model::Closed) => {}
+                (Model::Closed, _) | (_, Model::Open) if may_narrow => {}
                 (Model::Closed, _) => {
                     found.report(
                         keyword,
@@ -125,6 +127,7 @@ impl<'a> Checker<'a> {
         let needs_value = is_required && !self.has_default(id);
         let mut found = match self.model_for(name, self.writer, writer) {
             Model::Open if self.reader.whole(id).kind == Kind::Anything => return Findings::default(),
+            Model::Open if self.policy == Policy::Lenient && !needs_value => return Findings::default(),
             Model::Open => {
                 let rule = match (is_required, needs_value) {
                     (false, _) => "OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
@@ -149,10 +152,12 @@ impl<'a> Checker<'a> {
 
     fn removed_property(&mut self, name: &str, id: NodeId, reader: &'a Node) -> Findings {
         match self.model_for(name, self.reader, reader) {
-            Model::Closed if self.writer.whole(id).kind != Kind::Nothing => Findings::of(
-                "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL",
-                "is declared only by the writer, and the reader does not allow additional properties",
-            ),
+            Model::Closed if self.policy == Policy::Strict && self.writer.whole(id).kind != Kind::Nothing => {
+                Findings::of(
+                    "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL",
+                    "is declared only by the writer, and the reader does not allow additional properties",
+                )
+            }
             Model::Open | Model::Closed => Findings::default(),
             Model::PartiallyOpen(rest) => self.compare_with_rest(
                 rest,

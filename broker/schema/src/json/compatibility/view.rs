@@ -25,6 +25,8 @@ pub(super) enum Kind {
     Const,
     Not,
     Conditional,
+    /// A `$ref` that cannot be followed.
+    Unresolved,
     AllOf,
     AnyOf,
     OneOf,
@@ -83,6 +85,7 @@ impl Kind {
             Kind::Const => "a constant",
             Kind::Not => "a negation",
             Kind::Conditional => "a condition",
+            Kind::Unresolved => "a $ref that cannot be followed",
             Kind::AllOf | Kind::Parts => "a combination of constraints",
             Kind::AnyOf | Kind::OneOf | Kind::Types => "a choice of types",
         }
@@ -162,6 +165,7 @@ fn own_kinds(node: &Node) -> Vec<Kind> {
     ];
     let mut kinds: Vec<_> =
         keywords.into_iter().filter(|(keyword, _)| node.has(keyword)).map(|(_, kind)| kind).collect();
+    kinds.extend(node.unresolved_reference().map(|_| Kind::Unresolved));
     let types: Vec<_> = node.strings("type").map(Kind::of_type).collect();
     if node.assertions.get("type").is_some_and(|value| value.is_array()) {
         kinds.push(Kind::Types);

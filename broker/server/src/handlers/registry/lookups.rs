@@ -23,10 +23,12 @@ pub(crate) async fn request(
     request: Request,
 ) -> Result<Response, Error> {
     let deadline = context.now() + REQUEST_TIMEOUT;
-    let Request::SchemaById { id, subject, view, fetch_max_id: false } = &request else {
-        return query(context, Some(caller), Query::Request(request), deadline).await?.result;
+    let (key, subject) = match &request {
+        Request::SchemaById { id, subject, view, fetch_max_id: false } if !view.may_inline_references() => {
+            (CacheKey::response(*id, subject, view), subject)
+        }
+        _ => return query(context, Some(caller), Query::Request(request), deadline).await?.result,
     };
-    let key = CacheKey::response(*id, subject, view);
     if let Some(Cached::Response(cached)) = lookup(context, &key, deadline).await? {
         let (rights, (response, subjects)) = (Rights::of(&context.authorizer, Some(caller)), &*cached);
         let is_allowed = match response {
