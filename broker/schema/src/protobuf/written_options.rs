@@ -37,8 +37,10 @@ fn literal(bytes: &[u8]) -> String {
     str::from_utf8(bytes).map_or_else(|_| format!("\"{}\"", bytes.escape_ascii()), quoted)
 }
 
-/// protox gives the contents of the braces as tokens with one space between them. Tokens that are not a
-/// message in text format are printed as they are.
+/// Printed for a value that is not in text format, so that the text cannot be parsed again.
+const MALFORMED: &str = "?";
+
+/// protox gives the contents of the braces as tokens with one space between them.
 fn aggregate(text: &str) -> String {
     let pieces = guard::tokens(text);
     let mut words: Vec<String> = pieces.split(|piece| *piece == " ").map(<[&str]>::concat).collect();
@@ -50,7 +52,7 @@ fn aggregate(text: &str) -> String {
     } else {
         parser.message("}", 0)
     };
-    printed.filter(|_| parser.0.next().is_none()).unwrap_or_else(|| format!("{{ {text} }}"))
+    printed.filter(|_| parser.0.next().is_none()).unwrap_or_else(|| MALFORMED.to_owned())
 }
 
 struct Parser(Peekable<IntoIter<String>>);
@@ -63,15 +65,27 @@ impl Parser {
     fn message(&mut self, close: &str, depth: usize) -> Option<String> {
         let mut entries = Vec::new();
         while !self.accept(close) {
-            let mut key = self.0.next()?;
-            while key.starts_with('[') && !key.ends_with(']') {
-                key += &self.0.next()?;
-            }
+            let key = self.key()?;
             self.accept(":");
             entries.push(format!("{key}: {}", self.value(depth + 1)?));
             let _ = self.accept(",") || self.accept(";");
         }
         Some(enclosed('{', &entries, '}'))
+    }
+
+    /// The name of a field, or in brackets that of an extension or the URL of a type.
+    fn key(&mut self) -> Option<String> {
+        let is_bracketed = self.accept("[");
+        let mut key = self.identifier()?;
+        while is_bracketed && !self.accept("]") {
+            key += &self.0.next_if(|next| next == "." || next == "/")?;
+            key += &self.identifier()?;
+        }
+        Some(if is_bracketed { format!("[{key}]") } else { key })
+    }
+
+    fn identifier(&mut self) -> Option<String> {
+        self.0.next_if(|next| next.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_'))
     }
 
     fn value(&mut self, depth: usize) -> Option<String> {

@@ -75,7 +75,13 @@ fn as_text(mut file: FileDescriptorProto, style: Style) -> Result<String, ParseE
     file.source_code_info = None;
     repair::mark_map_entries(&mut file);
     let tree = descriptor::tree(&DescriptorPool::global(), &file.encode_to_vec())?;
-    Ok(syntax::restore(&print::file(&tree, None, style)))
+    let text = syntax::restore(&print::file(&tree, None, style));
+    // The registry stores this text, so it must be able to parse it again.
+    match syntax::parse(&text, Origin::Stored) {
+        Ok(_) => Ok(text),
+        Err(error @ ParseError::Limit { .. }) => Err(error),
+        Err(_) => Err(ParseError::Invalid("an option has a malformed value".to_owned())),
+    }
 }
 
 /// The references and the built-in files, and what they and the schema declare.
@@ -148,6 +154,9 @@ impl Linker<'_> {
         repair::set_imports(&mut file, &found, implicit);
         if self.options == KeptOptions::Encoding {
             repair::remove_constraints(&mut file, origin);
+        }
+        if origin == Origin::Stored {
+            repair::remove_undeclared_extensions(&mut file, &self.pool);
         }
         self.repairs.fix_declarations(&mut file, origin);
         self.declarations.add_file(&file)?;

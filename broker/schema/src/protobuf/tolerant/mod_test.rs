@@ -81,6 +81,9 @@ fn new_schema_may_have_what_confluent_accepts() {
             "message M { int32 n = 1; google.protobuf.Timestamp at = 2; confluent.type.Decimal d = 3; }",
             "at = 2",
         ),
+        ("message M { int32 n = 1; reserved 2, 4 to 5, 'a'; }", "reserved \"a\";"),
+        (r"message M { int32 n = 1 [(pattern) = '\d\n']; }", r#""\\d\n""#),
+        ("message M { oneof n { int32 n = 1; } }", "oneof n {"),
         ("message M { int32 n = 1 [default = 5]; }", "[default = 5]"),
         ("package my-db.1st; message M { int32 n = 1; .my-db.1st.M m = 2; }", "package my-db.1st;"),
         ("package a.b; message M { int32 n = 1; message a {} a.b.M m = 2; }", " a.b.M m"),
@@ -99,6 +102,14 @@ fn new_schema_may_have_what_confluent_accepts() {
 fn undeclared_option_is_part_of_the_identity() {
     let [one, two] = [1, 2].map(|value| stored(&format!("option (x) = {value}; message M {{}}"), &[]));
     assert!(one.canonical() != two.canonical() && !one.is_descriptor_of(&two));
+}
+
+#[test]
+fn undeclared_option_with_a_malformed_value_is_rejected() {
+    for value in ["{ a: }", "[ , ]", "{ a = [1] }", "{ [/ /]: 1 }"] {
+        let error = new(&format!("option (x) = {value};"), &[]).unwrap_err();
+        assert_eq!(error.to_string(), "an option has a malformed value", "{value}");
+    }
 }
 
 #[test]
@@ -138,6 +149,7 @@ fn only_a_stored_schema_may_have_invalid_declarations() {
     for (body, error, json) in [
         ("message M { int32 n = 1; reserved 1, 1 to 2; }", "in two ranges", r#"{"n":7}"#),
         ("message M { int32 n = 1; reserved 1; }", "reserved", r#"{"n":7}"#),
+        ("message M { int32 n = 1; } extend M { int32 x = 2; }", "extension number", r#"{"n":7}"#),
         ("message M { int32 n = 1; } enum E {}", "at least one value", r#"{"n":7}"#),
         ("message M { int32 n = 1; Timestamp at = 2; }", "'Timestamp' is not defined", r#"{"n":7}"#),
         ("import 'x'; message M { int32 n = 1; X x = 2; }", "the import \"x\"", r#"{"n":7,"x":""}"#),

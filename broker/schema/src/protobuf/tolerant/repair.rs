@@ -1,6 +1,6 @@
 //! Changes a parsed file so that prost-reflect links it. No repair changes how a payload is encoded.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use prost_reflect::DescriptorPool;
 use prost_reflect::prost_types::field_descriptor_proto::Type;
@@ -104,6 +104,25 @@ pub(super) fn remove_constraints(file: &mut FileDescriptorProto, origin: Origin)
     });
 }
 
+/// Removes each extension whose number is in no extension range of the message that it extends.
+pub(super) fn remove_undeclared_extensions(file: &mut FileDescriptorProto, pool: &DescriptorPool) {
+    let mut own = BTreeMap::new();
+    walk::scopes(file, &mut |scope| {
+        for message in scope.messages.iter() {
+            own.insert(join(scope.name, message.name()), message.extension_range.clone());
+        }
+    });
+    walk::scopes(file, &mut |scope| {
+        scope.extensions.retain(|field| {
+            let name = field.extendee().trim_start_matches('.');
+            let imported = pool.get_message_by_name(name);
+            let ranges = imported.as_ref().map(|message| &message.descriptor_proto().extension_range);
+            let mut ranges = own.get(name).or(ranges).into_iter().flatten();
+            ranges.any(|range| (range.start()..range.end()).contains(&field.number()))
+        });
+    });
+}
+
 /// The repairs of declarations in the files of one schema.
 #[derive(Default)]
 pub(super) struct Repairs {
@@ -123,6 +142,7 @@ impl Repairs {
                 self.remove_duplicates(scope);
             }
             separate_json_names(scope.fields);
+            scope.messages.iter_mut().for_each(separate_oneof_names);
             scope.enums.iter_mut().for_each(|declared| fix_enum(declared, origin));
             needs_proto2 |= breaks_proto3_rules(scope);
             self.wrap_conflicting_enums(scope);
@@ -189,6 +209,14 @@ fn separate_json_names(fields: &mut [FieldDescriptorProto]) {
         if !taken.insert(field.json_name.clone().unwrap_or_else(|| camel_case(field.name()))) {
             field.json_name = Some(format!("{}_{}", field.name(), field.number()));
         }
+    }
+}
+
+/// Renames a oneof that has the name of a field.
+fn separate_oneof_names(message: &mut DescriptorProto) {
+    let fields: BTreeSet<_> = message.field.iter().map(FieldDescriptorProto::name).collect();
+    for oneof in message.oneof_decl.iter_mut().filter(|oneof| fields.contains(oneof.name())) {
+        oneof.name = Some(format!("{}_oneof_", oneof.name()));
     }
 }
 

@@ -1,5 +1,6 @@
 //! Parses the syntax that the parsers of Confluent's registry and Karapace accept and protox does not: names
-//! with hyphens or with a part that starts with a digit, a list as an option's value, and defaults in proto3.
+//! with hyphens or with a part that starts with a digit, a list as an option's value, defaults in proto3,
+//! unknown escapes, and a `reserved` statement with both numbers and names.
 //!
 //! The text is rewritten to valid syntax with placeholders, which are replaced again after parsing.
 
@@ -40,16 +41,21 @@ fn rewrite(tokens: &[&str], hide_defaults: bool) -> String {
     let is_word = |token: &str| token.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_');
     let is_space = |token: &str| token.trim().is_empty();
     let (mut text, mut previous, mut in_name, mut list_depth) = (String::new(), "", false, 0usize);
+    let mut in_reserved = false;
     for (index, &token) in tokens.iter().enumerate() {
         let rest = &tokens[index + 1..];
         let starts_with_digit = token.starts_with(|c: char| c.is_ascii_digit());
+        let next = || rest.iter().copied().find(|next| !is_space(next)).unwrap_or_default();
+        in_reserved = match token {
+            "reserved" => matches!(previous, ";" | "{" | "}"),
+            ";" | "=" | ":" | "{" | "}" | "[" => false,
+            _ => in_reserved,
+        };
         match token {
+            "," if in_reserved && is_string(previous) != is_string(next()) => text.push_str("; reserved "),
+            _ if is_string(token) => push_string(&mut text, token),
             "-" if in_name && rest.first().is_some_and(|next| is_word(next)) => text.push_str(HYPHEN),
-            "default"
-                if hide_defaults
-                    && matches!(previous, "[" | ",")
-                    && rest.iter().find(|next| !is_space(next)) == Some(&"=") =>
-            {
+            "default" if hide_defaults && matches!(previous, "[" | ",") && next() == "=" => {
                 text.push_str("(default)");
             }
             "[" if list_depth == 0 && previous == "=" => {
@@ -73,6 +79,27 @@ fn rewrite(tokens: &[&str], hide_defaults: bool) -> String {
         }
     }
     text
+}
+
+fn is_string(token: &str) -> bool {
+    token.starts_with(['"', '\''])
+}
+
+/// Appends a string. A backslash that starts no escape stands for itself, because Karapace stores a pattern
+/// such as `\d` without escaping it.
+fn push_string(text: &mut String, literal: &str) {
+    let mut characters = literal.chars();
+    while let Some(character) = characters.next() {
+        text.push(character);
+        if character == '\\'
+            && let Some(escaped) = characters.next()
+        {
+            if !"abfnrtvxXuU01234567?\\'\"".contains(escaped) {
+                text.push('\\');
+            }
+            text.push(escaped);
+        }
+    }
 }
 
 /// `text` without the placeholders in names.
