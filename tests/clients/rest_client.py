@@ -2,8 +2,10 @@
 
 import http.client
 import json
+import ssl
 from dataclasses import dataclass, field
 from typing import Any
+from urllib.parse import quote
 
 from checks import DEADLINE_S, equal, topic, until
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicPartition
@@ -15,10 +17,15 @@ def v2(embedded: str) -> str:
     return f"application/vnd.kafka.{embedded}.v2+json"
 
 
+def fields(resource: Any, names: str) -> list[Any]:
+    return [resource[name] for name in names.split()]
+
+
 @dataclass
 class Reply:
     status: int
     text: str
+    location: str | None = None
 
     def json(self, status: int = 200) -> Any:
         equal(self.status, status, f"the status with {self.text[:300]}")
@@ -32,8 +39,11 @@ class Reply:
 class Node:
     address: str
     headers: dict[str, str] = field(default_factory=dict)
+    tls: ssl.SSLContext | None = None
 
     def connect(self) -> http.client.HTTPConnection:
+        if self.tls:
+            return http.client.HTTPSConnection(self.address, timeout=DEADLINE_S, context=self.tls)
         return http.client.HTTPConnection(self.address, timeout=DEADLINE_S)
 
     def call(self, method: str, path: str, body: Any = None, media: str = "application/json") -> Reply:
@@ -42,12 +52,30 @@ class Node:
         connection = self.connect()
         connection.request(method, path, data, {"Accept" if body is None else "Content-Type": media, **self.headers})
         response = connection.getresponse()
-        reply = Reply(response.status, response.read().decode())
+        reply = Reply(response.status, response.read().decode(), response.getheader("Location"))
         connection.close()
         return reply
 
     def get(self, path: str) -> Any:
         return self.call("GET", path).json()
+
+    def visit(self, link: Any) -> Any:
+        """Gets the target of a resource's `metadata`, or of one of its links."""
+        base = f"{'https' if self.tls else 'http'}://{self.address}"
+        return self.get((link.get("related") or link["self"]).removeprefix(base))
+
+    def commit(self, group: str, name: str, offsets: dict[int, int]) -> None:
+        """Commits the offsets at which a group without members continues."""
+        instance = Instance(self, quote(group, safe=""), auto_commit=False)
+        last_read = [{"topic": name, "partition": index, "offset": offset - 1} for index, offset in offsets.items()]
+
+        def attempt() -> Reply | None:
+            """The coordinator may not know a new topic yet."""
+            reply = self.call("POST", f"{instance.path}/offsets", {"offsets": last_read}, V2)
+            return reply if reply.status != 404 else None
+
+        until(attempt, "a commit").json()
+        instance.close()
 
     def cluster(self) -> str:
         return f"/v3/clusters/{self.get('/v3/clusters')['data'][0]['cluster_id']}"

@@ -2,27 +2,33 @@
 use std::process::Command;
 use tidemark_tests::{Broker, SecuredCluster, python, root, run_interactive, script};
 
-const SETTINGS: [&str; 3] =
-    ["default.replication.factor=3", "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3"];
+const SETTINGS: [&str; 4] = [
+    "default.replication.factor=3",
+    "group.initial.rebalance.delay.ms=0",
+    "offsets.topic.num.partitions=3",
+    "transaction.state.log.num.partitions=1",
+];
 
 fn addresses(nodes: &[Broker]) -> String {
     nodes.iter().map(Broker::address).collect::<Vec<_>>().join(",")
 }
 
-fn run_checks(name: &str) {
+fn run_checks(names: &[&str]) {
     let Some(python) = python() else { return };
     let Some(nodes) = Broker::start_cluster(3, &SETTINGS) else { return };
-    script(&python, name, &[&addresses(&nodes)]).expect(name);
+    for name in names {
+        script(&python, name, &[&addresses(&nodes)]).expect(name);
+    }
 }
 
 #[test]
 fn confluent_api_checks_pass() {
-    run_checks("rest_confluent_checks.py");
+    run_checks(&["rest_confluent_checks.py", "rest_admin_checks.py"]);
 }
 
 #[test]
 fn records_route_checks_pass() {
-    run_checks("rest_records_checks.py");
+    run_checks(&["rest_records_checks.py"]);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use model::security::{AclBinding, AclOperation, PatternType, Permission, Resourc
 use protocol::ErrorCode;
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
-use protocol::messages::describe_acls::DescribeAclsRequest;
+use protocol::messages::describe_acls::{AclDescription, DescribeAclsRequest};
 use runtime::Runtime;
 
 /// The id that matches every value in a filter.
@@ -26,7 +26,7 @@ impl<R: Runtime> Admin<R> {
     /// The ACLs that match a filter, sorted.
     pub async fn acls(&mut self, filter: &AclFilter) -> Result<Vec<AclBinding>, AdminError> {
         let (resource_type, name) = filter.resource.clone().unzip();
-        let request = DescribeAclsRequest {
+        self.matching_acls(DeleteAclsFilter {
             resource_type_filter: resource_type.map_or(ANY, ResourceType::id),
             pattern_type_filter: if name.is_some() { MATCH } else { ANY },
             resource_name_filter: name,
@@ -34,26 +34,57 @@ impl<R: Runtime> Admin<R> {
             host_filter: None,
             operation: ANY,
             permission_type: ANY,
+        })
+        .await
+    }
+
+    /// Like [`Admin::acls`], with all fields of Kafka's filter.
+    #[doc(hidden)]
+    pub async fn matching_acls(&mut self, filter: DeleteAclsFilter) -> Result<Vec<AclBinding>, AdminError> {
+        let request = DescribeAclsRequest {
+            resource_type_filter: filter.resource_type_filter,
+            resource_name_filter: filter.resource_name_filter,
+            pattern_type_filter: filter.pattern_type_filter,
+            principal_filter: filter.principal_filter,
+            host_filter: filter.host_filter,
+            operation: filter.operation,
+            permission_type: filter.permission_type,
         };
         let response = self.call(&request).await?;
         check(response.error_code, response.error_message)?;
-        let unknown = || AdminError::Refused {
-            code: ErrorCode::UnsupportedVersion,
-            words: Some("an ACL has a type or an operation that this client does not know".to_owned()),
-        };
         let mut bindings = Vec::new();
         for resource in response.resources {
             for acl in resource.acls {
-                bindings.push(AclBinding {
-                    resource_type: ResourceType::from_id(resource.resource_type).ok_or_else(unknown)?,
-                    resource_name: resource.resource_name.clone(),
-                    pattern_type: PatternType::from_id(resource.pattern_type).ok_or_else(unknown)?,
-                    principal: acl.principal,
-                    host: acl.host,
-                    operation: AclOperation::from_id(acl.operation).ok_or_else(unknown)?,
-                    permission: Permission::from_id(acl.permission_type).ok_or_else(unknown)?,
-                });
+                let name = resource.resource_name.clone();
+                bindings.push(binding(resource.resource_type, name, resource.pattern_type, acl)?);
             }
+        }
+        bindings.sort();
+        Ok(bindings)
+    }
+
+    /// Deletes the ACLs that match a filter, and returns them, sorted. After a retry, the result lacks those
+    /// that an earlier attempt has deleted.
+    #[doc(hidden)]
+    pub async fn delete_matching_acls(
+        &mut self,
+        filter: DeleteAclsFilter,
+    ) -> Result<Vec<AclBinding>, AdminError> {
+        let request = DeleteAclsRequest { filters: vec![filter] };
+        let (mut response, _) = self
+            .call_controller(&request, |response| {
+                response.filter_results.first().map_or(0, |result| result.error_code)
+            })
+            .await?;
+        let result = response.filter_results.pop().ok_or_else(AdminError::omitted)?;
+        check(result.error_code, result.error_message)?;
+        let mut bindings = Vec::new();
+        for acl in result.matching_acls {
+            check(acl.error_code, acl.error_message)?;
+            let (operation, permission_type) = (acl.operation, acl.permission_type);
+            let entry =
+                AclDescription { principal: acl.principal, host: acl.host, operation, permission_type };
+            bindings.push(binding(acl.resource_type, acl.resource_name, acl.pattern_type, entry)?);
         }
         bindings.sort();
         Ok(bindings)
@@ -121,4 +152,26 @@ impl<R: Runtime> Admin<R> {
             return Ok(deleted.map(|(acl, _)| acl.clone()).collect());
         }
     }
+}
+
+/// The ACL that the fields of a response describe.
+fn binding(
+    resource_type: i8,
+    resource_name: String,
+    pattern_type: i8,
+    acl: AclDescription,
+) -> Result<AclBinding, AdminError> {
+    let unknown = || AdminError::Refused {
+        code: ErrorCode::UnsupportedVersion,
+        words: Some("an ACL has a type or an operation that this client does not know".to_owned()),
+    };
+    Ok(AclBinding {
+        resource_type: ResourceType::from_id(resource_type).ok_or_else(unknown)?,
+        resource_name,
+        pattern_type: PatternType::from_id(pattern_type).ok_or_else(unknown)?,
+        principal: acl.principal,
+        host: acl.host,
+        operation: AclOperation::from_id(acl.operation).ok_or_else(unknown)?,
+        permission: Permission::from_id(acl.permission_type).ok_or_else(unknown)?,
+    })
 }

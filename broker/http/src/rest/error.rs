@@ -1,6 +1,8 @@
 //! The errors of Confluent's REST proxy, with its codes. Clients match on the codes and on some messages.
 
 use crate::error::ApiError;
+use client::CallError;
+use client::admin::AdminError;
 use client::consumer::{ConsumeError, ConsumeErrorKind};
 use client::producer::{Cause, Undelivered};
 use protocol::ErrorCode;
@@ -29,6 +31,11 @@ pub(super) fn instance_not_found() -> ApiError {
 
 pub(super) fn not_found() -> ApiError {
     ApiError::coded(404, "HTTP 404 Not Found")
+}
+
+/// `what` names the resource, and begins a sentence.
+pub(super) fn missing(what: impl Display) -> ApiError {
+    ApiError::coded(404, format!("{what} cannot be found."))
 }
 
 pub(super) fn bad_request(detail: impl Display) -> ApiError {
@@ -85,6 +92,20 @@ pub(super) fn check(code: i16, message: Option<String>) -> Result<(), ApiError> 
         ErrorCode::None => Ok(()),
         code => Err(kafka(code, message)),
     }
+}
+
+/// The error for a failed call of the admin client.
+pub(super) fn admin(cause: AdminError) -> ApiError {
+    match cause {
+        AdminError::Refused { code, words } => kafka(code, words),
+        AdminError::Failed(cause @ CallError::Encode(_)) => bad_request(cause),
+        AdminError::Failed(_) | AdminError::Unreachable(_) => retriable(cause),
+    }
+}
+
+/// Begins the message of `error` with its subject.
+pub(super) fn about(subject: &str, error: ApiError) -> ApiError {
+    ApiError { message: format!("{subject}: {}", error.message), ..error }
 }
 
 /// The error for a record that was not acknowledged. Its message says whether the record may be in the log.

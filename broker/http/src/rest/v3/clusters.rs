@@ -1,6 +1,7 @@
 //! The v3 routes that describe the cluster and its brokers.
 
-use super::resource::{self, Cluster, Reply, ok};
+use super::list::{self, Page};
+use super::resource::{Cluster, Reply, ok};
 use crate::error::ApiError;
 use crate::rest::error;
 use crate::rest::url::BaseUrl;
@@ -9,7 +10,8 @@ use serde_json::{Value, json};
 
 pub(super) async fn list(cluster: Cluster) -> Reply {
     let url = BaseUrl::of(&cluster.session).join(&["v3", "clusters"]);
-    resource::list("KafkaCluster", url, [describe(&cluster).await?].into_iter())
+    let page = Page::new([describe(&cluster).await?], |_, resource| resource);
+    list::of(cluster, "KafkaCluster", url, page).await
 }
 
 pub(super) async fn get(cluster: Cluster) -> Reply {
@@ -18,8 +20,9 @@ pub(super) async fn get(cluster: Cluster) -> Reply {
 
 pub(super) async fn brokers(cluster: Cluster) -> Reply {
     let brokers = cluster.admin().await?.cluster().await?.brokers;
-    let data = brokers.iter().map(|broker| describe_broker(&cluster, broker));
-    resource::list("KafkaBroker", cluster.url(&["brokers"]), data)
+    let url = cluster.url(&["brokers"]);
+    let page = Page::new(brokers, |cluster, broker| describe_broker(cluster, &broker));
+    list::of(cluster, "KafkaBroker", url, page).await
 }
 
 pub(super) async fn broker(cluster: Cluster) -> Reply {

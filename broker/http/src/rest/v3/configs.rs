@@ -1,7 +1,11 @@
-//! The v3 routes for the configs of topics and brokers.
+//! The v3 routes for the configs of one topic, of one broker, and for the defaults of all brokers.
+//!
+//! A broker omits the value of a sensitive config from its response, so no route can reveal one.
 
 use super::clusters::find_broker;
-use super::resource::{self, Cluster, Reply, ok};
+use super::list::{self, Page};
+use super::resource::{Cluster, Reply, ok};
+use crate::SessionRuntime;
 use crate::body::RequestBody;
 use crate::error::ApiError;
 use crate::rest::admin::{self, Admin, BROKER_RESOURCE, TOPIC_RESOURCE};
@@ -9,7 +13,6 @@ use crate::rest::error;
 use crate::rest::json::{self, Scalar};
 use axum::http::StatusCode;
 use axum::response::IntoResponse;
-use client::Endpoint;
 use protocol::messages::describe_configs::{DescribeConfigsResourceResult, DescribeConfigsSynonym};
 use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
@@ -57,74 +60,147 @@ struct SetRequest {
     value: Option<Scalar<String>>,
 }
 
+/// The resource that has the configs.
+pub(super) enum Owner {
+    Topic(String),
+    Broker(i32),
+    /// The dynamic defaults of all brokers, which Confluent calls cluster configs. Only those that are set
+    /// are described.
+    BrokerDefaults,
+}
+
 pub(super) async fn list(cluster: Cluster) -> Reply {
-    let configs = cluster.admin().await?.configs((TOPIC_RESOURCE, cluster.topic()), None).await?;
-    let data = configs.iter().map(|config| describe_topic_config(&cluster, config));
-    resource::list("KafkaTopicConfig", cluster.url(&["topics", cluster.topic(), "configs"]), data)
+    let owner = Owner::in_path(&cluster).await?;
+    let (kind, url) = (owner.kind(), cluster.url(&owner.path(&owner.resource().1)));
+    let page = owner.page(&cluster).await?;
+    list::of(cluster, kind, url, page).await
 }
 
 pub(super) async fn get(cluster: Cluster) -> Reply {
-    ok(&describe_topic_config(&cluster, &find(&cluster).await?))
+    let owner = Owner::in_path(&cluster).await?;
+    ok(&owner.describe(&cluster, &find(&cluster, &owner).await?))
 }
 
 pub(super) async fn set(cluster: Cluster, body: RequestBody) -> Reply {
     let value = json::body::<SetRequest>(&body)?.value;
-    let entry = ConfigEntry { name: find(&cluster).await?.name, value, operation: Some(Operation::Set) };
-    change(&cluster, vec![entry], false).await
+    let owner = Owner::in_path(&cluster).await?;
+    let name = match owner {
+        Owner::BrokerDefaults => cluster.parameter("name").to_owned(),
+        _ => find(&cluster, &owner).await?.name,
+    };
+    change(&cluster, &owner, vec![ConfigEntry { name, value, operation: Some(Operation::Set) }], false).await
 }
 
 pub(super) async fn reset(cluster: Cluster) -> Reply {
-    let entry =
-        ConfigEntry { name: find(&cluster).await?.name, value: None, operation: Some(Operation::Delete) };
-    change(&cluster, vec![entry], false).await
+    let owner = Owner::in_path(&cluster).await?;
+    let name = find(&cluster, &owner).await?.name;
+    let entry = ConfigEntry { name, value: None, operation: Some(Operation::Delete) };
+    change(&cluster, &owner, vec![entry], false).await
 }
 
+/// The controller checks the names. So this route can also add a config with a listener's prefix, which a
+/// broker describes only once it is set.
 pub(super) async fn alter(cluster: Cluster, body: RequestBody) -> Reply {
     let request: AlterRequest = json::body(&body)?;
-    change(&cluster, request.data, request.validate_only.is_some_and(|flag| flag.0)).await
+    let owner = Owner::in_path(&cluster).await?;
+    change(&cluster, &owner, request.data, request.validate_only.is_some_and(|flag| flag.0)).await
 }
 
-/// A broker describes only its own configs.
-pub(super) async fn of_broker(cluster: Cluster) -> Reply {
-    let broker = find_broker(&cluster).await?;
-    let id = broker.node_id.to_string();
-    let endpoint = Endpoint { host: broker.host, port: broker.port.try_into().map_err(error::retriable)? };
-    let configs =
-        Admin::open_to(&cluster.session, &endpoint).await?.configs((BROKER_RESOURCE, &id), None).await?;
-    let data = configs.iter().map(|config| {
-        let mut fields = describe(config);
-        fields["broker_id"] = broker.node_id.into();
-        cluster.resource("KafkaBrokerConfig", &["brokers", &id, "configs", &config.name], fields)
-    });
-    resource::list("KafkaBrokerConfig", cluster.url(&["brokers", &id, "configs"]), data)
-}
-
-async fn find(cluster: &Cluster) -> Result<DescribeConfigsResourceResult, ApiError> {
-    let configs = cluster.admin().await?.configs((TOPIC_RESOURCE, cluster.topic()), None).await?;
+async fn find(cluster: &Cluster, owner: &Owner) -> Result<DescribeConfigsResourceResult, ApiError> {
+    let configs = owner.configs(cluster).await?;
     configs.into_iter().find(|config| config.name == cluster.parameter("name")).ok_or_else(error::not_found)
 }
 
-async fn change(cluster: &Cluster, entries: Vec<ConfigEntry>, validate_only: bool) -> Reply {
-    let config = |entry: ConfigEntry| AlterableConfig {
-        name: entry.name,
-        config_operation: entry.operation.unwrap_or(Operation::Set) as i8,
-        value: entry.value.map(|text| text.0),
-    };
-    let resource = AlterConfigsResource {
-        resource_type: TOPIC_RESOURCE,
-        resource_name: cluster.topic().to_owned(),
-        configs: entries.into_iter().map(config).collect(),
-    };
-    let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only };
-    let result = admin::only(cluster.admin().await?.call(&request).await?.responses)?;
+async fn change(cluster: &Cluster, owner: &Owner, entries: Vec<ConfigEntry>, validate_only: bool) -> Reply {
+    let request = IncrementalAlterConfigsRequest { resources: vec![owner.changes(entries)], validate_only };
+    let result = admin::only(owner.admin(cluster).await?.call(&request).await?.responses)?;
     error::check(result.error_code, result.error_message)?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-fn describe_topic_config(cluster: &Cluster, config: &DescribeConfigsResourceResult) -> Value {
-    let mut fields = describe(config);
-    fields["topic_name"] = cluster.topic().into();
-    cluster.resource("KafkaTopicConfig", &["topics", cluster.topic(), "configs", &config.name], fields)
+impl Owner {
+    async fn in_path(cluster: &Cluster) -> Result<Owner, ApiError> {
+        Ok(if cluster.has_parameter("topic") {
+            Owner::Topic(cluster.topic().to_owned())
+        } else if cluster.has_parameter("broker") {
+            Owner::Broker(find_broker(cluster).await?.node_id)
+        } else {
+            Owner::BrokerDefaults
+        })
+    }
+
+    /// Kafka's resource type and name.
+    fn resource(&self) -> (i8, String) {
+        match self {
+            Owner::Topic(name) => (TOPIC_RESOURCE, name.clone()),
+            Owner::Broker(id) => (BROKER_RESOURCE, id.to_string()),
+            Owner::BrokerDefaults => (BROKER_RESOURCE, String::new()),
+        }
+    }
+
+    fn kind(&self) -> &'static str {
+        match self {
+            Owner::Topic(_) => "KafkaTopicConfig",
+            Owner::Broker(_) => "KafkaBrokerConfig",
+            Owner::BrokerDefaults => "KafkaClusterConfig",
+        }
+    }
+
+    /// The path of the configs. `name` is that of [`Owner::resource`].
+    fn path<'a>(&self, name: &'a str) -> Vec<&'a str> {
+        match self {
+            Owner::Topic(_) => vec!["topics", name, "configs"],
+            Owner::Broker(_) => vec!["brokers", name, "configs"],
+            Owner::BrokerDefaults => vec!["broker-configs"],
+        }
+    }
+
+    /// A broker describes only its own configs, and responds to a change when it has applied it.
+    async fn admin(&self, cluster: &Cluster) -> Result<Admin, ApiError> {
+        match self {
+            Owner::Broker(id) => {
+                Admin::open_to(&cluster.session, &SessionRuntime::broker_endpoint(*id)).await
+            }
+            Owner::Topic(_) | Owner::BrokerDefaults => cluster.admin().await,
+        }
+    }
+
+    async fn configs(&self, cluster: &Cluster) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
+        let (resource_type, name) = self.resource();
+        self.admin(cluster).await?.configs((resource_type, &name), None).await
+    }
+
+    /// All configs, as a page of a list.
+    pub async fn page(self, cluster: &Cluster) -> Result<Page, ApiError> {
+        let configs = self.configs(cluster).await?;
+        Ok(Page::new(configs, move |cluster, config| self.describe(cluster, &config)))
+    }
+
+    pub fn changes(&self, entries: Vec<ConfigEntry>) -> AlterConfigsResource {
+        let config = |entry: ConfigEntry| AlterableConfig {
+            name: entry.name,
+            config_operation: entry.operation.unwrap_or(Operation::Set) as i8,
+            value: entry.value.map(|text| text.0),
+        };
+        let (resource_type, resource_name) = self.resource();
+        AlterConfigsResource {
+            resource_type,
+            resource_name,
+            configs: entries.into_iter().map(config).collect(),
+        }
+    }
+
+    pub fn describe(&self, cluster: &Cluster, config: &DescribeConfigsResourceResult) -> Value {
+        let (mut fields, name) = (describe(config), self.resource().1);
+        match self {
+            Owner::Topic(name) => fields["topic_name"] = name.as_str().into(),
+            Owner::Broker(id) => fields["broker_id"] = (*id).into(),
+            Owner::BrokerDefaults => fields["config_type"] = "BROKER".into(),
+        }
+        let mut path = self.path(&name);
+        path.push(&config.name);
+        cluster.resource(self.kind(), &path, fields)
+    }
 }
 
 fn describe(config: &DescribeConfigsResourceResult) -> Value {

@@ -4,7 +4,7 @@
 //! A chunked request is a stream: its status is 200, and each line is sent when its record has an outcome.
 //! Any other request gets the status of its first failed record, so 200 means that all were acknowledged.
 
-use super::record::{Converter, DataReport, Prepared};
+use super::record::{Converter, DataReport, Form, Prepared};
 use super::resource::{Cluster, Reply};
 use super::splitter::Splitter;
 use crate::body::BodyStream;
@@ -32,14 +32,21 @@ const PENDING_MAX: usize = 1_024;
 const RESPONSE_BYTES_MAX: usize = 32 << 20;
 
 /// A record that the producer has, or the reason why it does not.
-type Submitted = Result<(Sent, Report, Held), ApiError>;
+pub(super) type Submitted = Result<(Sent, Report, Held), ApiError>;
 
 /// A record's part of the window, and the memory that it takes beyond the size of its text.
 type Held = (OwnedSemaphorePermit, Option<Lease>);
 
+/// The line of a record that was acknowledged.
 #[derive(Serialize)]
-struct Report {
+struct Success {
     error_code: u32,
+    #[serde(flatten)]
+    report: Report,
+}
+
+#[derive(Serialize)]
+pub(super) struct Report {
     cluster_id: String,
     topic_name: String,
     partition_id: i32,
@@ -53,8 +60,8 @@ struct Report {
     value: Option<DataReport>,
 }
 
-/// Reads the body, and submits its records to the producer in order.
-struct Submitter {
+/// Submits the records of one request to the producer, in order.
+pub(super) struct Submitter {
     cluster: Cluster,
     producers: Producers,
     converter: Converter,
@@ -75,12 +82,7 @@ pub(super) async fn produce(
 ) -> Reply {
     admin::check_topic_name(cluster.topic())?;
     let session = cluster.session.clone();
-    let converter = Converter::new(&session, cluster.topic());
-    let window = Arc::new(Semaphore::new(WINDOW_BYTES_MAX));
-    let submitter =
-        Submitter { cluster, producers: producers.clone(), converter, target: None, window, memory };
-    let (queue, submitted) = mpsc::channel(PENDING_MAX);
-    let lines = Lines { session: session.clone(), producers, submitted };
+    let (submitter, queue, outcomes) = start(cluster, producers, memory);
     if headers.contains_key(TRANSFER_ENCODING) {
         let (sender, mut response) = response::streamed(JSON);
         // The records that were submitted before the end still get their lines.
@@ -89,18 +91,31 @@ pub(super) async fn produce(
             tokio::select! {
                 biased;
                 () = sender.closed() => {}
-                _ = async { tokio::join!(biased; submitter.run(body, queue), lines.stream(&sender)) } => {}
+                _ = async { tokio::join!(biased; submitter.run(body, queue), outcomes.stream(&sender)) } => {}
             }
         };
         session.node().spawn("rest-produce-stream", Box::pin(stream));
         return Ok(response);
     }
     let ((), (status, text)) =
-        tokio::join!(biased; submitter.run(body, queue), lines.collect(response_memory));
+        tokio::join!(biased; submitter.run(body, queue), outcomes.collect(response_memory));
     if text.is_empty() {
         return Err(error::empty_body());
     }
     Ok(response::bytes(status, JSON, text))
+}
+
+/// The two halves of a request, and the queue between them. The caller must run both concurrently.
+pub(super) fn start(
+    cluster: Cluster,
+    producers: Producers,
+    memory: Memory,
+) -> (Submitter, mpsc::Sender<Submitted>, Outcomes) {
+    let (queue, submitted) = mpsc::channel(PENDING_MAX);
+    let outcomes = Outcomes { session: cluster.session.clone(), producers: producers.clone(), submitted };
+    let converter = Converter::new(&cluster.session, cluster.topic());
+    let window = Arc::new(Semaphore::new(WINDOW_BYTES_MAX));
+    (Submitter { cluster, producers, converter, target: None, window, memory }, queue, outcomes)
 }
 
 impl Submitter {
@@ -121,10 +136,7 @@ impl Submitter {
         loop {
             while let Some(object) = splitter.next_object()? {
                 let Ok(slot) = queue.reserve().await else { return Ok(()) };
-                match self.converter.convert(&object).await {
-                    Ok(prepared) => slot.send(self.submit(prepared, object.len()).await?),
-                    Err(error) => slot.send(Err(error)),
-                }
+                slot.send(self.convert_and_submit(&object, Form::Single).await?);
                 yielder.processed(object.len()).await;
             }
             body.hold(splitter.pending_bytes());
@@ -144,12 +156,12 @@ impl Submitter {
     }
 
     /// Fails if no later record could be written either, as for a missing or denied topic.
-    async fn submit(
-        &mut self,
-        Prepared { mut record, key, value }: Prepared,
-        text_bytes: usize,
-    ) -> Result<Submitted, ApiError> {
-        let growth = record_bytes(&record).saturating_sub(text_bytes);
+    pub async fn convert_and_submit(&mut self, object: &Bytes, form: Form) -> Result<Submitted, ApiError> {
+        let Prepared { mut record, key, value } = match self.converter.convert(object, form).await {
+            Ok(prepared) => prepared,
+            Err(error) => return Ok(Err(error)),
+        };
+        let growth = record_bytes(&record).saturating_sub(object.len());
         let lease = (growth > 0).then(|| self.memory.take(growth)).transpose()?;
         let permit =
             self.window.clone().acquire_many_owned(record_bytes(&record).min(WINDOW_BYTES_MAX) as u32);
@@ -169,7 +181,6 @@ impl Submitter {
         let timestamp = *record.timestamp_ms.get_or_insert_with(|| cluster.session.node().wall_ms());
         let is_replaced = target.topic.configs.is_some_and(|configs| configs.has_log_append_time);
         let report = Report {
-            error_code: 200,
             cluster_id: cluster.id.clone(),
             topic_name: record.topic.clone(),
             partition_id: -1,
@@ -184,23 +195,23 @@ impl Submitter {
     }
 }
 
-/// The lines of the response.
-struct Lines {
+/// The outcomes of the submitted records, in order.
+pub(super) struct Outcomes {
     session: Session,
     producers: Producers,
     submitted: mpsc::Receiver<Submitted>,
 }
 
-impl Lines {
+impl Outcomes {
     async fn stream(mut self, sender: &BodySender) {
-        while let Some((_, line)) = self.next().await
+        while let Some((_, line)) = self.next_line().await
             && sender.send(line).await.is_ok()
         {}
     }
 
     async fn collect(mut self, mut memory: Memory) -> (StatusCode, Vec<u8>) {
         let (mut failure, mut text, mut limit) = (None, Vec::new(), Ok(()));
-        while let Some((status, line)) = self.next().await {
+        while let Some((status, line)) = self.next_line().await {
             failure = failure.or(Some(status).filter(|status| !status.is_success()));
             text.extend(line);
             limit = limit.and_then(|()| match text.len() < RESPONSE_BYTES_MAX {
@@ -222,8 +233,8 @@ impl Lines {
         (failure.unwrap_or(StatusCode::OK), text)
     }
 
-    async fn next(&mut self) -> Option<(StatusCode, Vec<u8>)> {
-        let report = match self.submitted.recv().await? {
+    pub async fn next(&mut self) -> Option<Result<Report, ApiError>> {
+        let outcome = match self.submitted.recv().await? {
             Ok((sent, report, _held)) => match self.producers.outcome(&self.session, sent).await {
                 Ok(delivered) => Ok(Report {
                     partition_id: delivered.partition,
@@ -234,14 +245,18 @@ impl Lines {
             },
             Err(error) => Err(error),
         };
-        Some(match report {
-            Ok(report) => (StatusCode::OK, line(&report)),
-            Err(error) => (error.status, line(&as_in_stream(error))),
+        Some(outcome.map_err(as_in_stream))
+    }
+
+    async fn next_line(&mut self) -> Option<(StatusCode, Vec<u8>)> {
+        Some(match self.next().await? {
+            Ok(report) => (StatusCode::OK, line(&Success { error_code: 200, report })),
+            Err(error) => (error.status, line(&error)),
         })
     }
 }
 
-/// In this response, Confluent moves the code of a violated constraint into the message.
+/// In the outcome of a record, Confluent moves the code of a violated constraint into the message.
 fn as_in_stream(error: ApiError) -> ApiError {
     match error.error_code {
         code @ 42201..=42299 => ApiError::coded(422, format!("Error: {code} : {}", error.message)),

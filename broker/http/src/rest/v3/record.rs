@@ -25,6 +25,24 @@ pub(super) struct Prepared {
     pub value: Option<DataReport>,
 }
 
+/// The request in which an object is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Form {
+    Single,
+    /// The object also has an `id`.
+    BatchEntry,
+}
+
+/// An object whose key and value are not encoded yet.
+#[derive(Default)]
+struct Parsed<'a> {
+    record: Record,
+    key: Option<Data<'a>>,
+    value: Option<Data<'a>>,
+    /// The JSON text of `id`.
+    id: Option<&'a str>,
+}
+
 #[derive(Serialize)]
 pub(super) struct DataReport {
     #[serde(rename = "type")]
@@ -74,21 +92,9 @@ impl Converter {
         Converter { session: session.clone(), topic: topic.to_owned(), last: [None, None] }
     }
 
-    pub async fn convert(&mut self, object: &Bytes) -> Result<Prepared, ApiError> {
-        let mut record = Record { topic: self.topic.clone(), ..Record::default() };
-        let (mut cursor, mut key, mut value) = (Cursor::new(object)?, None, None);
-        cursor.enter(b'{')?;
-        while let Some(name) = cursor.next_member()? {
-            match name.as_str() {
-                "partition_id" => record.partition = cursor.scalar()?,
-                "timestamp" => record.timestamp_ms = cursor.scalar()?.map(|Millis(ms)| ms),
-                "headers" => record.headers = parse_headers(&mut cursor)?,
-                "key" => key = parse_data(&mut cursor)?,
-                "value" => value = parse_data(&mut cursor)?,
-                _ => return Err(json::unknown_field(&name)),
-            }
-        }
-        cursor.finish()?;
+    pub async fn convert(&mut self, object: &Bytes, form: Form) -> Result<Prepared, ApiError> {
+        let Parsed { mut record, key, value, .. } = parse(object, form)?;
+        record.topic.clone_from(&self.topic);
         let key = self.encode(object, Side::Key, key, &mut record.key).await?;
         let value = self.encode(object, Side::Value, value, &mut record.value).await?;
         Ok(Prepared { record, key, value })
@@ -139,6 +145,29 @@ impl Converter {
         *last = Some((naming, source, writer.clone(), node.now() + SCHEMA_AGE_MAX));
         Ok(writer)
     }
+}
+
+/// Checks the fields of a batch's entry, and returns the JSON text of its `id`.
+pub(super) fn batch_entry_id(object: &[u8]) -> Result<Option<&str>, ApiError> {
+    Ok(parse(object, Form::BatchEntry)?.id)
+}
+
+fn parse(object: &[u8], form: Form) -> Result<Parsed<'_>, ApiError> {
+    let (mut cursor, mut parsed) = (Cursor::new(object)?, Parsed::default());
+    cursor.enter(b'{')?;
+    while let Some(name) = cursor.next_member()? {
+        match name.as_str() {
+            "partition_id" => parsed.record.partition = cursor.scalar()?,
+            "timestamp" => parsed.record.timestamp_ms = cursor.scalar()?.map(|Millis(ms)| ms),
+            "headers" => parsed.record.headers = parse_headers(&mut cursor)?,
+            "key" => parsed.key = parse_data(&mut cursor)?,
+            "value" => parsed.value = parse_data(&mut cursor)?,
+            "id" if form == Form::BatchEntry => parsed.id = cursor.raw()?,
+            _ => return Err(json::unknown_field(&name)),
+        }
+    }
+    cursor.finish()?;
+    Ok(parsed)
 }
 
 fn parse_headers(cursor: &mut Cursor<'_>) -> Result<Vec<(String, Option<Bytes>)>, ApiError> {

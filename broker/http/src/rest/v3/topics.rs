@@ -1,8 +1,9 @@
-//! The v3 routes for topics, their partitions and their replicas.
+//! The v3 routes for topics, their partitions, offsets and replicas.
 
 use super::clusters::find_broker;
 use super::configs::ConfigEntry;
-use super::resource::{self, Cluster, Reply, ok};
+use super::list::{self, Page};
+use super::resource::{Cluster, Reply, ok};
 use crate::body::RequestBody;
 use crate::error::ApiError;
 use crate::extract::Query;
@@ -25,6 +26,14 @@ use protocol::messages::metadata::{MetadataRequest, MetadataResponsePartition, M
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+
+/// The only value of `offset_type`.
+const OFFSET_TYPE: &str = "earliest_and_latest";
+
+#[derive(Deserialize)]
+pub(super) struct OffsetQuery {
+    offset_type: Option<String>,
+}
 
 #[derive(Deserialize)]
 pub(super) struct TopicQuery {
@@ -51,8 +60,9 @@ struct PartitionsRequest {
 
 pub(super) async fn list(cluster: Cluster, Query(query): Query<TopicQuery>) -> Reply {
     let topics = cluster.admin().await?.topics(query.include_authorized_operations).await?;
-    let data = topics.iter().filter(|topic| !topic.is_internal).map(|topic| describe(&cluster, topic));
-    resource::list("KafkaTopic", cluster.url(&["topics"]), data)
+    let (topics, url) = (topics.into_iter().filter(|topic| !topic.is_internal), cluster.url(&["topics"]));
+    let page = Page::new(topics, |cluster, topic| describe(cluster, &topic));
+    list::of(cluster, "KafkaTopic", url, page).await
 }
 
 pub(super) async fn get(cluster: Cluster, Query(query): Query<TopicQuery>) -> Reply {
@@ -125,20 +135,47 @@ pub(super) async fn delete(cluster: Cluster) -> Reply {
 
 pub(super) async fn partitions(cluster: Cluster) -> Reply {
     let topic = find_topic(&cluster).await?;
-    let data = topic.partitions.iter().map(|partition| describe_partition(&cluster, partition));
-    resource::list("KafkaPartition", cluster.url(&["topics", cluster.topic(), "partitions"]), data)
+    let url = cluster.url(&["topics", cluster.topic(), "partitions"]);
+    let page = Page::new(topic.partitions, |cluster, partition| describe_partition(cluster, &partition));
+    list::of(cluster, "KafkaPartition", url, page).await
 }
 
 pub(super) async fn partition(cluster: Cluster) -> Reply {
     ok(&describe_partition(&cluster, &find_partition(&cluster).await?))
 }
 
+pub(super) async fn offsets(cluster: Cluster, Query(query): Query<OffsetQuery>) -> Reply {
+    if query.offset_type.is_some_and(|given| given != OFFSET_TYPE) {
+        return Err(error::bad_request(format!("offset_type must be {OFFSET_TYPE}")));
+    }
+    let partition = cluster.topic_partition()?;
+    admin::partition(&find_topic(&cluster).await?, partition.partition)
+        .ok_or_else(error::partition_not_found)?;
+    let mut admin = cluster.cluster_admin().await?;
+    let ranges = admin.offset_ranges(std::slice::from_ref(&partition)).await.map_err(error::admin)?;
+    let range = admin::only(ranges.into_values().collect())?.map_err(error::admin)?;
+    let fields = json!({
+        "topic_name": partition.topic,
+        "partition_id": partition.partition,
+        "earliest_offset": range.start,
+        "latest_offset": range.end,
+    });
+    let index = partition.partition.to_string();
+    let path = |last: &[&'static str]| [&["topics", cluster.topic(), "partitions", &index], last].concat();
+    let mut resource =
+        cluster.resource("KafkaPartitionWithOffsets", &path(&["offset_type", OFFSET_TYPE]), fields);
+    resource["metadata"]["self"] = cluster.url(&path(&["offset"])).into();
+    ok(&resource)
+}
+
 pub(super) async fn replicas(cluster: Cluster) -> Reply {
-    let (partition, topic) = (find_partition(&cluster).await?, cluster.topic());
-    let data =
-        partition.replica_nodes.iter().map(|broker| describe_replica(&cluster, topic, &partition, *broker));
-    let url = cluster.url(&["topics", topic, "partitions", cluster.parameter("partition"), "replicas"]);
-    resource::list("KafkaReplica", url, data)
+    let partition = find_partition(&cluster).await?;
+    let url =
+        cluster.url(&["topics", cluster.topic(), "partitions", cluster.parameter("partition"), "replicas"]);
+    let page = Page::new(partition.replica_nodes.clone(), move |cluster, broker| {
+        describe_replica(cluster, cluster.topic(), &partition, broker)
+    });
+    list::of(cluster, "KafkaReplica", url, page).await
 }
 
 pub(super) async fn replica(cluster: Cluster) -> Reply {
@@ -152,11 +189,16 @@ pub(super) async fn replica(cluster: Cluster) -> Reply {
 pub(super) async fn broker_replicas(cluster: Cluster) -> Reply {
     let broker = find_broker(&cluster).await?.node_id;
     let topics = cluster.admin().await?.topics(false).await?;
-    let partitions =
-        topics.iter().flat_map(|topic| topic.partitions.iter().map(|partition| (name(topic), partition)));
-    let data = (partitions.filter(|(_, partition)| partition.replica_nodes.contains(&broker)))
-        .map(|(topic, partition)| describe_replica(&cluster, topic, partition, broker));
-    resource::list("KafkaReplica", cluster.url(&["brokers", &broker.to_string(), "partition-replicas"]), data)
+    let replicas = topics.into_iter().flat_map(move |topic| {
+        let name = name(&topic).to_owned();
+        let hosted = topic.partitions.into_iter().filter(move |at| at.replica_nodes.contains(&broker));
+        hosted.map(move |partition| (name.clone(), partition))
+    });
+    let url = cluster.url(&["brokers", &broker.to_string(), "partition-replicas"]);
+    let page = Page::new(replicas, move |cluster, (topic, partition)| {
+        describe_replica(cluster, &topic, &partition, broker)
+    });
+    list::of(cluster, "KafkaReplica", url, page).await
 }
 
 fn unknown_topic() -> ApiError {
