@@ -1,5 +1,6 @@
 """Checks /topics/T/records. The argument lists the addresses of three nodes."""
 
+import gzip
 import json
 
 from checks import DEADLINE_S, check, equal, main, topic
@@ -27,6 +28,31 @@ def csv_is_converted_to_the_schema_and_back(addresses: str) -> None:
     exported = first.call("GET", path, None, "text/csv").text
     first.call("POST", path, exported.encode(), "text/csv").json()
     equal(first.get(f"{path}?metadata=none&offset=2"), [one["value"] for one in expected], "the exported CSV")
+
+
+@check
+def exported_csv_keeps_its_keys_with_a_key_schema(addresses: str) -> None:
+    node = nodes(addresses)[0]
+    name = node.create("keyed")
+    path = f"/topics/{name}/records"
+    node.call("POST", f"/subjects/{name}-key/versions", {"schema": '"int"'}).json()
+    node.call("POST", f"{path}?key=id", {"id": 7}).json()
+    node.call("POST", path, node.call("GET", f"{path}?metadata=key", None, "text/csv").text.encode(), "text/csv").json()
+    original, copy = native_read(addresses, name)
+    equal(copy.key(), original.key(), "the key of the copy")
+
+
+@check
+def compressed_tsv_is_read_in_its_charset_and_decided_by_all_rows(addresses: str) -> None:
+    node = nodes(addresses)[0]
+    path = f"/topics/{node.create('saved')}/records"
+    body = gzip.compress(("code\tcity, country\n" + "12\tBonn\n" * 3000 + "A7\tŁódź\n").encode("cp1250"))
+    node.headers["Content-Encoding"] = "gzip"
+    report = node.call("POST", path, body, "text/tab-separated-values; charset=windows-1250").json()
+    del node.headers["Content-Encoding"]
+    equal(report["notices"], ['column "code" has numbers, but is text because of line 3002'], "the notices")
+    equal(node.get(f"{path}?metadata=none&limit=1"), [{"code": "12", "city, country": "Bonn"}], "the first record")
+    equal(node.get(f"{path}?metadata=none&offset=3000"), [{"code": "A7", "city, country": "Łódź"}], "the last record")
 
 
 @check

@@ -1,14 +1,19 @@
 //! Converts the JSON of a key and a value to the bytes of a record, with or without a schema.
 
+use crate::csv::date;
 use crate::error::{Cause, shorten};
+use crate::import_options::ImportOptions;
 use crate::json::syntax;
-use crate::options::{ReadOptions, Registered};
+use crate::options::{Format, Registered};
 use crate::reader::Record;
 use bytes::Bytes;
 use schema::wire::{self, KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
-use schema::{DataError, FieldType, JsonForm};
-use serde_json::Value;
+use schema::{DataError, FieldType, JsonForm, Temporal};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
+
+/// The memory for the parsed JSON of a Protobuf value, which is encoded from a tree.
+const TREE_BYTES_MAX: usize = 128 << 20;
 
 pub(crate) type Headers = Vec<(String, Option<Bytes>)>;
 
@@ -46,11 +51,15 @@ pub(crate) struct Converter {
 }
 
 impl Converter {
-    pub(crate) fn new(options: &ReadOptions) -> Converter {
+    pub(crate) fn new(format: Format, options: &ImportOptions) -> Converter {
+        // The CSV reader checks its own dates.
+        let checks_dates = format != Format::Csv && !options.numeric_dates;
+        let encoder =
+            |schema: &Option<Registered>, part| Some(Encoder::new(schema.clone()?, part, checks_dates));
         Converter {
-            key: options.key_schema.clone().map(|schema| Encoder::new(schema, "key")),
-            value: options.value_schema.clone().map(|schema| Encoder::new(schema, "value")),
-            key_field: options.key_field.clone(),
+            key: encoder(&options.read.key_schema, "key"),
+            value: encoder(&options.read.value_schema, "value"),
+            key_field: options.read.key_field.clone(),
         }
     }
 
@@ -81,9 +90,15 @@ impl Converter {
 
     fn key_from_field(&self, name: &str, value: &Part) -> Result<Option<Vec<u8>>, Cause> {
         let Part::Json(json) = value else { return Err(Cause::MissingKey) };
-        let member = syntax::members(json).into_iter().flatten().find(|member| member.name == name);
-        let json =
-            member.map(|member| member.json).filter(|json| *json != "null").ok_or(Cause::MissingKey)?;
+        let member = syntax::each_member(json).find(|member| member.name == name);
+        self.key_from_json(name, member.map_or("null", |member| member.json))
+    }
+
+    /// The key for the JSON of the field `name`.
+    pub(crate) fn key_from_json(&self, name: &str, json: &str) -> Result<Option<Vec<u8>>, Cause> {
+        if json == "null" {
+            return Err(Cause::MissingKey);
+        }
         // A key schema is often a record with the key's one field.
         let is_wrapped = self.key.as_ref().is_some_and(|encoder| encoder.fields.contains_key(name));
         self.key(Part::Json(if is_wrapped {
@@ -116,13 +131,21 @@ struct Encoder {
     /// `key` or `value`.
     part: &'static str,
     fields: BTreeMap<String, FieldType>,
+    /// The fields in which a number that spells a date is an error.
+    dates: BTreeMap<String, Temporal>,
 }
 
 impl Encoder {
-    fn new(registered: Registered, part: &'static str) -> Encoder {
-        let fields =
-            registered.schema.fields().into_iter().flatten().map(|field| (field.name, field.kind)).collect();
-        Encoder { registered, part, fields }
+    fn new(registered: Registered, part: &'static str, checks_dates: bool) -> Encoder {
+        let fields = registered.schema.fields().unwrap_or_default();
+        let temporals = if checks_dates { registered.schema.temporal_fields() } else { Vec::new() };
+        let dates = fields
+            .iter()
+            .zip(temporals)
+            .filter_map(|(field, kind)| Some((field.name.clone(), kind?)))
+            .collect();
+        let fields = fields.into_iter().map(|field| (field.name, field.kind)).collect();
+        Encoder { registered, part, fields, dates }
     }
 
     fn encode(&self, json: &str) -> Result<Vec<u8>, FieldError> {
@@ -140,20 +163,40 @@ impl Encoder {
             schema.validate(json.as_bytes()).map_err(rejected)?;
             return Ok(wire::frame(*id, json.as_bytes()));
         }
-        let value = match syntax::members(json) {
-            None => parse(json, None).map_err(|cause| (None, cause))?,
-            Some(members) => {
-                let entry = |member: syntax::Member<'_>| match parse(
-                    member.json,
-                    self.fields.get(&member.name).copied(),
-                ) {
-                    Ok(value) => Ok((member.name, value)),
-                    Err(cause) => Err((Some(member.name), cause)),
-                };
-                Value::Object(members.into_iter().map(entry).collect::<Result<_, _>>()?)
+        let json = self.prepare(json)?;
+        let payload = schema.encode_avro_text(&json).unwrap_or_else(|| {
+            if tree_bytes(&json) > TREE_BYTES_MAX {
+                return Err(DataError::new(format!(
+                    "its JSON needs more than {TREE_BYTES_MAX} bytes of memory"
+                )));
             }
-        };
-        Ok(wire::frame(*id, &schema.encode(&value, JsonForm::Plain).map_err(rejected)?))
+            let value = serde_json::from_str(&json).map_err(|error| DataError::new(error.to_string()))?;
+            schema.encode(&value, JsonForm::Plain)
+        });
+        Ok(wire::frame(*id, &payload.map_err(rejected)?))
+    }
+
+    /// Rejects the numbers that encoding would change, and quotes decimals, which then keep all digits.
+    fn prepare<'a>(&self, json: &'a str) -> Result<Cow<'a, str>, FieldError> {
+        if !json.starts_with('{') {
+            return check_numbers(json, None).map(|()| json.into()).map_err(|cause| (None, cause));
+        }
+        let (mut quoted, mut copied) = (String::new(), 0);
+        for syntax::Member { name, json: member, offset } in syntax::each_member(json) {
+            let kind = self.fields.get(&name).copied();
+            if kind == Some(FieldType::Decimal) && syntax::is_number(member) && !member.contains(['e', 'E']) {
+                quoted.extend([&json[copied..offset], "\"", member, "\""]);
+                copied = offset + member.len();
+            } else if self.dates.get(&name).is_some_and(|kind| date::is_compact(member, *kind)) {
+                return Err((
+                    Some(name),
+                    Cause::wrong_type(member, "a date in quotes, such as \"2024-01-31\""),
+                ));
+            } else {
+                check_numbers(member, kind).map_err(|cause| (Some(name), cause))?;
+            }
+        }
+        Ok(if copied == 0 { json.into() } else { (quoted + &json[copied..]).into() })
     }
 
     fn not_json(&self) -> Cause {
@@ -165,12 +208,24 @@ impl Encoder {
     }
 }
 
-/// Parses the JSON of a field of type `kind`, without rounding a decimal or an integer.
-fn parse(json: &str, kind: Option<FieldType>) -> Result<Value, Cause> {
-    if kind == Some(FieldType::Decimal) && syntax::is_number(json) && !json.contains(['e', 'E']) {
-        return Ok(Value::String(json.to_owned()));
-    }
+/// An estimate of the memory that `serde_json::Value` needs for `json`.
+fn tree_bytes(json: &str) -> usize {
+    let bytes = |(_, token): (usize, &str)| match token {
+        // A node of a `BTreeMap`, and the smallest `Vec`.
+        "{" => 640,
+        "[" => 128,
+        "," | ":" => 64,
+        _ => token.len(),
+    };
+    syntax::tokens(json).map(bytes).sum()
+}
+
+/// Checks that no integer in a field of type `kind` is rounded, and that no number is too large.
+fn check_numbers(json: &str, kind: Option<FieldType>) -> Result<(), Cause> {
     for (_, token) in syntax::tokens(json) {
+        if !token.starts_with(|c: char| c == '-' || c.is_ascii_digit()) {
+            continue;
+        }
         let is_long_integer =
             token.len() > 15 && token.bytes().all(|byte| byte == b'-' || byte.is_ascii_digit());
         let becomes_float = || {
@@ -185,6 +240,9 @@ fn parse(json: &str, kind: Option<FieldType>) -> Result<Value, Cause> {
         {
             return Err(Cause::InexactInteger(shorten(token)));
         }
+        if (is_long_integer || token.contains(['e', 'E'])) && !token.parse().is_ok_and(f64::is_finite) {
+            return Err(Cause::wrong_type(token, "within the range of a 64-bit number"));
+        }
     }
-    serde_json::from_str(json).map_err(|_| Cause::wrong_type(json, "within the range of a 64-bit number"))
+    Ok(())
 }

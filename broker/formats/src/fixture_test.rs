@@ -1,8 +1,8 @@
 //! Schemas and shorthands for the tests.
 
 use crate::{
-    Exported, Field, Format, Metadata, ReadError, ReadOptions, Reader, Record, Registered, WriteOptions,
-    Writer,
+    Exported, Field, Format, ImportError, ImportOptions, Importer, Metadata, ReadError, ReadOptions, Reader,
+    Record, Registered, Step, WriteOptions, Writer,
 };
 use schema::{JsonForm, Schema};
 
@@ -28,15 +28,42 @@ pub(crate) fn avro_field(field_type: &str) -> ReadOptions {
 
 /// The values of a file as JSON.
 pub(crate) fn values(format: Format, options: &ReadOptions, file: impl AsRef<[u8]>) -> Vec<String> {
-    let json = |record: Record| match (record.value, &options.value_schema) {
+    let records = Reader::read_all(format, options.clone(), file.as_ref()).unwrap();
+    records.into_iter().map(|record| value_json(options, record)).collect()
+}
+
+pub(crate) fn value_json(options: &ReadOptions, record: Record) -> String {
+    match (record.value, &options.value_schema) {
         (None, _) => "null".to_owned(),
         (Some(value), None) => String::from_utf8(value.to_vec()).unwrap(),
         (Some(value), Some(registered)) => {
             assert_eq!(value[..5], [0, 0, 0, 0, 7]);
             registered.schema.decode(&value[5..], JsonForm::Plain).unwrap()
         }
-    };
-    Reader::read_all(format, options.clone(), file.as_ref()).unwrap().into_iter().map(json).collect()
+    }
+}
+
+/// Imports a file in pieces of `size` bytes, and returns the importer too.
+pub(crate) fn import(
+    format: Format,
+    options: &ImportOptions,
+    file: &[u8],
+    size: usize,
+) -> (Result<Vec<Record>, ImportError>, Importer) {
+    let (mut importer, mut records) = (Importer::new(format, options.clone()), Vec::new());
+    let mut pieces = file.chunks(size);
+    loop {
+        match importer.step() {
+            Ok(Step::Record(record)) => records.push(record),
+            Ok(Step::NeedsInput) => match pieces.next() {
+                Some(piece) => importer.push(piece),
+                None => importer.finish(),
+            },
+            Ok(Step::Restart) => (records, pieces) = (Vec::new(), file.chunks(size)),
+            Ok(Step::End) => return (Ok(records), importer),
+            Err(error) => return (Err(error), importer),
+        }
+    }
 }
 
 #[track_caller]

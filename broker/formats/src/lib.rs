@@ -8,22 +8,33 @@
 //!               └─ json/reader ─┘                                              └─ json/writer ┘
 //! ```
 //!
-//! Values pass between these steps as compact JSON text, which keeps the order of fields and every digit.
+//! Values pass between these steps as compact JSON text, which keeps the order of fields and every digit. The
+//! usual cells of a CSV row are encoded as Avro directly.
 
 mod content;
 mod convert;
 mod csv;
+mod encoding;
 mod error;
 #[cfg(test)]
 #[path = "fixture_test.rs"]
 mod fixture;
+mod import;
+mod import_options;
 mod json;
 mod options;
+mod problem;
 mod reader;
 mod text;
 mod writer;
 
 pub use error::{Cause, Position, ReadError, WriteError};
+#[doc(hidden)]
+pub use import::{ColumnReport, Importer, Step};
+#[doc(hidden)]
+pub use import_options::{DateOrder, Encoding, ImportOptions, TopicLimits, UtcOffset};
 pub use options::{Decimal, Format, Metadata, ReadOptions, Registered, WriteOptions};
+#[doc(hidden)]
+pub use problem::{ImportError, Problem};
 pub use reader::{Reader, Record};
 pub use writer::{Exported, Field, Writer, schema_id};

@@ -1,11 +1,10 @@
-//! The reader of all formats.
+//! The released reader, which is an [`Importer`] with fewer options and causes.
 
-use crate::convert::Converter;
-use crate::csv::reader::CsvReader;
-use crate::error::ReadError;
-use crate::json::reader::JsonReader;
+use crate::error::{Cause, ReadError};
+use crate::import::{Importer, Step};
+use crate::import_options::ImportOptions;
 use crate::options::{Format, ReadOptions};
-use crate::text::Text;
+use crate::problem::{ImportError, Problem};
 use bytes::Bytes;
 
 /// A record that was read from a file.
@@ -29,60 +28,75 @@ pub struct Record {
 /// The size of the pieces never changes the records of a file that is read without an error. Larger pieces
 /// can avoid an error in CSV, because later rows may resolve an ambiguous cell.
 pub struct Reader {
-    text: Text,
-    source: Source,
-    converter: Converter,
-    failed: Option<ReadError>,
-}
-
-enum Source {
-    Csv(Box<CsvReader>),
-    Json(JsonReader),
+    importer: Importer,
 }
 
 impl Reader {
     /// A reader at the start of a file.
     pub fn new(format: Format, options: ReadOptions) -> Reader {
-        let converter = Converter::new(&options);
-        let source = match format {
-            Format::Csv => Source::Csv(Box::new(CsvReader::new(options))),
-            Format::Json | Format::JsonLines => Source::Json(JsonReader::new(format, &options)),
-        };
-        Reader { text: Text::default(), source, converter, failed: None }
+        Reader {
+            importer: Importer::new(format, ImportOptions { read: options, ..ImportOptions::default() }),
+        }
     }
 
     /// All records of a complete file.
     pub fn read_all(format: Format, options: ReadOptions, bytes: &[u8]) -> Result<Vec<Record>, ReadError> {
-        let mut reader = Reader::new(format, options);
-        reader.push(bytes);
-        reader.finish();
-        std::iter::from_fn(|| reader.next_record().transpose()).collect()
+        let options = ImportOptions { read: options, can_restart: true, ..ImportOptions::default() };
+        let (mut importer, mut records) = (Importer::new(format, options), Vec::new());
+        loop {
+            match importer.step().map_err(released)? {
+                Step::Record(record) => records.push(record),
+                Step::NeedsInput => {
+                    importer.push(bytes);
+                    importer.finish();
+                }
+                Step::Restart => records.clear(),
+                Step::End => return Ok(records),
+            }
+        }
     }
 
     /// Adds the next bytes of the file.
     pub fn push(&mut self, bytes: &[u8]) {
-        if self.failed.is_none() {
-            self.text.push(bytes);
-        }
+        self.importer.push(bytes);
     }
 
     /// Marks the end of the file.
     pub fn finish(&mut self) {
-        self.text.finish();
+        self.importer.finish();
     }
 
     /// The next record, or `None` if it needs more bytes or the file has ended. After an error, every call
     /// returns that error.
     pub fn next_record(&mut self) -> Result<Option<Record>, ReadError> {
-        if let Some(error) = &self.failed {
-            return Err(error.clone());
-        }
-        let next = match &mut self.source {
-            Source::Csv(csv) => csv.next(&mut self.text, &self.converter),
-            Source::Json(json) => json.next(&mut self.text, &self.converter),
-        };
-        next.inspect_err(|error| self.failed = Some(error.clone()))
+        Ok(match self.importer.step().map_err(released)? {
+            Step::Record(record) => Some(record),
+            Step::NeedsInput | Step::Restart | Step::End => None,
+        })
     }
+}
+
+/// The error with the closest released cause.
+fn released(ImportError { position, field, problem }: ImportError) -> ReadError {
+    let cause = match problem {
+        Problem::Basic(cause) | Problem::NotJsonLines(cause) => cause,
+        Problem::AmbiguousDate(text) | Problem::MixedDateOrders(text) | Problem::ShortYear(text) => {
+            Cause::WrongType { text, expected: "a date with one meaning, such as 2024-01-31" }
+        }
+        Problem::MissingZone(text) => Cause::WrongType { text, expected: "a timestamp with a zone" },
+        Problem::NumericDate(text) => Cause::SerialDate(text),
+        Problem::ChangedType(text)
+            if text.starts_with('0') && text.bytes().all(|byte| byte.is_ascii_digit()) =>
+        {
+            Cause::LeadingZerosAfterNumbers(text)
+        }
+        Problem::ChangedType(text) => {
+            Cause::WrongType { text, expected: "of the type of the cells above it" }
+        }
+        Problem::ExceedsTopicLimit { bytes_max, .. } => Cause::TooLarge { bytes_max },
+        Problem::NeedsKey => Cause::MissingKey,
+    };
+    ReadError { position, field, cause }
 }
 
 #[cfg(test)]

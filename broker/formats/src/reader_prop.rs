@@ -1,7 +1,7 @@
 //! No input makes a reader panic, and neither the encoding nor the size of the pieces changes the records.
 
-use crate::fixture::{avro_field, read_pieces, utf16};
-use crate::{Format, ReadOptions, Reader};
+use crate::fixture::{avro_field, import, read_pieces, utf16};
+use crate::{Format, ImportOptions, ReadOptions, Reader};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -65,10 +65,17 @@ proptest! {
         let whole = Reader::read_all(format, options.clone(), text.as_bytes());
         for file in [text.clone().into_bytes(), utf16(&text, u16::to_le_bytes), utf16(&text, u16::to_be_bytes)] {
             prop_assert_eq!(&Reader::read_all(format, options.clone(), &file), &whole);
-            match read_pieces(format, &options, &file, size) {
-                (records, None) => prop_assert_eq!(&Ok(records), &whole),
-                // Only later rows can resolve an error, and then an option can too.
-                (_, Some(error)) => prop_assert!(whole.is_err() || error.cause.option().is_some(), "{}", error),
+            let piped = ImportOptions { read: options.clone(), ..ImportOptions::default() };
+            let stored = ImportOptions { can_restart: true, ..piped.clone() };
+            let (records, importer) = import(format, &stored, &file, size);
+            prop_assert_eq!(records.ok(), whole.clone().ok());
+            match import(format, &piped, &file, size).0 {
+                Ok(records) => prop_assert_eq!(&Ok(records), &whole),
+                // Only later rows can resolve an error. They show a title, or an option can resolve it too.
+                Err(error) => prop_assert!(
+                    whole.is_err() || !importer.notices().is_empty() || !error.problem.options().is_empty(),
+                    "{}", error
+                ),
             }
         }
     }

@@ -1,29 +1,38 @@
 //! Decodes the bytes of a file as they arrive, and counts lines and columns.
 
+use crate::encoding::{self, WesternCheck};
 use crate::error::{Cause, Position};
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Encoding {
-    Utf8,
-    Utf16 { big_endian: bool },
-}
+use crate::import_options;
+use crate::options::Format;
+use encoding_rs::{Decoder, Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
 /// The first bytes of a file and what they mean. UTF-32LE comes before UTF-16LE, whose mark it starts with.
-const SIGNATURES: [(&[u8], Result<Encoding, Cause>); 8] = [
-    (b"\xef\xbb\xbf", Ok(Encoding::Utf8)),
+static SIGNATURES: [(&[u8], Result<&Encoding, Cause>); 8] = [
+    (b"\xef\xbb\xbf", Ok(UTF_8)),
     (b"\xff\xfe\0\0", Err(Cause::Encoding("UTF-8 or UTF-16"))),
-    (b"\xff\xfe", Ok(Encoding::Utf16 { big_endian: false })),
-    (b"\xfe\xff", Ok(Encoding::Utf16 { big_endian: true })),
+    (b"\xff\xfe", Ok(UTF_16LE)),
+    (b"\xfe\xff", Ok(UTF_16BE)),
     (b"PK\x03\x04", Err(Cause::NotText("a workbook or a ZIP archive"))),
     (b"\xd0\xcf\x11\xe0", Err(Cause::NotText("an Excel 97 workbook"))),
     (b"\x1f\x8b", Err(Cause::NotText("compressed with gzip"))),
     (b"Obj\x01", Err(Cause::NotText("an Avro container"))),
 ];
 
+enum Decoding {
+    /// The signature is not complete yet.
+    Unknown,
+    /// UTF-8 or Windows-1252, of which only ASCII has appeared. The byte is the last one.
+    Ascii(u8),
+    Utf8,
+    Guessed(Decoder, WesternCheck),
+    Known(Decoder),
+}
+
 /// The decoded text that a reader has not consumed yet.
-#[derive(Default)]
 pub(crate) struct Text {
-    encoding: Option<Encoding>,
+    /// The encoding of a file without a byte order mark, or `None` if the bytes decide.
+    declared: Option<&'static Encoding>,
+    decoding: Decoding,
     /// An incomplete signature or character, or the bytes from the first invalid one.
     undecoded: Vec<u8>,
     decoded: String,
@@ -33,6 +42,23 @@ pub(crate) struct Text {
 }
 
 impl Text {
+    pub(crate) fn new(format: Format, declared: Option<import_options::Encoding>) -> Text {
+        Text {
+            // RFC 8259 requires UTF-8 for JSON.
+            declared: declared.map(|declared| declared.0).or((format != Format::Csv).then_some(UTF_8)),
+            decoding: Decoding::Unknown,
+            undecoded: Vec::new(),
+            decoded: String::new(),
+            consumed: 0,
+            end: None,
+        }
+    }
+
+    /// Whether the text is read as Windows-1252 because it is not UTF-8.
+    pub(crate) fn is_guessed(&self) -> bool {
+        matches!(self.decoding, Decoding::Guessed(..)) && !matches!(self.end, Some(Err(_)))
+    }
+
     pub(crate) fn push(&mut self, bytes: &[u8]) {
         if self.end.is_none() {
             self.decoded.drain(..std::mem::take(&mut self.consumed));
@@ -61,56 +87,54 @@ impl Text {
     }
 
     fn decode(&mut self, is_last: bool) -> Result<(), Cause> {
-        if self.encoding.is_none() {
+        if matches!(self.decoding, Decoding::Unknown) {
             let start = self.undecoded.as_slice();
             if !is_last
                 && SIGNATURES.iter().any(|(bytes, _)| bytes.len() > start.len() && bytes.starts_with(start))
             {
                 return Ok(());
             }
-            let found = SIGNATURES.into_iter().find(|(bytes, _)| start.starts_with(bytes));
-            let (mark, encoding) = found.unwrap_or((b"", Ok(Encoding::Utf8)));
-            self.encoding = Some(encoding?);
-            self.undecoded.drain(..mark.len());
+            let found = SIGNATURES.iter().find(|(bytes, _)| start.starts_with(bytes));
+            let marked = found.map(|(_, encoding)| encoding.clone()).transpose()?;
+            self.decoding = match marked.or(self.declared) {
+                None => Decoding::Ascii(0),
+                Some(encoding) if encoding == UTF_8 => Decoding::Utf8,
+                Some(encoding) => Decoding::Known(encoding.new_decoder_without_bom_handling()),
+            };
+            self.undecoded.drain(..found.map_or(0, |(mark, _)| mark.len()));
         }
-        let (name, (used, is_invalid)) = match self.encoding {
-            Some(Encoding::Utf16 { big_endian }) => {
-                ("UTF-16", utf16(&self.undecoded, big_endian, &mut self.decoded))
+        let (bytes, out) = (self.undecoded.as_slice(), &mut self.decoded);
+        let (name, (used, is_invalid)) = match &mut self.decoding {
+            Decoding::Known(decoder) => {
+                let name = decoder.encoding().name();
+                let name = if name.starts_with("UTF-16") { "UTF-16" } else { name };
+                (name, encoding::decode(decoder, bytes, is_last, out))
             }
-            _ => ("UTF-8", utf8(&self.undecoded, &mut self.decoded)),
+            Decoding::Guessed(decoder, check) => {
+                let accepted = check.accept(bytes);
+                let (used, _) = encoding::decode(decoder, &bytes[..accepted], false, out);
+                ("UTF-8 or Windows-1252", (used, used < bytes.len()))
+            }
+            _ => ("UTF-8", encoding::utf8(bytes, out)),
         };
+        if let Decoding::Ascii(last) = self.decoding {
+            let valid = &bytes[..used];
+            self.decoding = match valid.is_ascii() {
+                true => Decoding::Ascii(valid.last().copied().unwrap_or(last)),
+                false => Decoding::Utf8,
+            };
+        }
         self.undecoded.drain(..used);
-        if is_invalid || (is_last && !self.undecoded.is_empty()) {
-            Err(Cause::Encoding(name))
-        } else {
-            Ok(())
+        match (is_invalid || (is_last && !self.undecoded.is_empty()), &self.decoding) {
+            (false, _) => Ok(()),
+            (true, &Decoding::Ascii(last)) => {
+                let decoder = WINDOWS_1252.new_decoder_without_bom_handling();
+                self.decoding = Decoding::Guessed(decoder, WesternCheck::after(last));
+                self.decode(is_last)
+            }
+            (true, _) => Err(Cause::Encoding(name)),
         }
     }
-}
-
-/// Appends the valid start of `bytes`. Returns its length, and whether more bytes cannot make the rest valid.
-fn utf8(bytes: &[u8], out: &mut String) -> (usize, bool) {
-    let (valid, is_invalid) = match str::from_utf8(bytes) {
-        Ok(text) => (text, false),
-        Err(error) => {
-            (bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid()), error.error_len().is_some())
-        }
-    };
-    out.push_str(valid);
-    (valid.len(), is_invalid)
-}
-
-/// Like [`utf8`].
-fn utf16(bytes: &[u8], big_endian: bool, out: &mut String) -> (usize, bool) {
-    let unit =
-        |pair: &[u8; 2]| if big_endian { u16::from_be_bytes(*pair) } else { u16::from_le_bytes(*pair) };
-    let mut used = 0;
-    for decoded in char::decode_utf16(bytes.as_chunks().0.iter().map(unit)) {
-        let Ok(c) = decoded else { return (used, bytes.len() - used >= 4) };
-        out.push(c);
-        used += 2 * c.len_utf16();
-    }
-    (used, false)
 }
 
 /// The position of the next character.

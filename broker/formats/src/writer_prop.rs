@@ -9,12 +9,15 @@ use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::mem::discriminant;
 
 /// Texts that are put together from the pieces that matter to a reader or a spreadsheet.
 fn text() -> impl Strategy<Value = String> {
     let pieces = vec![
         "'", "\"", ",", ";", "|", "\t", "\n", "\r", " ", "\u{a0}", "\u{feff}", "\0", "=", "-", "+", "@", ".",
         "0", "1", "234", "e", "a", "é", "😀", "null", "TRUE", "[", "]", "{", "}", "\\", "sep=", "\u{2212}",
+        "NA", "N",
     ];
     vec(select(pieces), 0..5).prop_map(|pieces| pieces.concat())
 }
@@ -55,9 +58,17 @@ fn reimported(options: &ReadOptions, metadata: Metadata, records: &[Record]) -> 
 
 proptest! {
     #[test]
-    fn objects_without_a_schema_are_reimported(objects in vec(btree_map(text(), json_value(), 1..4), 1..4)) {
+    fn objects_without_a_schema_are_reimported(mut objects in vec(btree_map(text(), json_value(), 1..4), 1..4), offset: bool) {
+        // Without metadata, a column has one type.
+        let mut types = BTreeMap::new();
+        for object in objects.iter_mut().filter(|_| !offset) {
+            object.retain(|name, value| {
+                value.is_null() || *types.entry(name.clone()).or_insert(discriminant(value)) == discriminant(value)
+            });
+        }
+        objects.retain(|object| !object.is_empty());
         let (options, objects) = (ReadOptions::default(), objects.iter().map(|object| json!(object)).collect::<Vec<_>>());
-        for records in reimported(&options, Metadata::default(), &read_values(&options, &objects)) {
+        for records in reimported(&options, Metadata { offset, ..Metadata::default() }, &read_values(&options, &objects)) {
             // CSV has one order of fields for all records.
             let parse = |record: &Record| serde_json::from_slice::<Value>(record.value.as_ref().unwrap()).unwrap();
             prop_assert_eq!(&records.iter().map(parse).collect::<Vec<_>>(), &objects);

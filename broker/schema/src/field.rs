@@ -31,3 +31,36 @@ pub enum FieldType {
     /// Values of several types.
     Any,
 }
+
+/// A kind of date or time. `digits` is the number of decimal places of a second that the field holds.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Temporal {
+    Date,
+    Time,
+    Timestamp { digits: u32, is_local: bool },
+}
+
+impl Temporal {
+    /// Whether `number` is a timestamp between 1980 and 2200 in this field's unit. No number in another unit
+    /// is in that range, and no date without separators.
+    pub fn is_usual_timestamp(self, number: i64) -> bool {
+        let Temporal::Timestamp { digits, .. } = self else { return false };
+        (315_532_800..7_258_118_400).contains(&(number / 10i64.pow(digits)))
+    }
+}
+
+/// The value of one field in [plain JSON](crate::JsonForm::Plain), borrowed from a file.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FieldValue<'a> {
+    Omitted,
+    Null,
+    Boolean(bool),
+    /// A number in JSON's notation.
+    Number(&'a str),
+    /// A string, without quotes or escapes.
+    Text(&'a str),
+    /// An array or an object as compact JSON.
+    Nested(&'a str),
+}

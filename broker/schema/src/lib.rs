@@ -20,6 +20,8 @@ pub mod wire;
 pub use budget::BatchBudget;
 pub use error::{DataError, ParseError};
 pub use field::{Field, FieldType};
+#[doc(hidden)]
+pub use field::{FieldValue, Temporal};
 pub use format::{Format, JsonForm, UnknownFormat};
 pub use incompatibility::Incompatibility;
 pub use schema::{Dependency, Schema, incompatibilities};

@@ -10,7 +10,9 @@ use crate::json::JsonSchema;
 use crate::limits::{MAX_DEPENDENCIES, MAX_INCOMPATIBILITIES, MAX_SCHEMA_BYTES, MAX_TOTAL_SCHEMA_BYTES};
 use crate::origin::Origin;
 use crate::protobuf::ProtobufSchema;
-use crate::{BatchBudget, DataError, Field, Format, Incompatibility, JsonForm, ParseError};
+use crate::{
+    BatchBudget, DataError, Field, FieldValue, Format, Incompatibility, JsonForm, ParseError, Temporal,
+};
 
 /// A schema that another schema refers to: the name of the reference, and the text.
 pub type Dependency<'a> = (&'a str, &'a str);
@@ -112,6 +114,30 @@ impl Schema {
         each_format!(self, schema => schema.fields())
     }
 
+    /// The kind of date or time of each of the [fields](Schema::fields). It is empty for JSON Schema.
+    #[doc(hidden)]
+    pub fn temporal_fields(&self) -> Vec<Option<Temporal>> {
+        match &*self.0 {
+            Parsed::Avro(schema) => schema.temporal_fields(),
+            Parsed::Protobuf(schema) => schema.temporal_fields(),
+            Parsed::Json(_) => Vec::new(),
+        }
+    }
+
+    /// Appends one of the [fields](Schema::fields) of an Avro record to a payload. If this returns false,
+    /// `out` is invalid, and [`Schema::encode`] either encodes the record or has the error.
+    #[doc(hidden)]
+    pub fn encode_field(&self, index: usize, value: FieldValue<'_>, out: &mut Vec<u8>) -> bool {
+        matches!(&*self.0, Parsed::Avro(schema) if schema.encode_field(index, value, out))
+    }
+
+    /// Converts valid plain JSON without white space to an Avro payload, with little memory besides the
+    /// payload. Returns `None` for another format.
+    #[doc(hidden)]
+    pub fn encode_avro_text(&self, json: &str) -> Option<Result<Vec<u8>, DataError>> {
+        if let Parsed::Avro(schema) = &*self.0 { Some(schema.encode_text(json)) } else { None }
+    }
+
     /// Checks that `payload`, the bytes after the [prefix](crate::wire), is exactly one value of this schema.
     pub fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
         self.validate_in_batch(payload, &mut BatchBudget::default())
@@ -165,8 +191,8 @@ pub fn incompatibilities(reader: &Schema, writer: &Schema) -> Vec<Incompatibilit
     found
 }
 
-/// As [`incompatibilities`], by Confluent's lenient policy. With it, a JSON Schema may add optional properties
-/// to an open object, remove properties from a closed one, and close an object.
+/// As [`incompatibilities`], by Confluent's lenient policy. With it, a JSON Schema may add optional
+/// properties to an open object, remove properties from a closed one, and close an object.
 #[doc(hidden)]
 pub fn lenient_incompatibilities(reader: &Schema, writer: &Schema) -> Vec<Incompatibility> {
     match (&*reader.0, &*writer.0) {

@@ -1,189 +1,224 @@
-//! Converts the text of a cell to JSON.
-//!
-//! Some cells have two readings: `1,234` depends on the decimal separator, and `12345` is text in a column
-//! that also has `01234`. [`Cells::observe`] collects what other cells show, also from rows that follow. If a
-//! later cell contradicts a reading that was already returned, that cell is an error.
+//! Converts the text of a cell to a value, by the reading of its column.
 
-use super::header::{CellType, Empty};
+use super::class::{Class, is_missing_word};
+use super::date::{self, Conventions};
+use super::header::{Column, Empty};
 use super::number::{NotInteger, Number};
+use super::readings::{Kind, Readings};
+use super::rows::Cell;
 use super::text_mark::unmark;
 use crate::error::{Cause, shorten};
-use crate::json::syntax::{self, quote};
+use crate::import_options::ImportOptions;
+use crate::json::syntax;
 use crate::options::Decimal;
-use schema::FieldType;
+use crate::problem::Problem;
+use schema::{FieldType, FieldValue, Temporal};
 
-/// What a text is as a number.
-enum Reading<'a> {
-    None,
-    /// The same number with either decimal separator.
-    Either(Number<'a>),
-    Only(Decimal, Number<'a>),
-    Both {
-        point: Number<'a>,
-        comma: Number<'a>,
-    },
+/// The words of a boolean field. They include those of Excel in German, French and Spanish.
+const TRUE_WORDS: [&str; 9] = ["true", "t", "1", "yes", "y", "on", "wahr", "vrai", "verdadero"];
+const FALSE_WORDS: [&str; 9] = ["false", "f", "0", "no", "n", "off", "falsch", "faux", "falso"];
+
+/// Reads the cells of one column.
+pub(super) struct CellReader<'a> {
+    pub(super) index: usize,
+    pub(super) column: &'a Column,
+    pub(super) readings: &'a Readings,
+    pub(super) options: &'a ImportOptions,
+    /// Whether the file quotes all text, so that `NA` without quotes is not text.
+    pub(super) quotes_text: bool,
 }
 
-/// What is known about a column without a type.
-#[derive(Clone, Copy, Default)]
-struct Untyped {
-    has_leading_zeros: bool,
-    has_returned_number: bool,
-}
-
-pub(super) struct Cells {
-    declared: Option<Decimal>,
-    delimiter: char,
-    has_point: bool,
-    has_comma: bool,
-    /// The decimal separator with which an ambiguous number was read.
-    assumed: Option<Decimal>,
-    columns: Vec<Untyped>,
-}
-
-impl Cells {
-    pub(super) fn new(columns: usize, delimiter: char, declared: Option<Decimal>) -> Cells {
-        let columns = vec![Untyped::default(); columns];
-        Cells { declared, delimiter, has_point: false, has_comma: false, assumed: None, columns }
-    }
-
-    /// Records what a cell shows about the file's numbers.
-    pub(super) fn observe(&mut self, column: usize, kind: FieldType, text: &str) {
-        if !matches!(kind, FieldType::Any | FieldType::Integer | FieldType::Number | FieldType::Decimal) {
-            return;
+impl CellReader<'_> {
+    /// The value of `cell`, which has this text. A value that is spelled differently is written to `scratch`.
+    #[inline]
+    pub(super) fn value<'a>(
+        &self,
+        cell: &Cell,
+        text: &'a str,
+        scratch: &'a mut String,
+    ) -> Result<FieldValue<'a>, Problem> {
+        let (cell_type, reading) = (self.column.cell_type, self.readings.current[self.index]);
+        if text.is_empty() {
+            return self.empty();
         }
-        match self.read(text.trim(), kind) {
-            Reading::Either(number) => self.columns[column].has_leading_zeros |= number.has_leading_zeros(),
-            Reading::Only(_, number) if number.has_leading_zeros() => {}
-            Reading::Only(Decimal::Point, _) => self.has_point = true,
-            Reading::Only(Decimal::Comma, _) => self.has_comma = true,
-            Reading::None | Reading::Both { .. } => {}
+        if cell_type.nullable && text == "null" {
+            return Ok(FieldValue::Null);
+        }
+        scratch.clear();
+        let class = cell.class;
+        match (reading.kind, cell_type.kind) {
+            (Kind::RowNumbers, _) => Ok(FieldValue::Omitted),
+            (Kind::Declared, FieldType::Text) if self.column.temporal.is_none() => self.text(cell, text),
+            (Kind::Declared, _) => self.declared(class, text, scratch),
+            (Kind::Text, _) => self.text(cell, text),
+            _ if class.has(Class::NUMERIC) => self.number(class, text, scratch),
+            _ if class.has(Class::BOOLEAN) => {
+                Ok(FieldValue::Boolean(text.trim().eq_ignore_ascii_case("true")))
+            }
+            _ if class.has(Class::NESTED) => nested(text, scratch),
+            (Kind::Mixed, _) => self.text(cell, text),
+            _ => self.empty(),
         }
     }
 
-    /// The JSON of a cell, or `None` if the field is omitted.
-    pub(super) fn json(
-        &mut self,
-        column: usize,
-        cell_type: CellType,
-        cell: &str,
-    ) -> Result<Option<String>, Cause> {
-        let CellType { kind, nullable, empty } = cell_type;
-        let marked = unmark(cell);
-        let is_textual = matches!(kind, FieldType::Text | FieldType::Any);
-        if let (Some(text), true) = (marked, is_textual) {
-            return Ok(Some(quote(text)));
+    fn empty(&self) -> Result<FieldValue<'static>, Problem> {
+        match self.column.cell_type.empty {
+            Empty::Omitted => Ok(FieldValue::Omitted),
+            Empty::Null => Ok(FieldValue::Null),
+            Empty::Text if self.column.temporal.is_none() => Ok(FieldValue::Text("")),
+            Empty::Text | Empty::Invalid => Err(Cause::EmptyCell.into()),
         }
-        let text = marked.unwrap_or(cell).trim();
-        if cell.is_empty() || (text.is_empty() && !is_textual) {
-            return match empty {
-                Empty::Omitted => Ok(None),
-                Empty::Null => Ok(Some("null".to_owned())),
-                Empty::Text => Ok(Some(quote(""))),
-                Empty::Invalid => Err(Cause::EmptyCell),
-            };
-        }
-        Ok(Some(match kind {
-            _ if nullable && cell == "null" => cell.to_owned(),
-            FieldType::Text => quote(cell),
-            FieldType::Any => self.untyped(column, text)?.unwrap_or_else(|| quote(cell)),
-            FieldType::Nested => syntax::compact(text).map_err(|(_, cause)| cause)?,
-            FieldType::Boolean => match text.to_ascii_lowercase().as_str() {
-                "true" | "yes" | "1" => "true".to_owned(),
-                "false" | "no" | "0" => "false".to_owned(),
-                _ => return Err(Cause::wrong_type(text, "true or false")),
-            },
-            FieldType::Number if ["NaN", "Infinity", "-Infinity"].contains(&text) => quote(text),
-            FieldType::Integer | FieldType::Number | FieldType::Decimal => self.typed_number(kind, text)?,
-        }))
     }
 
-    fn typed_number(&mut self, kind: FieldType, text: &str) -> Result<String, Cause> {
-        let wrong_type =
-            || Cause::wrong_type(text, if kind == FieldType::Integer { "an integer" } else { "a number" });
-        let number = self.resolve(self.read(text, kind), text)?.ok_or_else(wrong_type)?;
-        if number.has_leading_zeros() {
-            return Err(Cause::LeadingZeros(shorten(text)));
+    #[inline]
+    fn text<'a>(&self, cell: &Cell, text: &'a str) -> Result<FieldValue<'a>, Problem> {
+        let is_missing = matches!(text, "NULL" | "\\N") || (self.quotes_text && text == "NA");
+        match is_missing && !cell.is_quoted && self.column.may_be_missing {
+            true => self.empty(),
+            false => Ok(FieldValue::Text(unmark(text).unwrap_or(text))),
         }
+    }
+
+    /// The value for a field whose type is not text.
+    #[inline]
+    fn declared<'a>(
+        &self,
+        class: Class,
+        text: &'a str,
+        scratch: &'a mut String,
+    ) -> Result<FieldValue<'a>, Problem> {
+        if class.has(Class::JSON) && !text.starts_with('\'') {
+            return self.number(class, text, scratch);
+        }
+        let (text, kind) = (unmark(text).unwrap_or(text).trim(), self.column.cell_type.kind);
+        let is_one_of = |words: &[&str]| words.iter().any(|word| text.eq_ignore_ascii_case(word));
         match kind {
-            FieldType::Integer => number.as_integer().map_err(|why| match why {
-                NotInteger::Fraction => wrong_type(),
-                NotInteger::Rounded => Cause::RoundedInteger(shorten(text)),
-            }),
-            FieldType::Decimal => number.expanded().map(|digits| quote(&digits)).ok_or_else(wrong_type),
-            _ => Ok(number.json()),
+            _ if class.has(Class::NUMERIC) => self.number(class, text, scratch),
+            FieldType::Number if is_one_of(&["NaN"]) => Ok(FieldValue::Text("NaN")),
+            FieldType::Number if is_one_of(&["Infinity", "Inf"]) => Ok(FieldValue::Text("Infinity")),
+            FieldType::Number if is_one_of(&["-Infinity", "-Inf"]) => Ok(FieldValue::Text("-Infinity")),
+            _ if text.is_empty() || (self.column.may_be_missing && is_missing_word(text)) => self.empty(),
+            FieldType::Boolean if is_one_of(&TRUE_WORDS) => Ok(FieldValue::Boolean(true)),
+            FieldType::Boolean if is_one_of(&FALSE_WORDS) => Ok(FieldValue::Boolean(false)),
+            FieldType::Boolean => Err(Cause::wrong_type(text, "true or false").into()),
+            FieldType::Nested => nested(text, scratch),
+            _ => match self.column.temporal {
+                Some(temporal) => self.temporal(temporal, class, text, scratch),
+                None => Err(self.not_a_number(text)),
+            },
         }
     }
 
-    /// The JSON of a cell without a type, or `None` if it is text.
-    fn untyped(&mut self, column: usize, text: &str) -> Result<Option<String>, Cause> {
-        if let Some(word) = ["true", "false"].into_iter().find(|word| text.eq_ignore_ascii_case(word)) {
-            return Ok(Some(word.to_owned()));
-        }
-        if text.starts_with(['{', '[']) {
-            return Ok(syntax::compact(text).ok());
-        }
-        let (reading, known) = (self.read(text, FieldType::Any), self.columns[column]);
-        match &reading {
-            Reading::Either(number) if number.has_leading_zeros() && known.has_returned_number => {
-                return Err(Cause::LeadingZerosAfterNumbers(shorten(text)));
+    #[inline]
+    fn number<'a>(
+        &self,
+        class: Class,
+        text: &'a str,
+        scratch: &'a mut String,
+    ) -> Result<FieldValue<'a>, Problem> {
+        let kind = self.column.cell_type.kind;
+        let decimal = self.decimal(class, text)?;
+        if class.has(Class::JSON) && decimal == Decimal::Point {
+            match kind {
+                FieldType::Decimal => return Ok(FieldValue::Text(text)),
+                FieldType::Integer if class.has(Class::POINT | Class::AMBIGUOUS) || text == "-0" => {}
+                _ => return Ok(FieldValue::Number(text)),
             }
-            _ if known.has_leading_zeros && !known.has_returned_number => return Ok(None),
-            Reading::Only(_, number) if number.has_leading_zeros() => return Ok(None),
-            // Where commas separate cells, "1,2" is as likely a list.
-            Reading::Only(Decimal::Comma, number)
-                if self.delimiter == ',' && self.declared.is_none() && !number.is_grouped =>
-            {
-                return Err(Cause::CommaInNumber(shorten(text)));
-            }
-            _ => {}
         }
-        let number = self.resolve(reading, text)?;
-        self.columns[column].has_returned_number |= number.is_some();
-        Ok(number.map(|number| number.json()))
+        self.respelled_number(text.trim(), decimal, scratch)
     }
 
-    fn read<'a>(&self, text: &'a str, kind: FieldType) -> Reading<'a> {
-        let parse = |decimal: Decimal| {
-            let number = Number::parse(text, decimal)
-                .filter(|_| self.declared.is_none_or(|declared| declared == decimal))?;
-            // Without a type, `192.168.100.200` and `555 123 456` are text.
-            let is_identifier = number.is_grouped
-                && number.fraction.is_empty()
-                && text
-                    .chars()
-                    .filter(|c| !c.is_ascii_digit() && *c != '-')
-                    .ne(text.chars().find(|c| matches!(c, '.' | ',')));
-            (kind != FieldType::Any || !(number.is_unusual() || is_identifier)).then_some(number)
-        };
-        match (parse(Decimal::Point), parse(Decimal::Comma)) {
-            (None, None) => Reading::None,
-            (Some(point), Some(comma)) if point != comma => Reading::Both { point, comma },
-            (Some(number), _) | (_, Some(number)) if !text.contains(['.', ',']) => Reading::Either(number),
-            (Some(number), _) => Reading::Only(Decimal::Point, number),
-            (_, Some(number)) => Reading::Only(Decimal::Comma, number),
+    fn respelled_number<'a>(
+        &self,
+        text: &str,
+        decimal: Decimal,
+        scratch: &'a mut String,
+    ) -> Result<FieldValue<'a>, Problem> {
+        let number = Number::parse(text, decimal).ok_or_else(|| self.not_a_number(text))?;
+        // Where commas separate cells, "1,2" is as likely a list.
+        let may_be_list = self.readings.has_comma_delimiter
+            && self.readings.declared_decimal.is_none()
+            && decimal == Decimal::Comma
+            && !number.is_grouped;
+        match self.column.cell_type.kind {
+            FieldType::Any if may_be_list => return Err(Cause::CommaInNumber(shorten(text)).into()),
+            FieldType::Integer => number.write_integer(scratch).map_err(|why| match why {
+                NotInteger::Fraction => self.not_a_number(text),
+                NotInteger::Rounded => Cause::RoundedInteger(shorten(text)).into(),
+            })?,
+            FieldType::Decimal => {
+                number.write_expanded(scratch).ok_or_else(|| self.not_a_number(text))?;
+                return Ok(FieldValue::Text(scratch));
+            }
+            _ => number.write_json(scratch),
+        }
+        Ok(FieldValue::Number(scratch))
+    }
+
+    /// The decimal separator of one number.
+    #[inline]
+    fn decimal(&self, class: Class, text: &str) -> Result<Decimal, Problem> {
+        let first = self.readings.evidence[self.index].first_format;
+        if class.has(Class::AMBIGUOUS) {
+            self.readings.current[self.index]
+                .decimal
+                .ok_or_else(|| Cause::AmbiguousNumber(shorten(text)).into())
+        } else if !class.has(Class::POINT | Class::COMMA) {
+            Ok(Decimal::Point)
+        } else if class.has(Class::POINT) != first.has(Class::POINT) {
+            Err(Cause::MixedDecimals(shorten(text)).into())
+        } else {
+            Ok(if class.has(Class::POINT) { Decimal::Point } else { Decimal::Comma })
         }
     }
 
-    fn resolve<'a>(&mut self, reading: Reading<'a>, text: &str) -> Result<Option<Number<'a>>, Cause> {
-        match reading {
-            Reading::None => Ok(None),
-            Reading::Only(decimal, _) if self.assumed.is_some_and(|assumed| assumed != decimal) => {
-                Err(Cause::MixedDecimals(shorten(text)))
-            }
-            Reading::Either(number) | Reading::Only(_, number) => Ok(Some(number)),
-            Reading::Both { point, comma } => {
-                let decimal = match (self.assumed, self.has_point, self.has_comma) {
-                    (Some(assumed), ..) => assumed,
-                    (None, true, false) => Decimal::Point,
-                    (None, false, true) => Decimal::Comma,
-                    // Semicolons are the delimiter where the comma is the decimal separator.
-                    (None, false, false) if text.contains('.') && self.delimiter != ';' => Decimal::Point,
-                    _ => return Err(Cause::AmbiguousNumber(shorten(text))),
-                };
-                self.assumed = Some(decimal);
-                Ok(Some(if decimal == Decimal::Point { point } else { comma }))
-            }
+    fn temporal<'a>(
+        &self,
+        kind: Temporal,
+        class: Class,
+        text: &'a str,
+        scratch: &'a mut String,
+    ) -> Result<FieldValue<'a>, Problem> {
+        let ImportOptions { date_order, time_zone, numeric_dates, .. } = *self.options;
+        let number = text.parse::<i64>().ok();
+        if let Some(number) = number.filter(|number| numeric_dates || kind.is_usual_timestamp(*number)) {
+            *scratch = number.to_string();
+            return Ok(FieldValue::Number(scratch));
         }
+        let first = self.readings.evidence[self.index].first_format;
+        if date_order.is_none()
+            && class.has(Class::DAY_FIRST | Class::MONTH_FIRST)
+            && class.has(Class::DAY_FIRST) != first.has(Class::DAY_FIRST)
+        {
+            return Err(Problem::MixedDateOrders(shorten(text)));
+        }
+        let order = self.readings.current[self.index].order;
+        let conventions = Conventions { order, allows_short_years: date_order.is_some(), zone: time_zone };
+        match date::write_iso(text, kind, conventions, scratch) {
+            Ok(()) => Ok(FieldValue::Text(scratch)),
+            Err(Problem::Basic(_)) if number.is_some() => Err(Problem::NumericDate(shorten(text))),
+            Err(problem) => Err(problem),
+        }
+    }
+
+    fn not_a_number(&self, text: &str) -> Problem {
+        let is_integer = self.column.cell_type.kind == FieldType::Integer;
+        Cause::wrong_type(text, if is_integer { "an integer" } else { "a number" }).into()
+    }
+}
+
+fn nested<'a>(text: &str, scratch: &'a mut String) -> Result<FieldValue<'a>, Problem> {
+    *scratch = syntax::compact(text.trim()).map_err(|(_, cause)| cause)?;
+    Ok(FieldValue::Nested(scratch))
+}
+
+/// Appends a value as JSON. An omitted one is null.
+#[inline]
+pub(super) fn write_json(value: FieldValue<'_>, out: &mut String) {
+    match value {
+        FieldValue::Omitted | FieldValue::Null => out.push_str("null"),
+        FieldValue::Boolean(value) => out.push_str(if value { "true" } else { "false" }),
+        FieldValue::Number(json) | FieldValue::Nested(json) => out.push_str(json),
+        FieldValue::Text(text) => syntax::write_string(text, out),
     }
 }

@@ -1,13 +1,12 @@
 //! Matches the header's names with the schema's fields.
 
-use super::number::Number;
+use super::layout::{Layout, Name};
 use super::reserved;
-use super::rows::{Cell, Row};
 use super::text_mark::unmark;
-use crate::error::{Cause, ReadError, shorten};
-use crate::options::{Decimal, ReadOptions};
-use schema::{Field, FieldType, Format, Schema};
-use serde_json::Value;
+use crate::error::{Cause, Position, ReadError, shorten};
+use crate::import_options::ImportOptions;
+use crate::options::ReadOptions;
+use schema::{Field, FieldType, Format, Temporal};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most field names that a message lists.
@@ -16,8 +15,9 @@ const LISTED_FIELDS_MAX: usize = 20;
 /// What a column's cells become.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Role {
+    /// A column without a name, for which the schema has no field. The first one may hold row numbers.
     Unnamed,
-    /// The partition, offset or timestamp of an exported record.
+    /// A skipped column, or the partition, offset or timestamp of an exported record.
     Ignored,
     Field,
     Key(Form),
@@ -74,89 +74,108 @@ pub(super) struct Column {
     pub(super) name: String,
     pub(super) role: Role,
     pub(super) cell_type: CellType,
-    /// Whether the field is an Avro date or timestamp, which also accepts the digits of its number.
-    pub(super) is_date: bool,
+    pub(super) temporal: Option<Temporal>,
+    /// Whether a word such as `NA` may stand for an empty cell.
+    pub(super) may_be_missing: bool,
+    /// The index of the field in the schema.
+    pub(super) field: Option<usize>,
+    /// Whether this is a first column without a name, as pandas and R write their row numbers.
+    pub(super) is_index: bool,
 }
 
 pub(super) struct Header {
-    pub(super) row: Row,
     /// The columns up to the last one with a name.
     pub(super) columns: Vec<Column>,
     /// The indexes of the columns, with the fields in the schema's order.
     pub(super) order: Vec<usize>,
+    /// Whether a column holds record metadata, as in an export.
+    pub(super) has_metadata: bool,
 }
 
 impl Header {
-    pub(super) fn parse(row: Row, options: &ReadOptions) -> Result<Header, ReadError> {
-        if options.header_line.is_none() {
-            reject_data(&row)?;
-        }
-        let schema = options.value_schema.as_ref().map(|registered| &registered.schema);
-        let (format, fields) =
-            (schema.map(|schema| schema.format()), schema.and_then(|schema| schema.fields()));
+    pub(super) fn parse(layout: &Layout, options: &ImportOptions) -> Result<Header, ReadError> {
+        let schema = options.read.value_schema.as_ref().map(|registered| &registered.schema);
+        let format = schema.map(|schema| schema.format());
+        let fields = schema.and_then(|schema| schema.fields());
         // JSON Schema may allow other fields, and its validation decides.
         let is_closed = fields.is_some() && format != Some(Format::Json);
         let fields = fields.unwrap_or_default();
-        let names: Vec<Option<&str>> = row.iter().map(name).collect();
-        let dates = schema.map(date_fields).unwrap_or_default();
+        let temporals = schema.map(|schema| schema.temporal_fields()).unwrap_or_default();
+        let names: Vec<Option<&str>> = layout.names.iter().map(name).collect();
         let matcher = Matcher::new(&fields, &names);
-        let text_columns: BTreeSet<&str> = options.text_columns.iter().map(String::as_str).collect();
-        let (mut columns, mut ranks, mut seen) = (Vec::new(), Vec::new(), BTreeMap::new());
-        for (cell, name) in row.iter().zip(&names) {
-            let role = name.map_or(Role::Unnamed, |name| role(name, options));
-            let name = name.unwrap_or_default();
-            let index = matcher.find(name).filter(|_| role == Role::Field);
-            let (name, cell_type) = match index.zip(format) {
-                Some((index, format)) => (fields[index].name.as_str(), CellType::of(&fields[index], format)),
-                None if role == Role::Field && is_closed => {
-                    let has_match = names.iter().flatten().any(|name| matcher.find(name).is_some());
+        let has_match = names.iter().flatten().any(|name| matcher.find(name).is_some());
+        let text_columns: BTreeSet<&str> = options.read.text_columns.iter().map(String::as_str).collect();
+        let skipped: BTreeSet<&str> = options.skipped_columns.iter().map(String::as_str).collect();
+        let position = |index: usize| Position { line: layout.line, column: index as u64 + 1 };
+        let is_used = |index: &usize| names[*index].is_some() || skipped.contains(&*default_name(*index));
+        let count = (0..names.len()).rfind(is_used).map_or(0, |last| last + 1);
+        let (mut columns, mut seen) = (Vec::new(), BTreeMap::new());
+        for (index, given) in names[..count].iter().enumerate() {
+            let name = given.map_or_else(|| default_name(index), str::to_owned);
+            let field = matcher.find(&name);
+            let role = match given {
+                _ if skipped.contains(name.as_str()) => Role::Ignored,
+                None if field.is_none() && !fields.is_empty() => Role::Unnamed,
+                _ => role(&name, &options.read),
+            };
+            let field = field.filter(|_| role == Role::Field);
+            let (name, cell_type) = match field.zip(format) {
+                Some((field, format)) => (fields[field].name.clone(), CellType::of(&fields[field], format)),
+                None if role == Role::Field && !fields.is_empty() && (is_closed || !has_match) => {
                     let cause = if has_match { Cause::UnknownColumn } else { Cause::NoKnownColumn };
-                    return Err(cause(list(&fields)).in_field(cell.position, name));
+                    return Err(cause(list(&fields)).in_field(position(index), &name));
                 }
-                None if text_columns.contains(name) => (name, CellType::TEXT),
+                None if text_columns.contains(name.as_str()) => (name, CellType::TEXT),
                 None => (name, CellType::ANY),
             };
-            if role != Role::Unnamed
-                && let Some(first) = seen.insert(name, cell.position.column)
+            if let Some(first) = seen.insert(name.clone(), index as u64 + 1)
+                && !skipped.contains(name.as_str())
             {
-                return Err(Cause::DuplicateColumn(first).in_field(cell.position, name));
+                return Err(Cause::DuplicateColumn(first).in_field(position(index), &name));
             }
-            columns.push(Column { name: name.to_owned(), role, cell_type, is_date: dates.contains(name) });
-            ranks.push(index.unwrap_or(usize::MAX));
+            let is_optional = format == Some(Format::Json) && cell_type.empty == Empty::Omitted;
+            columns.push(Column {
+                is_index: index == 0
+                    && given.is_none()
+                    && field.is_none()
+                    && options.read.key_field.as_ref() != Some(&name),
+                name,
+                role,
+                cell_type,
+                temporal: field.and_then(|field| *temporals.get(field)?),
+                may_be_missing: cell_type.nullable || is_optional,
+                field,
+            });
         }
         let has_whole_values = columns.iter().any(|column| matches!(column.role, Role::Value(_)));
         let required =
             fields.iter().filter(|field| !field.optional && !has_whole_values).map(|field| &field.name);
-        let is_missing = |name: &&String| !seen.contains_key(name.as_str());
+        let named = options.read.key_field.iter().chain(&options.read.text_columns);
         if let Some(missing) =
-            required.chain(&options.key_field).chain(&options.text_columns).find(is_missing)
+            required.chain(named).chain(&options.skipped_columns).find(|name| !seen.contains_key(*name))
         {
-            return Err(Cause::MissingColumn(shorten(missing)).at(row[0].position));
+            return Err(Cause::MissingColumn(shorten(missing)).at(position(0)));
         }
-        columns.truncate(names.iter().rposition(Option::is_some).map_or(0, |last| last + 1));
         let mut order: Vec<usize> = (0..columns.len()).collect();
-        order.sort_by_key(|index| ranks[*index]);
-        Ok(Header { row, columns, order })
-    }
-
-    pub(super) fn line(&self) -> u64 {
-        self.row[0].position.line
+        order.sort_by_key(|index| columns[*index].field.unwrap_or(usize::MAX));
+        let has_metadata = columns.iter().any(|column| reserved::ALL.contains(&column.name.as_str()));
+        Ok(Header { columns, order, has_metadata })
     }
 }
 
-/// The top-level fields of an Avro record that hold a date or a timestamp.
-fn date_fields(schema: &Schema) -> BTreeSet<String> {
-    let is_date = |branch: &Value| {
-        branch["logicalType"].as_str().is_some_and(|name| name == "date" || name.contains("timestamp"))
-    };
-    let has_date = |of: &Value| is_date(of) || of.as_array().is_some_and(|union| union.iter().any(is_date));
-    let text = if schema.format() == Format::Avro { schema.canonical() } else { "null" };
-    let record: Value = serde_json::from_str(text).unwrap_or_default();
-    let fields = record["fields"].as_array().into_iter().flatten().filter(|field| has_date(&field["type"]));
-    fields.filter_map(|field| field["name"].as_str()).map(str::to_owned).collect()
+/// The number of `names` that are fields.
+pub(super) fn count_fields(fields: &[Field], names: &[Name]) -> usize {
+    let names: Vec<Option<&str>> = names.iter().map(name).collect();
+    let matcher = Matcher::new(fields, &names);
+    names.iter().flatten().filter(|name| matcher.find(name).is_some()).count()
 }
 
-fn name(cell: &Cell) -> Option<&str> {
+/// The name of a column that the header does not name.
+fn default_name(index: usize) -> String {
+    format!("column_{}", index + 1)
+}
+
+fn name(cell: &Name) -> Option<&str> {
     unmark(&cell.text).or(Some(cell.text.trim()).filter(|name| !name.is_empty()))
 }
 
@@ -171,17 +190,6 @@ fn role(name: &str, options: &ReadOptions) -> Role {
         reserved::VALUE_BASE64 => Role::Value(Form::Base64),
         _ => Role::Field,
     }
-}
-
-/// Rejects a first row that is probably a record. Years are usual names, but not for the first column.
-fn reject_data(row: &Row) -> Result<(), ReadError> {
-    for (index, cell) in row.iter().enumerate() {
-        let readings = [Decimal::Point, Decimal::Comma].map(|decimal| Number::parse(&cell.text, decimal));
-        if readings.iter().flatten().any(|number| index == 0 || !number.fraction.is_empty()) {
-            return Err(Cause::NumberInHeader(shorten(&cell.text)).at(cell.position));
-        }
-    }
-    Ok(())
 }
 
 /// Finds the field of a column, by its exact name or else by its letters and digits: `Unit Price` is
@@ -215,7 +223,7 @@ impl<'a> Matcher<'a> {
 
 fn letters(name: &str) -> String {
     name.chars()
-        .filter(|c| !c.is_whitespace() && !matches!(c, '_' | '-'))
+        .filter(|c| !c.is_whitespace() && !matches!(c, '_' | '-' | '.'))
         .flat_map(char::to_lowercase)
         .collect()
 }

@@ -1,10 +1,21 @@
 //! Reads and writes CSV, and names the columns that hold record metadata.
+//!
+//! ```text
+//! layout ─ header                            once: the header's line, the delimiter, the columns' fields
+//! rows ─ class ─ readings ─ cells ─ table    for each row: its cells, what they show, their values, the record
+//! ```
 
 mod cells;
+mod class;
+pub(crate) mod date;
 mod header;
+mod layout;
 mod number;
 pub(crate) mod reader;
+mod readings;
+mod report;
 mod rows;
+mod table;
 mod text_mark;
 pub(crate) mod writer;
 

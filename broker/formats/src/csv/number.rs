@@ -10,16 +10,16 @@ const EXPONENT_MAX: usize = 100;
 const ROUNDED_DIGITS_MIN: usize = 12;
 
 /// A text that is a number with one particular decimal separator.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Number<'a> {
     is_negative: bool,
-    has_plus: bool,
-    /// The digits before the decimal separator.
-    integer: String,
+    pub(super) has_plus: bool,
+    /// The digits before the decimal separator, with their thousands separators.
+    pub(super) integer: &'a str,
     pub(super) is_grouped: bool,
     pub(super) fraction: &'a str,
     /// Empty, or the exponent with its `e`.
-    exponent: &'a str,
+    pub(super) exponent: &'a str,
 }
 
 /// Why a number is not an integer.
@@ -67,7 +67,7 @@ impl<'a> Number<'a> {
         Some(Number {
             is_negative: unsigned.len() < text.len() && !has_plus,
             has_plus,
-            integer: integer.chars().filter(char::is_ascii_digit).collect(),
+            integer,
             is_grouped: separator.is_some(),
             fraction,
             exponent,
@@ -78,26 +78,39 @@ impl<'a> Number<'a> {
         self.integer.len() > 1 && self.integer.starts_with('0')
     }
 
-    /// Whether the text may as well be a phone number or a file extension, like `+4930123` and `.5`.
-    pub(super) fn is_unusual(&self) -> bool {
-        self.has_plus || self.integer.is_empty()
+    /// Appends the number in JSON's notation, with the same digits apart from leading zeros.
+    pub(super) fn write_json(&self, out: &mut String) {
+        out.push_str(self.sign());
+        let start = out.len();
+        out.extend(self.integer.trim_start_matches('0').chars().filter(char::is_ascii_digit));
+        if out.len() == start {
+            out.push('0');
+        }
+        if !self.fraction.is_empty() {
+            out.push('.');
+        }
+        out.push_str(self.fraction);
+        out.push_str(self.exponent);
     }
 
-    /// The number in JSON's notation, with the same digits. It must not have leading zeros.
-    pub(super) fn json(&self) -> String {
-        let integer = if self.integer.is_empty() { "0" } else { &self.integer };
-        let point = if self.fraction.is_empty() { "" } else { "." };
-        [self.sign(), integer, point, self.fraction, self.exponent].concat()
+    /// Appends the number without an exponent. Returns `None` if the exponent is too large.
+    pub(super) fn write_expanded(&self, out: &mut String) -> Option<()> {
+        if self.exponent.is_empty() {
+            self.write_json(out);
+        } else {
+            let (integer, fraction) = self.shifted()?;
+            out.extend([self.sign(), &integer, if fraction.is_empty() { "" } else { "." }, &fraction]);
+        }
+        Some(())
     }
 
-    /// The number without an exponent, unless the exponent is too large.
-    pub(super) fn expanded(&self) -> Option<String> {
-        let (integer, fraction) = self.shifted()?;
-        Some([self.sign(), &integer, if fraction.is_empty() { "" } else { "." }, &fraction].concat())
-    }
-
-    /// The digits of an integer, which may be written as `12.0` or `1.2e3`.
-    pub(super) fn as_integer(&self) -> Result<String, NotInteger> {
+    /// Appends the digits of an integer, which may be written as `12.0` or `1.2e3`.
+    pub(super) fn write_integer(&self, out: &mut String) -> Result<(), NotInteger> {
+        if self.exponent.is_empty() && self.fraction.bytes().all(|digit| digit == b'0') {
+            let is_negative = self.is_negative && self.integer.bytes().any(|digit| digit != b'0');
+            Number { is_negative, fraction: "", ..*self }.write_json(out);
+            return Ok(());
+        }
         let (integer, fraction) = self.shifted().ok_or(NotInteger::Fraction)?;
         if fraction.bytes().any(|digit| digit != b'0') {
             return Err(NotInteger::Fraction);
@@ -105,14 +118,15 @@ impl<'a> Number<'a> {
         if integer.len() >= ROUNDED_DIGITS_MIN && integer.len() > self.integer.len() + self.fraction.len() {
             return Err(NotInteger::Rounded);
         }
-        Ok([if integer == "0" { "" } else { self.sign() }, &integer].concat())
+        out.extend([if integer == "0" { "" } else { self.sign() }, &integer]);
+        Ok(())
     }
 
     /// The digits before and after the decimal separator, once the exponent is applied.
     fn shifted(&self) -> Option<(String, String)> {
         let power: isize = self.exponent.get(1..).map_or(Some(0), |power| power.parse().ok())?;
         let shift = Some(power.unsigned_abs()).filter(|shift| *shift <= EXPONENT_MAX)?;
-        let (mut digits, mut point) = ([&self.integer, self.fraction].concat(), self.integer.len());
+        let (mut digits, mut point) = ([self.integer, self.fraction].concat(), self.integer.len());
         if power < 0 {
             digits.insert_str(0, &"0".repeat(shift));
         } else {

@@ -1,189 +1,160 @@
-//! Converts the rows of a CSV file to records.
+//! Reads the rows of a CSV file in batches: it observes all rows of a batch, and then converts them.
 
-use super::cells::Cells;
-use super::header::{CellType, Column, Form, Header, Role};
-use super::rows::{Cell, DELIMITERS, Row, Rows};
-use super::text_mark::unmark;
-use crate::convert::{Converter, Draft, Part};
-use crate::error::{Cause, Position, ReadError};
-use crate::json::{envelope, syntax};
-use crate::options::ReadOptions;
+use super::class::Class;
+use super::layout::Search;
+use super::readings::Evidence;
+use super::report;
+use super::rows::{Cell, Cells};
+use super::table::{Buffers, Row, Table};
+use crate::convert::Converter;
+use crate::error::Position;
+use crate::import::ColumnReport;
+use crate::import_options::ImportOptions;
+use crate::problem::ImportError;
 use crate::reader::Record;
 use crate::text::Text;
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use std::collections::VecDeque;
+use std::ops::Range;
 
-/// The memory for rows that are parsed early, because their cells may resolve an ambiguous one before them.
-const LOOKAHEAD_BYTES: usize = 8 << 20;
+/// The cells of a batch, in 8 MiB. They may resolve an ambiguous cell before them.
+const BATCH_CELLS_MAX: usize = (8 << 20) / size_of::<Cell>();
+/// The same limit where the importer can restart instead. A small batch stays in the processor's cache.
+const RESTARTABLE_BATCH_CELLS_MAX: usize = 4096;
 
 pub(crate) struct CsvReader {
-    options: ReadOptions,
-    rows: Rows,
+    search: Search,
     table: Option<Table>,
-    ahead: VecDeque<Row>,
-    ahead_bytes: usize,
-    /// The error that follows the rows in `ahead`.
-    failed: Option<ReadError>,
-}
-
-/// The state after the header.
-struct Table {
-    header: Header,
+    /// What an earlier pass has shown about the columns.
+    evidence: Vec<Evidence>,
     cells: Cells,
-    has_delimiter: bool,
+    /// The rows of the batch that are not converted yet.
+    rows: VecDeque<Range<usize>>,
+    /// The number of observed rows.
+    row_count: u64,
+    batch_cells_max: usize,
+    null_marker: Option<String>,
+    /// The error that follows the batch.
+    failed: Option<ImportError>,
+    buffers: Buffers,
 }
 
 impl CsvReader {
-    pub(crate) fn new(options: ReadOptions) -> CsvReader {
-        let rows = Rows::new(&options);
-        CsvReader { options, rows, table: None, ahead: VecDeque::new(), ahead_bytes: 0, failed: None }
+    pub(crate) fn new(options: &ImportOptions) -> CsvReader {
+        CsvReader {
+            search: Search::new(options),
+            table: None,
+            evidence: Vec::new(),
+            cells: Cells::default(),
+            rows: VecDeque::new(),
+            row_count: 0,
+            batch_cells_max: if options.can_restart { RESTARTABLE_BATCH_CELLS_MAX } else { BATCH_CELLS_MAX },
+            null_marker: options.null_marker.clone(),
+            failed: None,
+            buffers: Buffers::default(),
+        }
+    }
+
+    /// Starts again, with what the rows so far have shown.
+    pub(crate) fn rewind(&mut self, options: &ImportOptions) {
+        let evidence = self.table.take().map(|table| table.readings.evidence).unwrap_or_default();
+        *self = CsvReader { evidence, ..CsvReader::new(options) };
     }
 
     pub(crate) fn next(
         &mut self,
         text: &mut Text,
+        options: &ImportOptions,
         converter: &Converter,
-    ) -> Result<Option<Record>, ReadError> {
-        let table = match &mut self.table {
-            Some(table) => table,
-            None => {
-                let Some(row) = self.rows.next(text)? else { return Ok(None) };
-                let (header, delimiter) = (Header::parse(row, &self.options)?, self.rows.delimiter());
-                let cells = Cells::new(header.columns.len(), delimiter.unwrap_or(','), self.options.decimal);
-                self.table.insert(Table { header, cells, has_delimiter: delimiter.is_some() })
-            }
+    ) -> Result<Option<Record>, ImportError> {
+        if self.table.is_none() {
+            let Some(layout) = self.search.find(text, options)? else { return Ok(None) };
+            self.table = Some(Table::new(layout, options, std::mem::take(&mut self.evidence))?);
+        }
+        if self.rows.is_empty() && self.failed.is_none() {
+            self.read_batch(text, true);
+        }
+        let (Some(range), Some(table)) = (self.rows.pop_front(), &self.table) else {
+            return self.failed.take().map_or(Ok(None), Err);
         };
-        while self.failed.is_none() && self.ahead_bytes < LOOKAHEAD_BYTES {
-            match self.rows.next(text) {
-                Ok(Some(row)) => {
-                    table.observe(&row);
-                    self.ahead_bytes += memory(&row);
-                    self.ahead.push_back(row);
-                }
-                Ok(None) => break,
-                Err(error) => self.failed = Some(table.named(error)),
-            }
-        }
-        let Some(row) = self.ahead.pop_front() else { return self.failed.take().map_or(Ok(None), Err) };
-        self.ahead_bytes -= memory(&row);
-        table.record(&row, converter).map(Some).map_err(|error| table.named(error))
+        let row = Row { cells: &self.cells.all[range], all: &self.cells, source: text.rest() };
+        table.record(row, options, converter, &mut self.buffers).map(Some).map_err(|error| table.named(error))
     }
-}
 
-fn memory(row: &Row) -> usize {
-    row.capacity() * size_of::<Cell>() + row.iter().map(|cell| cell.text.capacity()).sum::<usize>()
-}
-
-impl Table {
-    fn observe(&mut self, row: &Row) {
-        for (index, (column, cell)) in self.header.columns.iter().zip(row).enumerate() {
-            if matches!(column.role, Role::Field | Role::Key(Form::Typed) | Role::Value(Form::Typed)) {
-                self.cells.observe(index, column.cell_type.kind, &cell.text);
+    /// Observes the available rows without converting them. Returns whether no more rows can follow.
+    pub(crate) fn survey(&mut self, text: &mut Text) -> bool {
+        self.failed = None;
+        loop {
+            self.read_batch(text, false);
+            if self.failed.is_some() || self.rows.is_empty() {
+                return self.failed.is_some() || text.has_ended() != Ok(false);
             }
         }
     }
 
-    /// Adds the name of the column to an error.
-    fn named(&self, error: ReadError) -> ReadError {
-        let column = self.header.columns.get(error.position.column as usize - 1);
-        let name = column.filter(|column| column.role != Role::Unnamed).map(|column| column.name.clone());
-        ReadError { field: error.field.or(name), ..error }
+    pub(crate) fn columns(&self) -> Vec<ColumnReport> {
+        self.table.as_ref().map(report::columns).unwrap_or_default()
     }
 
-    fn record(&mut self, row: &Row, converter: &Converter) -> Result<Record, ReadError> {
-        self.check_shape(row)?;
-        let Table { header: Header { columns, order, .. }, cells, .. } = self;
-        let start = row[0].position;
-        // A row with metadata and no other cell is an exported tombstone.
-        let has_fields =
-            columns.iter().zip(row).any(|(column, cell)| column.role == Role::Field && !cell.text.is_empty());
-        let mut draft = Draft { line: start.line, key: Part::Null, value: Part::Null, headers: Vec::new() };
-        let mut object = String::new();
-        for &index in order.iter() {
-            let (Column { name, role, cell_type, is_date }, cell) = (&columns[index], &row[index]);
-            let at_cell = |cause: Cause| cause.at(cell.position);
-            match *role {
-                Role::Field if *is_date && is_serial_date(&cell.text) => {
-                    return Err(at_cell(Cause::SerialDate(cell.text.clone())));
+    pub(crate) fn notices(&self) -> Vec<String> {
+        self.table.as_ref().map(report::notices).unwrap_or_default()
+    }
+
+    /// Replaces the batch. With `decides`, it ends before a row that changes the values of earlier batches.
+    fn read_batch(&mut self, text: &mut Text, decides: bool) {
+        let Some(table) = &mut self.table else { return };
+        self.cells.clear();
+        self.rows.clear();
+        table.layout.body.consume(text);
+        // After a restart the evidence is complete, so no row changes a reading.
+        if self.row_count > 0 {
+            table.readings.mark_returned();
+        }
+        while self.cells.all.len() < self.batch_cells_max {
+            let range = match table.layout.body.next(text, &mut self.cells) {
+                Ok(Some(range)) => range,
+                Ok(None) => return,
+                Err(error) => return self.failed = Some(table.named(error.into())),
+            };
+            if self.cells.all[range.clone()].iter().all(Cell::is_empty) {
+                self.cells.all.truncate(range.start);
+                continue;
+            }
+            let mut first_new = None;
+            for (index, (at, column)) in range.clone().zip(&table.header.columns).enumerate() {
+                let cell = self.cells.all[at];
+                let cell_text = self.cells.text(&cell, text.rest());
+                let is_null =
+                    cell.is_empty() || (!cell.is_quoted && self.null_marker.as_deref() == Some(cell_text));
+                let mut class =
+                    if is_null { Class::NONE } else { table.readings.classify(index, column, cell_text) };
+                if column.is_index {
+                    let number = cell_text.parse::<u64>().ok();
+                    class |= Class::NOT_FROM_0.when(number != Some(self.row_count))
+                        | Class::NOT_FROM_1.when(number != Some(self.row_count + 1));
                 }
-                Role::Field if has_fields => {
-                    if let Some(json) = cells.json(index, *cell_type, &cell.text).map_err(at_cell)? {
-                        object.extend([
-                            if object.is_empty() { "" } else { "," },
-                            &syntax::quote(name),
-                            ":",
-                            &json,
-                        ]);
-                    }
+                self.cells.all[at].class = class;
+                if is_null {
+                    self.cells.all[at].clear();
                 }
-                _ if cell.text.is_empty() => {}
-                Role::Field | Role::Unnamed | Role::Ignored => {}
-                Role::Headers => {
-                    let json = syntax::compact(&cell.text).map_err(|(_, cause)| at_cell(cause))?;
-                    draft.headers = envelope::parse_headers(&json).map_err(at_cell)?;
-                }
-                Role::Key(form) | Role::Value(form) => {
-                    let is_key = matches!(role, Role::Key(_));
-                    let part = if is_key { &mut draft.key } else { &mut draft.value };
-                    if *part != Part::Null || (has_fields && !is_key) {
-                        return Err(at_cell(Cause::ConflictingCells));
-                    }
-                    *part = whole(cells, index, form, &cell.text).map_err(at_cell)?;
+                if table.readings.observe(index, class, cell.line) {
+                    first_new.get_or_insert(index);
                 }
             }
+            self.row_count += 1;
+            if let (true, Some(first_new)) = (decides, first_new)
+                && let Err((index, problem)) = table.readings.update(&table.header)
+            {
+                // The cause is in the changed column, unless another column has shown another separator.
+                let shows_cause =
+                    range.len() > index && !self.cells.all[range.start + index].class.has(Class::AMBIGUOUS);
+                let index = if shows_cause { index } else { first_new };
+                let cell = &self.cells.all[range.start + index];
+                let position = Position { line: cell.line, column: index as u64 + 1 };
+                return self.failed =
+                    Some(table.named(problem(self.cells.text(cell, text.rest())).at(position)));
+            }
+            self.rows.push_back(range);
         }
-        if has_fields {
-            draft.value = Part::Json(format!("{{{object}}}"));
-        }
-        converter.record(draft).map_err(|(field, cause)| {
-            let index = columns.iter().position(|column| Some(&column.name) == field.as_ref());
-            ReadError { position: index.map_or(start, |index| row[index].position), field, cause }
-        })
-    }
-
-    /// Checks that the row has a cell for each named column, and no other values.
-    fn check_shape(&self, row: &Row) -> Result<(), ReadError> {
-        let (header, header_line) = (&self.header, self.header.line());
-        let is_unnamed =
-            |index: usize| header.columns.get(index).is_none_or(|column| column.role == Role::Unnamed);
-        if let Some((_, cell)) =
-            row.iter().enumerate().find(|(index, cell)| is_unnamed(*index) && !cell.text.is_empty())
-        {
-            return Err(Cause::UnnamedColumn { header_line }.at(cell.position));
-        }
-        let (first, cells, columns) = (&row[0], row.len(), header.columns.len());
-        if cells < columns {
-            let position = Position { line: row[cells - 1].position.line, column: cells as u64 + 1 };
-            return Err(Cause::ShortRow { cells, columns, header_line }.at(position));
-        }
-        if !self.has_delimiter
-            && !first.is_quoted
-            && let Some(found) = first.text.chars().find(|c| DELIMITERS.contains(c))
-        {
-            return Err(Cause::DelimiterNotInHeader { found, header_line }.at(first.position));
-        }
-        let is_same =
-            |(cell, name): (&Cell, &Cell)| cell.text == name.text && cell.is_quoted == name.is_quoted;
-        if columns > 1 && row.iter().zip(&header.row).all(is_same) && !row.iter().all(|cell| cell.is_quoted) {
-            return Err(Cause::RepeatedHeader.at(first.position));
-        }
-        Ok(())
-    }
-}
-
-/// Whether `text` may be a spreadsheet's number for a date. The writer's own numbers are negative or longer.
-fn is_serial_date(text: &str) -> bool {
-    (1..=6).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit())
-}
-
-/// The key or value in a cell that is not empty.
-fn whole(cells: &mut Cells, column: usize, form: Form, cell: &str) -> Result<Part, Cause> {
-    let text = unmark(cell).unwrap_or(cell);
-    match form {
-        Form::Typed => Ok(cells.json(column, CellType::ANY, cell)?.map_or(Part::Null, Part::Json)),
-        Form::Text => Ok(Part::Bytes(text.into())),
-        Form::Base64 => STANDARD.decode(text).map(Part::Bytes).map_err(|_| Cause::wrong_type(text, "base64")),
     }
 }
 

@@ -59,7 +59,7 @@ fn columns_match_fields_in_any_order_and_spelling() {
 #[test]
 fn malformed_files_are_rejected_with_line_column_and_cause() {
     for (file, start) in [
-        (&b"a,b\n1,caf\xe9\n"[..], "line 2, column 2 (\"b\"): the text is not valid UTF-8"),
+        (&b"a,b\n\xc3\xa9,caf\xe9\n"[..], "line 2, column 2 (\"b\"): the text is not valid UTF-8"),
         (b"\xff\xfea\0\n\0\0\xd8", "line 2, column 1 (\"a\"): the text is not valid UTF-16"),
         (b"a\0,\0b\0", "line 1, column 1: found a NUL"),
         (b"PK\x03\x04", "line 1, column 1: the file is a workbook"),
@@ -70,6 +70,7 @@ fn malformed_files_are_rejected_with_line_column_and_cause() {
         (b"a;b,c\n", "line 1, column 2: the delimiter is ambiguous"),
         (b"a,b\r\n\r\n1,2,3\r\n", "line 3, column 3: the cell has a value, but the header on line 1"),
         (b"a,b,c\n1,2\n", "line 2, column 3 (\"c\"): the row ends after 2 of the 3 columns"),
+        (b"name\nDoe, J\nRoe, R\n", "line 2, column 2: the cell has a value"),
         (b"Report\na;b\n", "line 2, column 1 (\"Report\"): the row contains ';'"),
         (b"1,Ada\n2,Bob\n", "line 1, column 1: the first row must name the columns"),
         (b"a,b\n1,2\n\xef\xbb\xbfa,b\n", "line 3, column 1 (\"a\"): the row repeats the header"),
@@ -86,7 +87,6 @@ fn values_that_do_not_fit_are_rejected() {
     for (field_type, cell, cause) in [
         ("\"long\"", "n/a", "\"n/a\" is not an integer"),
         ("\"long\"", "1.5", "\"1.5\" is not an integer"),
-        ("\"long\"", "007", "\"007\" has leading zeros"),
         ("\"long\"", "1.23457E+15", "\"1.23457E+15\" may have lost digits"),
         ("\"long\"", "9223372036854775808", "the value does not fit schema 7"),
         ("\"int\"", "2147483648", "the value does not fit schema 7"),
@@ -156,10 +156,10 @@ fn leading_zeros_make_a_column_text_unless_a_number_was_already_returned() {
 
 #[test]
 fn other_numbers_or_an_option_resolve_an_ambiguous_number() {
-    assert_eq!(values(Csv, &plain(), "a;b\n1,234;1.234\n;0,5\n")[0], r#"{"a":1.234,"b":1234}"#);
+    assert_eq!(values(Csv, &plain(), "a;b\n1,234;1.234\n0,5;0,5\n")[0], r#"{"a":1.234,"b":1234}"#);
     let options = ReadOptions { decimal: Some(Decimal::Point), ..plain() };
     assert_eq!(values(Csv, &options, "a;b;c\n1,234;1.234;1,2\n"), [r#"{"a":1234,"b":1.234,"c":"1,2"}"#]);
-    let (_, error) = read_pieces(Csv, &plain(), b"a\tb\n1.234\t\n0,5\t\n", 1);
+    let (_, error) = read_pieces(Csv, &plain(), b"a,b\n1.234,\n\"0,5\",\n", 1);
     assert_eq!(error.unwrap().cause, Cause::MixedDecimals("0,5".to_owned()));
 }
 

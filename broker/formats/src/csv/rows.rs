@@ -1,237 +1,266 @@
-//! Splits text into rows and cells, and finds the delimiter.
+//! Splits text into rows and cells.
 //!
 //! The `csv` crates accept any input: an unclosed quote silently turns the rest of the file into one cell.
 //! They also do not report whether a cell was quoted, or on which line it starts.
 
 use super::COLUMNS_MAX;
+use super::class::Class;
 use crate::error::{Cause, Position, ReadError};
-use crate::options::ReadOptions;
 use crate::text::Text;
+use std::ops::Range;
 
 /// The delimiters that are recognized in a header. A name may contain the last one.
 pub(super) const DELIMITERS: [char; 4] = [',', ';', '\t', '|'];
+const BOM: &[u8] = "\u{feff}".as_bytes();
 
-#[derive(Debug)]
+/// The text between a cell's quotes, or without the surrounding spaces if it has no quotes.
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Cell {
-    /// The text between the quotes, or without the surrounding spaces if there are no quotes.
-    pub(super) text: String,
+    start: usize,
+    end: usize,
+    pub(super) line: u64,
+    pub(super) class: Class,
     pub(super) is_quoted: bool,
-    pub(super) position: Position,
+    /// Whether the range is in [`Cells::rewritten`] instead of the file's text.
+    is_rewritten: bool,
 }
 
-/// At least one cell, of which at least one has text.
-pub(super) type Row = Vec<Cell>;
+impl Cell {
+    pub(super) fn is_empty(&self) -> bool {
+        self.start == self.end
+    }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum State {
-    /// Before the first character of a cell that is not a space.
-    Start,
-    Unquoted,
-    Quoted,
-    /// After a quote in a quoted cell, which closes the cell unless another quote follows.
-    Quote,
-    Closed,
+    pub(super) fn clear(&mut self) {
+        self.end = self.start;
+    }
 }
 
-pub(super) struct Rows {
-    /// The delimiter that an option or a `sep=` line gave.
-    declared: Option<char>,
-    /// The declared delimiter, or else the first one in the header.
-    delimiter: Option<char>,
-    header_line: Option<u64>,
-    has_header: bool,
+/// The cells of several rows. They refer to the text, so the caller consumes it only after it has used them.
+#[derive(Default)]
+pub(super) struct Cells {
+    pub(super) all: Vec<Cell>,
+    /// The text of the cells that have doubled quotes or converted line ends.
+    rewritten: String,
+}
+
+impl Cells {
+    #[inline]
+    pub(super) fn text<'a>(&'a self, cell: &Cell, source: &'a str) -> &'a str {
+        &(if cell.is_rewritten { self.rewritten.as_str() } else { source })[cell.start..cell.end]
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.all.clear();
+        self.rewritten.clear();
+    }
+}
+
+/// A place between two rows.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Splitter {
+    pub(super) delimiter: u8,
+    /// The offset in the unconsumed text.
+    pub(super) offset: usize,
+    pub(super) line: u64,
     bytes_max: usize,
-    line: u64,
+    /// Whether the last line ended with a CR, which an LF may follow.
     after_cr: bool,
     /// Whether the last row ended with CR or CRLF.
     rows_end_with_cr: bool,
-    state: State,
-    row: Row,
-    row_bytes: usize,
-    text: String,
-    cell_line: u64,
+    /// The bytes of an incomplete row that were already searched for its end.
+    searched: usize,
 }
 
-impl Rows {
-    pub(super) fn new(options: &ReadOptions) -> Rows {
-        let declared = options.delimiter.map(char::from);
-        Rows {
-            declared,
-            delimiter: declared,
-            header_line: options.header_line,
-            has_header: false,
-            bytes_max: options.record_bytes_max,
-            line: 1,
-            after_cr: false,
-            rows_end_with_cr: false,
-            state: State::Start,
-            row: Vec::new(),
-            row_bytes: 0,
-            text: String::new(),
-            cell_line: 1,
-        }
+/// Why a row has no end.
+enum Stop {
+    /// The available text ends in the cell that starts on this line.
+    Incomplete(u64),
+    Invalid(u64, Cause),
+}
+
+impl Splitter {
+    pub(super) fn new(bytes_max: usize) -> Splitter {
+        let (after_cr, rows_end_with_cr) = (false, false);
+        Splitter { delimiter: b',', offset: 0, line: 1, bytes_max, after_cr, rows_end_with_cr, searched: 0 }
     }
 
-    /// The delimiter, or `None` if the header has one column and no delimiter was declared.
-    pub(super) fn delimiter(&self) -> Option<char> {
-        self.delimiter
+    /// Consumes the text before this place.
+    pub(super) fn consume(&mut self, text: &mut Text) {
+        text.consume(std::mem::take(&mut self.offset));
     }
 
-    /// The next row that is not empty. The first is the header.
-    pub(super) fn next(&mut self, text: &mut Text) -> Result<Option<Row>, ReadError> {
-        if let Some(c) = self.declared.filter(|c| !c.is_ascii() || matches!(c, '"' | '\r' | '\n' | '\0')) {
-            return Err(Cause::InvalidDelimiter(c).at(self.position()));
+    /// The text from the next row on.
+    pub(super) fn rest<'a>(&mut self, text: &'a Text) -> &'a str {
+        if let (true, Some(next)) = (self.after_cr, text.rest().as_bytes().get(self.offset)) {
+            (self.offset, self.after_cr) = (self.offset + usize::from(*next == b'\n'), false);
         }
-        let (mut used, mut row) = (0, None);
-        for c in text.rest().chars() {
-            used += c.len_utf8();
-            row = self.feed(c)?;
-            if row.is_some() {
-                break;
-            }
-        }
-        text.consume(used);
-        if row.is_some() || !text.has_ended().map_err(|cause| cause.at(self.position()))? {
-            return Ok(row);
-        }
-        if self.state == State::Quoted {
-            return Err(Cause::UnclosedQuote.at(self.position()));
-        }
-        let row = self.end_row()?;
-        match self.header_line {
-            Some(line) if !self.has_header => Err(Cause::NoHeader(line).at(self.position())),
-            _ => Ok(row),
-        }
+        &text.rest()[self.offset..]
     }
 
-    /// The position of the current cell.
-    fn position(&self) -> Position {
-        Position { line: self.cell_line, column: self.row.len() as u64 + 1 }
+    /// Skips the available text of the current line whatever its quotes, and returns whether the line ended.
+    pub(super) fn skip_line(&mut self, text: &Text) -> bool {
+        let rest = self.rest(text).as_bytes();
+        let end = memchr::memchr2(b'\n', b'\r', rest);
+        self.offset += end.map_or(rest.len(), |end| end + 1);
+        if let Some(end) = end {
+            (self.line, self.after_cr) = (self.line + 1, rest[end] == b'\r');
+        }
+        end.is_some()
     }
 
-    fn feed(&mut self, c: char) -> Result<Option<Row>, ReadError> {
-        let is_above_header = self.header_line.is_some_and(|header| self.line < header);
-        let completes_crlf = std::mem::replace(&mut self.after_cr, c == '\r') && c == '\n';
-        let is_line_end = matches!(c, '\r' | '\n');
-        self.line += u64::from(is_line_end && !completes_crlf);
-        if is_above_header || (completes_crlf && self.state != State::Quoted) {
-            self.cell_line = self.line;
-            return Ok(None);
-        }
-        if is_line_end && self.state != State::Quoted {
-            self.rows_end_with_cr = c == '\r';
-            return self.end_row();
-        }
-        self.row_bytes += c.len_utf8();
-        if self.row_bytes > self.bytes_max {
-            return Err(Cause::TooLarge { bytes_max: self.bytes_max }.at(self.position()));
-        }
-        let is_delimiter = match self.delimiter {
-            Some(delimiter) => c == delimiter,
-            None if self.has_header => c == ',',
-            None => DELIMITERS.contains(&c),
-        };
-        match (self.state, c) {
-            (State::Quoted, '"') => self.state = State::Quote,
-            (State::Quoted, _) | (State::Quote, '"') => {
-                self.text.push(c);
-                self.state = State::Quoted;
-            }
-            _ if is_delimiter => {
-                if !self.has_header {
-                    self.delimiter = Some(c);
-                }
-                self.end_cell()?;
-            }
-            (_, '\0') => return Err(Cause::Nul.at(self.position())),
-            // Concatenated files have a byte order mark at the start of a line.
-            (State::Start, ' ' | '\t' | '\u{feff}') => {}
-            (State::Start, '"') => self.state = State::Quoted,
-            (State::Start | State::Unquoted, _) => {
-                self.text.push(c);
-                self.state = State::Unquoted;
-            }
-            (State::Quote | State::Closed, ' ' | '\t') => self.state = State::Closed,
-            (State::Quote | State::Closed, _) => {
-                return Err(self.text_after_quote());
-            }
-        }
-        Ok(None)
-    }
-
-    fn text_after_quote(&self) -> ReadError {
-        match !self.has_header && starts_json(&self.row) {
-            true => Cause::JsonAsCsv.at(self.row[0].position),
-            false => Cause::TextAfterQuote.at(self.position()),
-        }
-    }
-
-    fn end_cell(&mut self) -> Result<(), ReadError> {
-        let position = self.position();
-        if self.row.len() == COLUMNS_MAX {
-            return Err(Cause::TooManyColumns(COLUMNS_MAX).at(position));
-        }
-        let is_quoted = matches!(self.state, State::Quote | State::Closed);
-        let mut text = std::mem::take(&mut self.text);
-        if !is_quoted {
-            text.truncate(text.trim_end_matches([' ', '\t']).len());
-        }
-        self.row.push(Cell { text, is_quoted, position });
-        (self.state, self.cell_line) = (State::Start, self.line);
-        Ok(())
-    }
-
-    fn end_row(&mut self) -> Result<Option<Row>, ReadError> {
-        self.end_cell()?;
-        let mut row = std::mem::take(&mut self.row);
-        self.row_bytes = 0;
-        // A program that converts line ends also converts those in cells. Only an LF file can hold a CR.
-        if self.rows_end_with_cr {
-            for cell in row.iter_mut().filter(|cell| cell.text.contains('\r')) {
-                cell.text = cell.text.replace("\r\n", "\n").replace('\r', "\n");
-            }
-        }
-        let is_empty = row.iter().all(|cell| cell.text.is_empty());
-        if !self.has_header {
-            if is_empty || self.read_declaration(&row) {
-                self.delimiter = self.declared;
+    /// Appends the cells of the next row, which may all be empty. Returns `None` if no complete row is left.
+    pub(super) fn next(&mut self, text: &Text, cells: &mut Cells) -> Result<Option<Range<usize>>, ReadError> {
+        let (rest, first) = (self.rest(text).as_bytes(), cells.all.len());
+        let (ended, is_cut) = (text.has_ended(), rest.len() > self.bytes_max);
+        let has_no_end = || memchr::memchr2(b'\n', b'\r', &rest[self.searched..]).is_none();
+        match ended {
+            Ok(true) if rest.is_empty() => return Ok(None),
+            Ok(false) if self.searched > 0 && !is_cut && has_no_end() => {
+                self.searched = rest.len();
                 return Ok(None);
             }
-            self.check_header(&row)?;
-            self.has_header = true;
+            _ => {}
         }
-        Ok((!is_empty).then_some(row))
+        let limit = self.offset + if is_cut { self.bytes_max + 1 } else { rest.len() };
+        let bytes = &text.rest().as_bytes()[..limit];
+        let stop = match self.split(bytes, matches!(ended, Ok(true)) && !is_cut, &mut cells.all) {
+            Ok(needs_rewriting) => {
+                if needs_rewriting {
+                    self.rewrite(text.rest(), first, cells);
+                }
+                return Ok(Some(first..cells.all.len()));
+            }
+            Err(stop) => stop,
+        };
+        let column = (cells.all.len() - first) as u64 + 1;
+        cells.all.truncate(first);
+        let (line, cause) = match (stop, ended) {
+            (Stop::Invalid(line, cause), _) => (line, cause),
+            (Stop::Incomplete(line), _) if is_cut => (line, Cause::TooLarge { bytes_max: self.bytes_max }),
+            (Stop::Incomplete(line), Err(cause)) => (line, cause),
+            (Stop::Incomplete(line), Ok(true)) => (line, Cause::UnclosedQuote),
+            (Stop::Incomplete(_), Ok(false)) => {
+                self.searched = rest.len();
+                return Ok(None);
+            }
+        };
+        Err(cause.at(Position { line, column }))
     }
 
-    /// Whether `row` is Excel's `sep=;` line. An option takes precedence over the delimiter that it declares.
-    fn read_declaration(&mut self, row: &Row) -> bool {
-        let Some((name, value)) = row[0].text.split_once('=') else { return false };
-        let is_declaration = name.eq_ignore_ascii_case("sep")
-            && value.len() <= 1
-            && row[1..].iter().all(|cell| cell.text.is_empty());
-        if is_declaration {
-            self.declared = self.declared.or(value.chars().next()).or(self.delimiter);
-        }
-        is_declaration
-    }
-
-    fn check_header(&self, row: &Row) -> Result<(), ReadError> {
-        if starts_json(row) {
-            return Err(Cause::JsonAsCsv.at(row[0].position));
-        }
-        let (None, Some(delimiter)) = (self.declared, self.delimiter) else { return Ok(()) };
-        for cell in row.iter().filter(|cell| !cell.is_quoted) {
-            if let Some(other) = cell.text.chars().find(|c| DELIMITERS[..3].contains(c)) {
-                return Err(Cause::AmbiguousDelimiter(delimiter, other).at(cell.position));
+    /// Splits one row and moves behind it. Returns whether a quoted cell has a quote or a line end.
+    fn split(&mut self, bytes: &[u8], is_last: bool, cells: &mut Vec<Cell>) -> Result<bool, Stop> {
+        let (delimiter, first) = (self.delimiter, cells.len());
+        let is_padding = |byte: u8| matches!(byte, b' ' | b'\t') && byte != delimiter;
+        let (mut at, mut line, mut needs_rewriting) = (self.offset, self.line, false);
+        loop {
+            let cell_line = line;
+            loop {
+                match bytes.get(at) {
+                    Some(&byte) if is_padding(byte) => at += 1,
+                    // Concatenated files have a byte order mark at the start of a line.
+                    Some(0xef) if bytes[at..].starts_with(BOM) => at += BOM.len(),
+                    _ => break,
+                }
+            }
+            let is_quoted = bytes.get(at) == Some(&b'"');
+            let start = at + usize::from(is_quoted);
+            let mut end;
+            if is_quoted {
+                end = closing_quote(bytes, start).ok_or(Stop::Incomplete(cell_line))?;
+                let inside = &bytes[start..end];
+                if memchr::memchr3(b'"', b'\n', b'\r', inside).is_some() {
+                    (needs_rewriting, line) = (true, line + count_line_ends(inside));
+                }
+                at = end + 1 + bytes[end + 1..].iter().take_while(|byte| is_padding(**byte)).count();
+            } else {
+                at = unquoted_end(bytes, at, delimiter);
+                end = at;
+                while end > start && is_padding(bytes[end - 1]) {
+                    end -= 1;
+                }
+            }
+            let next = bytes.get(at).copied();
+            match next {
+                Some(byte) if byte == delimiter || matches!(byte, b'\n' | b'\r') => {}
+                None if is_last => {}
+                None => return Err(Stop::Incomplete(cell_line)),
+                Some(0) => return Err(Stop::Invalid(cell_line, Cause::Nul)),
+                Some(_) => return Err(Stop::Invalid(cell_line, Cause::TextAfterQuote)),
+            }
+            if cells.len() - first == COLUMNS_MAX {
+                return Err(Stop::Invalid(cell_line, Cause::TooManyColumns(COLUMNS_MAX)));
+            }
+            cells.push(Cell {
+                start,
+                end,
+                line: cell_line,
+                class: Class::NONE,
+                is_quoted,
+                is_rewritten: false,
+            });
+            at += usize::from(next.is_some());
+            if next != Some(delimiter) {
+                (self.offset, self.line, self.searched) = (at, line + u64::from(next.is_some()), 0);
+                self.after_cr = next == Some(b'\r');
+                self.rows_end_with_cr = self.after_cr || (next.is_none() && self.rows_end_with_cr);
+                return Ok(needs_rewriting);
             }
         }
-        Ok(())
+    }
+
+    /// Undoubles quotes. A program that converts line ends also converts those in cells, so only a file with
+    /// LF can hold a CR.
+    fn rewrite(&self, source: &str, first: usize, Cells { all, rewritten }: &mut Cells) {
+        for cell in all[first..].iter_mut().filter(|cell| cell.is_quoted) {
+            let (mut rest, start) = (&source[cell.start..cell.end], rewritten.len());
+            let second = if self.rows_end_with_cr { b'\r' } else { b'"' };
+            while let Some(at) = memchr::memchr2(b'"', second, rest.as_bytes()) {
+                let is_quote = rest.as_bytes()[at] == b'"';
+                rewritten.extend([&rest[..at], if is_quote { "\"" } else { "\n" }]);
+                rest = &rest[at + 1 + usize::from(is_quote || rest[at + 1..].starts_with('\n'))..];
+            }
+            if rewritten.len() > start {
+                rewritten.push_str(rest);
+                *cell = Cell { start, end: rewritten.len(), is_rewritten: true, ..*cell };
+            }
+        }
     }
 }
 
-fn starts_json(row: &[Cell]) -> bool {
-    row.first().filter(|cell| !cell.is_quoted).is_some_and(|cell| {
-        let start: String = cell.text.chars().filter(|c| *c != ' ').take(2).collect();
-        ["{", "[", "{\"", "[{"].contains(&start.as_str())
-    })
+/// The offset of the quote that closes the cell whose text begins at `start`.
+pub(super) fn closing_quote(bytes: &[u8], mut start: usize) -> Option<usize> {
+    loop {
+        let quote = start + memchr::memchr(b'"', &bytes[start..])?;
+        if bytes.get(quote + 1) != Some(&b'"') {
+            return Some(quote);
+        }
+        start = quote + 2;
+    }
+}
+
+/// The offset of the first delimiter, line end or NUL from `at`, or else the length.
+#[inline]
+fn unquoted_end(bytes: &[u8], mut at: usize, delimiter: u8) -> usize {
+    const ONES: u64 = u64::MAX / 0xff;
+    let is_end = |byte: u8| byte == delimiter || matches!(byte, b'\n' | b'\r' | 0);
+    // Cells are too short for `memchr` to pay off. This tests eight bytes at once: the lowest bit of `below`
+    // is in the first byte that is less than `limit`.
+    let below = |word: u64, limit: u64| word.wrapping_sub(ONES * limit) & !word & (ONES * 0x80);
+    while let Some(chunk) = bytes[at..].first_chunk() {
+        let word = u64::from_le_bytes(*chunk);
+        let found = below(word ^ (ONES * u64::from(delimiter)), 1) | below(word, u64::from(b'\r') + 1);
+        at += found.trailing_zeros() as usize / 8;
+        if found != 0 {
+            if is_end(bytes[at]) {
+                return at;
+            }
+            at += 1;
+        }
+    }
+    at + bytes[at..].iter().take_while(|byte| !is_end(**byte)).count()
+}
+
+fn count_line_ends(bytes: &[u8]) -> u64 {
+    let is_first_byte = |at: &usize| bytes[*at] == b'\r' || *at == 0 || bytes[*at - 1] != b'\r';
+    memchr::memchr2_iter(b'\n', b'\r', bytes).filter(is_first_byte).count() as u64
 }

@@ -11,7 +11,7 @@ use std::borrow::Cow;
 const FORMULA_STARTS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 /// The characters besides digits in numbers, amounts, dates and times.
 const NUMERIC: &str = ".,:/-+%()$€£¥'’\u{2212}";
-const MONTHS: [&str; 12] = [
+pub(super) const MONTHS: [&str; 12] = [
     "january",
     "february",
     "march",
@@ -45,7 +45,7 @@ fn needs_mark(text: &str) -> bool {
         || text.starts_with(is_padding)
         || text.ends_with(char::is_whitespace)
         || text.starts_with(['{', '['])
-        || ["true", "false", "null", "#n/a"].iter().any(|word| text.eq_ignore_ascii_case(word))
+        || ["true", "false", "null", "#n/a", "\\N"].iter().any(|word| text.eq_ignore_ascii_case(word))
         || (text.starts_with('#') && text.ends_with(['!', '?']))
         || text.get(..4).is_some_and(|start| start.eq_ignore_ascii_case("sep="))
         || number::looks_numeric(text)

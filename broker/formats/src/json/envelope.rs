@@ -13,7 +13,7 @@ pub(crate) fn parse(line: u64, json: &str) -> Result<Draft, Cause> {
          \"offset\" and \"timestamp\"",
     );
     let (mut key, mut value, mut encoding, mut headers) = (Part::Null, None, None, Vec::new());
-    for member in syntax::members(json).into_iter().flatten() {
+    for member in syntax::each_member(json) {
         match member.name.as_str() {
             "key" => {
                 key = base64(member.json).map_or_else(|| Part::from_json(member.json.to_owned()), Part::Bytes)

@@ -129,8 +129,9 @@ impl JsonReader {
             let path = self.envelope.then_some("value").into_iter().chain(field.as_deref());
             let (mut offset, mut json) = (0, source);
             for name in path {
-                let mut members = syntax::members(json).into_iter().flatten();
-                let Some(member) = members.find(|member| member.name == name) else { break };
+                let Some(member) = syntax::each_member(json).find(|member| member.name == name) else {
+                    break;
+                };
                 (offset, json) = (offset + member.offset, member.json);
             }
             ReadError { field, ..self.locate(source, (offset, cause)) }

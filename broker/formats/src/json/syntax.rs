@@ -124,33 +124,41 @@ pub(crate) struct Member<'a> {
 
 /// The members of valid JSON, if it is an object.
 pub(crate) fn members(text: &str) -> Option<Vec<Member<'_>>> {
-    text.starts_with('{').then(|| children(text))
+    text.starts_with('{').then(|| children(text).collect())
 }
 
 /// The elements of valid JSON, if it is an array.
 pub(crate) fn elements(text: &str) -> Option<Vec<Member<'_>>> {
-    text.starts_with('[').then(|| children(text))
+    text.starts_with('[').then(|| children(text).collect())
 }
 
-fn children(text: &str) -> Vec<Member<'_>> {
-    let (mut children, mut name, mut depth) = (Vec::new(), String::new(), 0_usize);
+/// The members of valid JSON one by one, or none if it is not an object.
+pub(crate) fn each_member(text: &str) -> impl Iterator<Item = Member<'_>> {
+    children(if text.starts_with('{') { text } else { "" })
+}
+
+fn children(text: &str) -> impl Iterator<Item = Member<'_>> {
+    let (mut name, mut depth) = (String::new(), 0_usize);
     let mut value: Option<Range<usize>> = None;
-    for (offset, token) in tokens(text).skip(1) {
+    tokens(text).skip(1).filter_map(move |(offset, token)| {
         match token {
             ":" if depth == 0 => name = value.take().and_then(|key| string(&text[key])).unwrap_or_default(),
-            "," | "}" | "]" if depth == 0 => children.extend(value.take().map(|value| Member {
-                name: std::mem::take(&mut name),
-                offset: value.start,
-                json: &text[value],
-            })),
+            "," | "}" | "]" if depth == 0 => {
+                let value = value.take()?;
+                return Some(Member {
+                    name: std::mem::take(&mut name),
+                    offset: value.start,
+                    json: &text[value],
+                });
+            }
             _ => {
                 depth =
                     depth + usize::from(matches!(token, "{" | "[")) - usize::from(matches!(token, "}" | "]"));
                 value.get_or_insert(offset..offset).end = offset + token.len();
             }
         }
-    }
-    children
+        None
+    })
 }
 
 /// The text of a JSON string, or `None` for other JSON.
@@ -161,6 +169,17 @@ pub(crate) fn string(json: &str) -> Option<String> {
 /// `text` as a JSON string.
 pub(crate) fn quote(text: &str) -> String {
     serde_json::to_string(text).expect("a string can be serialized")
+}
+
+/// Appends `text` as a JSON string.
+pub(crate) fn write_string(text: &str, out: &mut String) {
+    // Without an early exit, the compiler vectorizes this loop.
+    if text.bytes().fold(false, |found, byte| found | (byte < 0x20) | (byte == b'"') | (byte == b'\\')) {
+        return out.push_str(&quote(text));
+    }
+    out.push('"');
+    out.push_str(text);
+    out.push('"');
 }
 
 /// Whether `text` is exactly one JSON number.

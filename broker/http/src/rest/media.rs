@@ -11,11 +11,20 @@ pub(super) const V2_PROTOBUF: &str = "application/vnd.kafka.protobuf.v2+json";
 pub(super) const V2_JSON_SCHEMA: &str = "application/vnd.kafka.jsonschema.v2+json";
 pub(super) const JSON_LINES: &str = "application/x-ndjson";
 pub(super) const CSV: &str = "text/csv; charset=utf-8";
+pub(super) const TSV: &str = "text/tab-separated-values";
 pub(super) const EVENT_STREAM: &str = "text/event-stream";
 
 /// The request's media type in lower case, without parameters. It is empty if the request has none.
 pub(super) fn content_type(headers: &HeaderMap) -> String {
     essence(headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default())
+}
+
+/// The `charset` parameter of the request's media type.
+pub(super) fn charset(headers: &HeaderMap) -> Option<&str> {
+    headers.get(CONTENT_TYPE)?.to_str().ok()?.split(';').skip(1).find_map(|parameter| {
+        let (name, value) = parameter.split_once('=')?;
+        name.trim().eq_ignore_ascii_case("charset").then(|| value.trim().trim_matches('"'))
+    })
 }
 
 /// The media types that the client accepts, its preferred one first. Without a header it is `*/*`.

@@ -19,9 +19,7 @@ const BYTES_PER_STEP: usize = 64;
 const MAX_EXACT_DOUBLE: f64 = (1u64 << 53) as f64;
 
 pub(super) fn encode(schema: &AvroSchema, value: &Value, form: JsonForm) -> Result<Vec<u8>, DataError> {
-    let steps =
-        size(value).saturating_mul(AVRO_ENCODE_STEPS_PER_VALUE).saturating_add(AVRO_ENCODE_BASE_STEPS);
-    let mut encoder = Encoder { types: &schema.types, budget: Budget::new(steps), out: Vec::new() };
+    let mut encoder = Encoder::new(schema, size(value), Vec::new());
     let syntax = if form == JsonForm::Plain { Syntax::Plain } else { Syntax::Standard };
     encoder.value(schema.root, value, syntax, 0)?;
     Ok(encoder.out)
@@ -29,21 +27,33 @@ pub(super) fn encode(schema: &AvroSchema, value: &Value, form: JsonForm) -> Resu
 
 /// The two JSON forms, and the form of a field's default: standard, but with unions unwrapped.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Syntax {
+pub(super) enum Syntax {
     Standard,
     Plain,
     Default,
 }
 
-struct Encoder<'a> {
-    types: &'a [Type],
+pub(super) struct Encoder<'a> {
+    pub(super) types: &'a [Type],
     /// Bounds the attempts at union branches and the expansion of defaults.
-    budget: Budget,
-    out: Vec<u8>,
+    pub(super) budget: Budget,
+    pub(super) out: Vec<u8>,
 }
 
-impl Encoder<'_> {
-    fn value(&mut self, id: TypeId, value: &Value, syntax: Syntax, depth: usize) -> Result<(), DataError> {
+impl<'a> Encoder<'a> {
+    /// An encoder that appends to `out`, with the budget for JSON that has this many values.
+    pub(super) fn new(schema: &'a AvroSchema, values: usize, out: Vec<u8>) -> Encoder<'a> {
+        let steps = values.saturating_mul(AVRO_ENCODE_STEPS_PER_VALUE).saturating_add(AVRO_ENCODE_BASE_STEPS);
+        Encoder { types: &schema.types, budget: Budget::new(steps), out }
+    }
+
+    pub(super) fn value(
+        &mut self,
+        id: TypeId,
+        value: &Value,
+        syntax: Syntax,
+        depth: usize,
+    ) -> Result<(), DataError> {
         self.budget.enter_value(own_size(value), depth)?;
         let of = &self.types[id];
         match (&of.kind, value) {
@@ -99,7 +109,12 @@ impl Encoder<'_> {
         Ok(())
     }
 
-    fn omitted(&mut self, field: &RecordField, syntax: Syntax, depth: usize) -> Result<(), DataError> {
+    pub(super) fn omitted(
+        &mut self,
+        field: &RecordField,
+        syntax: Syntax,
+        depth: usize,
+    ) -> Result<(), DataError> {
         if let Some((_, default)) = &field.default {
             self.value(field.type_id, default, Syntax::Default, depth)
         } else if syntax == Syntax::Plain && self.value(field.type_id, &Value::Null, syntax, depth).is_ok() {
@@ -210,30 +225,38 @@ impl Encoder<'_> {
         Ok(())
     }
 
-    fn start_block(&mut self, items: usize) {
+    pub(super) fn start_block(&mut self, items: usize) {
         if items > 0 {
             self.long(items as i64);
         }
     }
 
     fn bytes(&mut self, bytes: &[u8]) {
-        self.long(bytes.len() as i64);
-        self.out.extend_from_slice(bytes);
+        write_bytes(bytes, &mut self.out);
     }
 
     fn long(&mut self, value: i64) {
-        let mut zigzag = ((value << 1) ^ (value >> 63)) as u64;
-        while zigzag >= 0x80 {
-            self.out.push(zigzag as u8 | 0x80);
-            zigzag >>= 7;
-        }
-        self.out.push(zigzag as u8);
+        write_long(value, &mut self.out);
     }
 
     fn list(&self, branches: &[TypeId]) -> String {
         let names: Vec<_> = branches.iter().take(32).map(|&id| self.types[id].branch_name()).collect();
         format!("[{}]", shorten(&names.join(", ")))
     }
+}
+
+pub(super) fn write_bytes(bytes: &[u8], out: &mut Vec<u8>) {
+    write_long(bytes.len() as i64, out);
+    out.extend_from_slice(bytes);
+}
+
+pub(super) fn write_long(value: i64, out: &mut Vec<u8>) {
+    let mut zigzag = ((value << 1) ^ (value >> 63)) as u64;
+    while zigzag >= 0x80 {
+        out.push(zigzag as u8 | 0x80);
+        zigzag >>= 7;
+    }
+    out.push(zigzag as u8);
 }
 
 const LAST_PREFERENCE: u8 = 2;

@@ -36,7 +36,7 @@ use self::print::Style;
 use self::validate::RequiredFields;
 use crate::limits::MAX_SCHEMA_BYTES;
 use crate::origin::Origin;
-use crate::{DataError, Dependency, Field, FieldType, Incompatibility, JsonForm, ParseError};
+use crate::{DataError, Dependency, Field, FieldType, Incompatibility, JsonForm, ParseError, Temporal};
 
 /// One `.proto` file, linked with its imports.
 pub(crate) struct ProtobufSchema {
@@ -142,6 +142,16 @@ impl ProtobufSchema {
             Field { name: field.name().to_owned(), kind, nullable: optional, optional }
         });
         Some(fields.collect())
+    }
+
+    pub(crate) fn temporal_fields(&self) -> Vec<Option<Temporal>> {
+        let Ok(message) = self.first_message() else { return Vec::new() };
+        let timestamp = well_known::Form::Text(well_known::Text::Timestamp);
+        let fields = message.fields().map(|field| {
+            let is_timestamp = field.kind().as_message().is_some_and(|of| well_known::form(of) == timestamp);
+            (is_timestamp && !field.is_list()).then_some(Temporal::Timestamp { digits: 9, is_local: false })
+        });
+        fields.collect()
     }
 
     pub(crate) fn validate(&self, mut payload: &[u8]) -> Result<(), DataError> {

@@ -2,6 +2,7 @@
 
 use super::schemas::{ORDER, mock_server, register};
 use super::{consume, run_failing, run_ok, tidemark};
+use std::io::{Seek, Write};
 use tidemark_tests::{Broker, run};
 
 const ORDERS_CSV: &str = "id,item,price\n1,'007,2.5\n2,'=1+1,1200.75\n3,\"two\nlines\",-1.5\n";
@@ -79,6 +80,46 @@ fn bad_input_delivers_the_records_before_it_and_can_be_resumed() {
         consume(address, "orders", &["--format", "json", "--isolation-level", "read_committed"]),
         ORDERS_JSON
     );
+}
+
+#[test]
+fn a_regular_file_is_decided_and_checked_as_a_whole() {
+    let Some(broker) = start() else { return };
+    let address = &broker.address();
+    let produce = |text: &[u8], more: &[&str]| {
+        let mut file = tempfile::tempfile().unwrap();
+        file.write_all(text).and_then(|()| file.rewind()).unwrap();
+        let mut command = tidemark(address, &["produce", "rows", "--format", "csv"]);
+        let output = command.args(more).stdin(file).output().unwrap();
+        (output.status.code().unwrap(), String::from_utf8(output.stderr).unwrap())
+    };
+    let rows = ["code,city\n", &"12,Bonn\n".repeat(3_000)].concat().into_bytes();
+    for (last_row, cause) in [
+        ("x\n".to_owned(), "line 3002, column 2"),
+        (format!("x,{}\n", "y".repeat(1_100_000)), "line 3002: the record needs"),
+    ] {
+        let (code, report) = produce(&[&rows, last_row.as_bytes()].concat(), &[]);
+        assert!(
+            code == 8 && report.contains(cause) && report.contains("no records were written"),
+            "{report}"
+        );
+    }
+    let file = [&rows[..], b"A7,K\xf6ln\n"].concat();
+    let (code, report) = produce(&file, &["--dry-run", "--skip-records", "3000"]);
+    assert!(
+        code == 0 && report.contains("code    code   text") && report.contains("1 record is valid"),
+        "{report}"
+    );
+    let (code, report) = produce(&file, &[]);
+    assert!(
+        code == 0 && report.contains("Windows-1252") && report.contains("because of line 3002"),
+        "{report}"
+    );
+    let expected =
+        "{\"code\":\"12\",\"city\":\"Bonn\"}\n".repeat(3_000) + "{\"code\":\"A7\",\"city\":\"Köln\"}\n";
+    assert!(consume(address, "rows", &[]) == expected);
+    let (code, report) = produce(b"", &["rows.csv"]);
+    assert!(code == 2 && report.contains("`< rows.csv`"), "{report}");
 }
 
 #[test]

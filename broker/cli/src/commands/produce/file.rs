@@ -3,7 +3,7 @@
 //! Values are written as JSON only if the registry responds that the topic has no schema, or with
 //! `--no-schema`. If the lookup fails, nothing is written.
 
-use super::stdin_lines::{self, LINES_MAX, Reservation};
+use super::file_input::FileInput;
 use crate::commands::bootstrap::Target;
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
@@ -11,13 +11,10 @@ use crate::registry::{Registry, RegistryError};
 use crate::separator::Separator;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
-use formats::{Cause, Decimal, ReadError, ReadOptions, Reader, Record, Registered};
+use formats::{DateOrder, Decimal, Encoding, ImportOptions, ReadOptions, Registered, UtcOffset};
 use runtime_tokio::TokioRuntime;
-use std::io::{self, IsTerminal, Read};
-use tokio::sync::mpsc;
+use std::io::{self, IsTerminal};
 
-/// The size of one read. Later rows in the same piece can resolve an ambiguous CSV cell.
-const PIECE_BYTES: usize = 1 << 20;
 /// The text of a record may always be this long, because the converted record can be much smaller.
 const TEXT_BYTES_MIN: usize = 16 << 20;
 
@@ -70,7 +67,39 @@ pub struct FileOptions {
     #[arg(long, value_enum, value_name = "SEPARATOR", requires = "format")]
     pub decimal: Option<DecimalSeparator>,
 
-    /// The line of the CSV header. The lines above it are skipped.
+    /// The order of day, month and year in CSV dates: dmy, mdy or ymd. By default a date with two readings is
+    /// an error.
+    #[arg(long, value_name = "ORDER", requires = "format")]
+    pub date_order: Option<DateOrder>,
+
+    /// The zone of CSV timestamps that have none: UTC, or an offset such as +01:00.
+    #[arg(long, value_name = "ZONE", allow_hyphen_values = true, requires = "format")]
+    pub time_zone: Option<UtcOffset>,
+
+    /// Read digits in a date or time field as the number that Avro stores, such as the days since 1970.
+    #[arg(long, requires = "format")]
+    pub numeric_dates: bool,
+
+    /// The encoding of input without a byte order mark, such as windows-1250 or shift_jis. By default it is
+    /// UTF-8, or Windows-1252 for CSV that is not UTF-8.
+    #[arg(long, value_name = "NAME", requires = "format")]
+    pub encoding: Option<Encoding>,
+
+    /// The names of the columns of a CSV file without a header.
+    #[arg(
+        long,
+        value_name = "A,B",
+        value_delimiter = ',',
+        requires = "format",
+        conflicts_with = "header_line"
+    )]
+    pub columns: Option<Vec<String>>,
+
+    /// Leave out this CSV column. May be repeated.
+    #[arg(long, value_name = "NAME", requires = "format")]
+    pub skip_column: Vec<String>,
+
+    /// The line of the CSV header. By default it is the first line that is not a title.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), requires = "format")]
     pub header_line: Option<u64>,
 
@@ -82,7 +111,7 @@ pub struct FileOptions {
     #[arg(long, value_name = "N", default_value_t = 0, requires = "format")]
     pub skip_records: u64,
 
-    /// Read and convert all input, but write nothing.
+    /// Read and convert all input, and show how CSV columns are read, but write nothing.
     #[arg(long, requires = "format")]
     pub dry_run: bool,
 
@@ -97,34 +126,51 @@ pub struct FileOptions {
     /// Do not look up schemas, and write values as JSON.
     #[arg(long, requires = "format", conflicts_with_all = ["subject", "schema_registry"])]
     pub no_schema: bool,
+
+    /// A path that was given by mistake, for the error message.
+    #[arg(hide = true)]
+    pub path: Option<String>,
 }
 
 /// How to read the file.
-#[derive(Clone)]
 pub struct File {
     format: formats::Format,
-    options: ReadOptions,
+    options: ImportOptions,
     skip_records: u64,
 }
 
-/// The records of a file. The stream ends after the first error.
-pub type Records = mpsc::Receiver<Result<(Record, Reservation), String>>;
+impl File {
+    /// Standard input, for a topic that may accept records of `bytes_max` bytes.
+    pub fn open(mut self, bytes_max: usize) -> FileInput {
+        self.options.read.record_bytes_max = bytes_max.max(TEXT_BYTES_MIN);
+        FileInput::new(self.format, self.options, self.skip_records)
+    }
+}
 
 impl FileOptions {
-    /// Rejects the options of another format.
-    pub fn check(&self) -> Result<(), String> {
-        let has_csv_options = self.delimiter.is_some()
-            || self.decimal.is_some()
-            || self.header_line.is_some()
-            || !self.text_column.is_empty();
-        match self.format == Some(FileFormat::Csv) {
-            true if self.envelope => {
+    /// Rejects a path, and the options of another format.
+    pub fn check(&self, null_marker: Option<&str>) -> Result<(), String> {
+        if let Some(path) = &self.path {
+            return Err(format!(
+                "unexpected argument {path:?}: produce reads standard input, so write `< {path}`"
+            ));
+        }
+        let csv_options = [
+            ("--delimiter", self.delimiter.is_some()),
+            ("--decimal", self.decimal.is_some()),
+            ("--date-order", self.date_order.is_some()),
+            ("--time-zone", self.time_zone.is_some()),
+            ("--columns", self.columns.is_some()),
+            ("--skip-column", !self.skip_column.is_empty()),
+            ("--header-line", self.header_line.is_some()),
+            ("--text-column", !self.text_column.is_empty()),
+            ("--null-marker", null_marker.is_some() && self.format.is_some()),
+        ];
+        match (self.format == Some(FileFormat::Csv), csv_options.iter().find(|(_, is_given)| *is_given)) {
+            (true, _) if self.envelope => {
                 Err("--envelope applies only to JSON: CSV has the column kafka.key".to_owned())
             }
-            false if has_csv_options => {
-                Err("--delimiter, --decimal, --header-line and --text-column apply only to --format csv"
-                    .to_owned())
-            }
+            (false, Some((name, _))) => Err(format!("{name} applies only to --format csv")),
             _ => Ok(()),
         }
     }
@@ -136,9 +182,15 @@ impl FileOptions {
         rt: &TokioRuntime,
         target: &Target,
         topic: &str,
+        null_marker: Option<&str>,
     ) -> Result<Option<File>, Exit> {
-        let Some(format) = self.format else { return Ok(None) };
-        let mut options = ReadOptions {
+        let format = match self.format {
+            None => return Ok(None),
+            Some(FileFormat::Csv) => formats::Format::Csv,
+            Some(FileFormat::Json) => formats::Format::Json,
+            Some(FileFormat::Jsonl) => formats::Format::JsonLines,
+        };
+        let read = ReadOptions {
             key_field: self.key_field.clone(),
             envelope: self.envelope,
             delimiter: self.delimiter,
@@ -150,11 +202,22 @@ impl FileOptions {
             text_columns: self.text_column.clone(),
             ..ReadOptions::default()
         };
+        let mut options = ImportOptions {
+            read,
+            encoding: self.encoding,
+            date_order: self.date_order,
+            time_zone: self.time_zone,
+            numeric_dates: self.numeric_dates,
+            column_names: self.columns.clone(),
+            skipped_columns: self.skip_column.clone(),
+            null_marker: null_marker.map(str::to_owned),
+            can_restart: false,
+        };
         if !self.no_schema {
             let mut registry = Registry::new(rt, target, self.schema_registry.as_deref()).await?;
             let subject = self.subject.clone().unwrap_or_else(|| format!("{topic}-value"));
-            options.value_schema = latest(&mut registry, &subject, "values").await?;
-            if options.value_schema.is_none() {
+            options.read.value_schema = latest(&mut registry, &subject, "values").await?;
+            if options.read.value_schema.is_none() {
                 if self.subject.is_some() {
                     return Err(Exit::Client(format!(
                         "subject {subject:?} does not exist; no records were written"
@@ -162,18 +225,13 @@ impl FileOptions {
                 }
                 eprintln_escaped!("subject {subject} has no schema: values are written as JSON");
             }
-            if format == FileFormat::Csv || self.envelope || self.key_field.is_some() {
-                options.key_schema = latest(&mut registry, &format!("{topic}-key"), "keys").await?;
+            if options.may_have_keys(format) {
+                options.read.key_schema = latest(&mut registry, &format!("{topic}-key"), "keys").await?;
             }
         }
         if io::stdin().is_terminal() {
             eprintln_escaped!("reading records from the terminal; press Ctrl-D to finish");
         }
-        let format = match format {
-            FileFormat::Csv => formats::Format::Csv,
-            FileFormat::Json => formats::Format::Json,
-            FileFormat::Jsonl => formats::Format::JsonLines,
-        };
         Ok(Some(File { format, options, skip_records: self.skip_records }))
     }
 }
@@ -188,89 +246,6 @@ async fn latest(registry: &mut Registry, subject: &str, parts: &str) -> Result<O
     let (format, id, version) = (schema.format(), stored.id, stored.version);
     eprintln_escaped!("{parts} are written as {format} with schema {id} (version {version} of {subject})");
     Ok(Some(Registered { id, schema }))
-}
-
-/// Reads the whole file and reports the number of its records.
-pub async fn dry_run(file: File) -> Result<(), Exit> {
-    let (mut records, mut count) = (read(file, 0), 0_u64);
-    while let Some(record) = records.recv().await {
-        record.map_err(|why| {
-            Exit::Client(format!("{why}; the {count} records before it are valid; none were written"))
-        })?;
-        count += 1;
-    }
-    eprintln_escaped!("{count} records are valid; none were written");
-    Ok(())
-}
-
-/// Starts a thread that reads and converts standard input.
-pub fn read(File { format, options, mut skip_records }: File, bytes_max: usize) -> Records {
-    let (sender, records) = mpsc::channel(LINES_MAX);
-    std::thread::spawn(move || {
-        let options = ReadOptions { record_bytes_max: bytes_max.max(TEXT_BYTES_MIN), ..options };
-        let reserve = stdin_lines::budget();
-        let converted = convert(io::stdin().lock(), Reader::new(format, options), |record| {
-            if skip_records > 0 {
-                skip_records -= 1;
-                return true;
-            }
-            let reservation = reserve(memory(&record));
-            sender.blocking_send(Ok((record, reservation))).is_ok()
-        });
-        if let Err(why) = converted {
-            // The send fails only if the command has already stopped.
-            let _ = sender.blocking_send(Err(why));
-        }
-    });
-    records
-}
-
-/// Passes each record of `input` to `accept`, until that returns false.
-fn convert(
-    mut input: impl Read,
-    mut reader: Reader,
-    mut accept: impl FnMut(Record) -> bool,
-) -> Result<(), String> {
-    let mut piece = vec![0; PIECE_BYTES];
-    loop {
-        let length = match input.read(&mut piece) {
-            Ok(length) => length,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(error) => return Err(format!("cannot read standard input: {error}")),
-        };
-        match length {
-            0 => reader.finish(),
-            _ => reader.push(&piece[..length]),
-        }
-        while let Some(record) = reader.next_record().map_err(|error| explain(&error))? {
-            if !accept(record) {
-                return Ok(());
-            }
-        }
-        if length == 0 {
-            return Ok(());
-        }
-    }
-}
-
-fn memory(Record { key, value, headers, .. }: &Record) -> usize {
-    let length = |bytes: &Option<bytes::Bytes>| bytes.as_ref().map_or(0, |bytes| bytes.len());
-    let headers = headers.iter().map(|header| size_of_val(header) + header.0.len() + length(&header.1));
-    length(key) + length(value) + headers.sum::<usize>()
-}
-
-/// The message for `error`, with the option that resolves it.
-fn explain(error: &ReadError) -> String {
-    let remedy = match (&error.cause, error.cause.option()) {
-        (Cause::JsonAsCsv, _) => "use --format json",
-        (Cause::CommaInNumber(_), _) => "use --decimal comma, or --text-column NAME",
-        (_, Some("decimal")) => "use --decimal point or --decimal comma",
-        (_, Some("delimiter")) => "use --delimiter",
-        (_, Some("header-line")) => "if the header is another line, use --header-line",
-        (_, Some("text-column")) => "use --text-column NAME",
-        _ => return error.to_string(),
-    };
-    format!("{error} ({remedy})")
 }
 
 fn parse_delimiter(text: &str) -> Result<u8, String> {

@@ -1,15 +1,19 @@
 //! The input of `tidemark produce` as records, from plain lines or from a file in `--format`.
 
 use super::Produce;
-use super::file::{self, File, Records};
+use super::file_input::{FileInput, Records};
 use super::record;
 use super::stdin_lines::{self, Line, Lines, Reservation, unsent_lines_message};
 use client::producer::Record;
 
+/// The most records of a file that share a reservation.
+const GROUP_RECORDS_MAX: usize = 512;
+
 /// What the input holds next.
 pub enum Item {
-    /// A record. Hold the reservation until its delivery result is known.
-    Record(Record, Reservation),
+    /// A record. A reservation covers it and the records before it that have none, which belong to the same
+    /// group. Hold it until their delivery results are known.
+    Record(Record, Option<Reservation>),
     /// A line that is too long to send, with the reason. The input continues.
     TooLong(String),
     /// Input that cannot be read, with its position and the reason. The input ends here.
@@ -25,7 +29,7 @@ pub struct Input<'a> {
 
 enum Source {
     Lines { lines: Lines, bytes_max: usize, partitions: usize },
-    File(Records),
+    File { groups: Records, group: std::vec::IntoIter<formats::Record>, reservation: Option<Reservation> },
 }
 
 impl<'a> Input<'a> {
@@ -38,9 +42,12 @@ impl<'a> Input<'a> {
         Input { options, source: Source::Lines { lines, bytes_max: format.bytes_max, partitions }, line: 0 }
     }
 
-    /// Starts to read a file. `bytes_max` is the largest record that the topic may accept.
-    pub fn file(options: &'a Produce, file: File, bytes_max: usize) -> Input<'a> {
-        Input { options, source: Source::File(file::read(file, bytes_max)), line: 0 }
+    /// Starts to read a file.
+    pub fn file(options: &'a Produce, file: FileInput) -> Input<'a> {
+        // The results of a group are reported in its order, which would hide an acknowledgement.
+        let groups = file.start(if options.report_gaps { 1 } else { GROUP_RECORDS_MAX });
+        let source = Source::File { groups, group: Vec::new().into_iter(), reservation: None };
+        Input { options, source, line: 0 }
     }
 
     /// The line on which the last item starts.
@@ -52,17 +59,19 @@ impl<'a> Input<'a> {
     pub async fn next(&mut self) -> Option<Item> {
         let (lines, bytes_max, partitions) = match &mut self.source {
             Source::Lines { lines, bytes_max, partitions } => (lines, *bytes_max, *partitions),
-            Source::File(records) => {
-                return Some(match records.recv().await? {
-                    Ok((formats::Record { line, key, value, headers }, reservation)) => {
-                        self.line = line;
-                        let mut record = Record { value, ..record::blank(self.options) };
-                        record.key = key.or(record.key);
-                        record.headers.extend(headers);
-                        Item::Record(record, reservation)
-                    }
-                    Err(why) => Item::Invalid(why),
-                });
+            Source::File { groups, group, reservation } => {
+                if group.len() == 0 {
+                    (*group, *reservation) = match groups.recv().await? {
+                        Ok((records, reservation)) => (records.into_iter(), Some(reservation)),
+                        Err(why) => return Some(Item::Invalid(why)),
+                    };
+                }
+                let formats::Record { line, key, value, headers } = group.next().expect("no group is empty");
+                self.line = line;
+                let mut record = Record { value, ..record::blank(self.options) };
+                record.key = key.or(record.key);
+                record.headers.extend(headers);
+                return Some(Item::Record(record, reservation.take_if(|_| group.len() == 0)));
             }
         };
         loop {
@@ -75,7 +84,7 @@ impl<'a> Input<'a> {
                 }
                 Ok(Line { bytes: Ok(bytes), reservation }) => {
                     match record::from_line(self.options, bytes.into(), partitions) {
-                        Ok(record) => return Some(Item::Record(record, reservation)),
+                        Ok(record) => return Some(Item::Record(record, Some(reservation))),
                         Err(why) => why,
                     }
                 }
@@ -97,9 +106,11 @@ impl<'a> Input<'a> {
         match &mut self.source {
             Source::Lines { lines, .. } => unsent_lines_message(line + 1 - held, held, lines),
             // A file is incomplete even if no record is waiting.
-            Source::File(_) if holds_last => Some(format!("interrupted before the record on line {line}")),
-            Source::File(_) if line == 0 => Some("interrupted before the first record".to_owned()),
-            Source::File(_) => Some(format!("interrupted after the record on line {line}")),
+            Source::File { .. } if holds_last => {
+                Some(format!("interrupted before the record on line {line}"))
+            }
+            Source::File { .. } if line == 0 => Some("interrupted before the first record".to_owned()),
+            Source::File { .. } => Some(format!("interrupted after the record on line {line}")),
         }
     }
 }

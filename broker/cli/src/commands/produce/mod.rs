@@ -3,6 +3,7 @@
 
 mod ack_gaps;
 pub(crate) mod file;
+mod file_input;
 mod input;
 mod record;
 mod report;
@@ -20,8 +21,9 @@ use crate::separator::Separator;
 use crate::signals::Signals;
 use clap::{Args, ValueEnum};
 use client::admin::Admin;
-use client::producer::{Acks, Compression, Producer, ProducerConfig, Record, TransactionConfig};
+use client::producer::{Acks, Compression, Delivery, Producer, ProducerConfig, Record, TransactionConfig};
 use file::FileOptions;
+use formats::TopicLimits;
 use input::{Input, Item};
 use model::time::Duration;
 use record::RecordOptions;
@@ -197,7 +199,7 @@ pub fn run(arguments: &Arguments, options: &Produce) -> Result<(), Exit> {
             return Err(Exit::Usage("--key-separator must not contain a line ending".to_owned()));
         }
     }
-    options.file.check().map_err(Exit::Usage)?;
+    options.file.check(options.record.null_marker.as_deref()).map_err(Exit::Usage)?;
     if let Some(transactions) = options.transactions() {
         transactions
             .check(&options.config(LINE_BYTES_MIN))
@@ -208,9 +210,11 @@ pub fn run(arguments: &Arguments, options: &Produce) -> Result<(), Exit> {
 
 async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<(), Exit> {
     let mut admin = target.connect(&rt).await?;
-    let file = options.file.prepare(&rt, &target, &options.topic).await?;
-    if let Some(file) = file.clone().filter(|_| options.file.dry_run) {
-        return file::dry_run(file).await;
+    let null_marker = options.record.null_marker.as_deref();
+    let mut file = options.file.prepare(&rt, &target, &options.topic, null_marker).await?;
+    if let Some(file) = file.take_if(|_| options.file.dry_run) {
+        let limits = topic_limits(&mut admin, options).await;
+        return file.open(0).dry_run(limits).await;
     }
     let topic = admin.topic_or_created(&options.topic, TOPIC_CREATION_TIMEOUT);
     let topic = bootstrap::with_progress(&rt, || bootstrap::waiting_for(&options.topic), topic).await;
@@ -220,7 +224,13 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
         keep_bytes: options.keep_bytes,
         bytes_max: line_bytes_max(&mut admin, options).await,
     };
+    let limits =
+        if file.is_some() { topic_limits(&mut admin, options).await } else { TopicLimits::default() };
     drop(admin);
+    let file = match file {
+        Some(file) => Some(file.open(format.bytes_max).checked(limits).await?),
+        None => None,
+    };
     if std::io::stdin().is_terminal() && file.is_none() && !options.record.one_record {
         eprintln_escaped!(
             "each line is written to topic {} as a record; press Ctrl-D to finish",
@@ -229,7 +239,7 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
     }
     let config = options.config(format.bytes_max);
     let start_input = || match file {
-        Some(file) => Input::file(options, file, format.bytes_max),
+        Some(file) => Input::file(options, file),
         None => Input::lines(options, format, topic.partitions.len()),
     };
     if let Some(transactions) = options.transactions() {
@@ -238,9 +248,10 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
     let producer = Producer::start_secured(&rt, target.cluster, target.security, config);
     let producer = producer.map_err(|error| Exit::Usage(error.to_string()))?;
     let (result_sender, results) = mpsc::channel(RESULTS_MAX);
-    let mut produce_loop =
-        ProduceLoop { rt, producer, signals: Signals::listen(), results, report: Report::new(options) };
-    let input_error = produce_loop.run(start_input(), result_sender).await;
+    let (signals, report) = (Signals::listen(), Report::new(options));
+    let mut produce_loop = ProduceLoop { rt, producer, signals, results, group: Vec::new(), report };
+    let input_error = produce_loop.run(start_input(), &result_sender).await;
+    produce_loop.await_group(None, result_sender);
     produce_loop.flush(input_error).await
 }
 
@@ -255,12 +266,27 @@ async fn line_bytes_max(admin: &mut Admin<TokioRuntime>, options: &Produce) -> u
     })
 }
 
+/// What the topic requires of a record, as far as the broker describes it.
+async fn topic_limits(admin: &mut Admin<TokioRuntime>, options: &Produce) -> TopicLimits {
+    let bytes_max = admin.topic_config(&options.topic, "max.message.bytes").await.ok().flatten();
+    let bytes_max = bytes_max.and_then(|text| text.trim().parse::<usize>().ok());
+    let policy = admin.topic_config(&options.topic, "cleanup.policy").await.ok().flatten();
+    TopicLimits {
+        message_bytes_max: bytes_max
+            .filter(|_| options.compression_type == Codec::None)
+            .map(|bytes| bytes.saturating_sub(options.record.bytes_max())),
+        needs_key: policy.is_some_and(|policy| policy.contains("compact")),
+    }
+}
+
 /// The loop that passes lines to the producer. It handles delivery results and signals during every wait.
 struct ProduceLoop {
     rt: TokioRuntime,
     producer: Producer,
     signals: Signals,
     results: mpsc::Receiver<DeliveryResult>,
+    /// The lines and deliveries of the sent records whose group is not complete yet.
+    group: Vec<(u64, Delivery)>,
     report: Report,
 }
 
@@ -270,7 +296,7 @@ impl ProduceLoop {
     async fn run(
         &mut self,
         mut input: Input<'_>,
-        result_sender: mpsc::Sender<DeliveryResult>,
+        result_sender: &mpsc::Sender<DeliveryResult>,
     ) -> Option<String> {
         loop {
             let item = tokio::select! { biased;
@@ -283,8 +309,11 @@ impl ProduceLoop {
             };
             match item {
                 Item::Record(record, reservation) => {
-                    if !self.send(input.line(), record, reservation, &result_sender).await {
+                    if !self.send(input.line(), record).await {
                         return input.unsent_message(true);
+                    }
+                    if reservation.is_some() {
+                        self.await_group(reservation, result_sender.clone());
                     }
                 }
                 Item::TooLong(why) => self.report.too_long(input.line(), &why),
@@ -293,15 +322,8 @@ impl ProduceLoop {
         }
     }
 
-    /// Passes a record to the producer once it has buffer space. The delivery result arrives later on the
-    /// channel. Returns false if a signal arrives first.
-    async fn send(
-        &mut self,
-        number: u64,
-        record: Record,
-        reservation: Reservation,
-        result_sender: &mpsc::Sender<DeliveryResult>,
-    ) -> bool {
+    /// Passes a record to the producer once it has buffer space. Returns false if a signal arrives first.
+    async fn send(&mut self, number: u64, record: Record) -> bool {
         let mut sending = std::pin::pin!(self.producer.send(record));
         let delivery = loop {
             tokio::select! { biased;
@@ -311,14 +333,21 @@ impl ProduceLoop {
             }
         };
         self.report.sent(self.rt.now());
-        let result_sender = result_sender.clone();
+        self.group.push((number, delivery));
+        true
+    }
+
+    /// Starts a task that passes the delivery results of the group to the channel.
+    fn await_group(&mut self, reservation: Option<Reservation>, result_sender: mpsc::Sender<DeliveryResult>) {
+        let next = Vec::with_capacity(self.group.len());
+        let group = std::mem::replace(&mut self.group, next);
         self.rt.spawn_detached("delivery", async move {
-            let result = delivery.await;
-            // The send fails only if the command has already exited.
-            let _ = result_sender.send((number, result)).await;
+            for (number, delivery) in group {
+                // The send fails only if the command has already exited.
+                let _ = result_sender.send((number, delivery.await)).await;
+            }
             drop(reservation);
         });
-        true
     }
 
     /// Waits for the delivery results of all sent records. A signal during this wait counts as the second one

@@ -32,8 +32,9 @@ pub struct RecordOptions {
     #[arg(short = 'Z', long, conflicts_with = "format")]
     pub tombstones: bool,
 
-    /// Send a key, value or header value of the input as null if it is exactly this text.
-    #[arg(long, value_name = "TEXT", conflicts_with = "format")]
+    /// Send a key, value or header value of the input as null if it is exactly this text. In CSV, a
+    /// cell with this text and without quotes is empty.
+    #[arg(long, value_name = "TEXT")]
     pub null_marker: Option<String>,
 
     /// Read each line by a format string, such as '%T %k %s', and skip empty lines.

@@ -10,11 +10,11 @@ use std::sync::{Arc, Condvar, Mutex};
 use tokio::sync::mpsc;
 
 /// Maximum number of lines that have been read but not yet passed to the producer.
-pub const LINES_MAX: usize = 1_024;
+const LINES_MAX: usize = 1_024;
 /// Memory for lines without a delivery result, in bytes.
 const BUDGET_BYTES: usize = 64 << 20;
 /// Memory per line besides its content, in bytes: the task that awaits its delivery, and its queue entries.
-const LINE_OVERHEAD: usize = 512;
+pub const LINE_OVERHEAD: usize = 512;
 
 /// How standard input is divided into lines.
 #[derive(Clone, Copy, Debug)]
@@ -72,8 +72,13 @@ pub fn read_whole(bytes_max: usize) -> Lines {
 }
 
 /// A new memory budget, as a function that blocks until it can reserve memory for a line of that many bytes.
-pub fn budget() -> impl Fn(usize) -> Reservation {
-    let budget = Arc::new(MemoryBudget::new(BUDGET_BYTES));
+fn budget() -> impl Fn(usize) -> Reservation {
+    budget_of(BUDGET_BYTES)
+}
+
+/// As [`budget`], with this many bytes.
+pub fn budget_of(bytes: usize) -> impl Fn(usize) -> Reservation {
+    let budget = Arc::new(MemoryBudget::new(bytes));
     move |bytes| MemoryBudget::reserve(&budget, bytes + LINE_OVERHEAD)
 }
 

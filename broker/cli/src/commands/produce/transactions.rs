@@ -53,7 +53,7 @@ struct TransactionLoop<'a> {
     /// The number of the last line that was read.
     line: u64,
     /// The line number and delivery of each record whose outcome has not been read yet.
-    deliveries: VecDeque<(u64, Delivery, Reservation)>,
+    deliveries: VecDeque<(u64, Delivery, Option<Reservation>)>,
     open: Span,
     committed: Span,
     transactions: u64,
@@ -131,7 +131,7 @@ impl TransactionLoop<'_> {
         }
     }
 
-    async fn send(&mut self, record: Record, reservation: Reservation) -> Result<(), Stop> {
+    async fn send(&mut self, record: Record, reservation: Option<Reservation>) -> Result<(), Stop> {
         if self.open.records == 0 {
             self.producer.begin().await.map_err(|error| Stop::Failed(self.explain(&error)))?;
             self.open.first_line = self.line;
@@ -252,7 +252,7 @@ impl TransactionLoop<'_> {
 
 /// Waits for the deliveries in order, until one fails or none is left. This function is cancel-safe.
 async fn first_failure(
-    deliveries: &mut VecDeque<(u64, Delivery, Reservation)>,
+    deliveries: &mut VecDeque<(u64, Delivery, Option<Reservation>)>,
 ) -> Option<(u64, Undelivered)> {
     loop {
         let (line, delivery, _) = deliveries.front_mut()?;

@@ -3,72 +3,99 @@
 //! The whole body is converted and checked before the first record is written.
 
 use super::query::{self, Parameters};
-use crate::body::RequestBody;
+use crate::body::{BodyLimits, RequestBody};
 use crate::error::ApiError;
 use crate::extract::{Path, Query};
 use crate::response::{self, JSON};
 use crate::rest::embedded::CONVERTED_TEXT_BYTES_MAX;
 use crate::rest::memory::Memory;
-use crate::rest::producers::{self, Converted, Outcome, Producers, TopicConfigs};
+use crate::rest::producers::{self, Converted, Outcome, Producers};
 use crate::rest::schemas::Side;
 use crate::rest::yielder::Yielder;
 use crate::rest::{error, media};
 use crate::session::Session;
+use axum::Extension;
 use axum::extract::State;
+use axum::http::header::CONTENT_ENCODING;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
+use bytes::Bytes;
 use client::producer::Record;
-use formats::{Decimal, Format, ReadError, ReadOptions, Reader, Registered};
+use formats::{
+    Cause, Decimal, Encoding, Format, ImportError, ImportOptions, Importer, Problem, ReadOptions, Registered,
+    Step, TopicLimits,
+};
+use records::batch::Compression;
+use records::compression;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use sync::Lease;
 
 /// Maximum number of ranges of failed records that a response lists.
 const FAILURES_LISTED_MAX: usize = 1_000;
-/// The size of a batch with one record, apart from its key, value and headers, at most.
-const BATCH_OVERHEAD_BYTES: usize = records::batch::HEADER_LEN + 21;
 
 pub(super) async fn import(
     State(producers): State<Producers>,
     session: Session,
     Path(topic): Path<String>,
     Query(pairs): Query<Vec<(String, String)>>,
-    headers: HeaderMap,
+    (headers, Extension(limits)): (HeaderMap, Extension<BodyLimits>),
     mut memory: Memory,
     body: RequestBody,
 ) -> Result<Response, ApiError> {
     let mut parameters = Parameters::new(pairs);
     let format = parameters.take("format", "json, jsonl or csv", query::format_of_name)?;
+    let media_type = media::content_type(&headers);
+    let is_tsv = format.is_none() && media_type == media::TSV;
     let format =
-        format.or_else(|| query::format_of_media_type(&media::content_type(&headers))).ok_or_else(|| {
-            let types = "application/json, application/x-ndjson or text/csv";
-            ApiError::coded(415, format!("Set Content-Type to {types}, or add ?format=json, jsonl or csv."))
-        })?;
+        format.or(is_tsv.then_some(Format::Csv)).or_else(|| query::format_of_media_type(&media_type));
+    let format = format.ok_or_else(|| {
+        let types = "application/json, application/x-ndjson or text/csv";
+        ApiError::coded(415, format!("Set Content-Type to {types}, or add ?format=json, jsonl or csv."))
+    })?;
     let partition = parameters.parsed::<i32>("partition", "a number")?;
-    let mut options = read_options(format, parameters)?;
-    options.value_schema = latest_schema(&session, &topic, Side::Value).await?;
-    if options.key_field.is_some() || options.envelope {
-        options.key_schema = latest_schema(&session, &topic, Side::Key).await?;
+    let mut options = import_options(format, parameters)?;
+    options.read.delimiter = options.read.delimiter.or(is_tsv.then_some(b'\t'));
+    if options.encoding.is_none() {
+        options.encoding = charset(&headers)?;
+    }
+    let (text, _lease) = decompressed(&headers, &body, limits.bytes_max, &memory)?;
+    options.read.value_schema = latest_schema(&session, &topic, Side::Value).await?;
+    if options.may_have_keys(format) {
+        options.read.key_schema = latest_schema(&session, &topic, Side::Key).await?;
     }
     let id = |schema: &Option<Registered>| schema.as_ref().map(|schema| schema.id);
-    let (key_schema_id, value_schema_id) = (id(&options.key_schema), id(&options.value_schema));
-    let (records, lines) =
-        convert(Reader::new(format, options), &body, &mut memory, &topic, partition).await?;
+    let (key_schema_id, value_schema_id) = (id(&options.read.key_schema), id(&options.read.value_schema));
+    let mut importer = Importer::new(format, options);
+    let (records, lines) = convert(&mut importer, &text, &mut memory, &topic, partition).await?;
+    let notices = importer.notices();
+    drop(importer);
     let target = producers.target(&session, &topic, partition.as_slice()).await?;
     if let Some(configs) = target.topic.configs {
-        records.iter().zip(&lines).try_for_each(|(record, line)| check(record, *line, configs))?;
+        let message_bytes_max = Some(configs.message_bytes_max);
+        let limits = TopicLimits { message_bytes_max, needs_key: configs.is_compacted };
+        records.iter().zip(&lines).try_for_each(|(record, line)| check(record, *line, limits))?;
     }
     let (status, mut report) = report(&producers.send_all(&session, &target, records).await, &lines);
     report["key_schema_id"] = key_schema_id.into();
     report["value_schema_id"] = value_schema_id.into();
+    if !notices.is_empty() {
+        report["notices"] = notices.into();
+    }
     Ok(response::json(status, JSON, &report))
 }
 
-fn read_options(format: Format, mut parameters: Parameters) -> Result<ReadOptions, ApiError> {
+fn import_options(format: Format, mut parameters: Parameters) -> Result<ImportOptions, ApiError> {
     let key_field = parameters.parsed("key", "a name")?;
-    let mut options =
-        ReadOptions { key_field, record_bytes_max: CONVERTED_TEXT_BYTES_MAX, ..ReadOptions::default() };
+    let mut options = ImportOptions {
+        read: ReadOptions { key_field, record_bytes_max: CONVERTED_TEXT_BYTES_MAX, ..ReadOptions::default() },
+        encoding: parameters.parsed("encoding", "an encoding such as utf-8 or windows-1250")?,
+        numeric_dates: parameters.flag("numeric-dates")?,
+        can_restart: true,
+        ..ImportOptions::default()
+    };
     if format == Format::Csv {
-        options.delimiter =
+        options.read.delimiter =
             parameters.take("delimiter", "one character, comma, semicolon or tab", |text| {
                 match text.as_bytes() {
                     b"comma" => Some(b','),
@@ -78,18 +105,57 @@ fn read_options(format: Format, mut parameters: Parameters) -> Result<ReadOption
                     _ => None,
                 }
             })?;
-        options.decimal = parameters.take("decimal", "point or comma", |text| match text {
+        options.read.decimal = parameters.take("decimal", "point or comma", |text| match text {
             "point" | "." => Some(Decimal::Point),
             "comma" | "," => Some(Decimal::Comma),
             _ => None,
         })?;
-        options.header_line =
+        options.read.header_line =
             parameters.parsed("header-line", "a number from 1")?.map(std::num::NonZeroU64::get);
-        options.text_columns = parameters.list("text-column").unwrap_or_default();
+        options.read.text_columns = parameters.list("text-column").unwrap_or_default();
+        options.date_order = parameters.parsed("date-order", "dmy, mdy or ymd")?;
+        // A plus sign in a query is a space.
+        let zone = |text: &str| text.replace(' ', "+").parse().ok();
+        options.time_zone = parameters.take("time-zone", "UTC or an offset such as +01:00", zone)?;
+        options.column_names = parameters.list("columns");
+        options.skipped_columns = parameters.list("skip-column").unwrap_or_default();
+        options.null_marker = parameters.parsed("null-marker", "a text")?;
     } else {
-        options.envelope = parameters.flag("envelope")?;
+        options.read.envelope = parameters.flag("envelope")?;
     }
     parameters.finish().map(|()| options)
+}
+
+/// The encoding that `Content-Type` declares. Some clients declare ASCII for any text.
+fn charset(headers: &HeaderMap) -> Result<Option<Encoding>, ApiError> {
+    let label = media::charset(headers).filter(|label| !label.eq_ignore_ascii_case("us-ascii"));
+    let unknown = |label, why| ApiError::coded(415, format!("charset={}: {why}", error::excerpt(label)));
+    label.map(|label| label.parse::<Encoding>().map_err(|why| unknown(label, why))).transpose()
+}
+
+/// The body without its `Content-Encoding`, and the lease for the decompressed bytes.
+fn decompressed(
+    headers: &HeaderMap,
+    body: &RequestBody,
+    bytes_max: usize,
+    memory: &Memory,
+) -> Result<(Bytes, Option<Lease>), ApiError> {
+    match headers.get(CONTENT_ENCODING).map(|value| value.as_bytes().to_ascii_lowercase()).as_deref() {
+        None | Some(b"identity") => return Ok((body.bytes().clone(), None)),
+        Some(b"gzip" | b"x-gzip") => {}
+        Some(_) => return Err(ApiError::coded(415, "Content-Encoding must be gzip or identity.")),
+    }
+    let invalid = || ApiError::bad_request("the request body is not one complete gzip member");
+    // A member ends with its decompressed length.
+    let trailer = body.last_chunk().filter(|_| body.starts_with(b"\x1f\x8b")).ok_or_else(invalid)?;
+    let length = u32::from_le_bytes(*trailer) as usize;
+    if length > bytes_max {
+        return Err(error::too_large(bytes_max, "decompressed bytes (tidemark.http.max.request.bytes)"));
+    }
+    // The buffer grows by doubling.
+    let lease = memory.take(2 * length)?;
+    let text = compression::decompress(Compression::Gzip, body.bytes(), length).map_err(|_| invalid())?;
+    Ok((text, Some(lease)))
 }
 
 pub(super) async fn latest_schema(
@@ -108,7 +174,7 @@ pub(super) async fn latest_schema(
 
 /// The records, and the line on which each begins.
 async fn convert(
-    mut reader: Reader,
+    importer: &mut Importer,
     body: &[u8],
     memory: &mut Memory,
     topic: &str,
@@ -116,44 +182,45 @@ async fn convert(
 ) -> Result<(Vec<Record>, Vec<u64>), ApiError> {
     let (mut converted, mut lines, mut yielder) =
         (Converted::new(memory, body.len()), Vec::new(), Yielder::default());
-    for piece in body.chunks(runtime::YIELD_BYTES).map(Some).chain([None]) {
-        match piece {
-            Some(piece) => reader.push(piece),
-            None => reader.finish(),
+    let mut pieces = body.chunks(runtime::YIELD_BYTES);
+    loop {
+        match importer.step().map_err(|error| unreadable(&error))? {
+            Step::Record(formats::Record { line, key, value, headers }) => {
+                let record =
+                    Record { topic: topic.to_owned(), partition, key, value, headers, timestamp_ms: None };
+                yielder.processed(producers::record_bytes(&record)).await;
+                converted.push(record)?;
+                lines.push(line);
+            }
+            Step::NeedsInput => match pieces.next() {
+                Some(piece) => {
+                    importer.push(piece);
+                    yielder.processed(piece.len()).await;
+                }
+                None => importer.finish(),
+            },
+            Step::Restart => {
+                drop(converted);
+                converted = Converted::new(memory, body.len());
+                (lines, pieces) = (Vec::new(), body.chunks(runtime::YIELD_BYTES));
+            }
+            Step::End => return Ok((converted.records, lines)),
         }
-        while let Some(read) = reader.next_record().map_err(|cause| unreadable(&cause))? {
-            let formats::Record { line, key, value, headers } = read;
-            let record =
-                Record { topic: topic.to_owned(), partition, key, value, headers, timestamp_ms: None };
-            yielder.processed(producers::record_bytes(&record)).await;
-            converted.push(record)?;
-            lines.push(line);
-        }
-        yielder.processed(piece.map_or(0, <[u8]>::len)).await;
     }
-    Ok((converted.records, lines))
 }
 
-fn unreadable(error: &ReadError) -> ApiError {
-    let code = if matches!(error.cause, formats::Cause::TooLarge { .. }) { 413 } else { 42206 };
-    let hint = error.cause.option().map(|name| format!(" (see ?{name}=)")).unwrap_or_default();
-    ApiError::coded(code, format!("{error}{hint}. Nothing was written."))
+fn unreadable(error: &ImportError) -> ApiError {
+    let code = if matches!(error.problem, Problem::Basic(Cause::TooLarge { .. })) { 413 } else { 42206 };
+    let spell =
+        |name: &str, value: &str| format!("?{name}={}", if value.is_empty() { "true" } else { value });
+    ApiError::coded(code, format!("{}. Nothing was written.", error.explain(spell)))
 }
 
-/// Finds a record that the broker would reject after it has accepted earlier ones.
-fn check(record: &Record, line: u64, configs: TopicConfigs) -> Result<(), ApiError> {
-    let bytes = BATCH_OVERHEAD_BYTES + producers::record_bytes(record) + 10 * record.headers.len();
-    let (code, cause) = if bytes > configs.message_bytes_max {
-        (
-            413,
-            format!("the record needs {bytes} bytes, but max.message.bytes is {}", configs.message_bytes_max),
-        )
-    } else if configs.is_compacted && record.key.is_none() {
-        (42206, "a record of a compacted topic needs a key (see ?key=)".to_owned())
-    } else {
-        return Ok(());
-    };
-    Err(ApiError::coded(code, format!("line {line}: {cause}. Nothing was written.")))
+fn check(record: &Record, line: u64, limits: TopicLimits) -> Result<(), ApiError> {
+    limits.check(&record.key, &record.value, &record.headers).map_err(|problem| {
+        let (code, hint) = if problem == Problem::NeedsKey { (42206, " (see ?key=)") } else { (413, "") };
+        ApiError::coded(code, format!("line {line}: {problem}{hint}. Nothing was written."))
+    })
 }
 
 /// Counts the acknowledged records of each partition, and lists the ranges of records that failed.

@@ -10,6 +10,9 @@ async fn invalid_request_names_its_cause_and_reaches_no_broker() {
     let cases = [
         ("?format=jsonl", "1\n2\n{\n", 422, "line "),
         ("?format=csv", "a,b\n1,2\n1,2,3\n", 422, "line 3"),
+        ("?format=csv", "a;b\nx;1.234\n", 422, "(use ?decimal=point or ?decimal=comma)"),
+        ("?format=csv&time-zone=Paris", "", 400, "expected UTC or an offset"),
+        ("?format=jsonl", "[\n1\n]", 422, "(use ?format=json)"),
         ("?format=xml", "", 400, "expected json, jsonl or csv"),
         ("?format=json&delimiter=tab", "1", 400, "?delimiter"),
         ("?format=json&partition=1&partition=2", "1", 400, "?partition=1,2"),
@@ -18,6 +21,19 @@ async fn invalid_request_names_its_cause_and_reaches_no_broker() {
     for (query, body, status, text) in cases {
         let reply = fixture.request("POST", &format!("/topics/t/records{query}"), &[], body).await;
         assert!(reply.status == status && reply.text.contains(text), "{query}: {reply:?}");
+    }
+}
+
+#[tokio::test]
+async fn unknown_charset_or_compression_is_rejected() {
+    let fixture = Fixture::new(MockNode::default().with_brokers(|_, _, _| panic!("nothing may be written")));
+    for (header, status) in [
+        (("content-type", "text/csv; charset=klingon"), 415),
+        (("content-encoding", "br"), 415),
+        (("content-encoding", "gzip"), 400),
+    ] {
+        let reply = fixture.request("POST", "/topics/t/records?format=csv", &[header], "a\nb\n").await;
+        assert!(reply.status == status, "{header:?}: {reply:?}");
     }
 }
 

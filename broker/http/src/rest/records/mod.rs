@@ -9,7 +9,7 @@ mod selection;
 
 pub use selection::{ReadLimit, ReadPermit};
 
-use super::media::{CSV, EVENT_STREAM, JSON_LINES};
+use super::media::{CSV, EVENT_STREAM, JSON_LINES, TSV};
 use super::producers::Producers;
 use crate::response::JSON;
 use crate::routes::{RouteSet, Routes};
@@ -29,7 +29,14 @@ pub(super) fn routes(producers: &Producers) -> RouteSet {
         .query("decimal", "CSV: point or comma")
         .query("header-line", "CSV: the line of the header, from 1")
         .query("text-column", "CSV: the columns that are text, separated by commas")
-        .consumes(&[JSON, JSON_LINES, CSV])
+        .query("date-order", "CSV: dmy, mdy or ymd")
+        .query("time-zone", "CSV: the zone of timestamps without one, as UTC or an offset")
+        .query("columns", "CSV: the names of the columns of a file without a header, separated by commas")
+        .query("skip-column", "CSV: the columns to leave out, separated by commas")
+        .query("null-marker", "CSV: the text of a cell that counts as empty")
+        .query("numeric-dates", "Whether digits in a date or time field are the number that Avro stores")
+        .query("encoding", "The encoding of the text, instead of the charset of Content-Type")
+        .consumes(&[JSON, JSON_LINES, CSV, TSV])
         .example(r#"[{"id": 1, "item": "tea"}, {"id": 2, "item": "rice"}]"#)
         .produces(&[JSON]);
     let mut reads = Routes::new(TAG, selection::ReadLimit::new());

@@ -40,8 +40,9 @@ pub(super) fn parse_time(text: &str, digits: u32) -> Option<i64> {
     let (minute, rest) = rest.split_once(':').unwrap_or((rest, "00"));
     let (second, fraction) = rest.split_once('.').unwrap_or((rest, ""));
     let seconds = number(hour, 2, 23)? * 3600 + number(minute, 2, 59)? * 60 + number(second, 2, 59)?;
-    let width = digits as usize;
-    let fraction = number(&format!("{:0<width$}", fraction.trim_end_matches('0')), width, i64::MAX)?;
+    let fraction = fraction.trim_end_matches('0');
+    let zeros = digits.checked_sub(fraction.len().try_into().ok()?)?;
+    let fraction = number(fraction, fraction.len(), i64::MAX)? * 10i64.pow(zeros);
     Some(seconds * 10i64.pow(digits) + fraction)
 }
 
@@ -70,6 +71,6 @@ fn parse_offset(zone: &str) -> Option<i64> {
 }
 
 fn number(text: &str, width: usize, max: i64) -> Option<i64> {
-    let is_digits = text.len() == width && text.bytes().all(|byte| byte.is_ascii_digit());
-    text.parse().ok().filter(|&value| is_digits && value <= max)
+    let append = |value: i64, byte: u8| byte.is_ascii_digit().then(|| value * 10 + i64::from(byte - b'0'));
+    (text.len() == width).then(|| text.bytes().try_fold(0, append))?.filter(|&value| value <= max)
 }

@@ -44,6 +44,19 @@ pub(super) fn exact_text(number: &Number) -> Result<String, String> {
     Ok(text)
 }
 
+/// The unscaled number of a valid decimal that has no exponent and fits 64 bits.
+pub(in crate::avro) fn parse_short(text: &str, precision: usize, scale: usize) -> Option<i64> {
+    let unsigned = text.strip_prefix('-').unwrap_or(text);
+    let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, ""));
+    let append = |value: i64, byte: u8| {
+        value.checked_mul(10)?.checked_add(byte.is_ascii_digit().then(|| i64::from(byte - b'0'))?)
+    };
+    let digits = whole.bytes().chain(fraction.bytes()).try_fold(0, append).filter(|_| !whole.is_empty())?;
+    let unscaled = digits.checked_mul(10i64.checked_pow(scale.checked_sub(fraction.len())? as u32)?)?;
+    let fits = 10i64.checked_pow(precision as u32).is_none_or(|limit| unscaled < limit);
+    fits.then_some(if unsigned.len() < text.len() { -unscaled } else { unscaled })
+}
+
 /// The binary form, padded to `size` if there is one. A number that would have to be rounded is rejected.
 pub(super) fn parse(
     text: &str,

@@ -1,11 +1,12 @@
 //! Logical types, which plain JSON writes as text.
 
 mod calendar;
-mod decimal;
+pub(super) mod decimal;
 
 use serde_json::Value;
 
 use super::types::Kind;
+use crate::Temporal;
 use crate::error::shorten;
 use crate::limits::MAX_AVRO_DECIMAL_DIGITS;
 use crate::tree::Tree;
@@ -54,6 +55,15 @@ impl Logical {
         })
     }
 
+    pub(super) fn temporal(self) -> Option<Temporal> {
+        match self {
+            Logical::Date => Some(Temporal::Date),
+            Logical::Time { .. } => Some(Temporal::Time),
+            Logical::Timestamp { digits, is_local } => Some(Temporal::Timestamp { digits, is_local }),
+            Logical::Decimal { .. } | Logical::Uuid => None,
+        }
+    }
+
     /// The text of a date or time, if it has one.
     pub(super) fn integer_to_text(self, value: i64) -> Option<String> {
         match self {
@@ -64,7 +74,8 @@ impl Logical {
         }
     }
 
-    /// Reads a date or time, or the digits of the underlying number.
+    /// Reads a date or time. Digits alone, such as `20240131` or `45365`, seldom are the underlying number,
+    /// so only those of a [usual timestamp](Temporal::is_usual_timestamp) are accepted.
     pub(super) fn text_to_integer(self, text: &str) -> Result<i64, String> {
         let (value, example) = match self {
             Logical::Time { digits } => (calendar::parse_time(text, digits), "a time such as 13:45:00.250"),
@@ -78,7 +89,8 @@ impl Logical {
             ),
             _ => (calendar::parse_date(text), "a date such as 2024-01-31"),
         };
-        value.or_else(|| text.parse().ok()).ok_or_else(|| {
+        let is_usual = |number: &i64| self.temporal().is_some_and(|kind| kind.is_usual_timestamp(*number));
+        value.or_else(|| text.parse().ok().filter(is_usual)).ok_or_else(|| {
             let places = match self {
                 Logical::Time { digits } | Logical::Timestamp { digits, .. } => {
                     format!(" (at most {digits} decimal places)")

@@ -24,12 +24,22 @@ fn dates_and_times_are_rfc_3339() {
 
 #[test]
 fn a_timestamp_needs_a_zone_and_is_never_rounded() {
-    for text in ["1970-01-01 01:00+01", "1969-12-31T22:30:00.000000-01:30", "1970-01-01T02:00:00+0200", "0"] {
+    for text in ["1970-01-01 01:00+01", "1969-12-31T22:30:00.000000-01:30", "1970-01-01T02:00:00+0200"] {
         assert_eq!(MILLIS.text_to_integer(text), Ok(0), "{text}");
     }
     for text in ["1970-01-01T00:00:00", "1970-01-01T00:00:00.0001Z", "2023-02-29T00:00Z", "1970-01-01T24:00Z"]
     {
         assert!(MILLIS.text_to_integer(text).is_err(), "{text}");
+    }
+}
+
+#[test]
+fn digits_are_accepted_only_as_a_usual_timestamp() {
+    assert_eq!(MILLIS.text_to_integer("1706708700000"), Ok(1_706_708_700_000));
+    for text in ["45365", "1345", "20240131", "20240131134500", "1706708700", "1706708700000000"] {
+        for logical in [Logical::Date, Logical::Time { digits: 3 }, MILLIS] {
+            assert!(logical.text_to_integer(text).is_err(), "{text}");
+        }
     }
 }
 

@@ -1,0 +1,238 @@
+//! Decides the type, the number format and the date format of each column, from its cells and its field.
+//!
+//! A decision depends only on the set of [classes](Class) of the cells, and so not on their order. Other
+//! columns can confirm or question the separator in `1.234`, but cannot make it a thousands separator.
+
+use super::class::{self, Class};
+use super::date;
+use super::header::{Column, Form, Header, Role};
+use super::text_mark::unmark;
+use crate::error::{Cause, shorten};
+use crate::import_options::{DateOrder, ImportOptions};
+use crate::options::Decimal;
+use crate::problem::Problem;
+use schema::FieldType;
+
+/// Makes the problem from the text of the cell that has changed a reading.
+type Conflict = fn(&str) -> Problem;
+
+/// The type of a column's values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// The type of the field, if it has one.
+    Declared,
+    Text,
+    Boolean,
+    Number,
+    Nested,
+    /// Each cell has its own type, as in an export or for a union.
+    Mixed,
+    /// The column only numbers the rows, and is left out.
+    RowNumbers,
+}
+
+/// How the cells of a column are read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Reading {
+    pub(super) kind: Kind,
+    /// The decimal separator of ambiguous numbers, or `None` if they are errors.
+    pub(super) decimal: Option<Decimal>,
+    /// The order of ambiguous dates, or `None` if they are errors.
+    pub(super) order: Option<DateOrder>,
+}
+
+/// What the cells of one column have shown.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Evidence {
+    pub(super) seen: Class,
+    /// The classes of the cells whose records were returned.
+    returned: Class,
+    /// The class of the first cell that shows the decimal separator or the order of dates.
+    pub(super) first_format: Class,
+    /// The line of the first cell that is text or a code.
+    pub(super) text_line: u64,
+}
+
+pub(super) struct Readings {
+    pub(super) evidence: Vec<Evidence>,
+    pub(super) current: Vec<Reading>,
+    /// The decimal separators that the numeric columns show.
+    separators: Class,
+    pub(super) declared_decimal: Option<Decimal>,
+    declared_order: Option<DateOrder>,
+    pub(super) has_comma_delimiter: bool,
+}
+
+impl Readings {
+    /// `evidence` is empty, or comes from an earlier pass over the same file.
+    pub(super) fn new(
+        header: &Header,
+        delimiter: u8,
+        options: &ImportOptions,
+        mut evidence: Vec<Evidence>,
+    ) -> Readings {
+        evidence.resize(header.columns.len(), Evidence::default());
+        evidence.iter_mut().for_each(|evidence| evidence.returned = Class::NONE);
+        let mut readings = Readings {
+            evidence,
+            current: Vec::new(),
+            separators: Class::NONE,
+            declared_decimal: options.read.decimal,
+            declared_order: options.date_order,
+            has_comma_delimiter: delimiter == b',',
+        };
+        readings.current = readings.decide_all(header);
+        readings
+    }
+
+    /// The class of a cell that is not empty, as far as it matters for its column.
+    #[inline]
+    pub(super) fn classify(&self, index: usize, column: &Column, text: &str) -> Class {
+        match column.cell_type.kind {
+            FieldType::Text if column.temporal.is_some() => date::classify(text),
+            FieldType::Text | FieldType::Boolean | FieldType::Nested => Class::NONE,
+            FieldType::Any if !has_values(column) => Class::NONE,
+            // No cell can change this column any more, and numbers only matter for a notice.
+            FieldType::Any
+                if self.current[index].kind == Kind::Text && self.evidence[index].seen.has(Class::TEXT) =>
+            {
+                Class::NUMBER.when(class::of_plain_number(text.as_bytes()).is_some())
+            }
+            FieldType::Any => Class::of(text, self.declared_decimal),
+            _ => Class::of(unmark(text).unwrap_or(text), self.declared_decimal),
+        }
+    }
+
+    /// Adds the class of a cell, and returns whether it shows something new.
+    #[inline]
+    pub(super) fn observe(&mut self, index: usize, class: Class, line: u64) -> bool {
+        let evidence = &mut self.evidence[index];
+        if evidence.seen | class == evidence.seen {
+            return false;
+        }
+        let formats = Class::POINT | Class::COMMA | Class::DAY_FIRST | Class::MONTH_FIRST;
+        if class.has(formats) && !evidence.seen.has(formats) {
+            evidence.first_format = class;
+        }
+        if class.has(Class::TEXT | Class::CODE) && !evidence.seen.has(Class::TEXT | Class::CODE) {
+            evidence.text_line = line;
+        }
+        evidence.seen |= class;
+        true
+    }
+
+    /// Decides again after a row has shown something new. If that changes the values of returned records,
+    /// the readings stay as they are, and the result is the first such column and how its reading changed.
+    pub(super) fn update(&mut self, header: &Header) -> Result<(), (usize, Conflict)> {
+        let decided = self.decide_all(header);
+        for (index, (old, new)) in self.current.iter().zip(&decided).enumerate() {
+            let returned = self.evidence[index].returned;
+            let problem: Conflict = if old.kind != new.kind && returned != Class::NONE {
+                |text| Problem::ChangedType(shorten(text))
+            } else if old.decimal != new.decimal && new.kind != Kind::Text && returned.has(Class::AMBIGUOUS) {
+                |text| Cause::MixedDecimals(shorten(text)).into()
+            } else if old.order != new.order && returned.has(Class::AMBIGUOUS_DATE | Class::DOTTED_DATE) {
+                |text| Problem::MixedDateOrders(shorten(text))
+            } else {
+                continue;
+            };
+            return Err((index, problem));
+        }
+        self.current = decided;
+        Ok(())
+    }
+
+    /// Notes that the records of all observed rows were returned.
+    pub(super) fn mark_returned(&mut self) {
+        self.evidence.iter_mut().for_each(|evidence| evidence.returned = evidence.seen);
+    }
+
+    fn decide_all(&mut self, header: &Header) -> Vec<Reading> {
+        let columns = || header.columns.iter().zip(&self.evidence).map(|(column, it)| (column, it.seen));
+        let kinds: Vec<Kind> =
+            columns().map(|(column, seen)| kind(column, seen, header.has_metadata)).collect();
+        let numeric = columns().zip(&kinds).filter(|(_, kind)| **kind != Kind::Text);
+        self.separators = numeric.fold(Class::NONE, |all, ((_, seen), _)| all | seen);
+        let decide = |((column, seen), kind): ((&Column, Class), Kind)| Reading {
+            kind,
+            decimal: self.declared_decimal.or_else(|| self.decimal(column, seen)),
+            order: self.declared_order.or_else(|| order(seen)),
+        };
+        columns().zip(kinds).map(decide).collect()
+    }
+
+    fn decimal(&self, column: &Column, seen: Class) -> Option<Decimal> {
+        if seen.has(Class::POINT | Class::COMMA) {
+            return only_separator(seen);
+        }
+        // The reading in which the separator of the ambiguous numbers is a decimal one, and the other one.
+        let (fraction, thousands) = match (seen.has(Class::AMBIGUOUS_POINT), seen.has(Class::AMBIGUOUS_COMMA))
+        {
+            (true, false) => (Decimal::Point, Decimal::Comma),
+            (false, true) => (Decimal::Comma, Decimal::Point),
+            _ => return None,
+        };
+        let others = only_separator(self.separators);
+        // Programs that separate cells with commas write a decimal point.
+        let expects_point = self.has_comma_delimiter && !self.separators.has(Class::COMMA);
+        if column.cell_type.kind == FieldType::Integer {
+            let is_grouped = seen.has(Class::NO_FIXED_PLACES) && !seen.has(Class::UNGROUPED);
+            let is_usual = if expects_point { thousands == Decimal::Point } else { is_grouped };
+            return (is_usual && others != Some(fraction)).then_some(thousands);
+        }
+        match fraction {
+            _ if others == Some(fraction) => others,
+            Decimal::Point if expects_point => Some(Decimal::Point),
+            _ => others.filter(|_| expects_point),
+        }
+    }
+}
+
+/// Whether the cells become values by their type, and not as raw text or not at all.
+fn has_values(column: &Column) -> bool {
+    matches!(column.role, Role::Field | Role::Key(Form::Typed) | Role::Value(Form::Typed))
+}
+
+fn kind(column: &Column, seen: Class, is_export: bool) -> Kind {
+    if column.cell_type.kind != FieldType::Any || !has_values(column) {
+        return Kind::Declared;
+    }
+    if column.is_index && !(seen.has(Class::NOT_FROM_0) && seen.has(Class::NOT_FROM_1)) {
+        return Kind::RowNumbers;
+    }
+    // An export marks the text that looks like another type, so it has no codes.
+    if (is_export || column.field.is_some()) && !seen.has(Class::CODE | Class::NUMBER_OR_CODE) {
+        return Kind::Mixed;
+    }
+    let numbers = Class::NUMBER | Class::NUMBER_OR_CODE;
+    match (
+        seen.has(Class::TEXT | Class::CODE),
+        seen.has(numbers),
+        seen.has(Class::BOOLEAN),
+        seen.has(Class::NESTED),
+    ) {
+        (false, true, false, false) if seen.has(Class::NUMBER) => Kind::Number,
+        (false, false, true, false) => Kind::Boolean,
+        (false, false, false, true) => Kind::Nested,
+        _ => Kind::Text,
+    }
+}
+
+fn only_separator(seen: Class) -> Option<Decimal> {
+    match (seen.has(Class::POINT), seen.has(Class::COMMA)) {
+        (true, false) => Some(Decimal::Point),
+        (false, true) => Some(Decimal::Comma),
+        _ => None,
+    }
+}
+
+fn order(seen: Class) -> Option<DateOrder> {
+    match (seen.has(Class::DAY_FIRST), seen.has(Class::MONTH_FIRST)) {
+        (true, false) => Some(DateOrder::DayFirst),
+        (false, true) => Some(DateOrder::MonthFirst),
+        (false, false) if seen.has(Class::DOTTED_DATE) && !seen.has(Class::AMBIGUOUS_DATE) => {
+            Some(DateOrder::DayFirst)
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,85 @@
+//! Describes to the user how the columns are read.
+
+use super::class::Class;
+use super::header::{Column, Role};
+use super::readings::{Kind, Reading};
+use super::table::Table;
+use crate::error::shorten;
+use crate::import::ColumnReport;
+use crate::import_options::DateOrder;
+use crate::options::Decimal;
+use schema::{FieldType, Temporal};
+
+/// The most columns that notices name.
+const NOTICES_MAX: usize = 10;
+
+pub(super) fn columns(table: &Table) -> Vec<ColumnReport> {
+    let report = |(index, column): (usize, &Column)| {
+        let (reading, seen) = (table.readings.current[index], table.readings.evidence[index].seen);
+        let is_field = column.role == Role::Field && reading.kind != Kind::RowNumbers;
+        ColumnReport {
+            name: shorten(&table.layout.names[index].text),
+            field: if is_field { shorten(&column.name) } else { String::new() },
+            reading: describe(column, reading, seen),
+        }
+    };
+    table.header.columns.iter().enumerate().map(report).collect()
+}
+
+pub(super) fn notices(table: &Table) -> Vec<String> {
+    let header_line = table.layout.line;
+    let title = table
+        .layout
+        .title_line
+        .map(|_| format!("the header is line {header_line}; the lines above it are skipped"));
+    let notice = |(index, column): (usize, &Column)| {
+        let (kind, evidence) = (table.readings.current[index].kind, table.readings.evidence[index]);
+        if kind == Kind::RowNumbers || (column.is_index && column.role == Role::Unnamed) {
+            return Some("column 1 has no name and numbers the rows; it is skipped".to_owned());
+        }
+        (kind == Kind::Text && evidence.seen.has(Class::NUMBER) && evidence.text_line > 0).then(|| {
+            format!(
+                "column {:?} has numbers, but is text because of line {}",
+                shorten(&column.name),
+                evidence.text_line
+            )
+        })
+    };
+    title
+        .into_iter()
+        .chain(table.header.columns.iter().enumerate().filter_map(notice).take(NOTICES_MAX))
+        .collect()
+}
+
+fn describe(column: &Column, reading: Reading, seen: Class) -> String {
+    let kind = match (column.role, reading.kind, column.cell_type.kind, column.temporal) {
+        (Role::Unnamed | Role::Ignored, ..) => "skipped",
+        (Role::Key(_), ..) => "the key",
+        (Role::Value(_), ..) => "the whole value",
+        (Role::Headers, ..) => "the headers",
+        (_, Kind::RowNumbers, ..) => "row numbers, skipped",
+        (.., Some(Temporal::Date)) => "date",
+        (.., Some(Temporal::Time)) => "time",
+        (.., Some(Temporal::Timestamp { is_local: true, .. })) => "local timestamp",
+        (.., Some(Temporal::Timestamp { .. })) => "timestamp",
+        (_, Kind::Text, ..) | (_, _, FieldType::Text, _) => return "text".to_owned(),
+        (_, Kind::Boolean, ..) | (_, _, FieldType::Boolean, _) => "boolean",
+        (_, Kind::Number, ..) | (_, _, FieldType::Number, _) => "number",
+        (_, Kind::Nested, ..) | (_, _, FieldType::Nested, _) => "JSON",
+        (_, _, FieldType::Integer, _) => "integer",
+        (_, _, FieldType::Decimal, _) => "decimal",
+        (_, _, FieldType::Any, _) => "the type of each cell",
+    };
+    let has_separator = seen.has(Class::POINT | Class::COMMA | Class::AMBIGUOUS);
+    let has_order =
+        seen.has(Class::DAY_FIRST | Class::MONTH_FIRST | Class::AMBIGUOUS_DATE | Class::DOTTED_DATE);
+    let format = match (reading.decimal.filter(|_| has_separator), reading.order.filter(|_| has_order)) {
+        (Some(Decimal::Point), _) => ", like 1,234.5",
+        (Some(Decimal::Comma), _) => ", like 1.234,5",
+        (_, Some(DateOrder::DayFirst)) => ", day first",
+        (_, Some(DateOrder::MonthFirst)) => ", month first",
+        _ if has_separator || has_order => ", ambiguous",
+        _ => "",
+    };
+    [kind, format].concat()
+}

@@ -1,0 +1,168 @@
+//! The import of a file, which the command line and the REST API share.
+
+use crate::convert::Converter;
+use crate::csv::reader::CsvReader;
+use crate::import_options::ImportOptions;
+use crate::json::reader::JsonReader;
+use crate::options::Format;
+use crate::problem::{ImportError, Problem};
+use crate::reader::Record;
+use crate::text::Text;
+
+/// Converts the bytes of a file to records.
+///
+/// The type and the format of a CSV column depend on all its cells. An importer decides them from the rows
+/// that it has. If later rows change the decision, it returns [`Step::Restart`] where the input
+/// [can be read again](ImportOptions::can_restart), and an error otherwise.
+#[doc(hidden)]
+pub struct Importer {
+    format: Format,
+    options: ImportOptions,
+    text: Text,
+    source: Source,
+    converter: Converter,
+    state: State,
+    has_record: bool,
+}
+
+/// What an [`Importer`] returns next.
+#[derive(Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum Step {
+    Record(Record),
+    /// Call [`Importer::push`] or [`Importer::finish`].
+    NeedsInput,
+    /// Discard the records so far, and push the input again from its start. This happens at most once.
+    Restart,
+    End,
+}
+
+/// How a CSV column is read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct ColumnReport {
+    /// The name in the header.
+    pub name: String,
+    /// The field that takes the cells, or an empty text.
+    pub field: String,
+    /// The type and the format, such as `number with a decimal comma`.
+    pub reading: String,
+}
+
+enum Source {
+    Csv(Box<CsvReader>),
+    Json(JsonReader),
+}
+
+enum State {
+    /// Converts records. The importer has not seen all rows yet.
+    First,
+    /// Only collects what the remaining rows show about the columns.
+    Surveying,
+    /// Converts records, after it has seen all rows.
+    Again,
+    Failed(ImportError),
+}
+
+impl Importer {
+    /// An importer at the start of a file.
+    pub fn new(format: Format, options: ImportOptions) -> Importer {
+        let source = match format {
+            Format::Csv => Source::Csv(Box::new(CsvReader::new(&options))),
+            Format::Json | Format::JsonLines => Source::Json(JsonReader::new(format, &options.read)),
+        };
+        let (text, converter) = (Text::new(format, options.encoding), Converter::new(format, &options));
+        Importer { format, options, text, source, converter, state: State::First, has_record: false }
+    }
+
+    /// Adds the next bytes of the file.
+    pub fn push(&mut self, bytes: &[u8]) {
+        if !matches!(self.state, State::Failed(_)) {
+            self.text.push(bytes);
+        }
+    }
+
+    /// Marks the end of the file.
+    pub fn finish(&mut self) {
+        self.text.finish();
+    }
+
+    /// Returns to the start of the file after [`Step::End`], and keeps the decisions about the columns.
+    pub fn rewind(&mut self) {
+        match &mut self.source {
+            Source::Csv(csv) => csv.rewind(&self.options),
+            Source::Json(json) => *json = JsonReader::new(self.format, &self.options.read),
+        }
+        (self.text, self.state) = (Text::new(self.format, self.options.encoding), State::Again);
+    }
+
+    /// The next step. After an error, every call returns that error.
+    pub fn step(&mut self) -> Result<Step, ImportError> {
+        let next = match (&self.state, &mut self.source) {
+            (State::Failed(error), _) => return Err(error.clone()),
+            (State::Surveying, Source::Csv(csv)) => {
+                if !csv.survey(&mut self.text) {
+                    return Ok(Step::NeedsInput);
+                }
+                self.rewind();
+                return Ok(Step::Restart);
+            }
+            (_, Source::Csv(csv)) => csv.next(&mut self.text, &self.options, &self.converter),
+            (_, Source::Json(json)) => json.next(&mut self.text, &self.converter).map_err(ImportError::from),
+        };
+        match next {
+            Ok(Some(record)) => {
+                self.has_record = true;
+                Ok(Step::Record(record))
+            }
+            Ok(None) if self.text.has_ended().is_ok_and(|has_ended| has_ended) => Ok(Step::End),
+            Ok(None) => Ok(Step::NeedsInput),
+            Err(error) => {
+                let may_restart = self.options.can_restart && matches!(self.state, State::First);
+                self.state = match may_restart && error.problem.depends_on_other_rows() {
+                    true => State::Surveying,
+                    false => State::Failed(self.with_format_hint(error)),
+                };
+                self.step()
+            }
+        }
+    }
+
+    /// How the columns of a CSV file are read, by the rows so far.
+    pub fn columns(&self) -> Vec<ColumnReport> {
+        match &self.source {
+            Source::Csv(csv) => csv.columns(),
+            Source::Json(_) => Vec::new(),
+        }
+    }
+
+    /// The decisions so far that the user may not expect.
+    pub fn notices(&self) -> Vec<String> {
+        let encoding = "the text is not UTF-8, and is read as Windows-1252";
+        let mut notices = Vec::from_iter(self.text.is_guessed().then(|| encoding.to_owned()));
+        if let Source::Csv(csv) = &self.source {
+            notices.extend(csv.notices());
+        }
+        notices
+    }
+
+    /// Marks an error in a first line that starts a JSON document.
+    fn with_format_hint(&self, error: ImportError) -> ImportError {
+        let line = self.text.rest().lines().next().unwrap_or_default();
+        let is_document = line.starts_with('[') || line.trim_end() == "{";
+        match error.problem {
+            Problem::Basic(cause) if self.format == Format::JsonLines && !self.has_record && is_document => {
+                ImportError { problem: Problem::NotJsonLines(cause), ..error }
+            }
+            _ => error,
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "import_test.rs"]
+mod tests;
+
+#[cfg(test)]
+#[path = "import_prop.rs"]
+mod properties;

@@ -1,0 +1,331 @@
+//! Tests the files of spreadsheets, databases, pandas and R, and the decisions about their columns.
+
+use crate::Format::{Csv, Json, JsonLines};
+use crate::fixture::{ORDER, assert_rejected, avro, avro_field, import, registered, value_json, values};
+use crate::{Cause, DateOrder, ImportOptions, Problem, ReadOptions, Record, TopicLimits};
+use serde_json::Value;
+
+const DATE: &str = r#"{"type":"int","logicalType":"date"}"#;
+const TIME: &str = r#"{"type":"int","logicalType":"time-millis"}"#;
+const TIMESTAMP: &str = r#"{"type":"long","logicalType":"timestamp-millis"}"#;
+const LOCAL: &str = r#"{"type":"long","logicalType":"local-timestamp-millis"}"#;
+
+fn stored(read: ReadOptions) -> ImportOptions {
+    ImportOptions { read, can_restart: true, ..ImportOptions::default() }
+}
+
+fn plain() -> ImportOptions {
+    stored(ReadOptions::default())
+}
+
+fn typed(field_type: &str) -> ImportOptions {
+    stored(avro_field(field_type))
+}
+
+/// The values of a CSV file, or the message. Small pieces make the importer decide early.
+fn read(options: &ImportOptions, file: impl AsRef<[u8]>) -> Result<Vec<String>, String> {
+    let json =
+        |records: Vec<Record>| records.into_iter().map(|record| value_json(&options.read, record)).collect();
+    let [whole, pieces] = [1 << 20, 1].map(|size| {
+        let spell = |name: &str, value: &str| format!("--{name} {value}");
+        import(Csv, options, file.as_ref(), size).0.map(json).map_err(|error| error.explain(spell))
+    });
+    assert_eq!(whole, pieces);
+    whole
+}
+
+/// The JSON of the field `a` for cells that are separated by ` | `, in a file with this delimiter.
+fn column(options: &ImportOptions, delimiter: char, cells: &str) -> Result<String, String> {
+    let rows: String = cells.split(" | ").map(|cell| format!("\"{cell}\"{delimiter}\n")).collect();
+    let field = |value: String| serde_json::from_str::<Value>(&value).unwrap()["a"].to_string();
+    Ok(read(options, format!("a{delimiter}\n{rows}"))?.into_iter().map(field).collect::<Vec<_>>().join(" "))
+}
+
+#[track_caller]
+fn assert_message<T: std::fmt::Debug>(result: Result<T, String>, part: &str) {
+    let message = result.expect_err(part);
+    assert!(message.contains(part), "{message}\ndoes not contain\n{part}");
+}
+
+#[test]
+fn a_column_without_a_schema_has_one_type() {
+    for (cells, expected) in [
+        ("1,234,567 | 56,789 | 950", "1234567 56789 950"),
+        ("620.523 | 3.645.000", "620523 3645000"),
+        ("0.5 | .71366 | +2", "0.5 0.71366 2"),
+        ("0E0 | 0E8 | JFK", r#""0E0" "0E8" "JFK""#),
+        ("0E0 | 0E8", r#""0E0" "0E8""#),
+        ("1 234 | 950", "1234 950"),
+        ("12 | true | [1]", r#""12" "true" "[1]""#),
+        ("NA | 12 | n/a | null", "null 12 null null"),
+        ("NA | DE", r#""NA" "DE""#),
+        ("1,2 | none", r#""1,2" "none""#),
+        ("+4930123 | 4930124", r#""+4930123" "4930124""#),
+    ] {
+        assert_eq!(column(&plain(), ',', cells).as_deref(), Ok(expected), "{cells}");
+    }
+}
+
+#[test]
+fn a_column_decides_its_own_separators() {
+    let (int, double) = (typed("\"int\""), typed("\"double\""));
+    for (options, delimiter, cells, expected) in [
+        (&int, '\t', "1.000 | 25.000 | 750", "1000 25000 750"),
+        (&int, ',', "1,234 | 01 | -0 | 12.0", "1234 1 0 12"),
+        (&int, ',', "1,000", "1000"),
+        (&int, ';', "1.234", "1234"),
+        (&double, ',', "1.234", "1.234"),
+        (&double, ';', "1.234 | 0,5", "1234.0 0.5"),
+        (&double, '\t', "1.234 | 0.125", "1.234 0.125"),
+    ] {
+        assert_eq!(column(options, delimiter, cells).as_deref(), Ok(expected), "{cells}");
+    }
+    for (options, delimiter, cells) in [
+        (&int, '\t', "1.000 | 25.000"),
+        (&int, ',', "1.234 | 5"),
+        (&int, ';', "1.000 | 2500"),
+        (&double, '\t', "1.000 | 750"),
+        (&double, ';', "1.234 | 1,234"),
+        (&double, ';', "1.5 | 2,5"),
+    ] {
+        assert_message(column(options, delimiter, cells), "(use --decimal point or --decimal comma)");
+    }
+    assert_message(
+        read(&plain(), "lat;price\n52.520;1,50\n"),
+        "line 2, column 1 (\"lat\"): \"52.520\" is ambiguous",
+    );
+    assert_eq!(
+        read(&plain(), "lat;price\n52.520;1,50\n9.75;2\n").unwrap()[0],
+        r#"{"lat":52.520,"price":1.50}"#
+    );
+    assert_eq!(read(&plain(), "n,price\n\"1,234\",1.50\n").unwrap(), [r#"{"n":1234,"price":1.50}"#]);
+}
+
+#[test]
+fn dates_and_times_with_one_meaning_are_read() {
+    for (field_type, cells, expected) in [
+        (DATE, "20240131 | 31012024 | 31.01.2024 | 31. 1. 2024 | 2024/01/31 | 2024-1-31", "2024-01-31"),
+        (
+            DATE,
+            "1/31/2024 | 2024-01-31 00:00:00 | 31-Jan-2024 | Jan 31, 2024 | Wed, 31 January 2024",
+            "2024-01-31",
+        ),
+        (DATE, "01.02.2024", "2024-02-01"),
+        (TIME, "9:05 | 09:05:00 | 9:05 AM | 9:05:00,0", "09:05:00.000"),
+        (TIME, "12:05 am", "00:05:00.000"),
+        (
+            TIMESTAMP,
+            "2024-01-31 13:45:00 UTC | 2024-01-31 14:45:00 +01:00 | 2024-01-31 08:45:00-05",
+            "2024-01-31T13:45:00.000Z",
+        ),
+        (TIMESTAMP, "1706708700000 | 20240131T134500Z | 1/31/2024 2:45 PM GMT+1", "2024-01-31T13:45:00.000Z"),
+        (LOCAL, "20240131134500 | 31.01.2024 13:45", "2024-01-31T13:45:00.000"),
+    ] {
+        for cell in cells.split(" | ") {
+            assert_eq!(column(&typed(field_type), ';', cell), Ok(format!("\"{expected}\"")), "{cell}");
+        }
+    }
+    assert_eq!(column(&typed(DATE), ',', "1/2/2024 | 13/2/2024").unwrap(), r#""2024-02-01" "2024-02-13""#);
+    assert_eq!(column(&typed(DATE), ',', "1/2/2024 | 2/13/2024").unwrap(), r#""2024-01-02" "2024-02-13""#);
+}
+
+#[test]
+fn dates_with_two_meanings_need_an_option() {
+    for (field_type, cells, part) in [
+        (
+            DATE,
+            "01/02/2024",
+            "(\"a\"): \"01/02/2024\" is ambiguous: the day or the month may come first (use --date-order dmy",
+        ),
+        (DATE, "01022024", "--date-order"),
+        (DATE, "31.01.24", "its year has two digits"),
+        (
+            DATE,
+            "13/01/2024 | 01/13/2024",
+            "line 3, column 1 (\"a\"): \"01/13/2024\" has day and month in another order",
+        ),
+        (DATE, "45365", "--numeric-dates"),
+        (DATE, "2024-01-31 12:00", "is not a date"),
+        (DATE, "31.02.2024", "2024-02-31"),
+        (TIME, "1345", "--numeric-dates"),
+        (TIMESTAMP, "1706708700", "--numeric-dates"),
+        (TIMESTAMP, "20240131134500", "--time-zone"),
+        (TIMESTAMP, "2024-01-31 13:45 CET", "is not a timestamp"),
+        (LOCAL, "2024-01-31T13:45Z", "is not a local timestamp"),
+    ] {
+        assert_message(column(&typed(field_type), ',', cells), part);
+    }
+    let options = ImportOptions { date_order: Some(DateOrder::DayFirst), ..typed(DATE) };
+    assert_eq!(column(&options, ',', "01022024 | 31-Jan-99").unwrap(), r#""2024-02-01" "1999-01-31""#);
+    assert_message(column(&options, ',', "1/31/2024"), "is not a date");
+    let options = ImportOptions { time_zone: "+01:00".parse().ok(), ..typed(TIMESTAMP) };
+    let expected = r#""2024-01-31T12:45:00.000Z" "2024-01-31T13:45:00.000Z""#;
+    assert_eq!(column(&options, ',', "20240131134500 | 2024-01-31 13:45Z").unwrap(), expected);
+    let options = ImportOptions { numeric_dates: true, ..typed(DATE) };
+    assert_eq!(column(&options, ',', "19753").unwrap(), "\"2024-01-31\"");
+}
+
+#[test]
+fn a_protobuf_timestamp_is_read_like_an_avro_timestamp() {
+    let text = "syntax = \"proto3\"; import \"google/protobuf/timestamp.proto\"; message M { google.protobuf.Timestamp a = 1; }";
+    let value_schema = Some(registered(schema::Format::Protobuf, text));
+    let options = stored(ReadOptions { value_schema, ..ReadOptions::default() });
+    assert_eq!(column(&options, ',', "31.01.2024 14:45 +01:00").unwrap(), "\"2024-01-31T13:45:00Z\"");
+    assert_message(column(&options, ',', "2024-01-31 13:45:00"), "--time-zone");
+}
+
+#[test]
+fn digits_that_spell_a_date_are_not_a_count_in_json() {
+    for json in [r#"{"a":"45365"}"#, r#"{"a":"20240131"}"#, r#"{"a":20240131}"#] {
+        assert_rejected(Json, &avro_field(DATE), json, "line 1, column 6 (\"a\")");
+    }
+    assert_eq!(values(Json, &avro_field(DATE), r#"{"a":19753}"#), [r#"{"a":"2024-01-31"}"#]);
+}
+
+#[test]
+fn the_words_of_databases_are_read() {
+    assert_eq!(
+        column(&typed("\"boolean\""), ',', "t | f | Y | N | WAHR").unwrap(),
+        "true false true false true"
+    );
+    assert_eq!(column(&typed(r#"["null","int"]"#), ',', "NULL | NA | \\N | 1").unwrap(), "null null null 1");
+    assert_message(column(&typed("\"int\""), ',', "NULL"), "\"NULL\" is not an integer");
+    let text = typed(r#"["null","string"]"#);
+    let expected = [r#"{"a":null}"#, r#"{"a":null}"#, r#"{"a":"NULL"}"#, r#"{"a":"NA"}"#];
+    assert_eq!(read(&text, "a\n\\N\nNULL\n\"NULL\"\nNA\n").unwrap(), expected);
+    let options = ImportOptions { null_marker: Some("NA".to_owned()), ..text };
+    assert_eq!(read(&options, "a\nNA\n\"NA\"\n").unwrap(), [expected[0], expected[3]]);
+}
+
+#[test]
+fn row_numbers_are_skipped_and_row_names_are_kept() {
+    let expected = [r#"{"item":"tea","n":3}"#, r#"{"n":5}"#];
+    assert_eq!(read(&plain(), ",item,n\n0,tea,3\n1,,5\n").unwrap(), expected);
+    assert_eq!(read(&plain(), "\"\",\"item\",\"n\"\n\"1\",\"tea\",3\n\"2\",NA,5\n").unwrap(), expected);
+    assert_eq!(read(&plain(), "\"item\",\"n\"\n\"1\",\"tea\",3\n\"2\",NA,5\n").unwrap(), expected);
+    assert_eq!(
+        read(&plain(), ",n\n0,3\n7,5\n").unwrap(),
+        [r#"{"column_1":0,"n":3}"#, r#"{"column_1":7,"n":5}"#]
+    );
+    assert_eq!(read(&typed("\"int\""), ",a\n7,3\n").unwrap(), [r#"{"a":3}"#]);
+    assert_message(read(&typed("\"int\""), ",a\nFiat,3\n"), "--skip-column column_1");
+}
+
+#[test]
+fn options_skip_and_name_columns() {
+    let file = "a,extra\n1,x\n";
+    assert_message(read(&typed("\"int\""), file), "(use --skip-column extra)");
+    let options = ImportOptions { skipped_columns: vec!["extra".to_owned()], ..typed("\"int\"") };
+    assert_eq!(read(&options, file).unwrap(), [r#"{"a":1}"#]);
+    assert_message(read(&options, "a\n1\n"), "the header has no column \"extra\"");
+    let options =
+        ImportOptions { column_names: Some(vec!["price".to_owned(), "item".to_owned()]), ..plain() };
+    assert_eq!(read(&options, "1,5;tea\n").unwrap(), [r#"{"price":1.5,"item":"tea"}"#]);
+}
+
+#[test]
+fn a_title_above_the_header_is_skipped() {
+    let table = "id,item,unit_price,paid\n1,tea,2.5,true\n2,rice,3.5,false\n";
+    for title in [
+        "Orders\n",
+        "Orders,,,\n,,,\n",
+        "Orders, March 2024\n\n",
+        "# Orders; all\n# 2024-03-01\n",
+        "By,Ada\nOn,Monday\n\n",
+    ] {
+        for options in [plain(), stored(avro(ORDER))] {
+            assert_eq!(read(&options, [title, table].concat()), read(&options, table), "{title}");
+        }
+    }
+    let wide = ["Orders,of,last,week\n", table].concat();
+    assert_eq!(read(&stored(avro(ORDER)), wide), read(&stored(avro(ORDER)), table));
+    let open =
+        registered(schema::Format::Json, r#"{"type":"object","properties":{"id":{"type":"integer"}}}"#);
+    let options = stored(ReadOptions { value_schema: Some(open), ..ReadOptions::default() });
+    assert_message(read(&options, "Ada,London\nBob,Paris\n"), "(use --header-line N or --columns A,B)");
+}
+
+#[test]
+fn the_rows_choose_between_two_delimiters_in_the_header() {
+    assert_eq!(read(&plain(), "price, net;item\n2;tea\n").unwrap(), [r#"{"price, net":2,"item":"tea"}"#]);
+    assert_message(read(&plain(), "price, net;item\n2,5;tea\n"), "--delimiter");
+}
+
+#[test]
+fn windows_1252_is_recognized_and_other_encodings_need_an_option() {
+    let file = b"a\nK\xe4se 5 \x80 \x84gro\xdf\x93 caf\xe9";
+    assert_eq!(read(&plain(), file).unwrap(), [r#"{"a":"Käse 5 € „groß“ café"}"#]);
+    assert_eq!(
+        import(Csv, &plain(), file, 9).1.notices(),
+        ["the text is not UTF-8, and is read as Windows-1252"]
+    );
+    for (label, file, text) in [
+        ("windows-1251", &b"a\n\xcc\xee\xf1\xea\xe2\xe0\n"[..], "Москва"),
+        ("windows-1250", b"a\nWroc\xb3aw\n", "Wrocław"),
+        ("macintosh", b"a\nCaf\x8e\n", "Café"),
+        ("utf-16le", b"a\0\n\0x\0", "x"),
+    ] {
+        assert_message(read(&plain(), file), "(use --encoding NAME)");
+        let options = ImportOptions { encoding: label.parse().ok(), ..plain() };
+        assert_eq!(read(&options, file).unwrap(), [format!(r#"{{"a":"{text}"}}"#)]);
+    }
+    for mixed in [&b"a\n\xe9\n\xc3\xa9\n"[..], b"a\n\xc3\xa9\n\xe9\n"] {
+        assert_message(read(&plain(), mixed), "line 3, column 1");
+    }
+}
+
+#[test]
+fn a_pipe_stops_at_a_row_that_changes_earlier_records() {
+    let piped = ImportOptions::default();
+    let error = import(Csv, &piped, b"a,b\n1,2\n3,x\n", 1).0.unwrap_err();
+    assert_eq!((error.position.line, error.field.as_deref()), (3, Some("b")));
+    assert_eq!(error.problem, Problem::ChangedType("x".to_owned()));
+}
+
+#[test]
+fn columns_and_notices_describe_the_decisions() {
+    let file = b"Report\n\n;price;code\n0;1,5;12\n1;2;x\n";
+    let importer = import(Csv, &plain(), file, 1).1;
+    let columns: Vec<_> =
+        importer.columns().into_iter().map(|it| [it.name, it.field, it.reading].join("|")).collect();
+    assert_eq!(columns, ["||row numbers, skipped", "price|price|number, like 1.234,5", "code|code|text"]);
+    let notices = [
+        "the header is line 3; the lines above it are skipped",
+        "column 1 has no name and numbers the rows; it is skipped",
+        "column \"code\" has numbers, but is text because of line 5",
+    ];
+    assert_eq!(importer.notices(), notices);
+}
+
+#[test]
+fn an_array_in_json_lines_suggests_the_other_format() {
+    for (options, file) in [(plain(), "[\n{}\n]"), (plain(), "{\n}"), (typed("\"int\""), r#"[{"a":1}]"#)] {
+        let error = import(JsonLines, &options, file.as_bytes(), 99).0.unwrap_err();
+        assert_eq!(error.problem.options(), [("format", "json")], "{file}");
+    }
+}
+
+#[test]
+fn a_long_value_is_encoded_in_parts_or_rejected_by_its_memory() {
+    let json = format!(r#"{{"a":[{}{{"n":1}}]}}"#, r#"{"n":1},"#.repeat(20_000));
+    let items =
+        r#"{"type":"array","items":{"type":"record","name":"I","fields":[{"name":"n","type":"int"}]}}"#;
+    assert_eq!(values(Json, &avro_field(items), &json), [json]);
+    let text = "syntax = \"proto3\"; message M { repeated M a = 1; }";
+    let value_schema = Some(registered(schema::Format::Protobuf, text));
+    let options = stored(ReadOptions { value_schema, ..ReadOptions::default() });
+    let json = format!(r#"{{"a":[{}{{}}]}}"#, "{},".repeat(200_000));
+    let problem = import(Json, &options, json.as_bytes(), 1 << 20).0.unwrap_err().problem;
+    assert!(matches!(problem, Problem::Basic(Cause::Schema { message, .. }) if message.contains("memory")));
+}
+
+#[test]
+fn topic_limits_reject_long_records_and_missing_keys() {
+    let value = Some(vec![0; 100].into());
+    let check = |bytes_max, needs_key| {
+        TopicLimits { message_bytes_max: Some(bytes_max), needs_key }.check(&None, &value, &[])
+    };
+    assert_eq!(check(182, false), Ok(()));
+    assert_eq!(check(181, false), Err(Problem::ExceedsTopicLimit { bytes: 182, bytes_max: 181 }));
+    assert_eq!(check(182, true), Err(Problem::NeedsKey));
+}
