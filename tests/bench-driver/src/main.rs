@@ -15,8 +15,8 @@
 //! A pair is discarded if other processes used more than a tenth of a core, unless too few pairs would
 //! remain. The paired rows are only printed.
 //!
-//! The groups `security`, `registry`, `console`, `consumer-groups`, `share-groups` and `recovery` each have
-//! their own module and page. The group `builds` compares two Tidemark binaries.
+//! The groups `security`, `registry`, `files`, `console`, `consumer-groups`, `share-groups` and `recovery`
+//! each have their own module and page. The group `builds` compares two Tidemark binaries.
 
 // The benchmarks use real processes, files, sockets and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -30,6 +30,7 @@ mod cluster;
 mod comparison;
 mod console;
 mod consumer_groups;
+mod files;
 mod groups;
 mod kafka;
 mod machine;
@@ -111,6 +112,7 @@ fn run(args: &[String]) -> Outcome {
         .and_then(|()| measure_workloads(&options, &programs, &mut results))
         .and_then(|()| security::measure(&options, &programs))
         .and_then(|()| registry::measure(&options, &programs))
+        .and_then(|()| files::measure(&options, &programs))
         .and_then(|()| console::measure(&options, &programs))
         .and_then(|()| consumer_groups::measure(&options, &programs))
         .and_then(|()| share_groups::measure(&options, &programs))

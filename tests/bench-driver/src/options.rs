@@ -20,6 +20,8 @@ const ALL_WORKLOADS: &str = "workloads";
 const SECURITY: &str = "security";
 /// The group for the schema registry, REST and schema validation. It runs only if it is named.
 const REGISTRY: &str = "registry";
+/// The group for the import of CSV files. It runs only if it is named.
+const FILES: &str = "files";
 /// The group for the web console. It runs only if it is named.
 const CONSOLE: &str = "console";
 /// The group for consumer groups of KIP-848. It runs only if it is named.
@@ -40,7 +42,7 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask bench", no_binary_name = true, args_override_self = true)]
 pub(super) struct Options {
-    /// Rows or groups to measure, by default all but comparison, security, registry, console,
+    /// Rows or groups to measure, by default all but comparison, security, registry, files, console,
     /// consumer-groups, share-groups, recovery and builds. sync-many and inline-write must stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
@@ -94,11 +96,12 @@ pub(super) struct Options {
 
 fn names() -> PossibleValuesParser {
     let rows = WORKLOADS.iter().map(|workload| workload.name).chain(ROWS.iter().map(|row| row.name));
-    let groups = [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS]
-        .into_iter()
-        .chain([recovery::NAME])
-        .chain(recovery::ROWS)
-        .chain(Page::WORKLOADS.map(Page::name));
+    let groups =
+        [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, FILES, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS]
+            .into_iter()
+            .chain([recovery::NAME])
+            .chain(recovery::ROWS)
+            .chain(Page::WORKLOADS.map(Page::name));
     let compared = [comparison::NAME].into_iter().chain(comparison::rows::ROWS.iter().map(|row| row.name));
     PossibleValuesParser::new(compared.chain(groups).chain(rows).chain(DISK_COSTS))
 }
@@ -230,6 +233,10 @@ impl Options {
         self.has_name(REGISTRY)
     }
 
+    pub(super) fn selects_files(&self) -> bool {
+        self.has_name(FILES)
+    }
+
     pub(super) fn selects_console(&self) -> bool {
         self.has_name(CONSOLE)
     }
@@ -266,7 +273,7 @@ impl Options {
     /// Whether the selection needs `tidemark-bench`.
     pub(super) fn needs_generator(&self) -> bool {
         let has_other_clients = |name: &String| {
-            [REGISTRY, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS].contains(&name.as_str())
+            [REGISTRY, FILES, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS].contains(&name.as_str())
         };
         self.names.is_empty() || !self.names.iter().all(has_other_clients)
     }
@@ -274,7 +281,7 @@ impl Options {
     /// Whether the selection needs neither the load generator nor Apache Kafka.
     pub(super) fn brings_its_own_clients(&self) -> bool {
         !self.names.is_empty()
-            && self.names.iter().all(|name| [REGISTRY, CONSOLE, BUILDS].contains(&name.as_str()))
+            && self.names.iter().all(|name| [REGISTRY, FILES, CONSOLE, BUILDS].contains(&name.as_str()))
     }
 
     fn has_name(&self, name: &str) -> bool {

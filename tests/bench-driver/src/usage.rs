@@ -28,6 +28,11 @@ pub(super) fn resident_peak(pid: u32) -> Result<u64, String> {
     read(pid, "status", parse_peak)
 }
 
+/// Whether a child process has exited and is not reaped yet.
+pub(super) fn has_exited(pid: u32) -> Result<bool, String> {
+    read(pid, "stat", |stat| Some(stat.rsplit_once(") ")?.1.starts_with('Z')))
+}
+
 /// The bytes that a process has read from block devices, including readahead.
 pub(super) fn device_bytes_read(pid: u32) -> Result<u64, String> {
     read(pid, "io", |io| io.lines().find_map(|line| line.strip_prefix("read_bytes: ")?.parse().ok()))

@@ -188,7 +188,7 @@ fn on_each_connection<T: Send>(
     })
 }
 
-fn start(programs: &Programs, mode: Mode) -> Measurement<Broker> {
+pub(crate) fn start(programs: &Programs, mode: Mode) -> Measurement<Broker> {
     let broker = Broker::start(LaunchSpec::new(Implementation::Tidemark, mode, programs)?)?;
     wait_until_ready(broker.addr()).map(|()| broker)
 }
