@@ -1,6 +1,6 @@
 //! Makes a stored JSON Schema usable although it is not valid.
 //!
-//! Confluent's registry does not load an imported schema, and fetches the target of a `$ref` from the network.
+//! Confluent's registry does not load an imported schema, and fetches the URL in a `$ref`.
 //! Karapace checks neither references nor patterns. So a stored schema may have a keyword with an invalid
 //! value, which is ignored, and a `$ref` that cannot be followed, which equals only the same `$ref`.
 

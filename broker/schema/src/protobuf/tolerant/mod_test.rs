@@ -166,6 +166,14 @@ fn only_a_stored_schema_may_have_invalid_declarations() {
 }
 
 #[test]
+fn stored_proto2_schema_may_have_an_invalid_default() {
+    let text = "message M { optional bytes b = 1 [default = 0]; optional double d = 2 [default = -inf]; }";
+    assert!(Schema::parse(Format::Protobuf, text, &[]).is_err());
+    let schema = Schema::parse_stored(Format::Protobuf, text, &[]).unwrap();
+    assert!(schema.canonical().contains("[default = 0]") && schema.canonical().contains("[default = -inf]"));
+}
+
+#[test]
 fn payload_of_a_schema_with_a_duplicate_number_is_not_decoded() {
     let body = "message M { int32 a = 1; sint32 b = 1; }";
     assert!(new(body, &[]).is_err());

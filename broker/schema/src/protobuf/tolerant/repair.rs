@@ -202,7 +202,7 @@ impl Repairs {
     }
 }
 
-/// Gives a field whose JSON name is taken, such as `userId` after `user_id`, its name and number as JSON name.
+/// Makes JSON names unique: `userId = 2` after `user_id` gets `userId_2`.
 fn separate_json_names(fields: &mut [FieldDescriptorProto]) {
     let mut taken = BTreeSet::new();
     for field in fields {
@@ -244,7 +244,7 @@ fn breaks_proto3_rules(scope: &Scope<'_>) -> bool {
         || scope.enums.iter().any(|declared| declared.value.first().is_some_and(|first| first.number() != 0))
 }
 
-/// proto2 has the same encoding and lacks those rules. Its decoded JSON omits the fields that a payload omits.
+/// proto2 has the same encoding and lacks those rules. Its JSON omits the fields that a payload omits.
 fn convert_to_proto2(file: &mut FileDescriptorProto) {
     file.syntax = None;
     walk::scopes(file, &mut |scope| {

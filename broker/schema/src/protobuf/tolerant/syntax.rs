@@ -55,7 +55,7 @@ fn rewrite(tokens: &[&str], hide_defaults: bool) -> String {
             "," if in_reserved && is_string(previous) != is_string(next()) => text.push_str("; reserved "),
             _ if is_string(token) => push_string(&mut text, token),
             "-" if in_name && rest.first().is_some_and(|next| is_word(next)) => text.push_str(HYPHEN),
-            "default" if hide_defaults && matches!(previous, "[" | ",") && next() == "=" => {
+            "default" if hide_defaults && matches!(previous, "[" | ",") && is_hideable_value(rest) => {
                 text.push_str("(default)");
             }
             "[" if list_depth == 0 && previous == "=" => {
@@ -79,6 +79,12 @@ fn rewrite(tokens: &[&str], hide_defaults: bool) -> String {
         }
     }
     text
+}
+
+/// Whether the tokens start with `=` and a value that a custom option may have. Only a default may be `-inf`.
+fn is_hideable_value(tokens: &[&str]) -> bool {
+    let start: Vec<_> = tokens.iter().copied().filter(|token| !token.trim().is_empty()).take(3).collect();
+    start.first() == Some(&"=") && !matches!(start[..], [_, "-", "inf" | "nan"])
 }
 
 fn is_string(token: &str) -> bool {
