@@ -10,7 +10,7 @@ use formats::{Format, ImportError, ImportOptions, Importer, Problem, Record, Ste
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::os::fd::AsFd;
-use std::sync::mpsc::{Receiver, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot};
 
@@ -207,7 +207,7 @@ impl FileInput {
 
 impl Source {
     /// Passes the next piece to `accept`. It is empty at the end of the input.
-    fn read(&mut self, accept: impl FnOnce(&[u8])) -> io::Result<()> {
+    fn read(&mut self, mut accept: impl FnMut(&[u8])) -> io::Result<()> {
         match self {
             Source::Regular { file, left, piece, .. } => {
                 piece.clear();
@@ -219,12 +219,18 @@ impl Source {
                 let pieces = read_pipe();
                 let mut first = pieces.recv().unwrap_or(Ok(Vec::new()))?;
                 let deadline = Instant::now() + FIRST_PIECE_WAIT;
-                while first.len() < FIRST_PIECE_BYTES
-                    && let Ok(piece) = pieces.recv_timeout(deadline.saturating_duration_since(Instant::now()))
-                {
-                    first.extend(piece?);
+                let mut stop = None;
+                while first.len() < FIRST_PIECE_BYTES && stop.is_none() {
+                    match pieces.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
+                        Ok(piece) => first.extend(piece?),
+                        Err(why) => stop = Some(why),
+                    }
                 }
                 accept(&first);
+                // The end of the input completes a last row without a line end, which then decides too.
+                if stop == Some(RecvTimeoutError::Disconnected) {
+                    accept(&[]);
+                }
                 *self = Source::Pipe(Some(pieces));
             }
         }
