@@ -32,6 +32,9 @@ pub struct Consumer<R: Runtime> {
     isolation: IsolationLevel,
     /// The time of the last metadata refresh caused by an unresponsive broker.
     last_suspected: Instant,
+    /// The time up to which the timers have been processed. A timer that expires after it must wake the
+    /// consumer, even if it has expired by the time that the wait begins.
+    processed_until: Instant,
 }
 
 impl<R: Runtime> Consumer<R> {
@@ -61,7 +64,14 @@ impl<R: Runtime> Consumer<R> {
         isolation: IsolationLevel,
     ) -> Consumer<R> {
         let cluster = Cluster::secured(runtime.clone(), cluster, security);
-        Consumer { runtime, cluster, core: Core::new(config), isolation, last_suspected: Instant(0) }
+        Consumer {
+            runtime,
+            cluster,
+            core: Core::new(config),
+            isolation,
+            last_suspected: Instant(0),
+            processed_until: Instant(0),
+        }
     }
 
     /// Ends each poll once the [memory](Consumed::memory_bytes) of its records reaches `bytes`. Without this
@@ -255,6 +265,7 @@ impl<R: Runtime> Consumer<R> {
     /// Sends all requests that can be sent now.
     fn send_requests(&mut self) {
         let now = self.runtime.now();
+        self.processed_until = now;
         let unresponsive = self.core.unresponsive_brokers(now);
         if !unresponsive.is_empty() && self.last_suspected + self.core.config().patience <= now {
             self.last_suspected = now;
@@ -292,7 +303,7 @@ impl<R: Runtime> Consumer<R> {
 
     /// The time of the next timer.
     fn wake(&self) -> Instant {
-        let now = self.runtime.now();
+        let now = self.processed_until;
         let unresponsive = self.core.unresponsive_brokers(now);
         let recheck = (!unresponsive.is_empty()).then(|| self.last_suspected + self.core.config().patience);
         let nodes = self.cluster.metadata().nodes().keys();

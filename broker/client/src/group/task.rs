@@ -74,6 +74,9 @@ struct Task<R: Runtime> {
     poll: Option<Poll>,
     commit: Option<(Instant, oneshot::Sender<Result<(), CommitError>>)>,
     leave: Option<(Instant, oneshot::Sender<()>)>,
+    /// The time up to which the timers have been processed. A timer that expires after it must wake the
+    /// task, even if it has expired by the time that the wait begins.
+    processed_until: Instant,
 }
 
 pub(super) async fn run<R: Runtime>(
@@ -98,6 +101,7 @@ pub(super) async fn run<R: Runtime>(
         poll: None,
         commit: None,
         leave: None,
+        processed_until: Instant(0),
     };
     while !task.run_once() {
         match task.step(&mut commands).await {
@@ -124,6 +128,7 @@ impl<R: Runtime> Task<R> {
     /// Does all work that is possible now. Returns true once the member has finished leaving.
     fn run_once(&mut self) -> bool {
         let (now, random) = (self.runtime.now(), self.runtime.draw());
+        self.processed_until = now;
         if self.has_left(now) {
             return true;
         }
@@ -411,7 +416,7 @@ impl<R: Runtime> Task<R> {
 
     /// The time of the next timer.
     fn wake(&mut self) -> Instant {
-        let now = self.runtime.now();
+        let now = self.processed_until;
         let finding = self.core.coordinator().needs_lookup(now).then(|| self.cluster.retry_any_at());
         let deadlines = [
             self.poll.as_ref().map(|poll| poll.deadline),

@@ -59,6 +59,9 @@ pub(super) struct Task<R: Runtime> {
     producer_id_rotation: BrokerRotation,
     /// The time of the last metadata refresh caused by an unresponsive broker.
     last_suspected: Instant,
+    /// The time up to which the timers have been processed. A timer that expires after it must wake the
+    /// task, even if it has expired by the time that the wait begins.
+    processed_until: Instant,
     /// The failed login or certificate check that has ended the producer.
     rejection: Option<Cause>,
 }
@@ -105,6 +108,7 @@ impl<R: Runtime> Task<R> {
             next_ticket: 0,
             producer_id_rotation: BrokerRotation::default(),
             last_suspected: Instant(0),
+            processed_until: Instant(0),
             rejection: None,
         }
     }
@@ -131,6 +135,7 @@ impl<R: Runtime> Task<R> {
 
     /// Processes the core's timers, and refreshes the metadata if that is due.
     pub(super) fn tick(&mut self, moment: Moment) {
+        self.processed_until = moment.now;
         if let Some(cause) = &self.rejection {
             return self.core.abort(cause);
         }
@@ -176,7 +181,7 @@ impl<R: Runtime> Task<R> {
     }
 
     fn wake(&self) -> Option<Instant> {
-        let now = self.runtime.now();
+        let now = self.processed_until;
         let nodes = self.core.nodes(self.cluster.metadata(), Moment { now, random: 0 });
         let retries = nodes.into_iter().filter_map(|node| self.cluster.retry_at(node));
         let cluster = (self.next_ticket > 0).then(|| self.cluster.wake());

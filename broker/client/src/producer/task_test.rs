@@ -1,5 +1,6 @@
-//! Tests the producer when some brokers cannot serve InitProducerId.
+//! Tests the producer when some brokers cannot serve InitProducerId, and when its thread is delayed.
 
+use super::{Command, Core, Security, Task, oneshot};
 use crate::ClusterConfig;
 use crate::endpoint::Endpoint;
 use crate::mock_runtime::{self, MockHost};
@@ -87,4 +88,20 @@ fn init_producer_id_fails_over_to_another_broker() {
         let took = time_to_deliver(&[(1, failing), (3, good)]);
         assert!(took < Duration::from_millis(2_000), "{failing:?}: {took:?}");
     }
+}
+
+/// The kernel may suspend the thread after the task has processed its timers, and before it waits.
+#[test]
+fn timer_that_expires_before_the_wait_begins_still_wakes_the_task() {
+    mock_runtime::run(&[], Default::default(), async |runtime| {
+        let cluster = ClusterConfig::new(Endpoint::parse_list(&at(1)).unwrap(), "test");
+        let config = ProducerConfig::default();
+        let later = runtime.now() + config.delivery_timeout * 2;
+        let mut task = Task::new(runtime.clone(), cluster, Security::default(), Core::new(config));
+        let record = Record { topic: "t".into(), ..Record::default() };
+        task.command(Command::Send { record, outcome: oneshot::channel().0 });
+        task.tick(task.moment());
+        runtime.sleep_until(later).await;
+        assert!(task.wake().is_some_and(|wake| wake < later), "{:?}", task.wake());
+    });
 }
