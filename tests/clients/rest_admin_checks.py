@@ -152,7 +152,9 @@ def configs_of_many_topics_are_listed_and_changed(addresses: str) -> None:
     equal([one for one in listed if one["topic_name"] == first], node.get(f"{cluster}/topics/{first}/configs")["data"],
           "the configs of one topic")
     node.call("POST", f"{cluster}/topics", {"topic_name": "-"}).json(201)
-    equal(set(names(node, f"{cluster}/topics/%2D/configs", "topic_name")), {"-"}, "the topic with the name -")
+    node.call("POST", f"{cluster}/topics/-/configs:alter", {"data": [{"name": "retention.ms", "value": "7"}]}).json(204)
+    equal(set(names(node, f"{cluster}/topics/-/configs", "topic_name")), {"-"}, "the topic with the name -")
+    equal(node.get(f"{cluster}/topics/-/configs/retention.ms")["value"], "7", "its changed config")
 
 
 @check

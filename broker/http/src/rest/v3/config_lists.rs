@@ -1,6 +1,6 @@
 //! The v3 routes for the configs of all topics, and of all brokers.
 
-use super::configs::{ConfigEntry, Owner};
+use super::configs::{self, ConfigEntry, Owner};
 use super::list::{self, Page, Pages};
 use super::resource::{Cluster, Reply};
 use crate::body::RequestBody;
@@ -20,6 +20,9 @@ use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsReques
 use serde::Deserialize;
 use serde_json::json;
 use std::collections::BTreeSet;
+
+/// The name for all topics. It is also a valid topic name, and these routes keep serving such a topic.
+const WILDCARD: &str = "-";
 
 /// The number of topics whose configs one request describes.
 const TOPICS_PER_PAGE: usize = 50;
@@ -41,7 +44,10 @@ struct TopicChanges {
 pub(super) async fn of_topics(cluster: Cluster) -> Reply {
     let mut admin = cluster.admin().await?;
     let topics = admin.topics(false).await?.into_iter().filter(|topic| !topic.is_internal);
-    let names: Vec<String> = topics.filter_map(|topic| topic.name).collect();
+    let mut names: Vec<String> = topics.filter_map(|topic| topic.name).collect();
+    if names.iter().any(|name| name == WILDCARD) {
+        names = vec![WILDCARD.to_owned()];
+    }
     let url = cluster.url(&["topics", "-", "configs"]);
     list::paged(cluster, "KafkaTopicConfig", url, TopicPages { admin, remaining: names.into_iter() }).await
 }
@@ -55,7 +61,13 @@ pub(super) async fn of_brokers(cluster: Cluster) -> Reply {
 
 /// A missing topic or config fails the request before any change. Each topic then has its own result.
 pub(super) async fn alter_topics(cluster: Cluster, body: RequestBody) -> Reply {
-    let AlterRequest { data, validate_only } = json::body(&body)?;
+    let AlterRequest { data, validate_only } = match json::body(&body) {
+        Ok(request) => request,
+        Err(error) => {
+            let request = json::body(&body).map_err(|_| error)?;
+            return configs::apply(&cluster, &Owner::Topic(WILDCARD.to_owned()), request).await;
+        }
+    };
     let mut names = BTreeSet::new();
     for TopicChanges { topic_name, .. } in &data {
         admin::check_topic_name(topic_name)?;

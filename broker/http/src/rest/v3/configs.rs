@@ -49,7 +49,7 @@ enum Operation {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct AlterRequest {
+pub(super) struct AlterRequest {
     data: Vec<ConfigEntry>,
     validate_only: Option<Scalar<bool>>,
 }
@@ -103,7 +103,11 @@ pub(super) async fn reset(cluster: Cluster) -> Reply {
 pub(super) async fn alter(cluster: Cluster, body: RequestBody) -> Reply {
     let request: AlterRequest = json::body(&body)?;
     let owner = Owner::in_path(&cluster).await?;
-    change(&cluster, &owner, request.data, request.validate_only.is_some_and(|flag| flag.0)).await
+    apply(&cluster, &owner, request).await
+}
+
+pub(super) async fn apply(cluster: &Cluster, owner: &Owner, request: AlterRequest) -> Reply {
+    change(cluster, owner, request.data, request.validate_only.is_some_and(|flag| flag.0)).await
 }
 
 async fn find(cluster: &Cluster, owner: &Owner) -> Result<DescribeConfigsResourceResult, ApiError> {
