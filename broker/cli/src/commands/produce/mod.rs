@@ -249,7 +249,8 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
     let producer = producer.map_err(|error| Exit::Usage(error.to_string()))?;
     let (result_sender, results) = mpsc::channel(RESULTS_MAX);
     let (signals, report) = (Signals::listen(), Report::new(options));
-    let mut produce_loop = ProduceLoop { rt, producer, signals, results, group: Vec::new(), report };
+    let mut produce_loop =
+        ProduceLoop { rt, producer, signals, results, group: Vec::new(), report, is_signalled: false };
     let input_error = produce_loop.run(start_input(), &result_sender).await;
     produce_loop.await_group(None, result_sender);
     produce_loop.flush(input_error).await
@@ -288,6 +289,8 @@ struct ProduceLoop {
     /// The lines and deliveries of the sent records whose group is not complete yet.
     group: Vec<(u64, Delivery)>,
     report: Report,
+    /// The first signal has arrived.
+    is_signalled: bool,
 }
 
 impl ProduceLoop {
@@ -305,7 +308,10 @@ impl ProduceLoop {
                     continue;
                 }
                 item = input.next() => item?,
-                () = self.signals.next() => return input.unsent_message(false),
+                () = self.signals.next() => {
+                    self.is_signalled = true;
+                    return input.unsent_message(false);
+                }
             };
             match item {
                 Item::Record(record, reservation) => {
@@ -329,7 +335,10 @@ impl ProduceLoop {
             tokio::select! { biased;
                 Some(result) = self.results.recv() => self.report.on_result(result, self.rt.now()),
                 delivery = &mut sending => break delivery,
-                () = self.signals.next() => return false,
+                () = self.signals.next() => {
+                    self.is_signalled = true;
+                    return false;
+                }
             }
         };
         self.report.sent(self.rt.now());
@@ -350,8 +359,8 @@ impl ProduceLoop {
         });
     }
 
-    /// Waits for the delivery results of all sent records. A signal during this wait counts as the second one
-    /// and ends it.
+    /// Waits for the delivery results of all sent records. Only a second signal ends this wait. The first may
+    /// arrive after the end of the input, because Ctrl-C also stops the program before this one in a pipe.
     async fn flush(mut self, input_error: Option<String>) -> Result<(), Exit> {
         let mut flushing = std::pin::pin!(self.producer.flush());
         let mut flushed = false;
@@ -362,7 +371,10 @@ impl ProduceLoop {
                     None => return self.report.end(input_error),
                 },
                 () = &mut flushing, if !flushed => flushed = true,
-                () = self.signals.next() => return Err(Exit::ClientInterrupted(self.report.interrupted_message(input_error))),
+                () = self.signals.next() => match std::mem::replace(&mut self.is_signalled, true) {
+                    true => return Err(Exit::ClientInterrupted(self.report.interrupted_message(input_error))),
+                    false => eprintln_escaped!("waiting for the records in flight; a second signal ends the wait"),
+                },
             }
         }
     }
