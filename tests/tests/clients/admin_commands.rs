@@ -3,6 +3,7 @@
 mod groups;
 mod quotas;
 mod reassign;
+mod topics;
 mod transactions;
 
 use serde_json::{Value, json};

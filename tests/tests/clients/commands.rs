@@ -2,6 +2,7 @@
 
 mod formats;
 mod perf;
+mod profiles;
 mod records;
 mod schemas;
 mod setup;
@@ -393,6 +394,28 @@ fn serial_producer_with_full_buffer_stops_on_second_signal() {
     assert!(ended && output.status.code() == Some(6), "{stderr}");
     assert!(stderr.contains("records, 1 were delivered, 0 were not"), "{stderr}");
     assert!(stderr.contains("were read but not sent; interrupted by a second signal"), "{stderr}");
+}
+
+/// Ctrl-C on a pipe ends the input and sends the signal, in either order.
+#[test]
+fn first_signal_after_the_end_of_the_input_is_not_the_second() {
+    let Some(broker) = Broker::start_own(&[]) else { return };
+    let address = &broker.address();
+    run_ok(address, &["topics", "create", "tide", "--partitions", "1"], "");
+    let mut produce =
+        tidemark(address, &["produce", "tide"]).stdin(Stdio::piped()).spawn().expect("the binary");
+    let mut lines = produce.stdin.take().expect("piped above");
+    lines.write_all(b"first\n").expect("writing to the producer");
+    wait_until("the first record", || consume(address, "tide", &[]) == "first\n");
+    broker.pause();
+    lines.write_all(b"second\n").expect("writing to the producer");
+    drop(lines);
+    // This only makes it likely that the producer sees the end of the input first.
+    std::thread::sleep(Duration::from_millis(100));
+    run(Command::new("kill").args(["-INT", &produce.id().to_string()]), b"").expect("kill");
+    broker.resume();
+    let code = produce.wait().expect("waiting for the producer").code();
+    assert!(matches!(code, Some(0 | CLIENT_FAILED)), "{code:?}");
 }
 
 /// A command that waits silently would look hung.

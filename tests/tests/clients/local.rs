@@ -160,7 +160,7 @@ fn nodes_are_killed_stopped_and_started_again() {
     wait_until("the exit is reported", || local.output().contains("`tidemark local start 1").then_some(()));
     assert!(control("start 1").expect("starting").text().starts_with("node 1 is running with pid "));
     control("kill 2").expect("killing");
-    assert!(!is_running(pids[1]) && control("status").text().contains("2     stopped   -"));
+    assert!(!is_running(pids[1]) && control("status").text().contains("2     stopped  -"));
     control("start 2").expect("starting");
     control("restart 3").expect("restarting");
     assert!(local.nodes().len() == 3 && !pids.iter().any(|pid| is_running(*pid)));
@@ -175,6 +175,48 @@ fn nodes_are_killed_stopped_and_started_again() {
     local.signal("-TERM");
     assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.output());
     assert!(control("status").stderr.contains("no local cluster is ready"));
+}
+
+#[test]
+fn added_broker_keeps_its_replicas_when_the_cluster_is_restored_from_a_backup() {
+    if tidemark_tests::Broker::skips_own() {
+        return;
+    }
+    let start = |directory| LocalCluster::start(directory, &["--port", "0"]);
+    let stop = |mut local: LocalCluster| {
+        local.signal("-TERM");
+        assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.output());
+        std::mem::replace(&mut local.directory, directory())
+    };
+    let mut local = start(directory());
+    let (addresses, dir) = (local.ready(), local.directory.path().to_owned());
+    let tidemark = |typed: &str, input: &str| {
+        run(Command::new(binary()).args(typed.split(' ')).current_dir(&dir), input.as_bytes())
+    };
+    let added = tidemark("local add", "").expect("adding").text();
+    let address = added.strip_prefix("node 4 is running and listens on ").expect(&added).trim();
+    tidemark(&format!("topics create tide -p 1 -r 4 -b {address}"), "").expect("creating");
+    tidemark(&format!("produce tide -b {address}"), "kept\n").expect("producing");
+    let first = addresses.split(',').next().expect("an address");
+    assert!(local.output().contains(&format!("the console is at http://{first}")), "{}", local.output());
+
+    let directory = stop(local);
+    run(Command::new("cp").args(["-a", "tidemark-cluster", "backup"]).current_dir(&dir), b"").expect("cp");
+    let mut local = start(directory);
+    tidemark(&format!("produce tide -b {}", local.ready()), "lost\n").expect("producing");
+    let directory = stop(local);
+    std::fs::remove_dir_all(dir.join("tidemark-cluster")).expect("removing the data");
+    std::fs::rename(dir.join("backup"), dir.join("tidemark-cluster")).expect("restoring the backup");
+
+    let mut local = start(directory);
+    let addresses = local.ready();
+    assert_eq!(addresses.split(',').count(), 4);
+    let succeeds =
+        |typed: &str| Some(tidemark(&format!("{typed} -b {addresses}"), "")).filter(|it| it.success);
+    wait_until("all replicas are in sync", || succeeds("status"));
+    tidemark(&format!("produce tide -b {addresses}"), "new\n").expect("producing");
+    assert_eq!(succeeds("consume tide -o earliest -n 2").expect("consuming").text(), "kept\nnew\n");
+    stop(local);
 }
 
 #[test]

@@ -20,6 +20,7 @@ mod file_systems;
 mod format;
 mod full_disk;
 mod groups;
+mod guides;
 mod http;
 mod idempotence;
 mod kcat;

@@ -270,5 +270,10 @@ fn serial_new_user_secures_a_cluster_and_restarts_it() {
     wait_until("all replicas are in sync", || tidemark(&cluster.admin, "status", "").success);
     assert_eq!(succeeds(&cluster.admin, "users delete alice", ""), "deleted user alice\n");
     fails(&cluster.admin, "users delete alice", "does not exist");
+    run(Command::new(binary()).args(["local", "add"]).current_dir(dir.path()), b"").expect("adding a broker");
+    wait_until("the added broker is healthy", || {
+        let status = tidemark(&cluster.admin, "status", "");
+        status.success && status.text().contains("\n4  ")
+    });
     cluster.stop();
 }

@@ -12,11 +12,11 @@ fn directory_comes_from_the_first_variable_that_is_set() {
     let dir = |variables: &[(&str, &str)]| {
         ProfileStore::locate(&variables.iter().copied().collect()).map(|it| it.dir.display().to_string())
     };
-    let all = [(DIR_VARIABLE, "own"), ("XDG_CONFIG_HOME", "/xdg"), ("HOME", "/home")];
+    let all = [(DIR_VARIABLE, "own"), ("XDG_CONFIG_HOME", "/xdg"), ("HOME", "/user")];
     assert_eq!(dir(&all).unwrap(), "own");
     assert_eq!(dir(&all[1..]).unwrap(), "/xdg/tidemark");
-    let unusable = [(DIR_VARIABLE, ""), ("XDG_CONFIG_HOME", "relative"), ("HOME", "/home")];
-    assert_eq!(dir(&unusable).unwrap(), "/home/.config/tidemark");
+    let unusable = [(DIR_VARIABLE, ""), ("XDG_CONFIG_HOME", "relative"), ("HOME", "/user")];
+    assert_eq!(dir(&unusable).unwrap(), "/user/.config/tidemark");
     assert!(dir(&[]).unwrap_err().contains("set HOME"));
 }
 
