@@ -47,6 +47,11 @@ const COMPRESSED_LINE_BYTES_MIN: usize = 64 << 20;
 /// An upper bound on the bytes that a record takes in a batch besides its key and value.
 const RECORD_OVERHEAD: usize = 64;
 
+/// The default `batch.size`, which is Kafka's.
+const BATCH_BYTES: usize = 16_384;
+/// The default for a file. With smaller batches, the requests take more CPU time than the conversion.
+const FILE_BATCH_BYTES: usize = 256 << 10;
+
 /// Shown at the end of `--help`.
 const EXAMPLES: &str = "\
 Examples:
@@ -103,9 +108,10 @@ pub struct Produce {
     #[arg(long, value_name = "MS", default_value_t = 5)]
     pub linger_ms: u64,
 
-    /// Maximum size of a batch for one partition (batch.size).
-    #[arg(long, value_name = "BYTES", default_value_t = 16_384, value_parser = clap::value_parser!(u32).range(1..=1 << 20))]
-    pub batch_size: u32,
+    /// Maximum size of a batch for one partition (batch.size). The default is 16384, and with --format up to
+    /// 262144, as the topic's max.message.bytes allows.
+    #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u32).range(1..=1 << 20))]
+    pub batch_size: Option<u32>,
 
     /// Time limit for delivering a record, including retries (delivery.timeout.ms).
     #[arg(long, value_name = "MS", default_value_t = 120_000)]
@@ -237,7 +243,10 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
             options.topic
         );
     }
-    let config = options.config(format.bytes_max);
+    let mut config = options.config(format.bytes_max);
+    if let (None, Some(bytes_max)) = (options.batch_size, limits.message_bytes_max) {
+        config.batch_bytes = (bytes_max / 2).clamp(1, FILE_BATCH_BYTES);
+    }
     let start_input = || match file {
         Some(file) => Input::file(options, file),
         None => Input::lines(options, format, topic.partitions.len()),
@@ -392,7 +401,7 @@ impl Produce {
             acks,
             idempotent: acks == Acks::All && !self.no_idempotence,
             linger: Duration::from_millis(self.linger_ms),
-            batch_bytes: self.batch_size as usize,
+            batch_bytes: self.batch_size.map_or(BATCH_BYTES, |bytes| bytes as usize),
             compression,
             request_bytes_max: line_bytes_max + RECORD_OVERHEAD + self.record.bytes_max(),
             delivery_timeout: Duration::from_millis(self.delivery_timeout_ms),
