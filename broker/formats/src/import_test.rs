@@ -82,6 +82,7 @@ fn a_column_decides_its_own_separators() {
     }
     for (options, delimiter, cells) in [
         (&int, '\t', "1.000 | 25.000"),
+        (&int, '\t', "1.000 | 0"),
         (&int, ',', "1.234 | 5"),
         (&int, ';', "1.000 | 2500"),
         (&double, '\t', "1.000 | 750"),
@@ -98,6 +99,7 @@ fn a_column_decides_its_own_separators() {
         read(&plain(), "lat;price\n52.520;1,50\n9.75;2\n").unwrap()[0],
         r#"{"lat":52.520,"price":1.50}"#
     );
+    assert_eq!(read(&plain(), "n;price\n1.200;2,50\n750;3\n").unwrap()[0], r#"{"n":1200,"price":2.50}"#);
     assert_eq!(read(&plain(), "n,price\n\"1,234\",1.50\n").unwrap(), [r#"{"n":1234,"price":1.50}"#]);
 }
 
@@ -119,6 +121,10 @@ fn dates_and_times_with_one_meaning_are_read() {
             "2024-01-31T13:45:00.000Z",
         ),
         (TIMESTAMP, "1706708700000 | 20240131T134500Z | 1/31/2024 2:45 PM GMT+1", "2024-01-31T13:45:00.000Z"),
+        (TIMESTAMP, "0", "1970-01-01T00:00:00.000Z"),
+        (TIMESTAMP, "157766400000", "1975-01-01T00:00:00.000Z"),
+        (TIMESTAMP, "-315619200000", "1960-01-01T00:00:00.000Z"),
+        (TIMESTAMP, "253402214400000", "9999-12-31T00:00:00.000Z"),
         (LOCAL, "20240131134500 | 31.01.2024 13:45", "2024-01-31T13:45:00.000"),
     ] {
         for cell in cells.split(" | ") {
@@ -149,7 +155,10 @@ fn dates_with_two_meanings_need_an_option() {
         (DATE, "31.02.2024", "2024-02-31"),
         (TIME, "1345", "--numeric-dates"),
         (TIMESTAMP, "1706708700", "--numeric-dates"),
+        (TIMESTAMP, "1706708700000000", "--numeric-dates"),
         (TIMESTAMP, "20240131134500", "--time-zone"),
+        (TIMESTAMP, "202401311345", "(use --"),
+        (TIMESTAMP, "310120241345", "(use --"),
         (TIMESTAMP, "2024-01-31 13:45 CET", "is not a timestamp"),
         (LOCAL, "2024-01-31T13:45Z", "is not a local timestamp"),
     ] {
@@ -192,7 +201,7 @@ fn the_words_of_databases_are_read() {
     assert_message(column(&typed("\"int\""), ',', "NULL"), "\"NULL\" is not an integer");
     let text = typed(r#"["null","string"]"#);
     let expected = [r#"{"a":null}"#, r#"{"a":null}"#, r#"{"a":"NULL"}"#, r#"{"a":"NA"}"#];
-    assert_eq!(read(&text, "a\n\\N\nNULL\n\"NULL\"\nNA\n").unwrap(), expected);
+    assert_eq!(read(&text, "a\n\\N\nnull\nNULL\nNA\n").unwrap(), expected);
     let options = ImportOptions { null_marker: Some("NA".to_owned()), ..text };
     assert_eq!(read(&options, "a\nNA\n\"NA\"\n").unwrap(), [expected[0], expected[3]]);
 }
@@ -243,6 +252,41 @@ fn a_title_above_the_header_is_skipped() {
         registered(schema::Format::Json, r#"{"type":"object","properties":{"id":{"type":"integer"}}}"#);
     let options = stored(ReadOptions { value_schema: Some(open), ..ReadOptions::default() });
     assert_message(read(&options, "Ada,London\nBob,Paris\n"), "(use --header-line N or --columns A,B)");
+}
+
+#[test]
+fn records_with_an_unquoted_delimiter_are_not_taken_for_a_header() {
+    for file in [
+        "name,address\nAnn,Main St,Oslo\nBob,5 High St,Lima\n",
+        "name,address\nAnn,Main St,Oslo\nBob,5,Lima\n",
+        "tags\nred|green\nblue|red\ncyan|pink\n",
+        "text\nhello\na;b\nc;d\n",
+        "\"name\",\"price\"\n\"tea\",2,50\n\"rice\",3,75\n",
+    ] {
+        assert_message(read(&plain(), file), "line ");
+    }
+    for file in ["People,\nname,city\nAnn,Oslo\n", "People\nname,city,land\nAnn,Oslo,Norway\n"] {
+        assert!(read(&plain(), file).unwrap()[0].starts_with(r#"{"name":"Ann","city":"Oslo""#), "{file}");
+    }
+}
+
+#[test]
+fn a_word_for_a_missing_value_does_not_replace_text_or_become_zero() {
+    let expected = [r#"{"id":1,"cc":"NA"}"#, r#"{"id":2,"cc":"DE"}"#, r#"{"id":3,"cc":"NULL"}"#];
+    assert_eq!(read(&plain(), "\"id\",\"cc\"\n1,NA\n2,DE\n3,NULL\n").unwrap(), expected);
+    let with = |field: &str| {
+        let text = format!("syntax = \"proto3\"; message M {{ {field} a = 1; }}");
+        let value_schema = Some(registered(schema::Format::Protobuf, &text));
+        stored(ReadOptions { value_schema, ..ReadOptions::default() })
+    };
+    assert_message(column(&with("int32"), ',', "NA"), "\"NA\" is not an integer");
+    assert_eq!(column(&with("optional int32"), ',', "NA | 0").unwrap(), "null 0");
+}
+
+#[test]
+fn an_exponent_in_an_export_is_a_number() {
+    let file = "kafka.key,a,b\nk,1E5,+49\nk,x,+48\n";
+    assert_eq!(read(&plain(), file).unwrap(), [r#"{"a":1E5,"b":"+49"}"#, r#"{"a":"x","b":"+48"}"#]);
 }
 
 #[test]

@@ -42,11 +42,19 @@ pub enum Temporal {
 }
 
 impl Temporal {
-    /// Whether `number` is a timestamp between 1980 and 2200 in this field's unit. No number in another unit
-    /// is in that range, and no date without separators.
+    /// Whether `number` can only be a timestamp in this field's unit. It is then neither a date without
+    /// separators, nor a timestamp between 1980 and 2200 in another unit.
     pub fn is_usual_timestamp(self, number: i64) -> bool {
         let Temporal::Timestamp { digits, .. } = self else { return false };
-        (315_532_800..7_258_118_400).contains(&(number / 10i64.pow(digits)))
+        let seconds = number / 10i64.pow(digits);
+        let may_be_date = || {
+            let text = number.to_string();
+            let has_year = |at: usize| matches!(&text[at..at + 2], "19" | "20");
+            matches!(text.len(), 12 | 14 | 17) && (has_year(0) || has_year(4))
+        };
+        number == 0
+            || (315_532_800..7_258_118_400).contains(&seconds)
+            || ((10_000_000..253_402_300_800).contains(&seconds.abs()) && !may_be_date())
     }
 }
 

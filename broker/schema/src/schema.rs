@@ -124,6 +124,15 @@ impl Schema {
         }
     }
 
+    /// The indexes of the [fields](Schema::fields) in which a missing value reads as zero, in order.
+    #[doc(hidden)]
+    pub fn fields_without_presence(&self) -> Vec<usize> {
+        match &*self.0 {
+            Parsed::Protobuf(schema) => schema.fields_without_presence(),
+            Parsed::Avro(_) | Parsed::Json(_) => Vec::new(),
+        }
+    }
+
     /// Appends one of the [fields](Schema::fields) of an Avro record to a payload. If this returns false,
     /// `out` is invalid, and [`Schema::encode`] either encodes the record or has the error.
     #[doc(hidden)]

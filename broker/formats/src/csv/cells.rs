@@ -72,7 +72,7 @@ impl CellReader<'_> {
 
     #[inline]
     fn text<'a>(&self, cell: &Cell, text: &'a str) -> Result<FieldValue<'a>, Problem> {
-        let is_missing = matches!(text, "NULL" | "\\N") || (self.quotes_text && text == "NA");
+        let is_missing = text == "\\N" || (self.quotes_text && text == "NA");
         match is_missing && !cell.is_quoted && self.column.may_be_missing {
             true => self.empty(),
             false => Ok(FieldValue::Text(unmark(text).unwrap_or(text))),

@@ -53,6 +53,11 @@ impl Class {
     pub(super) const NOT_FROM_0: Class = Class(1 << 18);
     pub(super) const NOT_FROM_1: Class = Class(1 << 19);
 
+    /// An integer other than 0 without a separator.
+    pub(super) const WHOLE: Class = Class(1 << 20);
+    /// A [`Class::NUMBER_OR_CODE`] that is not in JSON's notation, as `1E5` is.
+    pub(super) const SPELLED: Class = Class(1 << 21);
+
     pub(super) const NUMERIC: Class = Class(Class::NUMBER.0 | Class::NUMBER_OR_CODE.0 | Class::CODE.0);
     pub(super) const AMBIGUOUS: Class = Class(Class::AMBIGUOUS_POINT.0 | Class::AMBIGUOUS_COMMA.0);
 
@@ -105,7 +110,10 @@ pub(super) fn of_plain_number(bytes: &[u8]) -> Option<Class> {
     let (integer, rest) = unsigned.split_at(unsigned.iter().take_while(|byte| byte.is_ascii_digit()).count());
     let format = match (integer, rest) {
         ([] | [b'0', _, ..], _) => return None,
-        (_, []) => Class::NO_FIXED_PLACES | Class::UNGROUPED.when(integer.len() > 3),
+        (_, []) => {
+            (Class::NO_FIXED_PLACES | Class::WHOLE).when(integer != b"0")
+                | Class::UNGROUPED.when(integer.len() > 3)
+        }
         (_, [b'.', fraction @ ..]) if !fraction.is_empty() && fraction.iter().all(u8::is_ascii_digit) => {
             match fraction.len() == 3 && integer.len() <= 3 && integer != b"0" {
                 true => Class::AMBIGUOUS_POINT | Class::NO_FIXED_PLACES.when(fraction != b"000"),
@@ -136,7 +144,8 @@ fn of_number(text: &str, declared: Option<Decimal>) -> Option<Class> {
     let number = point.or(comma)?;
     let format = match (point, comma) {
         _ if !text.contains(['.', ',']) => {
-            Class::NO_FIXED_PLACES | Class::UNGROUPED.when(!number.is_grouped && number.integer.len() > 3)
+            (Class::NO_FIXED_PLACES | Class::WHOLE).when(number.integer != "0")
+                | Class::UNGROUPED.when(!number.is_grouped && number.integer.len() > 3)
         }
         (Some(_), Some(_)) => {
             let separator = if text.contains('.') { Class::AMBIGUOUS_POINT } else { Class::AMBIGUOUS_COMMA };
@@ -153,7 +162,7 @@ fn of_number(text: &str, declared: Option<Decimal>) -> Option<Class> {
             || (number.is_grouped && (text.contains(' ') || text.matches('.').count() == 3)));
     let kind = match (number.has_leading_zeros() || is_phone, may_be_code) {
         (true, _) => Class::CODE,
-        (false, true) => Class::NUMBER_OR_CODE,
+        (false, true) => Class::NUMBER_OR_CODE | Class::SPELLED.when(number.has_plus || number.is_grouped),
         (false, false) => Class::NUMBER,
     };
     Some(kind | format)

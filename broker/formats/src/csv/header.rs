@@ -101,6 +101,7 @@ impl Header {
         let is_closed = fields.is_some() && format != Some(Format::Json);
         let fields = fields.unwrap_or_default();
         let temporals = schema.map(|schema| schema.temporal_fields()).unwrap_or_default();
+        let defaulted = schema.map(|schema| schema.fields_without_presence()).unwrap_or_default();
         let names: Vec<Option<&str>> = layout.names.iter().map(name).collect();
         let matcher = Matcher::new(&fields, &names);
         let has_match = names.iter().flatten().any(|name| matcher.find(name).is_some());
@@ -143,7 +144,8 @@ impl Header {
                 role,
                 cell_type,
                 temporal: field.and_then(|field| *temporals.get(field)?),
-                may_be_missing: cell_type.nullable || is_optional,
+                may_be_missing: (cell_type.nullable || is_optional)
+                    && field.is_none_or(|field| defaulted.binary_search(&field).is_err()),
                 field,
             });
         }

@@ -18,6 +18,8 @@ const TITLE_ROWS_MAX: usize = 20;
 const SAMPLE_ROWS: usize = 4;
 /// The search does not continue with a row that starts after this many bytes.
 const SEARCH_BYTES_MAX: usize = 256 << 10;
+/// The words that R writes without quotes.
+const R_WORDS: [&str; 5] = ["NA", "NaN", "Inf", "TRUE", "FALSE"];
 
 /// A cell of the header.
 pub(super) struct Name {
@@ -33,6 +35,8 @@ pub(super) struct Layout {
     pub(super) delimiter: Option<u8>,
     /// The line of a skipped title.
     pub(super) title_line: Option<u64>,
+    /// Whether the file quotes all text, as R does, so that `NA` without quotes is not text.
+    pub(super) quotes_text: bool,
     /// The place before the first record.
     pub(super) body: Splitter,
 }
@@ -44,10 +48,11 @@ struct Sample {
     /// Whether more input cannot add rows.
     is_complete: bool,
     has_misfit: bool,
-    /// Whether a cell of the first row starts with a digit, as no name of the header does.
+    /// Whether a cell of the first row is a number or a date, and no name of the header starts with a digit.
     has_digits: bool,
-    /// Whether each row starts with a quoted cell that the header has no name for.
+    /// Whether each row starts with a quoted number that the header has no name for.
     has_row_names: bool,
+    has_unquoted_text: bool,
 }
 
 /// The search for the header, which continues when more text has arrived.
@@ -71,6 +76,13 @@ impl Search {
         text: &mut Text,
         options: &ImportOptions,
     ) -> Result<Option<Layout>, ReadError> {
+        Ok(self.find_header(text, options)?.map(|layout| {
+            let quotes_text = layout.quotes_all_names() && !layout.sample(text).has_unquoted_text;
+            Layout { quotes_text, ..layout }
+        }))
+    }
+
+    fn find_header(&mut self, text: &mut Text, options: &ImportOptions) -> Result<Option<Layout>, ReadError> {
         let Some((mut first, before)) = self.first_row(text, options)? else { return Ok(None) };
         let needs_rows = |sample: &Sample| !sample.is_complete && (options.can_restart || sample.rows == 0);
         if let Some(names) = &options.column_names {
@@ -203,10 +215,15 @@ impl Search {
                 if needs_rows(&below) {
                     return None;
                 }
-                // In a list of one column, `Smith, John` is not a header.
+                // Records with an unquoted delimiter are also wider than the row above them.
                 let line = before.rest(text).split(['\n', '\r']).next().unwrap_or_default();
-                let is_plain = widest.0 == 1 && rows_above <= 2 && !line.contains(", ");
-                below.rows > 0 && !below.has_misfit && (is_after_gap || below.has_digits || is_plain)
+                let is_much_wider = filled > widest.0 + 1;
+                let is_title = widest.0 == 1 || is_much_wider || title.names[0].text.starts_with('#');
+                let is_table = title.names.len() >= filled || (is_much_wider && next.delimiter != Some(b'|'));
+                let is_plain = widest.0 == 1 && rows_above <= 2 && is_table && !line.contains(", ");
+                below.rows > 0
+                    && !below.has_misfit
+                    && (is_after_gap || (below.has_digits && is_title) || is_plain)
             } else {
                 false
             };
@@ -231,7 +248,7 @@ fn row(text: &Text, mut place: Splitter, declared: Option<u8>) -> Result<Option<
             .all
             .iter()
             .map(|cell| Name { text: cells.text(cell, text.rest()).to_owned(), is_quoted: cell.is_quoted });
-        Layout { names: names.collect(), line, delimiter, title_line: None, body: place }
+        Layout { names: names.collect(), line, delimiter, title_line: None, quotes_text: false, body: place }
     }))
 }
 
@@ -253,7 +270,7 @@ fn starts_like_json(text: &str) -> bool {
 
 impl Layout {
     /// Whether all names have quotes that they do not need. R writes all text like that.
-    pub(super) fn quotes_all_names(&self) -> bool {
+    fn quotes_all_names(&self) -> bool {
         let needs_quotes = |c: char| c == '"' || c.is_control() || c == ' ' || DELIMITERS.contains(&c);
         self.names.iter().all(|name| name.is_quoted)
             && self.names.iter().any(|name| !name.text.contains(needs_quotes))
@@ -319,10 +336,14 @@ impl Layout {
             sample.has_misfit |=
                 last >= width || cells.all.len() < width || (self.delimiter.is_none() && has_delimiter);
             sample.has_digits |= sample.rows == 0
-                && texts.any(starts_with_digit)
+                && texts.any(|text| starts_with_digit(text) && !text.contains(char::is_alphabetic))
                 && !self.names.iter().any(|name| starts_with_digit(&name.text));
-            named_rows +=
-                usize::from(first.is_quoted && last == width && width == self.names.len() && width > 1);
+            sample.has_unquoted_text |= cells.all.iter().any(|cell| {
+                let text = cells.text(cell, text.rest());
+                !cell.is_quoted && text.starts_with(char::is_alphabetic) && !R_WORDS.contains(&text)
+            });
+            let is_row_name = first.is_quoted && cells.text(&first, text.rest()).parse::<u64>().is_ok();
+            named_rows += usize::from(is_row_name && last == width && width == self.names.len() && width > 1);
             sample.rows += 1;
         }
         Sample { has_row_names: sample.rows > 0 && named_rows == sample.rows, ..sample }

@@ -1,7 +1,7 @@
 //! Decides the type, the number format and the date format of each column, from its cells and its field.
 //!
 //! A decision depends only on the set of [classes](Class) of the cells, and so not on their order. Other
-//! columns can confirm or question the separator in `1.234`, but cannot make it a thousands separator.
+//! columns can confirm or question the separator in `1.234`, but cannot alone make it a thousands separator.
 
 use super::class::{self, Class};
 use super::date;
@@ -183,6 +183,8 @@ impl Readings {
         match fraction {
             _ if others == Some(fraction) => others,
             Decimal::Point if expects_point => Some(Decimal::Point),
+            // `750` beside `1.200` confirms what the other columns show.
+            _ if seen.has(Class::WHOLE) && !seen.has(Class::UNGROUPED) => others,
             _ => others.filter(|_| expects_point),
         }
     }
@@ -201,7 +203,8 @@ fn kind(column: &Column, seen: Class, is_export: bool) -> Kind {
         return Kind::RowNumbers;
     }
     // An export marks the text that looks like another type, so it has no codes.
-    if (is_export || column.field.is_some()) && !seen.has(Class::CODE | Class::NUMBER_OR_CODE) {
+    let codes = Class::CODE | if is_export { Class::SPELLED } else { Class::NUMBER_OR_CODE };
+    if (is_export || column.field.is_some()) && !seen.has(codes) {
         return Kind::Mixed;
     }
     let numbers = Class::NUMBER | Class::NUMBER_OR_CODE;

@@ -49,7 +49,6 @@ pub(super) struct Table {
     pub(super) layout: Layout,
     pub(super) header: Header,
     pub(super) readings: Readings,
-    quotes_text: bool,
     /// The columns that are fields in the schema's order, each with the start of its member: `,"name":`.
     members: Vec<(usize, String)>,
     unnamed: Vec<usize>,
@@ -92,8 +91,7 @@ impl Table {
             (with_role(Role::Field).map(member).collect(), with_role(Role::Unnamed).collect());
         let key_column = with_role(Role::Field).find(is_key);
         let readings = Readings::new(&header, layout.body.delimiter, options, evidence);
-        let quotes_text = layout.quotes_all_names();
-        Ok(Table { layout, header, readings, quotes_text, members, unnamed, key_column, avro })
+        Ok(Table { layout, header, readings, members, unnamed, key_column, avro })
     }
 
     /// Adds the name of the column to an error.
@@ -139,7 +137,7 @@ impl Table {
         scratch: &'a mut String,
     ) -> Result<FieldValue<'a>, ImportError> {
         let (column, readings) = (&self.header.columns[index], &self.readings);
-        let reader = CellReader { index, column, readings, options, quotes_text: self.quotes_text };
+        let reader = CellReader { index, column, readings, options, quotes_text: self.layout.quotes_text };
         reader.value(&row.cells[index], row.text(index), scratch).map_err(|why| why.at(row.position(index)))
     }
 

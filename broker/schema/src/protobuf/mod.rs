@@ -144,6 +144,12 @@ impl ProtobufSchema {
         Some(fields.collect())
     }
 
+    pub(crate) fn fields_without_presence(&self) -> Vec<usize> {
+        let Ok(message) = self.first_message() else { return Vec::new() };
+        let fields = message.fields().enumerate();
+        fields.filter(|(_, field)| !field.supports_presence()).map(|(index, _)| index).collect()
+    }
+
     pub(crate) fn temporal_fields(&self) -> Vec<Option<Temporal>> {
         let Ok(message) = self.first_message() else { return Vec::new() };
         let timestamp = well_known::Form::Text(well_known::Text::Timestamp);

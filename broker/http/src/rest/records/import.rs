@@ -56,10 +56,10 @@ pub(super) async fn import(
     let partition = parameters.parsed::<i32>("partition", "a number")?;
     let mut options = import_options(format, parameters)?;
     options.read.delimiter = options.read.delimiter.or(is_tsv.then_some(b'\t'));
-    if options.encoding.is_none() {
-        options.encoding = charset(&headers)?;
-    }
     let (text, _lease) = decompressed(&headers, &body, limits.bytes_max, &memory)?;
+    if options.encoding.is_none() {
+        options.encoding = charset(&headers, &text)?;
+    }
     options.read.value_schema = latest_schema(&session, &topic, Side::Value).await?;
     if options.may_have_keys(format) {
         options.read.key_schema = latest_schema(&session, &topic, Side::Key).await?;
@@ -126,9 +126,13 @@ fn import_options(format: Format, mut parameters: Parameters) -> Result<ImportOp
     parameters.finish().map(|()| options)
 }
 
-/// The encoding that `Content-Type` declares. Some clients declare ASCII for any text.
-fn charset(headers: &HeaderMap) -> Result<Option<Encoding>, ApiError> {
-    let label = media::charset(headers).filter(|label| !label.eq_ignore_ascii_case("us-ascii"));
+/// The encoding that `Content-Type` declares. Some clients declare ASCII or ISO-8859-1 for any text. Text in
+/// another encoding is almost never valid UTF-8, unless it is ASCII.
+fn charset(headers: &HeaderMap, text: &[u8]) -> Result<Option<Encoding>, ApiError> {
+    let is_vague =
+        |label: &str| ["us-ascii", "binary", "unknown-8bit"].iter().any(|it| label.eq_ignore_ascii_case(it));
+    let is_utf8 = || !text.is_ascii() && str::from_utf8(text).is_ok();
+    let label = media::charset(headers).filter(|label| !is_vague(label) && !is_utf8());
     let unknown = |label, why| ApiError::coded(415, format!("charset={}: {why}", error::excerpt(label)));
     label.map(|label| label.parse::<Encoding>().map_err(|why| unknown(label, why))).transpose()
 }

@@ -38,6 +38,17 @@ async fn unknown_charset_or_compression_is_rejected() {
 }
 
 #[test]
+fn charset_does_not_apply_to_valid_utf_8() {
+    let declared = |label: &str, text: &[u8]| {
+        let media = format!("text/csv; charset={label}").parse().unwrap();
+        charset(&HeaderMap::from_iter([(axum::http::header::CONTENT_TYPE, media)]), text).unwrap().is_some()
+    };
+    assert!(declared("ISO-8859-1", b"M\xfcller"));
+    assert!(!declared("ISO-8859-1", "Müller".as_bytes()));
+    assert!(!declared("binary", b"Miller"));
+}
+
+#[test]
 fn partly_written_file_is_an_error_that_lists_the_failed_records() {
     let written = |offset| Ok(Delivered { partition: 1, offset: Some(offset) });
     let unknown = || Err(Undelivered { cause: Cause::Overdue { last: None }, definite: false });
