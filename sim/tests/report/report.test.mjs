@@ -61,7 +61,17 @@ async function withReport(name, source, use) {
       tab.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
     const page = {
       tab,
-      drawn,
+      // Clicks the first visible row. Scrolling to a hidden one would replace all rows before the click.
+      async clickRow() {
+        await drawn();
+        const { x, y } = await tab.$eval("#list", (list) => {
+          const top = list.getBoundingClientRect().top;
+          const boxes = [...list.querySelectorAll(".row")].map((row) => row.getBoundingClientRect());
+          const box = boxes.find((each) => each.top >= top);
+          return { x: box.left + box.width / 2, y: box.top + box.height / 2 };
+        });
+        await tab.mouse.click(x, y);
+      },
       text: (selector) => tab.$eval(selector, (node) => node.textContent),
       rows: () => tab.$$eval(".row", (rows) => rows.map((row) => row.textContent)),
       shown: async () => Number((await page.text("#count")).split(" ")[0].replaceAll(",", "")),
@@ -152,7 +162,7 @@ test("text from the run stays text", async () => {
     assert((await page.text("#what")).endsWith(MARKUP));
     await page.tab.click('[data-scope="all"]');
     await page.tab.type("#search", "<img");
-    await page.tab.click(".row");
+    await page.clickRow();
     assert((await page.rows())[0].endsWith(`${MARKUP}#0 ${MARKUP}`));
     await page.tab.click("#show-scenario");
     assert.equal(await page.tab.evaluate(() => document.images.length + (window.injected ?? 0)), 0);
@@ -167,8 +177,7 @@ test("a run without a violation has a report with its faults and messages", asyn
     assert.match((await page.rows()).join("\n"), /fault f: Kill.* of b2\n.*fault f healed/);
     await page.tab.click("#search", { count: 3 });
     await page.tab.keyboard.sendCharacter("vote response vote_granted=true");
-    await page.drawn();
-    await page.tab.click(".row");
+    await page.clickRow();
     assert.match(await page.text("#details"), /It was received after/);
     await page.tab.click("#details button");
     assert.match(await page.text('.row[aria-selected="true"]'), /Vote request/);
