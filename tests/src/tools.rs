@@ -178,6 +178,10 @@ pub fn fetch_jars(project: &Path, cache_dir: &Path) -> bool {
         if !runs_successfully("mvn", &["--version"]) {
             return false;
         }
+        // Maven only adds files, and the class path has all of them.
+        if cache_dir.join("libs").exists() {
+            std::fs::remove_dir_all(cache_dir.join("libs")).expect("removing the jars of other versions");
+        }
         let mut maven = Command::new("mvn");
         maven.args(["-q", "-B", "dependency:copy-dependencies", "-DincludeScope=runtime"]);
         maven.arg(format!("-DoutputDirectory={}", cache_dir.join("libs").display())).current_dir(project);

@@ -1,6 +1,6 @@
 //! The table of all configs that the broker knows, and the code that parses and resolves them.
 //!
-//! Names, defaults and error messages follow Kafka 4.3, so that existing files and tools work. Each row gives
+//! Names, defaults and error messages follow Kafka 4.4, so that existing files and tools work. Each row gives
 //! a config's name, its type and validation, whether it can change at run time, and whether it has any
 //! [`Effect`]. Configs without effect are reported to the operator instead of being silently ignored.
 //!

@@ -69,6 +69,7 @@ impl Pair {
         }
         catalog.topic_configs = configs(&mut kafka, 2, &format!("{RESERVED}marker"))?;
         catalog.broker_configs = configs(&mut kafka, 4, "1")?;
+        catalog.group_configs = configs(&mut kafka, 32, &format!("{RESERVED}marker"))?;
         Ok(Pair { kafka, tidemark, catalog, runs: 0 })
     }
 

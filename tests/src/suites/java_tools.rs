@@ -9,7 +9,7 @@ use std::time::Duration;
 use tidemark_tests::kafka_tools;
 
 pub(crate) const SUITE: Suite =
-    Suite { name: "kafka-tools", version: "Apache Kafka's kafka-tools 4.3.0", prepare };
+    Suite { name: "kafka-tools", version: "Apache Kafka's kafka-tools 4.4.0", prepare };
 
 /// Timeout per tool.
 const LIMIT: Duration = Duration::from_secs(120);

@@ -59,6 +59,7 @@ const TOPIC: &[(&str, &str)] = &[
     ("confluent.value.schema.validation", "Whether the leader rejects a record whose value lacks the id of a schema in the value's subject."),
     ("confluent.value.subject.name.strategy", "How schema validation derives the subject of a value."),
     ("delete.retention.ms", "How long a tombstone stays in a compacted topic, in milliseconds."),
+    ("errors.deadletterqueue.group.enable", "Whether share groups may use the topic as their dead-letter topic."),
     ("file.delete.delay.ms", "The delay before an unused file is deleted from disk, in milliseconds."),
     ("flush.messages", "With 1, a record is acknowledged after it is fsynced. With a larger value, it is acknowledged \
      once it is in the replicas' page caches, and each replica fsyncs after this many records."),
@@ -71,6 +72,8 @@ const TOPIC: &[(&str, &str)] = &[
     ("local.retention.ms", "How long records are kept on local disk when tiered storage is enabled, in milliseconds; -2 uses \
      retention.ms."),
     ("max.compaction.lag.ms", "The maximum time that a record stays uncompacted, in milliseconds."),
+    ("max.decompressed.message.bytes", "The maximum size of one record in a compressed batch that a producer sends, in bytes \
+     after decompression."),
     ("max.message.bytes", "The maximum size of a record batch as the producer sent it, in bytes."),
     ("message.timestamp.after.max.ms", "How far a record's timestamp may be ahead of the broker's clock, in milliseconds."),
     ("message.timestamp.before.max.ms", "How far a record's timestamp may be behind the broker's clock, in milliseconds."),
@@ -80,6 +83,8 @@ const TOPIC: &[(&str, &str)] = &[
     ("min.compaction.lag.ms", "The minimum time that a record stays uncompacted, in milliseconds."),
     ("min.insync.replicas", "The minimum ISR size for a write with acks=all to be accepted."),
     ("preallocate", "Whether a new segment file is preallocated to its full size."),
+    ("remote.copy.lag.bytes", "How many newer bytes a log has before tiered storage copies a segment."),
+    ("remote.copy.lag.ms", "The age at which tiered storage copies a segment, in milliseconds."),
     ("remote.log.copy.disable", "Whether copying segments to tiered storage is disabled."),
     ("remote.log.delete.on.disable", "Whether remote data is deleted when tiered storage is disabled."),
     ("remote.storage.enable", "Whether older segments move to tiered storage. Tidemark has no tiered storage and rejects true."),
@@ -100,9 +105,15 @@ const TOPIC: &[(&str, &str)] = &[
 #[rustfmt::skip]
 const GROUP: &[(&str, &str)] = &[
     ("consumer.assignment.interval.ms", "The minimum interval between two assignments of a consumer group, in milliseconds."),
+    ("consumer.assignor.offload.enable", "Whether Kafka computes the assignment of a consumer group on a background thread."),
     ("consumer.heartbeat.interval.ms", "The heartbeat interval of consumer group members, in milliseconds."),
     ("consumer.session.timeout.ms", "The time without a heartbeat after which a consumer is removed from its group, in milliseconds."),
+    ("errors.deadletterqueue.copy.record.enable", "Whether a dead letter has the record's key and value in addition to the \
+     headers that identify it."),
+    ("errors.deadletterqueue.topic.name", "The topic for a share group's records that are rejected or reach the delivery limit; \
+     empty for none."),
     ("share.assignment.interval.ms", "The minimum interval between two assignments of a share group, in milliseconds."),
+    ("share.assignor.offload.enable", "Whether Kafka computes the assignment of a share group on a background thread."),
     ("share.auto.offset.reset", "Where a share group starts in a partition that it has not read before."),
     ("share.delivery.count.limit", "The maximum number of times that a record is delivered to a share group."),
     ("share.heartbeat.interval.ms", "The heartbeat interval of share group members, in milliseconds."),
@@ -111,12 +122,19 @@ const GROUP: &[(&str, &str)] = &[
     ("share.record.lock.duration.ms", "How long a share group member holds the lock on a record, in milliseconds."),
     ("share.renew.acknowledge.enable", "Whether a share group member may renew the lock on a record."),
     ("share.session.timeout.ms", "The time without a heartbeat after which a member is removed from its share group, in milliseconds."),
+    ("streams.acceptable.recovery.lag", "The changelog lag, in records, at which a warm-up task can become active."),
     ("streams.assignment.interval.ms", "The minimum interval between two assignments of a streams group, in milliseconds."),
+    ("streams.assignor.name", "The task assignor of a streams group."),
+    ("streams.assignor.offload.enable", "Whether Kafka computes the assignment of a streams group on a background thread."),
     ("streams.heartbeat.interval.ms", "The heartbeat interval of streams group members, in milliseconds."),
     ("streams.initial.rebalance.delay.ms", "How long a new streams group waits for further members, in milliseconds."),
     ("streams.num.standby.replicas", "The number of standby replicas for each task of a streams group."),
+    ("streams.num.warmup.replicas", "How many warm-up tasks a streams group may have at a time."),
+    ("streams.rack.aware.assignment.tags", "The client tags in which a task's standbys should differ from the active task and \
+     from each other."),
     ("streams.session.timeout.ms", "The time without a heartbeat after which a member is removed from its streams group, in \
      milliseconds."),
+    ("streams.task.offset.interval.ms", "How often the members of a streams group report their task offsets, in milliseconds."),
 ];
 
 #[rustfmt::skip]
@@ -149,6 +167,7 @@ const BROKER: &[(&str, &str)] = &[
     ("controlled.shutdown.enable", "Whether a broker hands over its leaderships before it shuts down."),
     ("controller.listener.names", "The names of the listeners that controllers use, separated by commas."),
     ("controller.quorum.append.linger.ms", "How long the metadata quorum leader accumulates records before it appends them, in milliseconds."),
+    ("controller.quorum.auto.join.enable", "Whether a controller that is not a voter adds itself to a dynamic quorum."),
     ("controller.quorum.bootstrap.servers", "The addresses used to discover the metadata quorum: host:port, separated by commas."),
     ("controller.quorum.election.backoff.max.ms", "The maximum backoff after a lost election, in milliseconds."),
     ("controller.quorum.election.timeout.ms", "The time without a leader after which a metadata quorum voter starts an election, in milliseconds."),
@@ -170,9 +189,14 @@ const BROKER: &[(&str, &str)] = &[
     ("delete.topic.enable", "Whether topics can be deleted."),
     ("early.start.listeners", "The listeners that serve requests before the node has loaded the ACLs. Defaults to \
      controller.listener.names."),
+    ("errors.deadletterqueue.auto.create.topics.enable", "Whether the broker creates a share group's dead-letter topic if it does \
+     not exist."),
+    ("errors.deadletterqueue.topic.name.prefix", "The prefix that the name of a dead-letter topic must have; empty for any \
+     name."),
     ("fetch.max.bytes", "The maximum size of a Fetch response, in bytes. The first batch may exceed it."),
     ("follower.replication.throttled.rate", "The maximum rate at which throttled followers fetch, in bytes per second."),
     ("group.consumer.assignment.interval.ms", "The default of the group config consumer.assignment.interval.ms."),
+    ("group.consumer.assignor.offload.enable", "The default of the group config consumer.assignor.offload.enable."),
     ("group.consumer.assignors", "The assignors that consumer groups may use, of uniform and range. The first is the default."),
     ("group.consumer.heartbeat.interval.ms", "The default of the group config consumer.heartbeat.interval.ms."),
     ("group.consumer.max.assignment.interval.ms", "The highest value of the group config consumer.assignment.interval.ms."),
@@ -188,6 +212,7 @@ const BROKER: &[(&str, &str)] = &[
     ("group.max.session.timeout.ms", "The maximum session timeout that a member may request, in milliseconds."),
     ("group.max.size", "How many members a group may have."),
     ("group.min.session.timeout.ms", "The minimum session timeout that a member may request, in milliseconds."),
+    ("group.share.assignor.offload.enable", "The default of the group config share.assignor.offload.enable."),
     ("group.share.delivery.count.limit", "The default of the group config share.delivery.count.limit."),
     ("group.share.heartbeat.interval.ms", "The default of the group config share.heartbeat.interval.ms."),
     ("group.share.max.delivery.count.limit", "The highest value of the group config share.delivery.count.limit."),
@@ -205,7 +230,10 @@ const BROKER: &[(&str, &str)] = &[
     ("group.share.partition.max.record.locks", "The default of the group config share.partition.max.record.locks."),
     ("group.share.record.lock.duration.ms", "The default of the group config share.record.lock.duration.ms."),
     ("group.share.session.timeout.ms", "The default of the group config share.session.timeout.ms."),
+    ("group.streams.acceptable.recovery.lag", "The default of the group config streams.acceptable.recovery.lag."),
     ("group.streams.assignment.interval.ms", "The default of the group config streams.assignment.interval.ms."),
+    ("group.streams.assignor.offload.enable", "The default of the group config streams.assignor.offload.enable."),
+    ("group.streams.assignors", "The assignors that streams groups may use. Tidemark has only sticky."),
     ("group.streams.heartbeat.interval.ms", "The default of the group config streams.heartbeat.interval.ms."),
     ("group.streams.initial.rebalance.delay.ms", "The default of the group config streams.initial.rebalance.delay.ms."),
     ("group.streams.max.assignment.interval.ms", "The highest value of the group config streams.assignment.interval.ms."),
@@ -213,11 +241,16 @@ const BROKER: &[(&str, &str)] = &[
     ("group.streams.max.session.timeout.ms", "The highest value of the group config streams.session.timeout.ms."),
     ("group.streams.max.size", "How many members a streams group may have."),
     ("group.streams.max.standby.replicas", "The highest value of the group config streams.num.standby.replicas."),
+    ("group.streams.max.warmup.replicas", "The highest value of the group config streams.num.warmup.replicas."),
     ("group.streams.min.assignment.interval.ms", "The lowest value of the group config streams.assignment.interval.ms."),
     ("group.streams.min.heartbeat.interval.ms", "The lowest value of the group config streams.heartbeat.interval.ms."),
     ("group.streams.min.session.timeout.ms", "The lowest value of the group config streams.session.timeout.ms."),
+    ("group.streams.min.task.offset.interval.ms", "The lowest value of the group config streams.task.offset.interval.ms."),
     ("group.streams.num.standby.replicas", "The default of the group config streams.num.standby.replicas."),
+    ("group.streams.num.warmup.replicas", "The default of the group config streams.num.warmup.replicas."),
+    ("group.streams.rack.aware.assignment.tags", "The default of the group config streams.rack.aware.assignment.tags."),
     ("group.streams.session.timeout.ms", "The default of the group config streams.session.timeout.ms."),
+    ("group.streams.task.offset.interval.ms", "The default of the group config streams.task.offset.interval.ms."),
     ("inter.broker.listener.name", "The listener for traffic between brokers. Defaults to the listener for \
      security.inter.broker.protocol, or else the first listener."),
     ("leader.imbalance.check.interval.seconds", "How often the controller checks for partitions that are not led by their preferred replica, in \

@@ -95,10 +95,6 @@ fn group_and_client_metrics_configs_are_validated() {
         scope_error(Scope::Group, &[("retention.ms", "5")]),
         "Unknown group config name: retention.ms"
     );
-    assert_eq!(
-        scope_error(Scope::Group, &[("errors.deadletterqueue.topic.name", "dlq")]),
-        "Cannot set errors.deadletterqueue.topic.name: dead-letter topics are not supported."
-    );
     let pairs =
         [("match", "client_id=b.*,client_software_name=Java"), ("metrics", "*"), ("interval.ms", "100")];
     assert_eq!(scope_error(Scope::ClientMetrics, &pairs), "");

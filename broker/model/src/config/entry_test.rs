@@ -1,8 +1,8 @@
-//! Compares the table with the scope, name, type and default in Apache Kafka 4.3.0's `ConfigDef`s.
+//! Compares the table with the scope, name, type and default in Apache Kafka 4.4.0's `ConfigDef`s.
 
 use super::*;
 
-const KAFKA: &str = include_str!("../../testdata/kafka-4.3.0-configs.tsv");
+const KAFKA: &str = include_str!("../../testdata/kafka-4.4.0-configs.tsv");
 
 /// Configs whose default deliberately differs from Kafka's, or that Kafka requires and has no default for.
 const OWN_DEFAULTS: &[&str] = &[
@@ -13,6 +13,7 @@ const OWN_DEFAULTS: &[&str] = &[
     "log.flush.interval.messages",
     "node.id",
     "process.roles",
+    "streams.assignor.name",
     "flush.messages",
 ];
 

@@ -111,7 +111,7 @@ fn settings_that_cannot_work_are_rejected_by_name() {
 
 #[test]
 fn every_security_default_of_kafka_is_accepted() {
-    let rows = include_str!("../../testdata/kafka-4.3.0-configs.tsv").lines();
+    let rows = include_str!("../../testdata/kafka-4.4.0-configs.tsv").lines();
     let rows = rows.map(|line| line.split('\t').collect::<Vec<_>>());
     let defaults: Vec<(&str, &str)> = rows
         .filter(|row| row[0] == "broker" && is_security_setting(row[1]) && row[3] != "null")

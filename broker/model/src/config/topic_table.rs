@@ -1,4 +1,4 @@
-//! The table of Kafka 4.3's topic configs (KIP-226), sorted by name. Names, types, defaults and validation
+//! The table of Kafka 4.4's topic configs (KIP-226), sorted by name. Names, types, defaults and validation
 //! follow Kafka's `LogConfig`. The configs of schema validation are not Kafka's, and are listed only if set.
 
 use super::entry::{Check, Entry, Kind, Synonym, Unit};
@@ -39,6 +39,7 @@ pub(super) static TOPIC: &[Entry] = &[
     Entry::topic("confluent.value.schema.validation", Kind::Bool, "false").obeyed().internal(),
     Entry::topic("confluent.value.subject.name.strategy", Kind::Text, STRATEGIES[0]).check(Check::OneOf(STRATEGIES)).obeyed().internal(),
     Entry::topic("delete.retention.ms", Kind::Long, "86400000").check(Check::AtLeast(0)).obeyed().from(&[same("log.cleaner.delete.retention.ms")]),
+    Entry::topic("errors.deadletterqueue.group.enable", Kind::Bool, "false").obeyed(),
     Entry::topic("file.delete.delay.ms", Kind::Long, "60000").check(Check::AtLeast(0)).obeyed().from(&[same("log.segment.delete.delay.ms")]),
     Entry::topic("flush.messages", Kind::Long, "1").check(Check::AtLeast(1)).obeyed().from(&[same("log.flush.interval.messages")]),
     Entry::topic("flush.ms", Kind::Long, MAX).check(Check::AtLeast(0)).obeyed()
@@ -50,6 +51,8 @@ pub(super) static TOPIC: &[Entry] = &[
     Entry::topic("local.retention.bytes", Kind::Long, "-2").check(Check::AtLeast(-2)).from(&[same("log.local.retention.bytes")]),
     Entry::topic("local.retention.ms", Kind::Long, "-2").check(Check::AtLeast(-2)).from(&[same("log.local.retention.ms")]),
     Entry::topic("max.compaction.lag.ms", Kind::Long, MAX).check(Check::AtLeast(1)).obeyed().from(&[same("log.cleaner.max.compaction.lag.ms")]),
+    Entry::topic("max.decompressed.message.bytes", Kind::Int, "2147483639").check(Check::Between(1, 2_147_483_639)).obeyed()
+        .from(&[same("max.decompressed.message.bytes")]),
     Entry::topic("max.message.bytes", Kind::Int, "1048588").check(Check::AtLeast(0)).obeyed().from(&[same("message.max.bytes")]),
     Entry::topic("message.timestamp.after.max.ms", Kind::Long, "3600000").check(Check::AtLeast(0)).obeyed()
         .from(&[same("log.message.timestamp.after.max.ms")]),
@@ -62,6 +65,10 @@ pub(super) static TOPIC: &[Entry] = &[
     Entry::topic("min.compaction.lag.ms", Kind::Long, "0").check(Check::AtLeast(0)).obeyed().from(&[same("log.cleaner.min.compaction.lag.ms")]),
     Entry::topic("min.insync.replicas", Kind::Int, "1").check(Check::AtLeast(1)).obeyed().from(&[same("min.insync.replicas")]),
     Entry::topic("preallocate", Kind::Bool, "false").from(&[same("log.preallocate")]),
+    Entry::topic("remote.copy.lag.bytes", Kind::Long, "-1").check(Check::AtLeast(-1))
+        .from(&[same("log.remote.copy.lag.bytes")]),
+    Entry::topic("remote.copy.lag.ms", Kind::Long, "0").check(Check::AtLeast(-1))
+        .from(&[same("log.remote.copy.lag.ms")]),
     Entry::topic("remote.log.copy.disable", Kind::Bool, "false"),
     Entry::topic("remote.log.delete.on.disable", Kind::Bool, "false"),
     // Implemented as in a Kafka broker without tiered storage: `true` is rejected.

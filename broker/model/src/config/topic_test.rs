@@ -127,10 +127,10 @@ fn valid_broker_default_is_a_valid_topic_value() {
 }
 
 #[test]
-fn listing_has_kafka_4_3_configs_and_hides_unset_internal_ones() {
+fn listing_has_kafka_4_4_configs_and_hides_unset_internal_ones() {
     let none = Overrides::new();
     let entries = Layers::fixed(&none, &none).entries();
-    assert_eq!(entries.len(), 33);
+    assert_eq!(entries.len(), 37);
     assert!(entries.iter().all(|entry| entry.name != "internal.segment.bytes"));
     let with = overrides(&[("internal.segment.bytes", "4096")]);
     let layers = Layers { own: &with, ..Layers::fixed(&none, &none) };

@@ -3,7 +3,10 @@
 use super::*;
 use crate::config::{BrokerSettings, Lookup, Scope, lookup};
 
-const KAFKA: &str = include_str!("../../testdata/kafka-4.4.0-broker-configs.txt");
+fn kafka_names() -> impl Iterator<Item = &'static str> {
+    let rows = include_str!("../../testdata/kafka-4.4.0-configs.tsv").lines();
+    rows.filter_map(|row| row.strip_prefix("broker\t")?.split('\t').next())
+}
 
 const TLS: (&str, &str) = ("listeners", "SSL://:9093");
 
@@ -13,7 +16,7 @@ fn error(pairs: &[(&str, &str)]) -> String {
 
 #[test]
 fn every_config_of_kafka_is_implemented_or_classified() {
-    for name in KAFKA.lines() {
+    for name in kafka_names() {
         assert!(!matches!(lookup(Scope::Broker, name), Lookup::Unknown), "{name}");
     }
 }
@@ -30,7 +33,7 @@ fn each_name_has_one_row() {
 
 #[test]
 fn custom_class_is_refused_unless_its_feature_cannot_be_used() {
-    let classes = KAFKA.lines().filter(|name| name.ends_with(".class") || name.ends_with(".class.name"));
+    let classes = kafka_names().filter(|name| name.ends_with(".class") || name.ends_with(".class.name"));
     let ignored: Vec<&str> =
         classes.filter(|name| !error(&[(name, "com.example.Own")]).contains(name)).collect();
     let expected = [

@@ -56,11 +56,6 @@ pub enum ConfigError {
 impl ConfigError {
     /// The error for a name that is not in the table of `scope`.
     pub(super) fn unknown(scope: Scope, name: &str) -> ConfigError {
-        if scope == Scope::Group && name.starts_with("errors.deadletterqueue.") {
-            return ConfigError::Conflict(format!(
-                "Cannot set {name}: dead-letter topics are not supported."
-            ));
-        }
         ConfigError::Unknown { scope, name: name.to_owned() }
     }
 

@@ -43,6 +43,8 @@ pub struct Scanner<'a> {
     /// Index of the next record to report.
     index: u32,
     partial: Option<Partial>,
+    /// The highest length field of the records that the scan has started.
+    pub(super) longest_record: usize,
 }
 
 /// A record that is being read field by field.
@@ -68,6 +70,7 @@ enum Field {
 
 /// The fields of a record before its key.
 pub(super) struct Prefix {
+    length: usize,
     pub(super) attributes: u8,
     pub(super) timestamp_delta: i64,
     pub(super) offset_delta: i32,
@@ -87,7 +90,7 @@ impl<'a> Scanner<'a> {
         // Kafka's cleaner may leave a header without a payload, and with the codec of the removed records.
         let codec = if payload.is_empty() { super::Compression::None } else { header.compression() };
         let decoder = Decoder::new(codec, payload, limits).map_err(BatchError::Compression)?;
-        Ok(Scanner { header, decoder, index: 0, partial: None })
+        Ok(Scanner { header, decoder, index: 0, partial: None, longest_record: 0 })
     }
 
     /// Decompressed bytes scanned so far.
@@ -139,6 +142,7 @@ impl<'a> Scanner<'a> {
         let (mut flow, mut crosses) = (ControlFlow::Continue(()), false);
         while index < header.record_count as u32 && chunk.len() - rest.len() < bytes && flow.is_continue() {
             let mut after = rest;
+            let length = varint::read_i32(&mut { rest }).unwrap_or(0);
             match summarize(&header, &mut after, index) {
                 Ok(summary) => flow = visit(summary),
                 Err(RecordProblem::Truncated) => {
@@ -147,6 +151,7 @@ impl<'a> Scanner<'a> {
                 }
                 Err(problem) => return Err(BatchError::Record { index, problem }),
             }
+            self.longest_record = self.longest_record.max(length as usize);
             (rest, index) = (after, index + 1);
         }
         let read = chunk.len() - rest.len();
@@ -161,6 +166,7 @@ impl<'a> Scanner<'a> {
     fn begin(&mut self) -> Result<Partial, BatchError> {
         let index = self.index;
         let prefix = Prefix::read(&mut self.decoder, index)?;
+        self.longest_record = self.longest_record.max(prefix.length);
         let timestamp = RawRecord::timestamp_at(prefix.timestamp_delta, &self.header)
             .map_err(|problem| BatchError::Record { index, problem })?;
         let summary = RecordSummary { index, offset_delta: prefix.offset_delta, timestamp, has_key: false };
@@ -233,7 +239,7 @@ impl Prefix {
         let timestamp_delta = read_varint(decoder, index, VARLONG_BYTES_MAX, varint::read_i64)?;
         let offset_delta = read_varint(decoder, index, VARINT_BYTES_MAX, varint::read_i32)?;
         let rest_len = end.checked_sub(decoder.consumed()).ok_or(wrong_length)?;
-        Ok(Prefix { attributes, timestamp_delta, offset_delta, rest_len })
+        Ok(Prefix { length, attributes, timestamp_delta, offset_delta, rest_len })
     }
 }
 

@@ -104,6 +104,12 @@ impl<'a> Validation<'a> {
         self.scanner.read_bytes()
     }
 
+    /// The decompressed size of the largest record so far, without its length field.
+    #[doc(hidden)]
+    pub fn longest_record(&self) -> usize {
+        self.scanner.longest_record
+    }
+
     /// Validates about `bytes` more decompressed bytes. Returns `None` until the batch is finished.
     pub fn step(&mut self, bytes: usize) -> Result<Option<Validated>, Rejection> {
         let findings = &mut self.findings;

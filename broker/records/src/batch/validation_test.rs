@@ -335,3 +335,18 @@ fn record_is_accepted_only_with_as_many_headers_as_the_cleaner_can_read() {
         assert_eq!((check_produced(&sent, &RULES).is_ok(), is_readable), (count == 65_536, count == 65_536));
     }
 }
+
+#[test]
+fn longest_record_is_measured_within_and_across_chunks() {
+    for (codec, len) in ALL.into_iter().flat_map(|codec| [(codec, 20), (codec, 900_000)]) {
+        let long = record(1, 0, None, &vec![b'x'; len]);
+        let mut builder = BatchBuilder::produced().compression(codec);
+        for len in [1, len, 2] {
+            builder.push(Timestamp(NOW), None, Some(&vec![b'x'; len]));
+        }
+        let produced = check_envelope(&builder.build(), &RULES).unwrap();
+        let mut validation = Validation::new(&produced, &RULES, DecodeLimits::up_to(64 << 20), 0).unwrap();
+        validation.step(usize::MAX).unwrap();
+        assert_eq!(Ok(validation.longest_record() as i32), varint::read_i32(&mut &long[..]), "{codec:?}");
+    }
+}

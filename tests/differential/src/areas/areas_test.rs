@@ -11,6 +11,7 @@ fn catalog() -> Catalog {
         secured: false,
         versions: APIS.iter().map(|(api, _)| (*api, versions(api))).collect(),
         topic_configs: config("retention.ms"),
+        group_configs: config("share.session.timeout.ms"),
         broker_configs: config("log.retention.ms"),
     }
 }

@@ -1,4 +1,4 @@
-//! Every topic and broker config that Kafka describes, with values as people type them.
+//! Every topic, group and broker config that Kafka describes, with values as people type them.
 
 use super::values::*;
 use super::{Catalog, Config};
@@ -6,6 +6,15 @@ use serde_json::json;
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
+const GROUP: i8 = 32;
+
+/// The group configs that Kafka describes only when they are set, with their `ConfigType`.
+const INTERNAL_GROUP_CONFIGS: &[(&str, i64)] = &[
+    ("consumer.assignor.offload.enable", 1),
+    ("streams.acceptable.recovery.lag", 5),
+    ("streams.num.warmup.replicas", 3),
+    ("streams.task.offset.interval.ms", 3),
+];
 
 /// Values for a config: mostly of its type, with the usual typing mistakes.
 fn value(config: &Config) -> Json {
@@ -65,6 +74,11 @@ fn value(config: &Config) -> Json {
                 "*", "0:1", "0:1,1:1", "0:1, 1:2", " * ", "0", "0:1,*", "a:b", "0:1,", "0:1,0:1", "-1:1", ":"
             ]
         }
+        _ if name.ends_with("assignor.name") => pick!["sticky", " sticky", "Sticky", "uniform"],
+        _ if name.ends_with("assignment.tags") => pick!["zone", "zone, rack", "zone,zone", "zone,"],
+        _ if name.ends_with("topic.name") => pick!["dlq.jobs", " dlq.jobs ", "jobs", "__jobs", "a b"],
+        _ if name.ends_with("offset.reset") => pick!["earliest", "Latest", "by_duration:PT1H", "none"],
+        _ if name.ends_with("isolation.level") => pick!["read_committed", "READ_COMMITTED"],
         1 => pick!["true", "false", "TRUE", "False", " true ", "yes", "1", "0", "on"],
         3..=5 => integer,
         6 => pick![
@@ -148,6 +162,23 @@ pub fn topic_case(catalog: &Catalog) -> Steps {
         (6, catalog.request("CreateTopics", create)),
     ]);
     sequence(vec![fixed("CreateTopics", json!({"Topics": [{"Name": "~a"}]})), repeated(step, 10..20)])
+}
+
+/// The configs of a group, which need not exist.
+pub fn group_case(catalog: &Catalog) -> Steps {
+    let internal = INTERNAL_GROUP_CONFIGS.iter().map(|&(name, config_type)| Config {
+        name: name.to_owned(),
+        config_type,
+        read_only: false,
+    });
+    let configs: Vec<Config> = internal.chain(catalog.group_configs.iter().cloned()).collect();
+    let (entry, target) = (mostly(entry(configs.iter()), 4, unknown_entry()), resource(GROUP, pick!["~g"]));
+    let applied = alter(catalog, target.clone(), entry.clone(), flag(1));
+    let step = weighted(vec![
+        (1, sequence(vec![applied, describe(catalog, target.clone())])),
+        (2, alter(catalog, target, entry, pick![true])),
+    ]);
+    repeated(step, 10..20)
 }
 
 /// Whether the test may apply any value of a broker config: it is a default for topics, so it cannot

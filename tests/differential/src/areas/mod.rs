@@ -38,6 +38,7 @@ const AREAS: &[Area] = &[
     ("consumer-groups", consumer_groups::case),
     ("share-groups", share_groups::case),
     ("streams-groups", streams_groups::case),
+    ("group-configs", configs::group_case),
 ];
 
 /// The area that only secured brokers have. For the others, `cluster` includes its requests.
@@ -54,6 +55,8 @@ pub struct Catalog {
     pub topic_configs: Vec<Config>,
     /// Kafka's broker configs.
     pub broker_configs: Vec<Config>,
+    /// Kafka's group configs.
+    pub group_configs: Vec<Config>,
 }
 
 /// A config as Kafka describes it.

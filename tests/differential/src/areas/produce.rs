@@ -207,6 +207,7 @@ pub fn batches(catalog: &Catalog) -> Steps {
         config("message.timestamp.type", pick!["LogAppendTime", "CreateTime"]),
         config("message.timestamp.before.max.ms", pick![HOUR.to_string(), (100 * HOUR).to_string()]),
         config("message.timestamp.after.max.ms", pick![(24 * HOUR).to_string(), i64::MAX.to_string()]),
+        config("max.decompressed.message.bytes", pick!["110", "1010", "100000"]),
         config("max.message.bytes", pick!["50000", "2000000"]),
     ]);
     let to = |topic: &str, index: i32, batch: Json| object! {Name: pick![topic], PartitionData: one(object! {Index: pick![index], Records: batch})};

@@ -3,7 +3,6 @@
 use super::{Known, SERVER_ERROR, has_repeats, response, state};
 use crate::case::elements;
 use crate::compare::Difference;
-use protocol::ApiKey;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -12,11 +11,6 @@ pub const KNOWN: &[Known] = &[
         let key = d.key_in("ApiKeys").and_then(|key| key.parse::<i16>().ok());
         let offered = |key| protocol::supported().iter().any(|api| api.key as i16 == key);
         d.tidemark.is_null() && key.is_some_and(|key| !offered(key))
-    }),
-    response("api-versions-5", |d| {
-        d.key_in("ApiKeys") == Some(&(ApiKey::ApiVersions as i16).to_string())
-            && *d.kafka == 4
-            && *d.tidemark == 5
     }),
     response("one-metadata-version", |d| {
         d.key_in("SupportedFeatures") == Some("metadata.version")

@@ -48,10 +48,6 @@ pub const KNOWN: &[Known] = &[
         };
         d.field() == "Configs" && d.kafka.is_null() && d.config().is_some_and(is_own)
     }),
-    response("oauth-opt-outs", |d| {
-        let is_opt_out = |name: &str| name.starts_with("sasl.oauthbearer.allow.unverified.");
-        d.field() == "Configs" && d.kafka.is_null() && d.config().is_some_and(is_opt_out)
-    }),
     response("missing-broker-configs", |d| {
         let is_broker = d.key_in("Results").is_some_and(|key| key.starts_with("4 "));
         d.field() == "Configs" && d.tidemark.is_null() && is_broker && d.config().is_some_and(is_missing)

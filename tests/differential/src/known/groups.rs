@@ -67,9 +67,6 @@ pub const KNOWN: &[Known] = &[
             |step: &Step| step.body["ShutdownApplication"] == true && step.body["Topology"].is_object();
         d.kafka.is_null() && d.tidemark["StatusCode"] == 4 && d.steps.iter().any(requests_it)
     }),
-    response("streams-version-1", |d| {
-        matches!(d.key_in("ApiKeys"), Some("88" | "89")) && d.field() == "MaxVersion" && *d.tidemark == 1
-    }),
     state("leader-choice", |d| {
         let (kafka, tidemark) =
             (find_all(&d.exchange.kafka, "Leader"), find_all(&d.exchange.tidemark, "Leader"));

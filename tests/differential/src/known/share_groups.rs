@@ -28,11 +28,6 @@ pub const KNOWN: &[Known] = &[
     response("initializing-heartbeat", |d| {
         d.api("ShareGroupHeartbeat") && d.field() == "HeartbeatIntervalMs" && *d.tidemark == 500
     }),
-    response("share-version-2", |d| {
-        d.key_in("SupportedFeatures") == Some("share.version")
-            && d.field() == "MaxVersion"
-            && *d.tidemark == 2
-    }),
     response("share-group-epoch", |d| {
         (d.api("ShareGroupHeartbeat") || d.api("ShareGroupDescribe"))
             && ["GroupEpoch", "AssignmentEpoch", "MemberEpoch"].iter().any(|field| d.field() == *field)

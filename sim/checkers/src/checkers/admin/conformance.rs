@@ -56,8 +56,9 @@ pub const MUTATION_QUOTA: Rule = Rule::new(
 );
 pub const TOPIC_LIMITS: Rule = Rule::new(
     "topic_limits",
-    "A leader rejects exactly the batches above `max.message.bytes`, and names each record with a \
-     timestamp out of range or without a required key.",
+    "A leader rejects exactly the batches above `max.message.bytes` or with a compressed record above \
+     `max.decompressed.message.bytes`, and names each record with a timestamp out of range or without a \
+     required key.",
 );
 pub const ENTRIES: Rule = Rule::new(
     "entries",

@@ -14,7 +14,7 @@ use crate::support::decompression::SizeClass;
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
 use controller::{ClusterImage, Topic};
-use model::config::{BrokerSettings, CompressionType, SchemaValidation};
+use model::config::{BrokerSettings, CompressionType, SchemaValidation, TopicConfig};
 use model::{Offset, Timestamp, TopicId};
 use protocol::ErrorCode;
 use records::batch::{
@@ -46,7 +46,34 @@ const CACHED_TOPICS_MAX: usize = 64;
 pub(super) struct RulesCache {
     /// The end offset of the image that they come from.
     image: Offset,
-    rules: BTreeMap<TopicId, ProduceRules>,
+    rules: BTreeMap<TopicId, TopicRules>,
+}
+
+#[derive(Clone, Copy)]
+struct TopicRules {
+    batch: ProduceRules,
+    /// `max.decompressed.message.bytes`. As in Kafka, it applies only to compressed batches.
+    record_bytes_max: usize,
+}
+
+/// Why a scan of a batch's records failed.
+enum ScanError {
+    Invalid(Rejection),
+    RecordTooLarge,
+}
+
+impl From<ScanError> for AppendRejection {
+    fn from(error: ScanError) -> AppendRejection {
+        match error {
+            ScanError::Invalid(rejection) => error_codes::rejected(rejection),
+            ScanError::RecordTooLarge => AppendRejection {
+                message: Some(
+                    "a record exceeds the configured maximum record size (max.decompressed.message.bytes)",
+                ),
+                ..ErrorCode::InvalidRecord.into()
+            },
+        }
+    }
 }
 
 /// Validates the batches of one request.
@@ -101,7 +128,8 @@ impl<'a> Validator<'a> {
             return None;
         }
         let level = settings.compression_level(overrides, requested);
-        let rules = ProduceRules { now: self.context.wall(), zstd: part.zstd, ..self.rules(topic) };
+        let mut rules = self.rules(topic);
+        (rules.batch.now, rules.batch.zstd) = (self.context.wall(), part.zstd);
         // Boxed, to keep the future of an uncompressed request small.
         let checked = Box::pin(self.check(part, &rules, to, level, schemas)).await;
         let (header, slot) = match checked {
@@ -121,7 +149,7 @@ impl<'a> Validator<'a> {
         zstd: bool,
     ) -> Option<AppendRejection> {
         use ProduceValidationError::{Corrupt, Magic, MoreThanOneBatch, NoBatch, ZstdTooEarly};
-        let why = check_envelope(batch, &ProduceRules { zstd, ..self.rules(topic) }).err()?;
+        let why = check_envelope(batch, &ProduceRules { zstd, ..self.rules(topic).batch }).err()?;
         matches!(
             why,
             NoBatch
@@ -133,21 +161,25 @@ impl<'a> Validator<'a> {
         .then(|| error_codes::produce(why))
     }
 
-    fn rules(&mut self, topic: &Topic) -> ProduceRules {
+    fn rules(&mut self, topic: &Topic) -> TopicRules {
         let cache = &mut *self.cache;
         if cache.image != self.image.end() || cache.rules.len() > CACHED_TOPICS_MAX {
             *cache = RulesCache { image: self.image.end(), rules: BTreeMap::new() };
         }
         *cache.rules.entry(topic.id).or_insert_with(|| {
             let BrokerSettings { node_id, given, .. } = &self.context.settings;
-            produce_rules(&self.image.topic_config(&topic.name, *node_id, given), true, Timestamp::NONE)
+            let layers = self.image.layers(&topic.name, *node_id, given);
+            TopicRules {
+                batch: produce_rules(&TopicConfig::in_force(&layers), true, Timestamp::NONE),
+                record_bytes_max: layers.decompressed_record_bytes_max(),
+            }
         })
     }
 
     async fn check(
         &mut self,
         part: &mut ProducePart,
-        rules: &ProduceRules,
+        rules: &TopicRules,
         to: Compression,
         level: Option<i32>,
         schemas: Option<(&str, SchemaValidation)>,
@@ -165,7 +197,7 @@ impl<'a> Validator<'a> {
         }
         // A payload takes time even if it decompresses to nothing.
         self.processed += part.batch.len();
-        let produced = check_envelope(&part.batch, rules).map_err(error_codes::produce)?;
+        let produced = check_envelope(&part.batch, &rules.batch).map_err(error_codes::produce)?;
         let (validated, class) = self.scan(&produced, rules, part.faults_max).await?;
         if let Some((topic, validation)) = schemas {
             let scan = SchemaScan { batch: produced.batch.clone(), cap_bytes: class.bytes_max(), validation };
@@ -181,7 +213,7 @@ impl<'a> Validator<'a> {
         self.move_to_slow();
         let slot = self.context.decompression.slot(class).await;
         let source = Produced { header: validated.header, batch: produced.batch };
-        let rewritten = recompress(&source, rewrite, class, rules.batch_bytes_max).await;
+        let rewritten = recompress(&source, rewrite, class, rules.batch.batch_bytes_max).await;
         let Produced { header, batch } = rewritten.map_err(error_codes::rejected)?;
         let allowance = self.allowance.checked_sub(batch.len());
         self.allowance = allowance.unwrap_or(self.allowance);
@@ -197,7 +229,7 @@ impl<'a> Validator<'a> {
     async fn scan(
         &mut self,
         produced: &Produced,
-        rules: &ProduceRules,
+        rules: &TopicRules,
         faults_max: usize,
     ) -> Result<(Validated, SizeClass), AppendRejection> {
         for class in SizeClass::ALL {
@@ -205,8 +237,9 @@ impl<'a> Validator<'a> {
                 return Err(ErrorCode::RequestTimedOut.into());
             }
             match self.scan_in(class, produced, rules, faults_max).await {
-                Err(rejection) if class != SizeClass::Large && is_too_large(&rejection) => {}
-                result => return result.map(|validated| (validated, class)).map_err(error_codes::rejected),
+                Err(ScanError::Invalid(rejection))
+                    if class != SizeClass::Large && is_too_large(&rejection) => {}
+                result => return Ok((result?, class)),
             }
         }
         unreachable!("the largest class gives a result")
@@ -216,17 +249,22 @@ impl<'a> Validator<'a> {
         &mut self,
         class: SizeClass,
         produced: &Produced,
-        rules: &ProduceRules,
+        rules: &TopicRules,
         faults_max: usize,
-    ) -> Result<Validated, Rejection> {
+    ) -> Result<Validated, ScanError> {
         let (_slot, step_bytes) = match class {
             SizeClass::Small => (None, usize::MAX),
             _ => (Some(self.context.decompression.slot(class).await), YIELD_BYTES),
         };
-        let mut validation = Validation::new(produced, rules, class.limits(), faults_max)?;
+        let mut validation = Validation::new(produced, &rules.batch, class.limits(), faults_max)
+            .map_err(ScanError::Invalid)?;
+        let is_compressed = produced.header.compression() != Compression::None;
         let result = loop {
             match validation.step(step_bytes).transpose() {
-                Some(result) => break result,
+                _ if is_compressed && validation.longest_record() > rules.record_bytes_max => {
+                    break Err(ScanError::RecordTooLarge);
+                }
+                Some(result) => break result.map_err(ScanError::Invalid),
                 None => yield_now().await,
             }
         };

@@ -14,6 +14,8 @@ use sim_checkers::checkers::admin::conformance::TOPIC_LIMITS;
 const UNIT_MS: i64 = 50 * 86_400_000;
 /// The value size with which an uncompressed batch has exactly `max.message.bytes`.
 const VALUE_MAX: usize = 400;
+/// `max.decompressed.message.bytes`: a record with one more byte in its value, and eight in its other fields.
+const RECORD_MAX: usize = VALUE_MAX + 1 + 8;
 /// The first Produce version with the indexes of invalid records.
 const RECORD_ERRORS_FROM: i16 = 8;
 const RECORDS: usize = 3;
@@ -38,6 +40,7 @@ pub(super) async fn check(client: &mut Client) -> Option<()> {
     let configs = [
         ("cleanup.policy", client.stream.pick(&["compact", "compact,delete"])?.to_string()),
         ("compression.type", if decompresses { "uncompressed" } else { "producer" }.into()),
+        ("max.decompressed.message.bytes", RECORD_MAX.to_string()),
         ("max.message.bytes", batch(Compression::None, now, 0, largest).len().to_string()),
         ("message.timestamp.type", if has_append_time { "LogAppendTime" } else { "CreateTime" }.into()),
         ("message.timestamp.before.max.ms", (4 * UNIT_MS).to_string()),
@@ -48,12 +51,14 @@ pub(super) async fn check(client: &mut Client) -> Option<()> {
     for compression in [Compression::None, Compression::Lz4] {
         let out_of_range = (!has_append_time).then_some(InvalidTimestamp);
         let too_large = (decompresses || compression == Compression::None).then_some(MessageTooLarge);
+        let large_record = if compression == Compression::None { MessageTooLarge } else { InvalidRecord };
         for (record, error) in [
             ((0, None, 1), Some(InvalidRecord)),
             ((-5, Some("k"), 1), out_of_range),
             ((3, Some("k"), 1), out_of_range),
             ((-3, Some(""), 1), None),
             ((0, Some("k"), VALUE_MAX + 1), too_large),
+            ((0, Some("k"), VALUE_MAX + 2), Some(large_record)),
             (largest, None),
         ] {
             let at = client.stream.index(RECORDS);
@@ -63,7 +68,7 @@ pub(super) async fn check(client: &mut Client) -> Option<()> {
             let indexes = Vec::from_iter(produced.record_errors.iter().map(|it| it.batch_index as usize));
             let expected = match error {
                 None => (ErrorCode::None, end, Vec::new()),
-                Some(MessageTooLarge) => (MessageTooLarge, -1, Vec::new()),
+                Some(code) if record.2 > VALUE_MAX => (code, -1, Vec::new()),
                 Some(code) => (code, -1, vec![at]),
             };
             let what =
