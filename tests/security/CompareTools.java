@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import org.apache.kafka.common.utils.Exit;
+import org.apache.kafka.common.utils.internals.Exit;
 
 /**
  * Runs Kafka's security tools against two brokers and compares their output. The arguments are commands.txt and
@@ -21,7 +21,7 @@ import org.apache.kafka.common.utils.Exit;
 public final class CompareTools {
     private static final Map<String, String> CLASSES = Map.of(
             "kafka-acls", "org.apache.kafka.tools.AclCommand",
-            "kafka-configs", "kafka.admin.ConfigCommand",
+            "kafka-configs", "org.apache.kafka.tools.ConfigCommand",
             "kafka-delegation-tokens", "org.apache.kafka.tools.DelegationTokenCommand");
     private static final Pattern HMAC = Pattern.compile("[A-Za-z0-9+/]{86}==");
     private static final Pattern DATE = Pattern.compile("\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d");

@@ -85,7 +85,7 @@ fn serial_kafka_configs_changes_take_effect_without_restart() {
     let _lock = crate::serial::lock();
     let Some(fixture) = Fixture::start("reconfigured") else { return };
     let alter = |entity: &[&str], change: [&str; 2]| {
-        fixture.tool("kafka.admin.ConfigCommand", &[&["--alter"], entity, &change[..]].concat())
+        fixture.tool("org.apache.kafka.tools.ConfigCommand", &[&["--alter"], entity, &change[..]].concat())
     };
     // This record exceeds a batch size limit of 2000 bytes.
     let produce_succeeds = || {
@@ -118,8 +118,9 @@ fn serial_kafka_configs_changes_log_levels_without_restart() {
     let _lock = crate::serial::lock();
     let Some(fixture) = Fixture::start("logged") else { return };
     let loggers = ["--entity-type", "broker-loggers", "--entity-name", "1"];
-    let configs =
-        |arguments: &[&str]| fixture.tool("kafka.admin.ConfigCommand", &[&loggers[..], arguments].concat());
+    let configs = |arguments: &[&str]| {
+        fixture.tool("org.apache.kafka.tools.ConfigCommand", &[&loggers[..], arguments].concat())
+    };
     let assert_level = |level: &str| {
         let text = configs(&["--describe"]).expect("describing loggers").text();
         assert!(text.contains(&format!("tidemark_server.shard={level} ")), "{text}");
@@ -163,7 +164,8 @@ fn serial_describe_commands_of_kafka_configs_cluster_and_reassign_partitions_suc
     let _lock = crate::serial::lock();
     let Some(fixture) = Fixture::start("configured") else { return };
     let configs = |arguments: &[&str]| {
-        let described = fixture.tool("kafka.admin.ConfigCommand", &[&["--describe"], arguments].concat());
+        let described =
+            fixture.tool("org.apache.kafka.tools.ConfigCommand", &[&["--describe"], arguments].concat());
         described.expect("describing configs").text()
     };
     let topic_entity = ["--entity-type", "topics", "--entity-name", &fixture.topic];

@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use std::time::Duration;
 use tidemark_tests::{Broker, Output, TOPICS, kafka_tools, python, run, script};
 
-const CONFIGS: &str = "kafka.admin.ConfigCommand";
+const CONFIGS: &str = "org.apache.kafka.tools.ConfigCommand";
 
 fn tool(broker: &Broker, class: &str, arguments: &[&str]) -> Output {
     let mut java = kafka_tools().expect("checked earlier");

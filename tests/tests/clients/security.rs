@@ -13,7 +13,7 @@ fn java(main: impl AsRef<std::ffi::OsStr>) -> Command {
 
 /// Runs kafka-configs as admin, on node 1 and for it.
 fn broker_configs(cluster: &SecuredCluster, arguments: &[&str]) -> Output {
-    let mut tool = java("kafka.admin.ConfigCommand");
+    let mut tool = java("org.apache.kafka.tools.ConfigCommand");
     tool.args([
         "--bootstrap-server",
         &cluster.address(1, "SASL_SSL"),
@@ -109,7 +109,7 @@ fn kcat_logs_in_with_a_password_or_a_certificate() {
 fn serial_user_quota_throttles_only_the_user_who_logged_in() {
     let _lock = crate::serial::lock();
     let Some(cluster) = SecuredCluster::start(1) else { return };
-    let mut configs = java("kafka.admin.ConfigCommand");
+    let mut configs = java("org.apache.kafka.tools.ConfigCommand");
     configs.args(["--bootstrap-server", &cluster.address(1, "SASL_SSL")]);
     configs.args("--command-config admin.properties --alter --user alice".split(' '));
     cluster.run(configs.args(["--add-config", "producer_byte_rate=10"])).expect("setting the quota");

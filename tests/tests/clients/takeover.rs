@@ -106,7 +106,9 @@ fn take_over_secured() -> Option<()> {
         let produce = format!("-P -t {topic} {as_admin} -X sasl.password=secret");
         run_kcat(&address, &produce.split(' ').collect::<Vec<_>>(), "record\n")?;
     }
-    admin("kafka.admin.ConfigCommand --alter --user alice --add-config SCRAM-SHA-512=[password=hers]")?;
+    admin(
+        "org.apache.kafka.tools.ConfigCommand --alter --user alice --add-config SCRAM-SHA-512=[password=hers]",
+    )?;
     admin(&format!(
         "{TOOLS}.AclCommand --add --allow-principal User:alice --operation Read --topic ord \
          --resource-pattern-type prefixed"
