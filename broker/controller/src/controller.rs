@@ -476,6 +476,12 @@ impl Controller {
         registration::register_controller(self.ready()?, request)
     }
 
+    /// Unregisters a controller. The reply is whether it was registered.
+    #[doc(hidden)]
+    pub fn unregister_controller(&self, id: BrokerId) -> Result<Decision<bool>, ApiError> {
+        registration::unregister_controller(self.ready()?, id, &self.settings)
+    }
+
     /// The image to make decisions on, or NOT_CONTROLLER.
     fn ready(&self) -> Result<&ClusterImage, ApiError> {
         if self.is_ready() {

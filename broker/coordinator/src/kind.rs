@@ -37,8 +37,10 @@ pub(crate) enum CommitKind {
     Classic,
     /// OffsetCommit from version 9 on.
     Current,
-    /// TxnOffsetCommit.
+    /// TxnOffsetCommit before version 6, which reports a stale member epoch as an illegal generation.
     Transactional,
+    /// TxnOffsetCommit from version 6 on.
+    CurrentTransactional,
 }
 
 /// A group whose members send one kind of heartbeat, and whose assignments the coordinator computes.

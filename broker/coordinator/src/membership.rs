@@ -188,7 +188,8 @@ pub(crate) fn may_own_any<K: Ord>(owned: Option<&BTreeSet<K>>, partitions: &BTre
 /// need not name a member.
 pub(crate) fn needs_member(commit: &Commit, kind: CommitKind, members: usize) -> bool {
     let names_member = commit.generation != -1 || !commit.member.is_empty() || commit.instance.is_some();
-    (commit.generation >= 0 || members > 0) && (kind != CommitKind::Transactional || names_member)
+    let is_producer = matches!(kind, CommitKind::Transactional | CommitKind::CurrentTransactional);
+    (commit.generation >= 0 || members > 0) && (!is_producer || names_member)
 }
 
 /// The member ID and epoch of an OffsetFetch. Some admin clients send an empty member ID instead of null.
@@ -196,7 +197,7 @@ pub(crate) fn fetching_member(fetch: &FetchOffsets) -> Option<&(String, i32)> {
     fetch.member.as_ref().filter(|(id, epoch)| !id.is_empty() || *epoch >= 0)
 }
 
-/// The error for a wrong member epoch. Producers and classic members do not know STALE_MEMBER_EPOCH.
+/// The error for a wrong member epoch. Older producers and classic members do not know STALE_MEMBER_EPOCH.
 pub(crate) fn wrong_epoch(as_generation: bool) -> GroupError {
     if as_generation { GroupError::IllegalGeneration } else { GroupError::StaleMemberEpoch }
 }

@@ -49,11 +49,33 @@ impl Groups {
         commit: &Commit,
         wall: Timestamp,
     ) -> TxnCommitDecision {
+        self.decide_txn_commit_as(CommitKind::Transactional, producer, commit, wall)
+    }
+
+    /// As [`Groups::decide_txn_commit`], from version 6 on. An unknown group and a stale member epoch then
+    /// have their own errors instead of `IllegalGeneration` (KIP-1319).
+    #[doc(hidden)]
+    pub fn decide_current_txn_commit(
+        &self,
+        producer: ProducerId,
+        commit: &Commit,
+        wall: Timestamp,
+    ) -> TxnCommitDecision {
+        self.decide_txn_commit_as(CommitKind::CurrentTransactional, producer, commit, wall)
+    }
+
+    fn decide_txn_commit_as(
+        &self,
+        kind: CommitKind,
+        producer: ProducerId,
+        commit: &Commit,
+        wall: Timestamp,
+    ) -> TxnCommitDecision {
         let rejected = |error| TxnCommitDecision {
             results: vec![Err(error); commit.offsets.len()],
             records: Vec::new(),
         };
-        if let Err(error) = self.check_txn_commit(commit) {
+        if let Err(error) = self.check_txn_commit(commit, kind) {
             return rejected(error);
         }
         let (mut results, mut records, mut bytes) = (Vec::new(), Vec::new(), 0);
@@ -76,14 +98,15 @@ impl Groups {
         TxnCommitDecision { results, records }
     }
 
-    fn check_txn_commit(&self, commit: &Commit) -> Result<(), GroupError> {
+    fn check_txn_commit(&self, commit: &Commit, kind: CommitKind) -> Result<(), GroupError> {
         if commit.group.is_empty() {
             return Err(GroupError::InvalidGroupId);
         }
         match self.by_id.get(&commit.group) {
-            Some(group) => group.check_txn_member(commit)?,
-            None if commit.generation >= 0 => return Err(GroupError::IllegalGeneration),
-            None => {}
+            Some(group) => group.check_txn_member(commit, kind)?,
+            None if commit.generation < 0 => {}
+            None if kind == CommitKind::Transactional => return Err(GroupError::IllegalGeneration),
+            None => return Err(GroupError::GroupIdNotFound),
         }
         if commit_bytes(commit, &self.settings) > self.cluster.commit_bytes_max() {
             return Err(GroupError::InvalidCommitOffsetSize);
@@ -143,9 +166,9 @@ impl Groups {
 impl Group {
     /// Fences a former member (KIP-447). Unlike OffsetCommit, a request that names no member is accepted in
     /// every state, because versions 0 to 2 cannot name one.
-    fn check_txn_member(&self, commit: &Commit) -> Result<(), GroupError> {
+    fn check_txn_member(&self, commit: &Commit, kind: CommitKind) -> Result<(), GroupError> {
         if let Some(group) = self.kind.get() {
-            return group.check_commit(commit, CommitKind::Transactional);
+            return group.check_commit(commit, kind);
         }
         let names_member = !commit.member.is_empty() || commit.instance.is_some();
         if commit.generation < 0 && (matches!(self.state, State::Empty) || !names_member) {

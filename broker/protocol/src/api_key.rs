@@ -18,7 +18,7 @@ use crate::messages::{
     list_partition_reassignments, list_transactions, metadata, offset_commit, offset_delete, offset_fetch,
     offset_for_leader_epoch, produce, remove_raft_voter, renew_delegation_token, sasl_authenticate,
     sasl_handshake, streams_group_describe, streams_group_heartbeat, sync_group, txn_offset_commit,
-    unregister_broker, update_features, update_raft_voter, vote, write_txn_markers,
+    unregister_broker, unregister_controller, update_features, update_raft_voter, vote, write_txn_markers,
 };
 use crate::messages::{
     alter_share_group_offsets, delete_share_group_offsets, delete_share_group_state,
@@ -144,6 +144,7 @@ impl ApiKey {
             ApiKey::RemoveRaftVoter => remove_raft_voter::RemoveRaftVoterRequest::SCHEMA,
             ApiKey::UpdateRaftVoter => update_raft_voter::UpdateRaftVoterRequest::SCHEMA,
             ApiKey::UnregisterBroker => unregister_broker::UnregisterBrokerRequest::SCHEMA,
+            ApiKey::UnregisterController => unregister_controller::UnregisterControllerRequest::SCHEMA,
             ApiKey::DescribeTransactions => describe_transactions::DescribeTransactionsRequest::SCHEMA,
             ApiKey::ListTransactions => list_transactions::ListTransactionsRequest::SCHEMA,
             ApiKey::AllocateProducerIds => allocate_producer_ids::AllocateProducerIdsRequest::SCHEMA,
@@ -283,14 +284,7 @@ pub fn supported() -> &'static [Supported] {
         Supported::of(ApiKey::AddOffsetsToTxn, add_offsets_to_txn::AddOffsetsToTxnRequest::SCHEMA.versions),
         Supported::of(ApiKey::EndTxn, end_txn::EndTxnRequest::SCHEMA.versions),
         Supported::of(ApiKey::WriteTxnMarkers, write_txn_markers::WriteTxnMarkersRequest::SCHEMA.versions),
-        // Version 6 was added in Kafka 4.4.
-        Supported {
-            max: 5,
-            ..Supported::of(
-                ApiKey::TxnOffsetCommit,
-                txn_offset_commit::TxnOffsetCommitRequest::SCHEMA.versions,
-            )
-        },
+        Supported::of(ApiKey::TxnOffsetCommit, txn_offset_commit::TxnOffsetCommitRequest::SCHEMA.versions),
         Supported::of(ApiKey::DescribeAcls, describe_acls::DescribeAclsRequest::SCHEMA.versions),
         Supported::of(ApiKey::CreateAcls, create_acls::CreateAclsRequest::SCHEMA.versions),
         Supported::of(ApiKey::DeleteAcls, delete_acls::DeleteAclsRequest::SCHEMA.versions),
@@ -319,11 +313,7 @@ pub fn supported() -> &'static [Supported] {
             ApiKey::DescribeDelegationToken,
             describe_delegation_token::DescribeDelegationTokenRequest::SCHEMA.versions,
         ),
-        // Version 3 was added in Kafka 4.4.
-        Supported {
-            max: 2,
-            ..Supported::of(ApiKey::DeleteGroups, delete_groups::DeleteGroupsRequest::SCHEMA.versions)
-        },
+        Supported::of(ApiKey::DeleteGroups, delete_groups::DeleteGroupsRequest::SCHEMA.versions),
         Supported::of(ApiKey::ElectLeaders, elect_leaders::ElectLeadersRequest::SCHEMA.versions),
         Supported::of(
             ApiKey::IncrementalAlterConfigs,
@@ -435,6 +425,10 @@ pub fn supported() -> &'static [Supported] {
             ApiKey::DeleteShareGroupOffsets,
             delete_share_group_offsets::DeleteShareGroupOffsetsRequest::SCHEMA.versions,
         ),
+        Supported::of(
+            ApiKey::UnregisterController,
+            unregister_controller::UnregisterControllerRequest::SCHEMA.versions,
+        ),
     ];
     TABLE
 }
@@ -443,11 +437,7 @@ pub fn supported() -> &'static [Supported] {
 /// requests. Fetch serves only the metadata log.
 pub fn supported_by_controllers() -> &'static [Supported] {
     const TABLE: &[Supported] = &[
-        Supported {
-            min: 12,
-            served_min: 12,
-            ..Supported::of(ApiKey::Fetch, fetch::FetchRequest::SCHEMA.versions)
-        },
+        Supported::of(ApiKey::Fetch, fetch::FetchRequest::SCHEMA.versions),
         Supported::of(ApiKey::SaslHandshake, sasl_handshake::SaslHandshakeRequest::SCHEMA.versions),
         Supported::of(ApiKey::ApiVersions, api_versions::ApiVersionsRequest::SCHEMA.versions),
         Supported::of(ApiKey::CreateTopics, create_topics::CreateTopicsRequest::SCHEMA.versions),
@@ -471,6 +461,10 @@ pub fn supported_by_controllers() -> &'static [Supported] {
             ApiKey::ExpireDelegationToken,
             expire_delegation_token::ExpireDelegationTokenRequest::SCHEMA.versions,
         ),
+        Supported::of(
+            ApiKey::DescribeDelegationToken,
+            describe_delegation_token::DescribeDelegationTokenRequest::SCHEMA.versions,
+        ),
         Supported::of(ApiKey::ElectLeaders, elect_leaders::ElectLeadersRequest::SCHEMA.versions),
         Supported::of(
             ApiKey::IncrementalAlterConfigs,
@@ -487,6 +481,10 @@ pub fn supported_by_controllers() -> &'static [Supported] {
         Supported::of(
             ApiKey::AlterClientQuotas,
             alter_client_quotas::AlterClientQuotasRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::DescribeUserScramCredentials,
+            describe_user_scram_credentials::DescribeUserScramCredentialsRequest::SCHEMA.versions,
         ),
         Supported::of(
             ApiKey::AlterUserScramCredentials,
@@ -522,6 +520,10 @@ pub fn supported_by_controllers() -> &'static [Supported] {
         Supported::of(ApiKey::AddRaftVoter, add_raft_voter::AddRaftVoterRequest::SCHEMA.versions),
         Supported::of(ApiKey::RemoveRaftVoter, remove_raft_voter::RemoveRaftVoterRequest::SCHEMA.versions),
         Supported::of(ApiKey::UpdateRaftVoter, update_raft_voter::UpdateRaftVoterRequest::SCHEMA.versions),
+        Supported::of(
+            ApiKey::UnregisterController,
+            unregister_controller::UnregisterControllerRequest::SCHEMA.versions,
+        ),
     ];
     TABLE
 }

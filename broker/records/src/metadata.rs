@@ -6,7 +6,6 @@
 //! It writes RegisterBrokerRecord 4 (cordoned directories), or 3 below `metadata.version` 4.3-IV0;
 //! PartitionRecord and PartitionChangeRecord 2 (eligible leader replicas); and 0 for other types. Like
 //! Kafka's controller, it writes BrokerRegistrationChangeRecord at the lowest version that holds its content.
-//! UnregisterControllerRecord is only read.
 
 mod brokers;
 mod cluster;

@@ -97,6 +97,7 @@ pub const APIS: &[(&str, Effect)] = &[
     ("SyncGroup", Effect::Rebalance),
     ("TxnOffsetCommit", Effect::Group),
     ("UnregisterBroker", Effect::None),
+    ("UnregisterController", Effect::None),
     ("UpdateFeatures", Effect::None),
     ("WriteShareGroupState", Effect::Log),
     ("WriteTxnMarkers", Effect::Log),

@@ -16,6 +16,7 @@ mod case;
 mod codec;
 mod compare;
 mod connection;
+mod controllers;
 mod known;
 mod pair;
 mod regroup;
@@ -123,9 +124,16 @@ fn run(options: &Options) -> Result<bool, String> {
         options.tidemark.is_none().then(|| Broker::start_cluster(1, &settings)?.pop()).flatten();
     let tidemark = options.tidemark.clone().or(own_tidemark.as_ref().map(Broker::address));
     let tidemark = tidemark.ok_or("TIDEMARK_PEER is set: unset it, or pass --tidemark")?;
+    if own_tidemark.is_some() {
+        controllers::upgrade(&tidemark, options.secured)?;
+    }
     let result =
         Pair::connect(&kafka, &tidemark, options.secured).and_then(|mut pair| match &options.replay {
             Some(file) => search::replay(&mut pair, file),
+            None if own_kafka.is_some() && own_tidemark.is_some() => {
+                let cases_pass = search::run(&mut pair, options)?;
+                Ok(controllers::compare(&kafka, &tidemark, options.secured)? && cases_pass)
+            }
             None => search::run(&mut pair, options),
         });
     if let (Err(_), Some(broker)) = (&result, &own_tidemark) {

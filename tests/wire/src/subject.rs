@@ -16,7 +16,7 @@ use protocol::messages::{
     list_partition_reassignments, list_transactions, metadata, offset_commit, offset_delete, offset_fetch,
     offset_for_leader_epoch, produce, remove_raft_voter, renew_delegation_token, sasl_authenticate,
     sasl_handshake, streams_group_describe, streams_group_heartbeat, sync_group, txn_offset_commit,
-    unregister_broker, update_features, update_raft_voter, vote, write_txn_markers,
+    unregister_broker, unregister_controller, update_features, update_raft_voter, vote, write_txn_markers,
 };
 use protocol::messages::{
     alter_share_group_offsets, delete_share_group_offsets, delete_share_group_state,
@@ -115,6 +115,7 @@ pub fn requests() -> Vec<RequestType> {
         request_type::<remove_raft_voter::RemoveRaftVoterRequest>(),
         request_type::<update_raft_voter::UpdateRaftVoterRequest>(),
         request_type::<unregister_broker::UnregisterBrokerRequest>(),
+        request_type::<unregister_controller::UnregisterControllerRequest>(),
         request_type::<allocate_producer_ids::AllocateProducerIdsRequest>(),
         request_type::<assign_replicas_to_dirs::AssignReplicasToDirsRequest>(),
         request_type::<controller_registration::ControllerRegistrationRequest>(),
@@ -215,6 +216,8 @@ pub fn messages() -> Vec<Subject> {
         subject::<update_raft_voter::UpdateRaftVoterResponse>("clients"),
         subject::<unregister_broker::UnregisterBrokerRequest>("clients"),
         subject::<unregister_broker::UnregisterBrokerResponse>("clients"),
+        subject::<unregister_controller::UnregisterControllerRequest>("clients"),
+        subject::<unregister_controller::UnregisterControllerResponse>("clients"),
         subject::<allocate_producer_ids::AllocateProducerIdsRequest>("clients"),
         subject::<allocate_producer_ids::AllocateProducerIdsResponse>("clients"),
         subject::<assign_replicas_to_dirs::AssignReplicasToDirsRequest>("clients"),

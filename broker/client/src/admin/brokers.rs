@@ -14,6 +14,7 @@ use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, ReplicaState, RequestedPartitionData, RequestedTopicData,
 };
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
+use protocol::messages::unregister_controller::UnregisterControllerRequest;
 use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use runtime::Runtime;
 use std::collections::BTreeMap;
@@ -146,6 +147,17 @@ impl<R: Runtime> Admin<R> {
         let (response, was_repeated) = self.call_controller(&request, |response| response.error_code).await?;
         match ErrorCode::from_code(response.error_code) {
             ErrorCode::BrokerIdNotRegistered if was_repeated => Ok(()),
+            _ => check(response.error_code, response.error_message),
+        }
+    }
+
+    /// Removes a controller's registration. It does not change the voters, and a running controller registers
+    /// again. The cluster needs `metadata.version` 4.4-IV2.
+    pub async fn unregister_controller(&mut self, controller_id: i32) -> Result<(), AdminError> {
+        let request = UnregisterControllerRequest { controller_id };
+        let (response, was_repeated) = self.call_controller(&request, |response| response.error_code).await?;
+        match ErrorCode::from_code(response.error_code) {
+            ErrorCode::ControllerIdNotRegistered if was_repeated => Ok(()),
             _ => check(response.error_code, response.error_message),
         }
     }

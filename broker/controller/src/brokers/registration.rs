@@ -20,7 +20,9 @@ use crate::partitions::election;
 use crate::partitions::election::Event;
 use crate::settings::Settings;
 use model::{BrokerEpoch, BrokerId, ClusterId, DirectoryId, Offset, Uuid};
-use records::metadata::{BrokerRegistrationChangeRecord, MetadataRecord, UnregisterBrokerRecord};
+use records::metadata::{
+    BrokerRegistrationChangeRecord, MetadataRecord, UnregisterBrokerRecord, UnregisterControllerRecord,
+};
 use std::collections::BTreeMap;
 
 /// A BrokerRegistration request (key 62).
@@ -215,6 +217,29 @@ pub(crate) fn register_controller(
         features: request.features.clone(),
     };
     Ok(Decision::atomic(vec![controller.record().into()], ()))
+}
+
+/// Kafka's 4.4-IV2, the first `metadata.version` with UnregisterControllerRecord.
+const UNREGISTER_CONTROLLER_FROM: i16 = 33;
+
+/// Removes a controller's registration (KIP-1312). The reply is whether it had one.
+pub(crate) fn unregister_controller(
+    image: &ClusterImage,
+    id: BrokerId,
+    settings: &Settings,
+) -> Result<Decision<bool>, ApiError> {
+    if id == settings.node {
+        let message = "Controller cannot unregister itself while it is active.";
+        return Err(ApiError::new(Reason::InvalidRequest, message));
+    }
+    if image.feature_level(features::METADATA_VERSION) < UNREGISTER_CONTROLLER_FROM {
+        let message = "The current MetadataVersion is too old to support controller unregistration.";
+        return Err(ApiError::new(Reason::UnsupportedVersion, message));
+    }
+    Ok(match image.controller(id) {
+        Some(_) => Decision::atomic(vec![UnregisterControllerRecord { controller_id: id.0 }.into()], true),
+        None => Decision::nothing(false),
+    })
 }
 
 /// Rejects a negative ID or an oversized registration. A record too large for a snapshot would prevent the

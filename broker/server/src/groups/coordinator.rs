@@ -243,9 +243,12 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
 
 impl GroupState {
     fn decide_txn_commit(&mut self, request: TxnCommit, time: Time) -> TxnWrite<CoordinatorResponse> {
-        let TxnCommit { commit, producer_id, producer_epoch, check } = request;
+        let TxnCommit { commit, producer_id, producer_epoch, check, has_specific_errors } = request;
         self.memory.update(&mut self.groups);
-        let decision = self.groups.decide_txn_commit(producer_id, &commit, time.wall);
+        let decision = match has_specific_errors {
+            true => self.groups.decide_current_txn_commit(producer_id, &commit, time.wall),
+            false => self.groups.decide_txn_commit(producer_id, &commit, time.wall),
+        };
         if decision.results.contains(&Err(GroupError::MetadataLimitReached)) {
             self.memory.report_rejection(&Sender::producer(&commit.group, producer_id), time.now);
         }

@@ -43,6 +43,8 @@ pub struct TxnCommit {
     pub producer_epoch: i16,
     /// The result of verifying that the group's partition is in the transaction.
     pub check: TransactionCheck,
+    /// Whether the request's version has GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
+    pub has_specific_errors: bool,
 }
 
 /// A response of a group coordinator.

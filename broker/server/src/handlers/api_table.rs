@@ -174,6 +174,8 @@ const APIS: &[ApiSpec] = &[
         .forwarded(ControllerRoute::Write(handler!(controller::elect_leaders::apply))),
     api(ApiKey::UnregisterBroker, cluster::<unregister_broker::UnregisterBrokerRequest>(Alter))
         .forwarded(ControllerRoute::Write(handler!(controller::unregister_broker::apply))),
+    api(ApiKey::UnregisterController, cluster::<unregister_controller::UnregisterControllerRequest>(Alter))
+        .forwarded(ControllerRoute::Write(handler!(controller::unregister_controller::apply))),
     api(ApiKey::UpdateFeatures, cluster::<update_features::UpdateFeaturesRequest>(Alter))
         .forwarded(ControllerRoute::Write(handler!(controller::update_features::apply))),
     api(ApiKey::DescribeQuorum, cluster::<describe_quorum::DescribeQuorumRequest>(Describe))
@@ -216,7 +218,9 @@ const APIS: &[ApiSpec] = &[
     api(ApiKey::DeleteAcls, cluster::<delete_acls::DeleteAclsRequest>(Alter))
         .forwarded(ControllerRoute::Write(handler!(security::delete_acls::apply))),
     api(ApiKey::DescribeUserScramCredentials, cluster::<describe_user_scram_credentials::DescribeUserScramCredentialsRequest>(Describe))
-        .on_broker(Local(handler!(sync security::describe_user_scram_credentials::apply))),
+        .on_broker(Local(handler!(sync security::describe_user_scram_credentials::apply)))
+        .on_controller(ControllerRoute::Local(handler!(sync security::controller_listener::describe_credentials)))
+        .controller_acl(Acl::None),
     api(ApiKey::AlterUserScramCredentials, cluster::<alter_user_scram_credentials::AlterUserScramCredentialsRequest>(Alter))
         .forwarded(ControllerRoute::Write(handler!(security::alter_user_scram_credentials::apply))),
     api(ApiKey::CreateDelegationToken, Resources("CreateTokens on the owner, if that is another user"))
@@ -226,7 +230,9 @@ const APIS: &[ApiSpec] = &[
     api(ApiKey::ExpireDelegationToken, Acl::None)
         .forwarded(ControllerRoute::Write(handler!(security::token_expiry::expire))),
     api(ApiKey::DescribeDelegationToken, Resources("Describe on each token of others, or DescribeTokens on its owner"))
-        .on_broker(Local(handler!(sync security::describe_delegation_token::apply))),
+        .on_broker(Local(handler!(sync security::describe_delegation_token::apply)))
+        .on_controller(ControllerRoute::Local(handler!(sync security::controller_listener::describe_tokens)))
+        .controller_acl(Acl::None),
 ];
 
 /// A request of Tidemark's brokers inside an Envelope, which broker listeners serve but do not advertise.

@@ -65,6 +65,8 @@ fn page() -> String {
          The tables give the versions that each type of listener serves. A broker sends a *forwarded* request to the\n\
          active controller. The last column is what a client needs if `authorizer.class.name` is set.\n\
          [Compatibility](differences-from-kafka.md) lists the differences from Kafka.\n\n\
+         As in Kafka, a controller listener advertises some requests that it always rejects: Fetch before version 12\n\
+         (INVALID_REQUEST), DescribeDelegationToken and DescribeUserScramCredentials (UNKNOWN_SERVER_ERROR).\n\n\
          | key | API | broker listener | controller listener | ACL |\n|---:|---|---|---|---|\n",
     );
     for api in rows().filter(|api| PLACEHOLDERS.iter().all(|(key, _)| *key != api.key)) {

@@ -11,7 +11,8 @@ use protocol::messages::{
     describe_cluster, describe_log_dirs, describe_quorum, describe_user_scram_credentials as describe_users,
     elect_leaders, end_quorum_epoch, envelope, fetch, fetch_snapshot, list_config_resources,
     list_partition_reassignments as list_reassignments, remove_raft_voter, unregister_broker,
-    update_features, update_raft_voter, vote, write_txn_markers::WriteTxnMarkersRequest,
+    unregister_controller, update_features, update_raft_voter, vote,
+    write_txn_markers::WriteTxnMarkersRequest,
 };
 use protocol::{ErrorCode, Request};
 
@@ -76,15 +77,46 @@ at_top_level! {
     describe_quorum::DescribeQuorumRequest: error_message,
     end_quorum_epoch::EndQuorumEpochRequest,
     envelope::EnvelopeRequest,
-    fetch::FetchRequest,
     fetch_snapshot::FetchSnapshotRequest,
     list_config_resources::ListConfigResourcesRequest,
     add_raft_voter::AddRaftVoterRequest: error_message,
     remove_raft_voter::RemoveRaftVoterRequest: error_message,
     update_raft_voter::UpdateRaftVoterRequest,
     unregister_broker::UnregisterBrokerRequest: error_message,
+    unregister_controller::UnregisterControllerRequest: error_message,
     update_features::UpdateFeaturesRequest: error_message,
     vote::VoteRequest,
+}
+
+/// The first Fetch version whose response has an error of the whole request only at the top level.
+const FETCH_TOP_LEVEL_ONLY_FROM: i16 = 13;
+
+impl Rejectable for fetch::FetchRequest {
+    fn result_count(&self) -> usize {
+        self.topics.iter().map(|topic| 1 + topic.partitions.len()).sum()
+    }
+
+    fn rejected(self, version: i16, code: ErrorCode) -> Self::Response {
+        let error_code = code as i16;
+        let partition = |requested: fetch::FetchPartition| fetch::PartitionData {
+            partition_index: requested.partition,
+            error_code,
+            high_watermark: -1,
+            ..Default::default()
+        };
+        let topics = self.topics.into_iter().filter(|_| version < FETCH_TOP_LEVEL_ONLY_FROM);
+        let responses = topics.map(|topic| fetch::FetchableTopicResponse {
+            topic: topic.topic,
+            topic_id: topic.topic_id,
+            partitions: topic.partitions.into_iter().map(partition).collect(),
+        });
+        Self::Response {
+            error_code,
+            session_id: self.session_id,
+            responses: responses.collect(),
+            ..Default::default()
+        }
+    }
 }
 
 impl Rejectable for alter_client_quotas::AlterClientQuotasRequest {

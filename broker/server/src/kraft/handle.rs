@@ -413,6 +413,11 @@ impl Handle {
         self.change(move |context| context.controller.unregister_broker(id)).await
     }
 
+    /// Unregisters a controller, and returns whether it was registered.
+    pub(crate) async fn unregister_controller(&self, id: BrokerId) -> Result<bool, ApiError> {
+        self.change(move |context| context.controller.unregister_controller(id)).await
+    }
+
     /// Runs a write on the active controller, and waits until this broker has applied it.
     pub(super) async fn change<T: Send + 'static>(
         &self,

@@ -102,6 +102,7 @@ static ALL: &[Schemas] = &[
     of::<m::sync_group::SyncGroupRequest>(),
     of::<m::txn_offset_commit::TxnOffsetCommitRequest>(),
     of::<m::unregister_broker::UnregisterBrokerRequest>(),
+    of::<m::unregister_controller::UnregisterControllerRequest>(),
     of::<m::update_features::UpdateFeaturesRequest>(),
     of::<m::update_raft_voter::UpdateRaftVoterRequest>(),
     of::<m::vote::VoteRequest>(),

@@ -33,8 +33,8 @@ fn case<Q: Request<Response: Debug> + Debug + 'static>(expected: ErrorCode, requ
     let call: Call = Box::new(move |mut connection, version, deadline| {
         Box::pin(async move {
             let response = connection.call(version, &request, deadline).await;
-            // A request without a response counts as UNKNOWN_SERVER_ERROR, which no case expects.
-            response.map_or_else(|error| format!("error_code: -1, {error:?}"), |it| format!("{it:?}"))
+            // A request without a response counts as NETWORK_EXCEPTION, which no case expects.
+            response.map_or_else(|error| format!("error_code: 13, {error:?}"), |it| format!("{it:?}"))
         })
     });
     Case { expected, request: shown, call }
@@ -99,7 +99,9 @@ fn cases(key: ApiKey, version: i16, on_controller: bool, names: &Names) -> Vec<C
         .or_else(|| coordinator_cases(key, version, names))
         .or_else(|| share_case(key, names).map(|case| vec![case]))
         .or_else(|| admin_cases(key, version, on_controller, names))
-        .or_else(|| security_case(key).or_else(|| node_case(key, names)).map(|case| vec![case]));
+        .or_else(|| {
+            security_case(key, on_controller).or_else(|| node_case(key, names)).map(|case| vec![case])
+        });
     cases.unwrap_or_else(|| panic!("{key:?} is advertised, but has no case for a client without rights"))
 }
 
@@ -330,6 +332,9 @@ fn cluster_case(key: ApiKey, version: i16, topic: String) -> Option<Case> {
         ApiKey::UnregisterBroker => {
             case(CLUSTER, unregister_broker::UnregisterBrokerRequest { broker_id: 2 })
         }
+        ApiKey::UnregisterController => {
+            case(CLUSTER, unregister_controller::UnregisterControllerRequest { controller_id: 2 })
+        }
         ApiKey::ListPartitionReassignments => case(
             CLUSTER,
             new!(list_partition_reassignments::ListPartitionReassignmentsRequest { topics: None }),
@@ -372,7 +377,8 @@ fn cluster_case(key: ApiKey, version: i16, topic: String) -> Option<Case> {
     })
 }
 
-fn security_case(key: ApiKey) -> Option<Case> {
+fn security_case(key: ApiKey, on_controller: bool) -> Option<Case> {
+    let only_on_brokers = |code| if on_controller { ErrorCode::UnknownServerError } else { code };
     Some(match key {
         ApiKey::DescribeAcls => case(
             CLUSTER,
@@ -396,7 +402,7 @@ fn security_case(key: ApiKey) -> Option<Case> {
         }
         ApiKey::DeleteAcls => case(CLUSTER, requests::delete_all_acls()),
         ApiKey::DescribeUserScramCredentials => case(
-            CLUSTER,
+            only_on_brokers(CLUSTER),
             describe_user_scram_credentials::DescribeUserScramCredentialsRequest { users: None },
         ),
         ApiKey::AlterUserScramCredentials => {
@@ -420,9 +426,10 @@ fn security_case(key: ApiKey) -> Option<Case> {
         ApiKey::ExpireDelegationToken => {
             case(NO_TOKENS, expire_delegation_token::ExpireDelegationTokenRequest::default())
         }
-        ApiKey::DescribeDelegationToken => {
-            case(NO_TOKENS, describe_delegation_token::DescribeDelegationTokenRequest::default())
-        }
+        ApiKey::DescribeDelegationToken => case(
+            only_on_brokers(NO_TOKENS),
+            describe_delegation_token::DescribeDelegationTokenRequest::default(),
+        ),
         ApiKey::SaslHandshake => {
             case(ErrorCode::IllegalSaslState, sasl_handshake::SaslHandshakeRequest::default())
         }

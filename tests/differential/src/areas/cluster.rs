@@ -63,7 +63,7 @@ pub fn case(catalog: &Catalog) -> Steps {
     let quorum_topic = object! {TopicName: mostly(pick!["__cluster_metadata"], 15, topic()), Partitions: few(object! {PartitionIndex: partition()})};
     let update = object! {
         Feature: pick!["metadata.version", "metadata.version", "eligible.leader.replicas.version", "kraft.version", "no.such.feature", ""],
-        MaxVersionLevel: pick![0, 1, 2, 7, 25, 30, 99, -1],
+        MaxVersionLevel: pick![0, 1, 2, 7, 25, 30, 33, 99, -1],
         UpgradeType: pick![1, 1, 2, 3, 0],
     };
     let key = || pick!["~g", "", "~bad name"];
@@ -96,6 +96,7 @@ pub fn case(catalog: &Catalog) -> Steps {
         (1, catalog.request("AddRaftVoter", object! {ClusterId: cluster_id(), VoterId: pick![1, 2, -1]})),
         (1, catalog.request("RemoveRaftVoter", object! {ClusterId: cluster_id(), VoterId: pick![1, 2, -1]})),
         (1, catalog.request("UnregisterBroker", object! {BrokerId: pick![0, 2, -1]})),
+        (1, catalog.request("UnregisterController", object! {ControllerId: pick![0, 1, 2, -1]})),
     ]);
     repeated(step, 10..20)
 }

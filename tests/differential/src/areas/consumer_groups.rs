@@ -64,6 +64,12 @@ fn client(catalog: &Catalog, client: u8, is_static: bool, assignor: &str) -> (St
         GenerationIdOrMemberEpoch: epoch(client),
         Topics: one(object! {Name: topic(), Partitions: one(object! {PartitionIndex: partition()})}),
     };
+    let producer = object! {TransactionalId: pick!["~txn0"], ProducerId: pick!["$producer0"], ProducerEpoch: pick!["$epoch0"]};
+    let transaction = sequence(vec![
+        fixed("InitProducerId", json!({"TransactionalId": "~txn0"})),
+        catalog.request_since("TxnOffsetCommit", 5, merged(vec![producer.clone(), commit.clone()])),
+        catalog.request_since("EndTxn", 5, merged(vec![producer, object! {Committed: flag(70)}])),
+    ]);
     let fetch = object! {Groups: one(object! {GroupId: group(), MemberId: pick![member], MemberEpoch: epoch(client)})};
     let restart = object! {MemberId: pick![format!("restarted{client}")]};
     let action = weighted(vec![
@@ -73,6 +79,7 @@ fn client(catalog: &Catalog, client: u8, is_static: bool, assignor: &str) -> (St
         (2, heartbeat(vec![object! {MemberEpoch: pick![-1, -2]}])),
         (u32::from(is_static), heartbeat(vec![join.clone(), restart])),
         (3, catalog.request_since("OffsetCommit", 8, commit)),
+        (2, transaction),
         (1, catalog.request_since("OffsetFetch", 9, fetch)),
     ]);
     (heartbeat(vec![join]), action)

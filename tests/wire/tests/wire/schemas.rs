@@ -58,9 +58,6 @@ fn consumer_and_streams_group_record_type_ids_match_schemas() {
     }
 }
 
-/// APIs whose latest version was added after Kafka 4.3.
-const LATER_BY_ONE: &[ApiKey] = &[ApiKey::DeleteGroups, ApiKey::TxnOffsetCommit];
-
 #[test]
 fn supported_apis_match_schema_keys_and_versions() {
     let schemas = load("clients");
@@ -69,15 +66,9 @@ fn supported_apis_match_schema_keys_and_versions() {
     for (api, listener) in both {
         let schema = &schemas[&format!("{:?}Request", api.key)];
         assert_eq!(Some(api.key as i64), schema.api_key, "{:?} for {listener}", api.key);
-        // Quorum members need LastFetchedEpoch, which Fetch has from version 12 (KIP-595).
-        let served_min = match (listener, api.key) {
-            ("nodes", ApiKey::Fetch) => 12,
-            _ => schema.versions.min,
-        };
+        let served_min = schema.versions.min;
         let versions = (api.served_min, api.max);
-        // The schemas are newer than the supported Kafka release: 4.4 added a version to some APIs.
-        let newer = schema.unstable || LATER_BY_ONE.contains(&api.key);
-        let stable_max = schema.versions.max - i16::from(newer);
+        let stable_max = schema.versions.max - i16::from(schema.unstable);
         assert_eq!(versions, (served_min, stable_max), "{:?} for {listener}", api.key);
         // The advertised range is the served range, except for Produce, where older librdkafka clients need
         // version 0 (KAFKA-18659).

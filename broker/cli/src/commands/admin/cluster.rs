@@ -78,6 +78,16 @@ pub enum Command {
         #[arg(long)]
         force: bool,
     },
+    /// Remove the registration of a controller that is stopped and no longer a voter. Needs metadata.version
+    /// 33 (4.4-IV2).
+    UnregisterController {
+        /// The controller's node ID.
+        #[arg(value_parser = value_parser!(i32).range(0..))]
+        id: i32,
+        /// Also unregister a voter. It stays a voter.
+        #[arg(long)]
+        force: bool,
+    },
 }
 
 /// Runs the subcommand.
@@ -103,6 +113,9 @@ pub fn run(arguments: &Arguments, options: &Cluster) -> Result<(), Exit> {
                 }
                 Command::ElectLeaders { topic, unclean } => elect_leaders(admin, topic, *unclean).await,
                 Command::Unregister { id, force } => unregister(admin, *id, *force).await,
+                Command::UnregisterController { id, force } => {
+                    unregister_controller(admin, *id, *force).await
+                }
             }
         };
         options.output.print(bootstrap::with_progress(&rt, waiting_for_brokers, running).await?)
@@ -254,4 +267,18 @@ async fn unregister(admin: &mut Admin<TokioRuntime>, id: i32, force: bool) -> Re
     }
     admin.unregister_broker(id).await?;
     Ok(Report::lines([format!("unregistered broker {id}")], json!({"unregistered": id})))
+}
+
+async fn unregister_controller(
+    admin: &mut Admin<TokioRuntime>,
+    id: i32,
+    force: bool,
+) -> Result<Report, Exit> {
+    if !force && admin.quorum().await?.voters.iter().any(|voter| voter.id == id) {
+        return Err(Exit::Client(format!(
+            "controller {id} is a voter: remove it from the quorum first, or add --force"
+        )));
+    }
+    admin.unregister_controller(id).await?;
+    Ok(Report::lines([format!("unregistered controller {id}")], json!({"unregistered": id})))
 }

@@ -57,6 +57,7 @@ fn metadata_change_responses_start_with_throttle_time() {
         starts_with_throttle_time::<messages::incremental_alter_configs::IncrementalAlterConfigsRequest>(),
         starts_with_throttle_time::<messages::elect_leaders::ElectLeadersRequest>(),
         starts_with_throttle_time::<messages::unregister_broker::UnregisterBrokerRequest>(),
+        starts_with_throttle_time::<messages::unregister_controller::UnregisterControllerRequest>(),
         starts_with_throttle_time::<messages::add_raft_voter::AddRaftVoterRequest>(),
         starts_with_throttle_time::<messages::remove_raft_voter::RemoveRaftVoterRequest>(),
         starts_with_throttle_time::<messages::update_features::UpdateFeaturesRequest>(),

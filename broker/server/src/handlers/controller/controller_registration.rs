@@ -22,7 +22,7 @@ pub(crate) async fn apply(
 ) -> Result<Outcome, RequestError> {
     check_entry_count(request.listeners.iter().map(|_| 0).chain(request.features.iter().map(|_| 0)))?;
     let request = read(request);
-    // A registration is never removed from the metadata, so only a node that can become a voter may register.
+    // A registration stays until an operator removes it, so only a node that can become a voter may register.
     let (controllers, image) = (context.replicas.controllers.load(), context.image());
     let has_room = image.controller(request.id).is_some() || image.controllers().count() < REGISTRATIONS_MAX;
     let may_register =

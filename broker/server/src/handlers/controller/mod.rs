@@ -18,4 +18,5 @@ pub(crate) mod incremental_alter_configs;
 pub(crate) mod quorum;
 pub(crate) mod raft_voters;
 pub(crate) mod unregister_broker;
+pub(crate) mod unregister_controller;
 pub(crate) mod update_features;

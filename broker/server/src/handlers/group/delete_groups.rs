@@ -1,7 +1,10 @@
 //! DeleteGroups (key 42): deletes empty groups and their committed offsets (KIP-229).
 //!
-//! Versions 0 to 2. Errors are per group: NON_EMPTY_GROUP if it has members, and GROUP_ID_NOT_FOUND if it
+//! Versions 0 to 3. Errors are per group: NON_EMPTY_GROUP if it has members, and GROUP_ID_NOT_FOUND if it
 //! does not exist. A share group's state is deleted at the share coordinators first.
+//!
+//! The error message of version 3 is null for all of these errors, as in Kafka. Kafka sets it, with
+//! GROUP_DELETION_FAILED, when a plugin fails to delete the topology description of a streams group.
 
 use super::{error_codes, routing};
 use crate::context::Context;

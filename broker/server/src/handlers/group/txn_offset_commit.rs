@@ -1,10 +1,13 @@
 //! TxnOffsetCommit (key 28): adds a group's consumed offsets to a transaction.
 //!
-//! * Versions 0 to 5. From version 3 on, the group fences a former member (KIP-447).
+//! * Versions 0 to 6. From version 3 on, the group fences a former member (KIP-447).
 //! * Before the transaction's first write to the group's partition of `__consumer_offsets`, the transaction
-//!   coordinator verifies that AddOffsetsToTxn has added that partition. With version 5 it adds the
+//!   coordinator verifies that AddOffsetsToTxn has added that partition. From version 5 on it adds the
 //!   partition instead (KIP-890).
-//! * An unknown topic or partition gets UNKNOWN_TOPIC_OR_PARTITION, and does not affect the others.
+//! * Version 6 identifies topics by ID. It returns GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH where older
+//!   versions return ILLEGAL_GENERATION (KIP-1319).
+//! * An unknown topic or partition gets UNKNOWN_TOPIC_OR_PARTITION or UNKNOWN_TOPIC_ID, and does not affect
+//!   the others.
 //! * The response is sent when the records are committed in the log. The offsets are pending until the
 //!   transaction's marker arrives.
 
@@ -33,6 +36,10 @@ const LOAD_IN_PROGRESS_FROM: i16 = 2;
 const ABORTABLE_FROM: i16 = 4;
 /// The first version that needs no AddOffsetsToTxn.
 const ADDS_PARTITION_FROM: i16 = 5;
+/// The first version that identifies topics by ID.
+const IDS_FROM: i16 = 6;
+/// The first version that supports GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
+const SPECIFIC_ERRORS_FROM: i16 = 6;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
@@ -42,7 +49,7 @@ pub(crate) async fn apply(
     let access = request_ctx.access();
     check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
     let version = request_ctx.version;
-    let (offsets, mut response) = select_offsets(&context.image(), &access, &mut request);
+    let (offsets, mut response) = select_offsets(&context.image(), &access, &mut request, version);
     if offsets.is_empty() {
         return Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())));
     }
@@ -63,7 +70,8 @@ pub(crate) async fn apply(
         offsets,
     };
     let (producer_id, producer_epoch) = (ProducerId(request.producer_id), request.producer_epoch);
-    let txn_commit = TxnCommit { commit, producer_id, producer_epoch, check };
+    let has_specific_errors = version >= SPECIFIC_ERRORS_FROM;
+    let txn_commit = TxnCommit { commit, producer_id, producer_epoch, check, has_specific_errors };
     let pending = context.coordinators.commit_in_transaction(txn_commit).await;
     let context = context.clone();
     Ok(Outcome::Delayed(Box::pin(async move {
@@ -87,10 +95,12 @@ fn select_offsets(
     image: &ClusterImage,
     access: &Access,
     request: &mut TxnOffsetCommitRequest,
+    version: i16,
 ) -> (Vec<CommitOffset>, TxnOffsetCommitResponse) {
     let denied = denial::of_transactional_id(access, AclOperation::Write, &request.transactional_id)
         .or_else(|| denial::of_group(access, AclOperation::Read, &request.group_id));
-    let mut commits = CommitOffsets { image, access, denied, by_id: false, offsets: Vec::new() };
+    let mut commits =
+        CommitOffsets { image, access, denied, by_id: version >= IDS_FROM, offsets: Vec::new() };
     let topic = |topic: TxnOffsetCommitRequestTopic| {
         let requested = topic.partitions.into_iter().map(|partition| RequestedOffset {
             index: partition.partition_index,

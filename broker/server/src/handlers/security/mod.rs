@@ -4,6 +4,7 @@
 
 mod acl_fields;
 pub(crate) mod alter_user_scram_credentials;
+pub(crate) mod controller_listener;
 pub(crate) mod create_acls;
 pub(crate) mod create_delegation_token;
 pub(crate) mod delete_acls;

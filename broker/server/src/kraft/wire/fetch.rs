@@ -24,7 +24,7 @@ use raft::{EpochEnd, Fetch, Records, Response, ResponseBody, SnapshotId};
 use records::RecordBytes;
 use std::ops::RangeInclusive;
 
-/// The supported versions.
+/// The versions that can fetch the metadata log.
 pub const VERSIONS: RangeInclusive<i16> = 12..=18;
 
 /// The first version that names topics by id.
@@ -85,7 +85,11 @@ pub fn request(local: &LocalReplica, version: i16, fetch: &Fetch) -> FetchReques
 
 /// Validates and converts a request. Returns the code for an [`error_response`] if it is invalid.
 pub fn read(local: &LocalReplica, version: i16, request: FetchRequest) -> Result<ParsedFetch, ErrorCode> {
-    if !VERSIONS.contains(&version) {
+    // Kafka's controllers also advertise the older versions, and reject them in this way.
+    if version < *VERSIONS.start() {
+        return Err(ErrorCode::InvalidRequest);
+    }
+    if version > *VERSIONS.end() {
         return Err(ErrorCode::UnsupportedVersion);
     }
     local.check_cluster(request.cluster_id.as_deref())?;

@@ -60,9 +60,10 @@ fn version_12_uses_topic_name_and_older_versions_are_rejected() {
     let other = changed(12, |request| request.topics[0].topic = "t".into());
     assert_eq!(other, Err(ErrorCode::InvalidRequest));
     assert_eq!(changed(12, |request| request.replica_id = -1), Err(ErrorCode::InvalidRequest));
-    for version in [11, 19] {
-        assert_eq!(changed(version, |_| {}), Err(ErrorCode::UnsupportedVersion));
+    for version in 4..=11 {
+        assert_eq!(changed(version, |_| {}), Err(ErrorCode::InvalidRequest));
     }
+    assert_eq!(changed(19, |_| {}), Err(ErrorCode::UnsupportedVersion));
 }
 
 #[test]

@@ -75,6 +75,7 @@ fn unknown_topics() -> Vec<Case> {
         (commit.until(9), "UnknownTopicOrPartition"),
         (commit.since(10), "UnknownTopicId"),
         (api::<m::txn_offset_commit::TxnOffsetCommitRequest>().until(5), "UnknownTopicOrPartition"),
+        (api::<m::txn_offset_commit::TxnOffsetCommitRequest>().since(6), "UnknownTopicId"),
         (api::<m::delete_records::DeleteRecordsRequest>(), "UnknownTopicOrPartition"),
         (api::<m::describe_producers::DescribeProducersRequest>(), "UnknownTopicOrPartition"),
         (api::<m::metadata::MetadataRequest>().since(12).until(12), "UnknownTopicId"),

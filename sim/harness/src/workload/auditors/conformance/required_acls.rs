@@ -158,13 +158,14 @@ pub(super) fn with_effect(fixture: &Fixture) -> Vec<Row> {
     let changes = &json!({
         "topics": topics, "topic_partitions": topics, "dirs": unknown, "broker_id": NO_NODE,
         "voter_id": NO_NODE, "filters": {}, "deletions": {"name": "absent"}, "key_type": 2,
-        "coordinator_keys": GROUP,
+        "coordinator_keys": GROUP, "controller_id": NO_NODE,
     });
     let of_administrators = [
         api::<m::alter_partition_reassignments::AlterPartitionReassignmentsRequest>(),
         api::<m::alter_replica_log_dirs::AlterReplicaLogDirsRequest>(),
         api::<m::elect_leaders::ElectLeadersRequest>(),
         api::<m::unregister_broker::UnregisterBrokerRequest>(),
+        api::<m::unregister_controller::UnregisterControllerRequest>(),
         api::<m::update_features::UpdateFeaturesRequest>(),
         api::<m::add_raft_voter::AddRaftVoterRequest>(),
         api::<m::remove_raft_voter::RemoveRaftVoterRequest>(),
