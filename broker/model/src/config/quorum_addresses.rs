@@ -1,8 +1,15 @@
-//! The addresses of the controllers that follow from a node's settings.
+//! How a node finds and joins the quorum, according to its settings.
 
+use super::static_configs::StaticConfigs;
 use super::{BrokerSettings, Endpoint};
 
 impl BrokerSettings {
+    /// `controller.quorum.auto.join.enable`.
+    #[doc(hidden)]
+    pub fn quorum_auto_join(&self) -> bool {
+        StaticConfigs(&self.given).value("controller.quorum.auto.join.enable").bool()
+    }
+
     /// The members of `controller.quorum.bootstrap.servers` that are neither this node nor a static voter.
     pub fn other_bootstrap_servers(&self) -> impl Iterator<Item = &Endpoint> {
         let is_own = |server: &Endpoint| {

@@ -5,6 +5,7 @@ use super::bound_listeners::{Listeners, with_ports};
 use super::metadata_tasks::MetadataTasks;
 use super::request_tasks::RequestTasks;
 use super::storage_tasks::{StorageTasks, open_directory};
+use crate::cluster::auto_join::AutoJoin;
 use crate::cluster::broker_lifecycle::Lifecycle;
 use crate::cluster::controller_registration::ControllerRegistrar;
 use crate::cluster::producer_id_manager::ProducerIds;
@@ -200,6 +201,9 @@ impl<R: Runtime> Startup<R> {
             ControllerRegistrar::of(self.rt.clone(), &self.settings, handle.clone(), image.clone(), members);
         if let Some(registrar) = registrar {
             self.rt.spawn_detached("membership", registrar.run());
+        }
+        if let Some(auto_join) = AutoJoin::of(self.rt.clone(), &self.settings, handle.clone(), members) {
+            self.rt.spawn_detached("auto-join", auto_join.run());
         }
     }
 

@@ -2,8 +2,8 @@
 //! log (KIP-919).
 //!
 //! The node registers with the active controller at startup. The record is in the log, so it survives a
-//! failover. The node registers again only if the request was lost or another incarnation has replaced the
-//! record.
+//! failover. The node registers again only if the request was lost, another incarnation has replaced the
+//! record, or an operator has unregistered it.
 
 use super::controller_channel::{ControllerChannel, ControllerTarget};
 use crate::kraft::{ChangeVoters, Handle, QuorumMembers, SecurityImage};

@@ -1,6 +1,7 @@
 //! The broker's part in the cluster: registration and heartbeats, applying committed metadata, and requests
 //! to the active controller.
 
+pub(crate) mod auto_join;
 pub(crate) mod broker_lifecycle;
 pub(crate) mod catch_up;
 pub(crate) mod controller_channel;

@@ -80,6 +80,8 @@ pub struct RunSettings {
     pub share_starts_at_latest: bool,
     /// Whether the harness unregisters a stopped broker and starts it again.
     pub unregisters_broker: bool,
+    /// Whether the operators of a dynamic quorum unregister controllers.
+    pub unregisters_controllers: bool,
     /// Whether the harness compares the cluster with exact models at the end.
     pub checks_conformance: bool,
     /// Whether clients draw the optional fields of their requests.
@@ -122,6 +124,7 @@ impl RunSettings {
                 self.share_starts_at_latest = switch("earliest", "latest")?
             }
             "simulator.unregister.broker" => self.unregisters_broker = switch("false", "true")?,
+            "simulator.unregister.controllers" => self.unregisters_controllers = switch("false", "true")?,
             "simulator.conformance" => self.checks_conformance = switch("false", "true")?,
             "simulator.rot.files" => self.corrupts_journal = switch("segments", "journal")?,
             "simulator.vary.requests" => self.varies_requests = switch("false", "true")?,

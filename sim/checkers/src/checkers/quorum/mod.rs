@@ -3,6 +3,7 @@
 pub(crate) mod broker_fencing;
 pub mod committed;
 pub(crate) mod configs;
+pub mod controller_registrations;
 pub(crate) mod controller_rules;
 pub(crate) mod image;
 pub(crate) mod metadata;

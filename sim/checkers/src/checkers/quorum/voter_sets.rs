@@ -5,10 +5,13 @@
 //! * A leader was elected by a majority of the latest set in its log.
 //! * A snapshot has the set that was committed at its end, or the initial set if the log has none there.
 //! * An acknowledged change is committed, and the idle cluster describes the latest committed set.
+//! * With auto-join, every controller ends up as a voter, and removes only the voters of its replaced disks.
+//! * `controller_registrations` has the rule for UnregisterController.
 //!
 //! `committed` checks that each commit has a majority of the voter set.
 
 use super::committed::METADATA;
+use super::controller_registrations::{ControllerRegistrations, Step, UNREGISTERED};
 use super::voter_files::{Replica, VoterFiles, Voters, is_majority, list};
 use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
@@ -30,6 +33,10 @@ const DESCRIBED: Rule = Rule::new(
     "described",
     "DescribeQuorum returns the committed set, also after a power loss on all machines.",
 );
+const AUTO_JOINED: Rule = Rule::new(
+    "auto_joined",
+    "With auto-join, each controller becomes a voter with its current disk, and only an operator removes that voter.",
+);
 
 /// What the harness or an operator has observed about the voters.
 #[derive(Clone, Debug)]
@@ -40,6 +47,12 @@ pub enum Observed {
     Changed { replica: Replica, added: bool },
     /// DescribeQuorum has returned these voters, and no change was in progress.
     Described(Voters),
+    /// An operator is about to send RemoveRaftVoter.
+    Removing(Replica),
+    /// These controllers have auto-join, and the operator has waited for them without adding any.
+    AutoJoined(Vec<i32>),
+    /// An operator changes the registration of this controller, which does not run.
+    Registration(i32, Step),
 }
 
 /// The state of the `voter_sets` checker.
@@ -53,6 +66,9 @@ pub(crate) struct VoterSets {
     /// The committed sets by offset, each with the time of its commit.
     committed: BTreeMap<Offset, (Voters, u64)>,
     high_watermark: Offset,
+    /// The replicas whose removal an operator has requested.
+    removals: BTreeSet<Replica>,
+    registrations: ControllerRegistrations,
 }
 
 #[derive(Default)]
@@ -80,7 +96,16 @@ impl Checker for VoterSets {
     }
 
     fn rules(&self) -> &'static [Rule] {
-        &[ONE_CHANGE, PREVIOUS_COMMITTED, ELECTED, SNAPSHOT, ACKNOWLEDGED, DESCRIBED]
+        &[
+            ONE_CHANGE,
+            PREVIOUS_COMMITTED,
+            ELECTED,
+            SNAPSHOT,
+            ACKNOWLEDGED,
+            DESCRIBED,
+            AUTO_JOINED,
+            UNREGISTERED,
+        ]
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
@@ -90,6 +115,11 @@ impl Checker for VoterSets {
                 Observed::Files(broker, files) => self.files(*broker, files, report),
                 Observed::Changed { replica, added } => self.check_change(*replica, *added, *began, report),
                 Observed::Described(voters) => self.check_description(voters, report),
+                Observed::Removing(replica) => _ = self.removals.insert(*replica),
+                Observed::AutoJoined(ids) => ids.iter().for_each(|id| self.check_auto_join(*id, report)),
+                Observed::Registration(id, step) => {
+                    self.registrations.see(*id, *step, *began, context.now, report)
+                }
             },
             _ => {}
         }
@@ -202,6 +232,18 @@ impl VoterSets {
         }
         let change = if added { "addition" } else { "removal" };
         report.violation(format!("the {change} of voter {} was acknowledged, but not committed", replica.0));
+    }
+
+    fn check_auto_join(&self, id: i32, report: &mut Report) {
+        report.evaluated(AUTO_JOINED);
+        let replica = self.nodes.get(&id).and_then(|node| Some((id, node.files.directory?)));
+        let is_in = |set: &Voters| replica.is_some_and(|replica| set.contains(&replica));
+        let was_voter: Vec<bool> = self.committed.values().map(|(voters, _)| is_in(voters)).collect();
+        if was_voter.last() != Some(&true) {
+            report.violation(format!("controller {id} has not joined the voters with its current disk"));
+        } else if !was_voter.is_sorted() && !is_in(&self.removals) {
+            report.violation(format!("voter {id} was removed, but no operator had requested that"));
+        }
     }
 
     fn check_description(&self, voters: &Voters, report: &mut Report) {

@@ -1,5 +1,7 @@
 //! The operator of a dynamic quorum (KIP-853). It adds observers and removes voters, also the leader, and
-//! does not wait until the quorum is healthy.
+//! does not wait until the quorum is healthy. If the controllers have auto-join, it adds none of them.
+
+mod registrations;
 
 use super::{Client, REQUEST_MS, Session, call, connect_to_controller};
 use crate::workload::code;
@@ -13,6 +15,7 @@ use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::quorum::voter_files::{Replica, Voters, list};
 use sim_checkers::checkers::quorum::voter_sets::Observed;
 use sim_scenario::ports::CONTROLLER_PORT;
+use sim_scenario::scenario::dynamic_quorum::AUTO_JOIN;
 use sim_scenario::scenario::security::ADMIN;
 
 /// The first DescribeQuorum version with directory IDs.
@@ -30,6 +33,8 @@ struct Quorum {
     spares: Vec<Replica>,
     /// The voters that have not fetched up to the high watermark.
     lagging: Vec<Replica>,
+    /// Whether a log ends above the high watermark, so that the voter set may be uncommitted.
+    has_uncommitted: bool,
 }
 
 pub(super) async fn run(mut client: Client, number: u32) {
@@ -44,9 +49,16 @@ pub(super) async fn run(mut client: Client, number: u32) {
         if client.settings().varies_requests && client.stream.chance(300_000) {
             update(&mut client, &quorum).await;
         }
+        if client.settings().unregisters_controllers {
+            registrations::change(&mut client, &mut session, quorum.leader).await;
+        }
+        // Controllers join only once per fetch timeout, so frequent removals would leave one voter.
+        if has_auto_join(&client) && client.stream.chance(750_000) {
+            continue;
+        }
         // Later changes rely on a description that is out of date, so they also test the leader's checks.
         for _ in 0..client.stream.between(1, 3) {
-            let adds = client.stream.chance(550_000);
+            let adds = !has_auto_join(&client) && client.stream.chance(550_000);
             let choices = if adds { quorum.spares.clone() } else { removable(&client, &quorum) };
             if let Some(replica) = client.stream.pick(&choices).copied() {
                 let waits = client.stream.chance(700_000);
@@ -60,21 +72,37 @@ pub(super) async fn run(mut client: Client, number: u32) {
 
 /// Reports the voters of a healthy cluster and returns their node IDs, or the step that did not complete.
 /// With `makes_changes`, it first removes the voters that have lost their disks, and adds and removes one.
+/// With auto-join, it only removes one, and waits until all controllers are voters.
 pub(crate) async fn settle_voters(mut client: Client, makes_changes: bool) -> Result<Vec<i32>, String> {
-    let (mut must_add, mut must_remove) = (makes_changes, makes_changes);
+    let auto_joins = has_auto_join(&client);
+    let (mut must_add, mut must_remove) = (makes_changes && !auto_joins, makes_changes);
+    let mut must_unregister = client.settings().unregisters_controllers;
     let mut waits_for = "a description of the quorum".to_owned();
     while !client.over() {
         client.rest_ms(RETRY_MS).await;
         let began = client.true_now();
         let Some((mut session, quorum)) = describe(&mut client).await else { continue };
+        if must_unregister {
+            waits_for = "the registrations of the controllers".to_owned();
+            must_unregister = registrations::settle(&client, quorum.leader).await.is_none();
+            continue;
+        }
+        if auto_joins && quorum.voters.len() < controllers(&client).len() {
+            waits_for = format!("the other controllers to join the voters {}", list(&quorum.voters));
+            continue;
+        }
         // A removal that returned an error may have left one voter, which cannot be removed.
         must_add |= must_remove && quorum.voters.len() == 1;
         let is_lost = |voter: &Replica| client.context.wiped.contains(&voter.0);
-        let lost = quorum.lagging.iter().copied().find(is_lost).filter(|_| makes_changes);
+        let lost = quorum.lagging.iter().copied().find(is_lost).filter(|_| makes_changes && !auto_joins);
         let (adds, choices) = match lost {
             Some(lost) => (false, vec![lost]),
             None if !quorum.lagging.is_empty() => {
                 waits_for = format!("the voters {} to catch up", list(&Voters::from_iter(quorum.lagging)));
+                continue;
+            }
+            None if auto_joins && quorum.has_uncommitted => {
+                waits_for = format!("the commit of the voters {}", list(&quorum.voters));
                 continue;
             }
             None if must_add && quorum.voters.len() < controllers(&client).len() => (true, quorum.spares),
@@ -82,6 +110,9 @@ pub(crate) async fn settle_voters(mut client: Client, makes_changes: bool) -> Re
             None => {
                 let ids = quorum.voters.iter().map(|(id, _)| *id).collect();
                 client.observed(began, Observation::Voters(Observed::Described(quorum.voters)));
+                if auto_joins {
+                    client.observed(began, Observation::Voters(Observed::AutoJoined(controllers(&client))));
+                }
                 return Ok(ids);
             }
         };
@@ -98,6 +129,10 @@ pub(crate) async fn settle_voters(mut client: Client, makes_changes: bool) -> Re
 
 fn controllers(client: &Client) -> Vec<i32> {
     client.recorder().conditions(|run| run.dynamic_controllers.clone())
+}
+
+fn has_auto_join(client: &Client) -> bool {
+    client.recorder().conditions(|run| run.configs.get(AUTO_JOIN).is_some_and(|value| value == "true"))
 }
 
 /// The voters that the operator may remove. If a node may lose its disk, two others always stay, so that a
@@ -121,6 +156,7 @@ async fn describe(client: &mut Client) -> Option<(Session, Quorum)> {
         epoch: state.leader_epoch,
         voters: voters.clone().map(key).collect(),
         spares: state.observers.iter().map(key).filter(|(id, _)| controllers.contains(id)).collect(),
+        has_uncommitted: voters.clone().any(|voter| voter.log_end_offset > state.high_watermark),
         lagging: voters.filter(|voter| voter.log_end_offset < state.high_watermark).map(key).collect(),
     };
     Some((session, quorum))
@@ -175,6 +211,7 @@ async fn change(
         };
         call(client, session, 0, &request).await?.error_code
     } else {
+        client.observed(began, Observation::Voters(Observed::Removing(replica)));
         let request = RemoveRaftVoterRequest { cluster_id: None, voter_id, voter_directory_id };
         call(client, session, 0, &request).await?.error_code
     };
