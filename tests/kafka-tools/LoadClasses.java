@@ -1,9 +1,9 @@
 import java.util.Properties;
 import kafka.server.KafkaConfig;
 import kafka.server.KafkaRaftServer;
-import org.apache.kafka.common.utils.Exit;
 import org.apache.kafka.common.utils.Time;
 import org.apache.kafka.common.utils.Utils;
+import org.apache.kafka.common.utils.internals.Exit;
 
 /**
  * Runs a Kafka node and the tools that the tests use most, so that the JVM can archive their classes. The arguments
@@ -33,7 +33,7 @@ public class LoadClasses {
         run(tools + "FeatureCommand", server + " describe");
         run(tools + "TransactionsCommand", server + " list");
         run(tools + "consumer.group.ConsumerGroupCommand", server + " --list");
-        run("kafka.admin.ConfigCommand", server + " --alter --broker 1 --add-config message.max.bytes=2000");
+        run(tools + "ConfigCommand", server + " --alter --broker 1 --add-config message.max.bytes=2000");
     }
 
     static void run(String tool, String arguments) throws Exception {
