@@ -144,13 +144,20 @@ impl ConsumerGroup {
             self.take_member(id, context);
         }
         self.update_epoch(!ids.is_empty(), context);
-        if self.members.is_empty() && !ids.is_empty() {
+        let becomes_empty = self.members.is_empty() && !ids.is_empty();
+        if becomes_empty {
             self.write_assignment_epoch(context.wall.0, context);
         }
         for id in ids {
             self.write_member_tombstones(id, context);
         }
         self.drop_unused_regexes(context);
+        // An empty group's assignment is current, and its next member does not wait for the assignment
+        // interval. This record is the last, so that no prefix of the log has it with outdated targets.
+        if becomes_empty {
+            (self.assignment_epoch, self.assigned_at) = (self.epoch, None);
+            self.write_assignment_epoch(context.wall.0, context);
+        }
     }
 
     /// Takes a member out of the group, without writing records.

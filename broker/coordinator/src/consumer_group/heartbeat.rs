@@ -196,8 +196,7 @@ impl ConsumerGroup {
         let before = &self.members.get(&id).unwrap_or(&none).metadata;
         let resubscribed = before.subscribed_topic_names != metadata.subscribed_topic_names
             || regex(before) != regex(&metadata);
-        let changes_assignor =
-            self.members.get(&id).is_some() && before.server_assignor != metadata.server_assignor;
+        let assignor = Assignor::preferred(&self.members, context.cluster);
         if before.classic_member_metadata.is_some() && metadata.classic_member_metadata.is_none() {
             // The deadline was for a request of the classic protocol.
             let revokes = !self.members[&id].current.revoking.is_empty();
@@ -210,6 +209,7 @@ impl ConsumerGroup {
             self.regexes.insert(matches, &id, context.now);
             regex
         });
+        let changes_assignor = Assignor::preferred(&self.members, context.cluster) != assignor;
         let needs_assignment = resubscribed || changes_assignor || matched.is_some();
         if needs_assignment {
             self.report(cause, Some(&id), context);

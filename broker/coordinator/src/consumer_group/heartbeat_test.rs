@@ -77,6 +77,26 @@ fn assignment_waits_for_the_assignment_interval() {
 }
 
 #[test]
+fn empty_group_has_a_current_assignment_and_assigns_at_once() {
+    let mut fixture = Fixture::new();
+    fixture.cluster.set_config("g", "consumer.assignment.interval.ms", "1000");
+    fixture.step(join("a"));
+    fixture.heartbeat(beat("a", -1)).unwrap();
+    assert_eq!(fixture.describe().map(|it| (it.epoch, it.assignment_epoch)), Some((3, 3)));
+    assert_eq!(fixture.step(join("b")), (4, Some(vec![0, 1, 2, 3])));
+}
+
+#[test]
+fn only_a_change_of_the_groups_assignor_raises_the_epoch() {
+    let mut fixture = Fixture::new();
+    let with = |name: &str, request| Heartbeat { assignor: Some(name.into()), ..request };
+    let without_topics = |member| Heartbeat { topics: Some(BTreeSet::new()), ..join(member) };
+    assert_eq!(fixture.step(with("range", without_topics("a"))).0, 2);
+    assert_eq!(fixture.step(without_topics("b")).0, 2);
+    assert_eq!(fixture.step(with("range", beat("b", 2))).0, 2);
+}
+
+#[test]
 fn previous_epoch_is_accepted_only_without_lost_partitions() {
     let mut fixture = rebalancing();
     fixture.step(fixture.owning("a", 2, &[0, 1]));
@@ -201,6 +221,12 @@ fn older_epoch_commits_only_partitions_owned_since_then() {
     };
     assert_eq!(in_transaction("a", 2), Err(GroupError::IllegalGeneration));
     assert_eq!((in_transaction("b", 3), in_transaction("", -1)), (Ok(()), Ok(())));
+    let in_version_6 =
+        |commit| fixture.groups.decide_current_txn_commit(ProducerId(1), &commit, Timestamp(0)).results[0];
+    assert_eq!(in_version_6(fixture.commit("a", 2, 3)), Err(GroupError::StaleMemberEpoch));
+    assert_eq!(in_version_6(fixture.commit("", -1, 3)), Ok(()));
+    let of_unknown_group = crate::Commit { group: "unknown".into(), ..fixture.commit("b", 3, 3) };
+    assert_eq!(in_version_6(of_unknown_group), Err(GroupError::GroupIdNotFound));
 }
 
 #[test]
