@@ -140,3 +140,30 @@ fn unregistered_broker_loses_leadership_and_gets_new_epoch() {
     assert_eq!(rejection.reason, Reason::StaleBrokerEpoch);
     assert!(fixture.register(1) > old_epoch);
 }
+
+#[test]
+fn unregistered_controller_no_longer_limits_features() {
+    let (mut fixture, id) = (Fixture::new(), BrokerId(77));
+    let upgrade = |fixture: &Fixture, name: &str, level| {
+        let update =
+            crate::FeatureUpdate { name: name.to_owned(), level, direction: Some(crate::Direction::Up) };
+        fixture.controller.update_features(&UpdateFeatures { updates: vec![update], validate_only: false })
+    };
+    let mut supported = features::supported();
+    supported.remove(features::SHARE_VERSION);
+    let incarnation = Uuid::from_random_bits(1, 2);
+    let request = ControllerRegistration { id, incarnation, endpoints: Vec::new(), features: supported };
+    fixture.append(fixture.controller.register_controller(&request).unwrap());
+
+    let rejection = |fixture: &Fixture, id| fixture.controller.unregister_controller(id).unwrap_err().reason;
+    fixture.append(upgrade(&fixture, features::METADATA_VERSION, 32).unwrap());
+    assert_eq!(rejection(&fixture, id), Reason::UnsupportedVersion);
+    fixture.append(upgrade(&fixture, features::METADATA_VERSION, 33).unwrap());
+    assert_eq!(rejection(&fixture, Fixture::settings().node), Reason::InvalidRequest);
+    assert_eq!(rejection(&Fixture::standby(), id), Reason::NotController);
+
+    assert!(upgrade(&fixture, features::SHARE_VERSION, 2).is_err());
+    assert!(fixture.append(fixture.controller.unregister_controller(id).unwrap()));
+    assert!(upgrade(&fixture, features::SHARE_VERSION, 2).is_ok());
+    assert_eq!(fixture.controller.unregister_controller(id).unwrap(), Decision::nothing(false));
+}

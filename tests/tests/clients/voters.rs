@@ -104,3 +104,50 @@ fn serial_static_voters_become_dynamic_and_survive_a_new_address_and_a_lost_disk
     cluster.kill(1);
     create_topic(&cluster, "without-node-1");
 }
+
+/// Nodes 2 and 3 join node 1. Node 3 joins again with a new disk, and is then decommissioned.
+fn join_and_unregister(first: Software, joining: Software) {
+    let Some(mut cluster) = MixedCluster::new(3, &["controller.quorum.auto.join.enable=true"]) else {
+        return;
+    };
+    let wait_for_voters = |cluster: &MixedCluster| {
+        wait_until("three voters", || {
+            let voters = cluster.quorum_status("CurrentVoters");
+            (1..=3).all(|id| voters.contains(&cluster.directory_id(id)))
+        });
+        create_topic(cluster, &format!("with-{}", cluster.directory_id(3)));
+    };
+    cluster.format(1, first, &["--standalone"]);
+    cluster.start(&[1], first);
+    (2..=3).for_each(|id| cluster.format(id, joining, &["--no-initial-controllers"]));
+    cluster.start(&[2, 3], joining);
+    wait_for_voters(&cluster);
+
+    cluster.stop(3);
+    std::fs::remove_dir_all(cluster.data(3)).unwrap();
+    cluster.format(3, joining, &["--no-initial-controllers"]);
+    cluster.start(&[3], joining);
+    wait_for_voters(&cluster);
+
+    cluster.stop(3);
+    let unregister = || cluster.client(&["cluster", "unregister-controller", "3"], "");
+    cluster.client(&["cluster", "set-feature", "metadata.version", "33"], "").expect("the upgrade");
+    assert!(unregister().stderr.contains("controller 3 is a voter"));
+    remove(&cluster, 3, &cluster.directory_id(3));
+    unregister().expect("unregister-controller");
+    assert!(unregister().stderr.contains("Controller ID 3 is not currently registered"));
+}
+
+#[test]
+fn serial_controllers_join_by_themselves_and_one_is_unregistered() {
+    let _lock = crate::serial::lock();
+    join_and_unregister(Tidemark, Tidemark);
+}
+
+#[test]
+#[ignore = "starts Apache Kafka: cargo xtask conformance migration"]
+fn migration_by_auto_join_works_in_both_directions() {
+    let _lock = crate::serial::lock();
+    join_and_unregister(Kafka("4.4.0"), Tidemark);
+    join_and_unregister(Tidemark, Kafka("4.4.0"));
+}

@@ -138,3 +138,32 @@ fn responses_reflect_the_committed_voters() {
         pending().observed(observed).violates(&BROKEN);
     }
 }
+
+#[test]
+fn auto_join_adds_every_controller_and_removes_none() {
+    let joined = |quorum: Quorum, ids: &[i32]| quorum.observed(Observed::AutoJoined(ids.to_vec()));
+    joined(Quorum::running(), &[1, 2, 3]).violates(&[]);
+    joined(Quorum::running(), &[4]).violates(&BROKEN);
+    let replaced = Quorum::running().files_with(3, |files| files.directory = Some(Uuid([9; 16])));
+    joined(replaced, &[3]).violates(&BROKEN);
+    let rejoined = |quorum: Quorum| {
+        joined(quorum.appends(&[1, 2]).commits(&[1, 2]).appends(&[1, 2, 3]).commits(&[1, 2]), &[3])
+    };
+    rejoined(Quorum::running()).violates(&BROKEN);
+    rejoined(Quorum::running().observed(Observed::Removing(replica(3)))).violates(&[]);
+}
+
+#[test]
+fn registration_lasts_exactly_until_it_is_removed() {
+    use Step::*;
+    let after_registration = |steps: &[Step]| {
+        let steps = [Registering, Registered, Unregistering].iter().chain(steps);
+        steps.fold(Quorum::running(), |quorum, step| quorum.observed(Observed::Registration(9, *step)))
+    };
+    after_registration(&[Unregistered, Unregistering, NotRegistered]).violates(&[]);
+    after_registration(&[Unregistered, Unregistering, Unregistered]).violates(&BROKEN);
+    after_registration(&[Unsupported, Unregistering, NotRegistered]).violates(&BROKEN);
+    // A request without a response may have taken effect.
+    after_registration(&[Unregistering, NotRegistered]).violates(&[]);
+    after_registration(&[Unregistered, Registering, Unregistering, Unregistered]).violates(&[]);
+}
