@@ -66,7 +66,7 @@ fn metadata_change_responses_start_with_throttle_time() {
         starts_with_throttle_time::<messages::alter_user_scram_credentials::AlterUserScramCredentialsRequest>(
         ),
     ];
-    assert_eq!(changes, [true; 15]);
+    assert_eq!(changes, [true; 16]);
     assert!(starts_with_throttle_time::<messages::fetch::FetchRequest>());
     assert!(!starts_with_throttle_time::<messages::produce::ProduceRequest>(), "the Produce handler sets it");
     assert_eq!(
