@@ -364,9 +364,13 @@ fn join_group(by_id: &mut GroupMap, token: Token, join: &Join, random_uuid: Uuid
     if let Err(error) = joined {
         context.reject_join(token, error, join.member.clone());
     }
-    // A rejected join leaves no group behind: that would use memory without a limit.
-    if is_new && by_id[&join.group].members.is_empty() && by_id[&join.group].pending.is_empty() {
-        by_id.remove(&join.group);
+    if is_new && let Some(group) = by_id.get_mut(&join.group) {
+        if group.members.is_empty() && group.pending.is_empty() {
+            // A rejected join leaves no group behind: that would use memory without a limit.
+            by_id.remove(&join.group);
+        } else {
+            group.persist_creation(context);
+        }
     }
 }
 

@@ -305,6 +305,13 @@ impl Group {
         self.append(GroupRecord::Group(self.key(), Some(value)), context);
     }
 
+    /// Persists generation 0, which has no members. As in Kafka, it is the first record of a new group.
+    pub(crate) fn persist_creation(&mut self, context: &mut StepContext) {
+        let empty = Group { protocol_type: self.protocol_type.clone(), ..Group::new(&self.id) };
+        let value = empty.value(context.wall, |_| Bytes::new());
+        self.append(GroupRecord::Group(self.key(), Some(value)), context);
+    }
+
     /// Builds the JoinGroup response for a member.
     pub(crate) fn join_response(&self, member: &str, skip_assignment: bool) -> Joined {
         let protocol = self.protocol.clone().expect("a generation has an assignor");

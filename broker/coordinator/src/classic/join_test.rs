@@ -32,6 +32,17 @@ fn new_member_id_starts_with_client_id() {
 }
 
 #[test]
+fn first_join_persists_an_empty_group() {
+    let mut fixture = fixture();
+    fixture.pending_id("g");
+    fixture.pending_id("g");
+    let [records::group::GroupRecord::Group(_, Some(value))] = &fixture.log[..] else { panic!() };
+    assert_eq!((&*value.protocol_type, value.generation, value.members.len()), ("", 0, 0));
+    fixture.fail_over(1);
+    assert_eq!(fixture.state("g"), ("Empty", 0));
+}
+
+#[test]
 fn old_client_joins_without_member_id_round_trip() {
     let mut fixture = fixture();
     let token = fixture.send_and_commit(GroupRequest::Join(Join { id_first: false, ..join("g", "") }));
