@@ -35,23 +35,28 @@ enum Request {
     Reload(oneshot::Sender<()>),
 }
 
-/// Handle to the task.
-pub struct StoreReloads(mpsc::Sender<Request>);
+/// Handle to the task. A node without TLS has no task.
+pub struct StoreReloads(Option<mpsc::Sender<Request>>);
 
 impl StoreReloads {
     /// Checks that the node could use the stores after `change`. The error is for the client, so it contains
     /// nothing from the files.
     pub async fn validate(&self, change: StoreChange) -> Result<(), String> {
+        let Some(task) = &self.0 else {
+            // Kafka stores such configs too.
+            warn!("a change of a keystore or truststore has no effect, because this broker does not use TLS");
+            return Ok(());
+        };
         let (reply, result) = oneshot::channel();
-        // Without a TLS listener there is no task, and the reply channel is dropped.
-        let _ = self.0.send(Request::Validate(change, reply)).await;
-        result.await.unwrap_or_else(|_| Err("This broker has no TLS listener".to_owned()))
+        let _ = task.send(Request::Validate(change, reply)).await;
+        result.await.unwrap_or_else(|_| Err("This broker is shutting down".to_owned()))
     }
 
     /// Applies the current configs and files now.
     pub async fn reload(&self) {
+        let Some(task) = &self.0 else { return };
         let (reply, done) = oneshot::channel();
-        let _ = self.0.send(Request::Reload(reply)).await.is_ok() && done.await.is_ok();
+        let _ = task.send(Request::Reload(reply)).await.is_ok() && done.await.is_ok();
     }
 }
 
@@ -171,8 +176,11 @@ pub(super) struct StoreReloader {
 impl StoreReloader {
     /// Returns the handle, and the task unless the node does not use TLS.
     pub(super) fn new(me: BrokerId, stores: Vec<Stores>) -> (StoreReloads, Option<StoreReloader>) {
+        if stores.is_empty() {
+            return (StoreReloads(None), None);
+        }
         let (sender, requests) = mpsc::channel(REQUESTS_MAX);
-        (StoreReloads(sender), (!stores.is_empty()).then(|| StoreReloader { me, stores, requests }))
+        (StoreReloads(Some(sender)), Some(StoreReloader { me, stores, requests }))
     }
 
     /// Runs until the handle is dropped.
@@ -229,3 +237,7 @@ impl StoreReloader {
         Ok(())
     }
 }
+
+#[cfg(test)]
+#[path = "reload_test.rs"]
+mod tests;
