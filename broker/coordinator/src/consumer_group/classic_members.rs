@@ -37,11 +37,7 @@ impl ConsumerGroup {
         let (update, owned) =
             self.check_classic_join(&id, join, context).map_err(|refusal| JoinGroupError {
                 refusal,
-                member: if refusal == GroupError::MemberIdRequired {
-                    id.clone()
-                } else {
-                    join.member.clone()
-                },
+                member: if refusal == GroupError::MemberIdRequired { id.clone() } else { String::new() },
             })?;
         let resubscribed = self.apply(update, context);
         self.assign_if_due(context);

@@ -67,7 +67,10 @@ impl Group {
                     _ => ConsumerProtocolAssignment::default(),
                 };
             if assignment.user_data.is_some_and(|data| !data.is_empty()) {
-                return Err(reject("an unsupported custom assignor is in use"));
+                return Err(reject(
+                    "an unsupported custom assignor is in use. Please refer to the documentation or switch \
+                     to a default assignor before re-attempting the upgrade",
+                ));
             }
             let target = partitions_by_name(
                 assignment.assigned_partitions.iter().map(|it| (&it.topic, &it.partitions)),

@@ -6,6 +6,7 @@ use crate::fixture::member;
 use crate::{GroupError, GroupRequest, GroupResponse, Join, Joined, Sync};
 use bytes::Bytes;
 use model::time::Duration;
+use records::consumer_protocol::{self, ConsumerProtocolAssignment};
 
 /// A stable classic group of generation 1 whose only member got `assignment`. Returns the member's ID.
 fn classic_group(fixture: &mut Fixture, join: Join, assignment: Bytes) -> String {
@@ -188,4 +189,24 @@ fn group_with_two_owners_of_a_partition_is_not_upgraded() {
     stored.members[1].member_id = "second".into();
     fixture.fail_over();
     assert_eq!(fixture.heartbeat(join("new")), Err(GroupError::GroupIdNotFound));
+}
+
+#[test]
+fn rejected_join_of_a_classic_member_has_no_member_id() {
+    let mut fixture = Fixture::new();
+    let id = classic_group(&mut fixture, classic_join("", &[]), classic_assignment(vec![0]));
+    fixture.step(join("new"));
+    let join = Join { protocol_type: "connect".into(), ..classic_join(&id, &[]) };
+    let GroupResponse::Joined(Err(error)) = fixture.call(GroupRequest::Join(join)) else { panic!() };
+    assert_eq!((error.refusal, &*error.member), (GroupError::InconsistentGroupProtocol, ""));
+}
+
+#[test]
+fn group_with_a_custom_assignor_is_told_how_to_upgrade() {
+    let mut fixture = Fixture::new();
+    let assignment = ConsumerProtocolAssignment { user_data: Some("state".into()), ..Default::default() };
+    classic_group(&mut fixture, classic_join("", &[]), consumer_protocol::encode(&assignment).unwrap());
+    let response = fixture.call(GroupRequest::Consumer(ConsumerRequest::Heartbeat(Box::new(join("new")))));
+    let GroupResponse::Consumer(ConsumerResponse::Heartbeat(Err(rejection))) = response else { panic!() };
+    assert!(rejection.message.ends_with("or switch to a default assignor before re-attempting the upgrade."));
 }

@@ -19,6 +19,7 @@
 //!   can notice such a failure.
 //! * A broker without the client's listener is omitted, and its replicas are offline. A partition that it
 //!   leads has no leader and LISTENER_NOT_FOUND, or LEADER_NOT_AVAILABLE before version 6.
+//! * Version 0 omits such replicas and those of fenced brokers, and reports REPLICA_NOT_AVAILABLE.
 //! * The broker reports itself as the controller, since every broker forwards requests (KIP-590). While it is
 //!   fenced, it reports another listed broker.
 //! * A name that the client may not describe gets TOPIC_AUTHORIZATION_FAILED whether or not it exists, and so
@@ -408,9 +409,13 @@ fn describe_partition(
     partition: &Partition,
     client: Client,
 ) -> MetadataResponsePartition {
+    let is_listed =
+        |id: &BrokerId| client.version > 0 || metadata_view::is_reachable(image, *id, client.listener);
+    let listed = |ids: &[BrokerId]| ids.iter().copied().filter(is_listed).map(|id| id.0).collect();
     let (leader, code) = match metadata_view::leader(image, partition) {
         Some(leader) if metadata_view::is_reachable(image, leader, client.listener) => {
-            (leader, ErrorCode::None)
+            let is_complete = partition.replicas.iter().all(is_listed);
+            (leader, if is_complete { ErrorCode::None } else { ErrorCode::ReplicaNotAvailable })
         }
         Some(_) if client.version >= LISTENER_NOT_FOUND_FROM => (BrokerId::NONE, ErrorCode::ListenerNotFound),
         _ => (BrokerId::NONE, ErrorCode::LeaderNotAvailable),
@@ -419,8 +424,8 @@ fn describe_partition(
         error_code: code as i16,
         leader_id: leader.0,
         leader_epoch: partition.leader_epoch.0,
-        replica_nodes: metadata_view::ids(&partition.replicas),
-        isr_nodes: metadata_view::ids(&partition.isr),
+        replica_nodes: listed(&partition.replicas),
+        isr_nodes: listed(&partition.isr),
         offline_replicas: metadata_view::offline_replicas(image, partition, client.listener),
         ..MetadataResponsePartition::default()
     }

@@ -80,3 +80,14 @@ fn leader_without_the_clients_listener_is_not_named() {
         );
     }
 }
+
+#[test]
+fn version_0_omits_offline_replicas() {
+    let (image, include) = (test_image::image(), Include { topic: false, cluster: false });
+    for (version, code, replicas) in
+        [(0, ErrorCode::ReplicaNotAvailable, &[1][..]), (1, ErrorCode::None, &[1, 3])]
+    {
+        let found = &look_up(&image, &name("b"), Client { version, ..CLIENT }, include).partitions[0];
+        assert_eq!((found.error_code, found.leader_id, &*found.replica_nodes), (code as i16, 1, replicas));
+    }
+}

@@ -185,7 +185,7 @@ impl RequestedGroup {
     }
 
     fn into_response(
-        self,
+        mut self,
         image: &ClusterImage,
         found: Result<Offsets, ErrorCode>,
         unstable: &BTreeSet<(String, PartitionIndex)>,
@@ -221,8 +221,11 @@ impl RequestedGroup {
             let reported: Vec<_> = reported.collect();
             (name, reported)
         });
+        // As in Kafka, denied topics and unknown IDs come last. The others keep the order of the request.
+        if let Some(requested) = &mut self.topics {
+            requested.sort_by_key(|topic| topic.is_denied || topic.name.is_none());
+        }
         let topics = match self.topics {
-            // Keep the request order, including unknown topics.
             Some(requested) => requested
                 .into_iter()
                 .map(|topic| match topic.name {

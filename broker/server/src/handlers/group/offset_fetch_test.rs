@@ -73,7 +73,7 @@ fn topics_are_named_by_id_from_version_10_on() {
     let unknown_id = ErrorCode::UnknownTopicId as i16;
     let actual: Vec<_> =
         summary(&response).into_iter().map(|(_, id, at, offset, code)| (id, at, offset, code)).collect();
-    assert_eq!(actual, [(unknown, 3, -1, unknown_id), (a, 0, 9, 0)]);
+    assert_eq!(actual, [(a, 0, 9, 0), (unknown, 3, -1, unknown_id)], "an unknown ID comes last");
 
     let all = RequestedGroup::of(&image(), group(None), 10);
     let response = all.into_response(

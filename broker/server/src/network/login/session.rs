@@ -15,9 +15,10 @@ use bytes::Bytes;
 use model::Instant;
 use model::security::{KafkaPrincipal, SaslMechanism};
 use model::time::Duration;
+use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
-use protocol::{ApiKey, ErrorCode, Frame, Request, RequestHeader, Response};
+use protocol::{ApiKey, ErrorCode, Frame, Message, Request, RequestHeader, Response};
 use sasl::{Cause, Credentials, Failure, Random, SaslServer, ServerStep};
 use std::sync::Arc;
 
@@ -174,6 +175,11 @@ impl SaslSession {
                 let response = match api {
                     Some(ApiKey::SaslHandshake) if (0..=1).contains(&header.api_version) => {
                         encode(&header, &SaslHandshakeResponse { error_code, mechanisms: Vec::new() })?
+                    }
+                    Some(ApiKey::ApiVersions)
+                        if ApiVersionsRequest::SCHEMA.versions.contains(header.api_version) =>
+                    {
+                        encode(&header, &ApiVersionsResponse { error_code, ..Default::default() })?
                     }
                     _ => Vec::new(),
                 };

@@ -3,7 +3,6 @@
 use super::*;
 use model::security::{DelegationToken, ScramCredential, ScramMechanism, Secret};
 use proptest::prelude::*;
-use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::list_groups::ListGroupsRequest;
 use sasl::{JwtError, ValidJwt};
 
@@ -91,6 +90,20 @@ fn api_versions_is_served_only_a_few_times_before_the_handshake() {
         assert_eq!(fixture.step(frame(0, &ApiVersionsRequest::default())), Step::Serve);
     }
     assert!(matches!(fixture.step(frame(0, &ApiVersionsRequest::default())), Step::Reject(_)));
+}
+
+#[test]
+fn api_versions_after_the_handshake_gets_an_error_before_the_connection_closes() {
+    for version in [0, 3] {
+        let mut fixture = Fixture::new(None);
+        fixture.step(handshake(1, "PLAIN"));
+        let step = fixture.step(frame(version, &ApiVersionsRequest::default()));
+        assert!(matches!(step, Step::Reject(_)));
+        assert_eq!(
+            response::<ApiVersionsRequest>(step, version).error_code,
+            ErrorCode::IllegalSaslState as i16
+        );
+    }
 }
 
 #[test]

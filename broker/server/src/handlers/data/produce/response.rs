@@ -36,8 +36,7 @@ pub(super) fn respond(
             }
             Err(error) => {
                 response.error_code = error.code as i16;
-                response.error_message =
-                    error.reason.map(|why| why.to_string()).or(error.message.map(str::to_owned));
+                response.error_message = error.reason.map(batch_message).or(error.message.map(str::to_owned));
                 response.record_errors = error.faults.into_iter().filter_map(record_error).collect();
                 if error.code == ErrorCode::InvalidRecord && !schema_faults.is_empty() {
                     response.error_message = Some(schema_faults[0].reason.clone());
@@ -65,6 +64,16 @@ pub(super) fn respond(
     ProduceResponse { responses: topics, node_endpoints, ..ProduceResponse::default() }
 }
 
+/// The message for a rejected batch. Its record errors have the timestamps.
+fn batch_message(why: ProduceValidationError) -> String {
+    match why {
+        ProduceValidationError::Timestamp { .. } => {
+            "One or more records have been rejected due to invalid timestamp".to_owned()
+        }
+        _ => why.to_string(),
+    }
+}
+
 /// The response entry for one invalid record of a rejected batch.
 fn record_error(why: ProduceValidationError) -> Option<BatchIndexAndErrorMessage> {
     let batch_index = error_codes::record(why)?;
@@ -90,3 +99,7 @@ pub(super) fn count_requests(context: &Context, slots: &[ProduceSlot]) {
         |slot: &ProduceSlot| Some((slot.partition?.topic, slot.result.as_ref().err().map(|it| it.code)));
     context.diagnostics.requests.load().count_produce(slots.iter().filter_map(result));
 }
+
+#[cfg(test)]
+#[path = "response_test.rs"]
+mod tests;
