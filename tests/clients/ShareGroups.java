@@ -16,11 +16,13 @@ import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.FeatureUpdate;
 import org.apache.kafka.clients.admin.ListShareGroupOffsetsSpec;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.SharePartitionOffsetInfo;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -35,7 +37,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
  * Checks share groups with Apache Kafka's Java client. The arguments are the bootstrap servers and one of:
  *
  * <ul>
- *   <li>{@code checks}: the brokers allow locks of one second.
+ *   <li>{@code checks}: the brokers allow locks of one second, and create dead-letter topics.
  *   <li>{@code restarts N}: N times, the program prints {@code restart} and reads a line when brokers have been
  *       killed or replaced.
  * </ul>
@@ -57,6 +59,7 @@ public final class ShareGroups {
                 acknowledgementTypes();
                 locks();
                 minBytes();
+                deadLetters();
                 readCommittedAndOffsets();
                 if (System.getenv("TIDEMARK_PEER") == null) resetWithOpenSession();
             }
@@ -90,6 +93,39 @@ public final class ShareGroups {
         try (var consumer = consumer(topic)) {
             expect(show(take(consumer, 1)), List.of("later#2"));
         }
+    }
+
+    private static void deadLetters() throws Exception {
+        admin.updateFeatures(Map.of("share.version", new FeatureUpdate((short) 2, FeatureUpdate.UpgradeType.UPGRADE)))
+            .all().get();
+        var letters = new TopicPartition("dlq." + UUID.randomUUID(), 0);
+        String topic = create(1, Map.of("share.delivery.count.limit", "2",
+            "errors.deadletterqueue.topic.name", letters.topic(), "errors.deadletterqueue.copy.record.enable", "true"));
+        produce(topic, List.of("accept", "release", "reject"));
+        long produced = System.currentTimeMillis();
+        try (var consumer = consumer(topic)) {
+            for (int count : List.of(3, 1)) {
+                take(consumer, count).forEach(it -> consumer.acknowledge(it, AcknowledgeType.valueOf(it.value().toUpperCase())));
+                commit(consumer);
+            }
+        }
+        var found = new TreeSet<String>();
+        Map<String, Object> configs = Map.of("bootstrap.servers", bootstrap, "allow.auto.create.topics", false);
+        try (var reader = new KafkaConsumer<>(configs, new StringDeserializer(), new StringDeserializer())) {
+            reader.assign(List.of(letters));
+            reader.seek(letters, 0);
+            for (long deadline = System.nanoTime() + DEADLINE.toNanos(); found.size() < 2 && System.nanoTime() < deadline; ) {
+                for (var letter : reader.poll(Duration.ofMillis(100))) {
+                    expect(produced <= letter.timestamp() && letter.timestamp() <= System.currentTimeMillis(), true);
+                    var text = new StringBuilder(letter.key() + ":" + letter.value());
+                    letter.headers().forEach(it -> text.append(" " + it.key() + "=" + new String(it.value())));
+                    found.add(text.toString().replace(topic, "T").replace("__dlq.errors.", "~"));
+                }
+            }
+        }
+        String format = "%s ~topic=T ~partition=0 ~offset=%d ~group=T ~delivery.count=%d ~message=%s";
+        expect(found, Set.of(format.formatted("reject:reject", 2, 1, "Offset rejected by client."),
+            format.formatted("release:release", 1, 2, "Offset delivery count exceeded the threshold.")));
     }
 
     private static void locks() throws Exception {
@@ -149,7 +185,15 @@ public final class ShareGroups {
                 }
             }
         }
-        expect(acceptAll(topic, 2), List.of("first#1", "second#1"));
+        var acknowledged = new TreeSet<Long>();
+        try (var consumer = consumer(topic)) {
+            consumer.setAcknowledgementCommitCallback((offsets, error) -> offsets.values().forEach(acknowledged::addAll));
+            for (long deadline = System.nanoTime() + DEADLINE.toNanos(); acknowledged.size() < 5 && System.nanoTime() < deadline; ) {
+                consumer.poll(Duration.ofMillis(100)).forEach(consumer::acknowledge);
+            }
+        }
+        // The callback gets the offsets of the three markers, but not that of the aborted record.
+        expect(acknowledged, Set.of(0L, 1L, 3L, 4L, 5L));
         expect(offsets(topic).get(partition).startOffset() >= 5, true);
         admin.alterShareGroupOffsets(topic, Map.of(partition, 2L)).all().get();
         expect(offsets(topic).get(partition).startOffset(), 2L);

@@ -39,9 +39,8 @@ const TRANSACTION_VERSION_MAX: i16 = 2;
 /// The feature that enables the consumer group protocol (KIP-848) at level 1.
 pub const GROUP_VERSION: &str = "group.version";
 
-/// The feature that enables share groups (KIP-932) from level 1 on. At level 2, Kafka also writes dead-letter
-/// topics. Tidemark accepts that level, so that it can open a Kafka directory, but rejects their group
-/// configs.
+/// The feature that enables share groups (KIP-932) from level 1 on, and their dead-letter topics (KIP-1191)
+/// at level 2.
 pub const SHARE_VERSION: &str = "share.version";
 
 /// The feature that enables streams groups (KIP-1071) at level 1.

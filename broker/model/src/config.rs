@@ -70,6 +70,8 @@ pub use restrictions::{RESTRICTIONS, Restriction, Restricts};
 pub use schema_validation::{SchemaRule, SchemaValidation, SubjectNameStrategy};
 pub use security::{AuthorizerSettings, DelegationTokenSettings, JAAS_FILE, SecuritySettings};
 pub use security_names::{broker_entry, listener_entry, shown};
+#[doc(hidden)]
+pub use share::DeadLetterConfig;
 pub use share::{ShareGroupConfig, ShareOffsetReset, ShareSettings};
 #[doc(hidden)]
 pub use socket_buffers::SocketBuffers;

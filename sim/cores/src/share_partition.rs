@@ -3,7 +3,7 @@
 use crate::check::Checked;
 use crate::driver::{Kinds, Machine};
 use coordinator::share_partition::*;
-use coordinator::share_state::{StateBatch, combine};
+use coordinator::share_state::v2::{DeliveryState, StateBatch, combine};
 use model::Instant;
 use model::time::Duration;
 use proptest::collection::vec;
@@ -48,6 +48,10 @@ pub(crate) enum Step {
     Compact(usize),
     /// The lock duration changes to this many seconds.
     LockDuration(u64),
+    /// The group gets or loses its dead-letter topic.
+    DeadLetterTopic(bool),
+    /// The leader writes up to this many dead letters.
+    WriteDeadLetters(usize),
 }
 
 fn steps() -> Kinds<Step> {
@@ -66,6 +70,8 @@ fn steps() -> Kinds<Step> {
         1 => (1..4i64).prop_map(Step::DeleteRecords),
         1 => (0..4usize).prop_map(Step::Compact),
         1 => (1..20u64).prop_map(Step::LockDuration),
+        2 => prop::bool::weighted(0.8).prop_map(Step::DeadLetterTopic),
+        3 => (1..6usize).prop_map(Step::WriteDeadLetters),
     ]
 }
 
@@ -102,6 +108,11 @@ pub(crate) struct Model {
     confirmed: BTreeSet<i64>,
     /// Offsets that any leader has completed, and that therefore need no further delivery.
     ever_complete: BTreeSet<i64>,
+    has_dead_letter_topic: bool,
+    /// The offsets whose dead letters this leader must write.
+    archiving: BTreeMap<i64, DeadLetterCause>,
+    /// The offsets whose dead letters any leader has written.
+    dead_letters: BTreeSet<i64>,
 }
 
 impl Model {
@@ -109,7 +120,8 @@ impl Model {
     fn next_fetch_offset(&self) -> Checked<Option<i64>> {
         let (start, from) =
             (self.partition.summary().start_offset, self.partition.next_fetch_offset(&self.limits));
-        ensure!(!self.complete.contains(&start), "the start offset stays at the complete record {start}");
+        let is_complete = self.complete.contains(&start) && !self.archiving.contains_key(&start);
+        ensure!(!is_complete, "the start offset stays at the complete record {start}");
         for offset in start..from.unwrap_or(start + self.limits.in_flight_max) {
             let is_taken = self.locks.contains_key(&offset) || self.complete.contains(&offset);
             ensure!(is_taken || !self.is_deliverable(offset), "a fetch skips the available record {offset}");
@@ -119,7 +131,7 @@ impl Model {
 
     fn is_deliverable(&self, offset: i64) -> bool {
         let batch = self.log.get(self.log.partition_point(|it| it.last < offset));
-        batch.is_some_and(|it| it.is_deliverable && it.first <= offset)
+        offset >= self.log_start && batch.is_some_and(|it| it.is_deliverable && it.first <= offset)
     }
 
     /// Notes that the share coordinator has all changes, and checks its delivery counts.
@@ -140,6 +152,9 @@ impl Model {
 
     fn fetch(&mut self, member: u8, demand: Demand, batches: usize) -> Checked {
         let Some(from) = self.next_fetch_offset()? else { return Ok(()) };
+        if from < self.log_start {
+            return self.run(Step::DeleteRecords(0));
+        }
         let read: Vec<_> =
             self.log.iter().filter(|batch| batch.last >= from).take(batches).copied().collect();
         let acquired =
@@ -188,23 +203,83 @@ impl Model {
                 AcknowledgeType::Renew => {
                     self.locks.insert(offset, (member, self.now + self.limits.lock_duration));
                 }
-                kind => self.unlock(offset, kind != AcknowledgeType::Release),
+                kind => self.unlock(offset, kind),
             }
         }
         Ok(())
     }
 
-    fn unlock(&mut self, offset: i64, completes: bool) {
+    fn unlock(&mut self, offset: i64, kind: AcknowledgeType) {
         self.locks.remove(&offset);
-        if completes || self.deliveries[&offset] == self.limits.deliveries_max {
+        if kind != AcknowledgeType::Release || self.deliveries[&offset] == self.limits.deliveries_max {
             self.complete.insert(offset);
             self.ever_complete.insert(offset);
+            let cause = match kind {
+                AcknowledgeType::Reject => DeadLetterCause::Rejected,
+                AcknowledgeType::Release => DeadLetterCause::DeliveryLimit,
+                _ => return,
+            };
+            self.archiving.extend(self.has_dead_letter_topic.then_some((offset, cause)));
         }
+    }
+
+    fn write_dead_letters(&mut self, count: usize) -> Checked {
+        let letters = Vec::from_iter(self.partition.dead_letters(&self.limits).take(count));
+        for &DeadLetter { offset, deliveries, cause } in &letters {
+            ensure_eq!(self.archiving.remove(&offset), Some(cause), "{offset} has a wrong dead letter");
+            ensure_eq!(self.deliveries[&offset], deliveries);
+            ensure!(self.stored_archiving().contains(&offset), "{offset} is not stored as archiving");
+            self.dead_letters.insert(offset);
+        }
+        self.partition.finish_dead_letters(letters.len());
+        Ok(())
+    }
+
+    fn stored_archiving(&self) -> BTreeSet<i64> {
+        let batches = self.stored.1.iter().filter(|it| it.state == DeliveryState::Archiving);
+        batches.flat_map(|it| it.first..=it.last).collect()
+    }
+
+    fn write(&mut self, is_stored: bool, is_confirmed: bool) -> Checked {
+        let (changes, before) = (self.partition.start_write(), self.stored_archiving());
+        if is_stored {
+            let batches = self.stored.1.iter().chain(&changes.batches).copied();
+            self.stored = (changes.start_offset, combine(batches, changes.start_offset));
+            let complete = self.stored.1.iter().filter(|it| it.state.is_complete());
+            let complete: i64 = complete.map(|it| it.last - it.first + 1).sum();
+            ensure_eq!(complete, i64::from(changes.complete_count));
+            let after = self.stored_archiving();
+            ensure!(after.iter().eq(self.archiving.keys()), "{after:?} are stored as archiving");
+            ensure!((&before - &after).is_subset(&self.dead_letters), "a dead letter of {before:?} is lost");
+        }
+        if !is_confirmed {
+            self.partition.repeat_write(changes);
+            return Ok(());
+        }
+        self.partition.write_succeeded();
+        self.confirm()
+    }
+
+    fn replace_leader(&mut self) {
+        self.partition = SharePartition::load(self.stored.0, &self.stored.1);
+        self.partition.enable_dead_letters(self.has_dead_letter_topic);
+        self.partition.skip_to(self.log_start);
+        (self.locks, self.deliveries, self.acquired) = Default::default();
+        self.complete = self.confirmed.clone();
+        for it in &self.stored.1 {
+            self.deliveries.extend((it.first..=it.last).map(|offset| (offset, it.deliveries)));
+            self.complete.extend((it.first..=it.last).filter(|_| it.state != DeliveryState::Available));
+        }
+        let with_cause = |offset| match self.deliveries[&offset] == self.limits.deliveries_max {
+            true => (offset, DeadLetterCause::DeliveryLimit),
+            false => (offset, DeadLetterCause::Rejected),
+        };
+        self.archiving = self.stored_archiving().into_iter().map(with_cause).collect();
     }
 
     fn release_where(&mut self, ends: impl Fn(u8, Instant) -> bool) {
         for (offset, _) in self.locks.clone().into_iter().filter(|(_, lock)| ends(lock.0, lock.1)) {
-            self.unlock(offset, false);
+            self.unlock(offset, AcknowledgeType::Release);
         }
     }
 
@@ -253,7 +328,9 @@ impl Model {
             Step::DeleteRecords(count) => {
                 self.log_start = self.log_end().min(self.log_start + count);
                 self.partition.skip_to(self.log_start);
-                self.locks = self.locks.split_off(&self.log_start);
+                let kept = self.archiving.keys().next().map_or(self.log_start, |it| self.log_start.min(*it));
+                ensure!(self.partition.summary().start_offset >= kept, "deleted records are not skipped");
+                self.locks = self.locks.split_off(&kept);
             }
             Step::Compact(skip) => {
                 let start = self.partition.summary().start_offset;
@@ -264,33 +341,15 @@ impl Model {
             }
             Step::LockDuration(seconds) => self.limits.lock_duration = Duration::from_secs(seconds),
             Step::Write { .. } if !self.partition.has_changes() => self.confirm()?,
-            Step::Write { is_stored, is_confirmed } => {
-                let changes = self.partition.take_changes();
-                if is_stored {
-                    let batches = self.stored.1.iter().chain(&changes.batches).copied();
-                    self.stored = (changes.start_offset, combine(batches, changes.start_offset));
-                    let complete = self.stored.1.iter().filter(|it| it.state.is_complete());
-                    ensure_eq!(
-                        complete.map(|it| it.last - it.first + 1).sum::<i64>(),
-                        i64::from(changes.complete_count)
-                    );
-                }
-                match is_confirmed {
-                    true => self.confirm()?,
-                    false => self.partition.write_failed(changes),
-                }
+            Step::Write { is_stored, is_confirmed } => self.write(is_stored, is_confirmed)?,
+            Step::NewLeader => self.replace_leader(),
+            Step::DeadLetterTopic(exists) => {
+                self.has_dead_letter_topic = exists;
+                self.partition.enable_dead_letters(exists);
             }
-            Step::NewLeader => {
-                self.partition = SharePartition::new(self.stored.0, &self.stored.1);
-                self.partition.skip_to(self.log_start);
-                (self.locks, self.deliveries, self.acquired) = Default::default();
-                self.complete = self.confirmed.clone();
-                for it in &self.stored.1 {
-                    self.deliveries.extend((it.first..=it.last).map(|offset| (offset, it.deliveries)));
-                    self.complete.extend((it.first..=it.last).filter(|_| it.state.is_complete()));
-                }
-            }
+            Step::WriteDeadLetters(count) => self.write_dead_letters(count)?,
         }
+        ensure_eq!(self.partition.archiving_count(), self.archiving.len() as i64);
         ensure_eq!(self.partition.summary().acquired, self.locks.len() as i64);
         Ok(())
     }
@@ -322,7 +381,7 @@ impl Machine for Model {
             limits,
             acquired,
             log,
-            partition: SharePartition::new(0, &[]),
+            partition: SharePartition::load(0, &[]),
             now: Instant(0),
             log_start: 0,
             stored,
@@ -331,6 +390,9 @@ impl Machine for Model {
             complete,
             confirmed,
             ever_complete,
+            has_dead_letter_topic: false,
+            archiving: BTreeMap::new(),
+            dead_letters: BTreeSet::new(),
         })
     }
 
@@ -340,6 +402,8 @@ impl Machine for Model {
 
     fn finish(&mut self) -> Checked {
         self.run(Step::Wait(20))?;
+        self.write(true, true)?;
+        self.write_dead_letters(usize::MAX)?;
         for _ in self.partition.summary().start_offset..self.log_end() {
             self.fetch(0, Demand { records: 5, whole_batches: false }, 2)?;
             for first in self.locks.clone().into_keys() {

@@ -5,7 +5,7 @@
 use crate::check::{Checked, Required};
 use crate::driver::{Kinds, Machine};
 use crate::log::{Header, Log, LogChange, LogEvent};
-use coordinator::share_state::*;
+use coordinator::share_state::v2::*;
 use model::{PartitionIndex, PartitionKey, Timestamp, TopicId, Uuid};
 use proptest::prelude::*;
 use records::share_state::ShareStateRecord;
@@ -35,9 +35,9 @@ pub(crate) enum Step {
 struct Expected {
     /// The state without its batches.
     summary: StoredState,
-    /// Whether each offset is complete, its delivery count and its state. The highest value that was written
+    /// The stage of each offset, its delivery count and its state. The highest value that was written
     /// counts.
-    offsets: [Option<(bool, i16, DeliveryState)>; OFFSETS],
+    offsets: [Option<(u8, i16, DeliveryState)>; OFFSETS],
 }
 
 impl Expected {
@@ -104,7 +104,7 @@ fn respond(model: &mut Option<Expected>, request: &StateOperation) -> Result<Sto
             summary.start_offset = summary.start_offset.max(changes.start_offset);
             for batch in &changes.batches {
                 for value in &mut offsets[batch.first as usize..=batch.last as usize] {
-                    *value = (*value).max(Some((batch.state.is_complete(), batch.deliveries, batch.state)));
+                    *value = (*value).max(Some((batch.state.stage(), batch.deliveries, batch.state)));
                 }
             }
         }
@@ -192,7 +192,7 @@ impl Machine for ShareCoordinator {
                 let at = key % self.setup.keys;
                 let expected = respond(&mut self.model[at], &request);
                 let is_read = matches!(request, StateOperation::Read { .. });
-                let (response, record) = self.core.handle(&self.keys[at], request, WALL);
+                let (response, record) = self.core.apply(&self.keys[at], request, WALL);
                 ensure_eq!(response, expected);
                 match record {
                     Some(record) => self.append(&record, at)?,
@@ -232,7 +232,7 @@ impl Machine for ShareCoordinator {
                 for request in [StateOperation::Summary, StateOperation::Read { leader_epoch: i32::MAX }] {
                     let expected = respond(&mut model, &request);
                     ensure_eq!(
-                        core.handle(key, request, WALL).0,
+                        core.apply(key, request, WALL).0,
                         expected,
                         "the {name} state of {key} is wrong"
                     );

@@ -2,6 +2,7 @@
 //! topic is deleted during a coordinator failover.
 
 mod commit_limit;
+mod dead_letters;
 mod full_disk;
 mod share_truncation;
 

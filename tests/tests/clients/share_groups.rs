@@ -24,7 +24,8 @@ fn java(address: &str, arguments: &[&str]) -> Option<Command> {
 #[test]
 fn serial_java_client_acknowledges_renews_and_resets() {
     let _lock = crate::serial::lock();
-    let broker = Broker::start(&SETTINGS);
+    let broker =
+        Broker::start(&[&SETTINGS[..], &["errors.deadletterqueue.auto.create.topics.enable=true"]].concat());
     let Some(mut checks) = java(&broker.address(), &["checks"]) else { return };
     run(&mut checks, b"").expect("ShareGroups.java");
     let mut tool = kafka_tools().expect("the checks have used the tools");

@@ -1,8 +1,8 @@
 //! The states of the offsets in flight, as ranges.
 
-use crate::share_state::DeliveryState;
+use crate::share_state::v2::DeliveryState;
 use model::Instant;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The offsets from the start offset to the last one that has been delivered.
@@ -11,6 +11,9 @@ pub(super) struct InFlight {
     start: i64,
     /// By first offset. Invariant: the ranges are adjacent, and the first begins at `start`.
     ranges: BTreeMap<i64, Range>,
+    /// The offsets at which *in-flight batches* begin and end: records that were first acquired together,
+    /// or loaded as one state batch. At most one is below `start`.
+    batch_bounds: BTreeSet<i64>,
 }
 
 /// Consecutive offsets with the same state.
@@ -42,7 +45,7 @@ impl Range {
 
 impl InFlight {
     pub(super) fn new(start: i64) -> InFlight {
-        InFlight { start, ranges: BTreeMap::new() }
+        InFlight { start, ranges: BTreeMap::new(), batch_bounds: BTreeSet::new() }
     }
 
     pub(super) fn start(&self) -> i64 {
@@ -88,6 +91,23 @@ impl InFlight {
         {
             self.start = self.start.max(front.remove().last + 1);
         }
+        while self.batch_bounds.iter().nth(1).is_some_and(|second| *second <= self.start) {
+            self.batch_bounds.pop_first();
+        }
+    }
+
+    /// Makes one in-flight batch of those of the offsets `first..=last` that follow all earlier ones.
+    pub(super) fn add_batch(&mut self, first: i64, last: i64) {
+        let first = self.batch_bounds.last().map_or(first, |end| first.max(*end));
+        if first <= last {
+            self.batch_bounds.extend([first, last + 1]);
+        }
+    }
+
+    /// The first and the last offset of the in-flight batch with `offset`, or of the gap between two.
+    pub(super) fn batch_at(&self, offset: i64) -> (i64, i64) {
+        let first = self.batch_bounds.range(..=offset).next_back().map_or(self.start, |first| *first);
+        (first, self.batch_bounds.range(offset + 1..).next().map_or(i64::MAX, |end| end - 1))
     }
 
     fn split_at(&mut self, offset: i64) {

@@ -23,7 +23,7 @@ pub struct LogBatch {
     pub first: i64,
     /// The last offset, inclusive.
     pub last: i64,
-    /// False for a control batch, an empty batch, and an aborted one under `read_committed`.
+    /// False for an empty batch, and for an aborted one under `read_committed`.
     pub is_deliverable: bool,
 }
 

@@ -1,10 +1,12 @@
 //! The transitions of a share-partition: acquisition, acknowledgement and the end of locks.
 
+use super::dead_letters::{DeadLetter, DeadLetterCause, DeadLetters};
 use super::in_flight::{InFlight, Lock, Range};
+use super::throttle::Throttle;
 use super::{
     AcknowledgeError, AcknowledgeType, Acknowledgement, Acquired, Demand, InFlightSummary, Limits, LogBatch,
 };
-use crate::share_state::{DeliveryState, StateBatch, StateChanges, combine};
+use crate::share_state::v2::{DeliveryState, StateBatch, StateChanges, combine};
 use model::Instant;
 use std::sync::Arc;
 
@@ -15,21 +17,27 @@ pub const IN_FLIGHT_MAX: i64 = 20_000;
 #[derive(Clone, Debug)]
 pub struct SharePartition {
     in_flight: InFlight,
-    /// The changes since [`SharePartition::take_changes`].
+    /// The changes since [`SharePartition::start_write`].
     unwritten: Vec<StateBatch>,
     /// The start offset of the last changes that were taken, unless their write has failed.
     written_start: Option<i64>,
     /// No lock expires before this time.
     next_expiry: Option<Instant>,
+    dead_letters: DeadLetters,
 }
 
 impl SharePartition {
     /// Creates the share-partition from its stored state.
-    pub fn new(start_offset: i64, stored: &[StateBatch]) -> SharePartition {
-        let mut in_flight = InFlight::new(start_offset);
+    #[doc(hidden)]
+    pub fn load(start_offset: i64, stored: &[StateBatch]) -> SharePartition {
+        let (mut in_flight, mut dead_letters) = (InFlight::new(start_offset), DeadLetters::default());
         for batch in combine(stored.iter().copied(), start_offset) {
             for (_, range) in in_flight.exactly(batch.first, batch.last) {
                 (range.state, range.deliveries) = (batch.state, batch.deliveries);
+            }
+            in_flight.add_batch(batch.first, batch.last);
+            if batch.state == DeliveryState::Archiving {
+                dead_letters.resume(batch);
             }
         }
         in_flight.advance(start_offset);
@@ -38,6 +46,7 @@ impl SharePartition {
             unwritten: Vec::new(),
             written_start: Some(start_offset),
             next_expiry: None,
+            dead_letters,
         }
     }
 
@@ -59,7 +68,7 @@ impl SharePartition {
         now: Instant,
     ) -> Vec<Acquired> {
         let lock = Lock { member: member.clone(), until: now + limits.lock_duration };
-        let (mut acquired, mut left) = (Vec::new(), demand.records);
+        let (mut acquired, mut left, mut throttle) = (Vec::new(), demand.records, Throttle::default());
         let Some(mut next) = self.next_fetch_offset(limits) else { return acquired };
         for batch in log {
             if left <= 0 || next > self.in_flight.end() || self.next_fetch_offset(limits).is_none() {
@@ -74,11 +83,14 @@ impl SharePartition {
                     &lock,
                     Demand { records: left, ..demand },
                     limits,
+                    &mut throttle,
                     &mut acquired,
                 );
             }
         }
-        if !acquired.is_empty() {
+        if let (Some(first), Some(last)) = (acquired.first(), acquired.last()) {
+            let last_batch = log.iter().find(|batch| batch.last >= last.last);
+            self.in_flight.add_batch(first.first, last_batch.map_or(last.last, |batch| batch.last));
             self.expire_by(lock.until);
         }
         acquired
@@ -117,8 +129,9 @@ impl SharePartition {
             for (first, range) in self.in_flight.exactly(it.first, it.last) {
                 let state = match it.kind {
                     AcknowledgeType::Accept => DeliveryState::Acknowledged,
-                    AcknowledgeType::Gap | AcknowledgeType::Reject => DeliveryState::Archived,
-                    AcknowledgeType::Release => after_release(range, limits),
+                    AcknowledgeType::Gap => DeliveryState::Archived,
+                    AcknowledgeType::Reject => self.dead_letters.add(first, range, DeadLetterCause::Rejected),
+                    AcknowledgeType::Release => after_release(first, range, limits, &mut self.dead_letters),
                     AcknowledgeType::Renew => {
                         range.lock.iter_mut().for_each(|lock| lock.until = until);
                         continue;
@@ -176,8 +189,12 @@ impl SharePartition {
         self.next_expiry
     }
 
-    /// Skips the records that the log no longer has.
+    /// Skips the records that the log no longer has, except those that still need a dead letter.
     pub fn skip_to(&mut self, log_start: i64) {
+        if let Some(archiving) = self.dead_letters.first_offset().filter(|first| *first < log_start) {
+            self.in_flight.advance(archiving);
+            return self.archive(archiving, log_start - 1);
+        }
         self.in_flight.advance(log_start);
     }
 
@@ -187,7 +204,9 @@ impl SharePartition {
     }
 
     /// Takes the changes for the next write. There may be none.
-    pub fn take_changes(&mut self) -> StateChanges {
+    #[doc(hidden)]
+    pub fn start_write(&mut self) -> StateChanges {
+        self.dead_letters.state_write_started();
         let start_offset = self.in_flight.start();
         self.written_start = Some(start_offset);
         let complete = self.in_flight.from(start_offset).filter(|(_, range)| range.state.is_complete());
@@ -200,9 +219,45 @@ impl SharePartition {
     }
 
     /// Takes back the changes of a write that may have failed, so that the next write repeats them.
-    pub fn write_failed(&mut self, changes: StateChanges) {
+    #[doc(hidden)]
+    pub fn repeat_write(&mut self, changes: StateChanges) {
         self.unwritten.extend(changes.batches);
         self.require_write();
+    }
+
+    /// Notes that the share coordinator has stored the last write.
+    #[doc(hidden)]
+    pub fn write_succeeded(&mut self) {
+        self.dead_letters.state_write_succeeded();
+    }
+
+    /// Sets whether further records get a dead letter before they are archived.
+    #[doc(hidden)]
+    pub fn enable_dead_letters(&mut self, is_enabled: bool) {
+        self.dead_letters.is_enabled = is_enabled;
+    }
+
+    /// The dead letters to write: those of the records that are stored as archiving. New ones come last.
+    #[doc(hidden)]
+    pub fn dead_letters(&self, limits: &Limits) -> impl Iterator<Item = DeadLetter> {
+        self.dead_letters.due(limits.deliveries_max)
+    }
+
+    /// Archives the records of the first `count` of [`SharePartition::dead_letters`].
+    #[doc(hidden)]
+    pub fn finish_dead_letters(&mut self, count: usize) {
+        for (first, last) in self.dead_letters.remove_due(count as i64) {
+            for (first, range) in self.in_flight.exactly(first, last) {
+                self.unwritten.push(unlock(first, range, DeliveryState::Archived));
+            }
+        }
+        self.in_flight.advance(self.in_flight.start());
+    }
+
+    /// The number of records that wait for their dead letter.
+    #[doc(hidden)]
+    pub fn archiving_count(&self) -> i64 {
+        self.dead_letters.count()
     }
 
     /// Makes [`SharePartition::has_changes`] true until the next write.
@@ -215,7 +270,7 @@ impl SharePartition {
         let start_offset = self.in_flight.start();
         let mut summary = InFlightSummary { start_offset, ..InFlightSummary::default() };
         for (first, range) in self.in_flight.from(start_offset) {
-            if !range.state.is_complete() && range.deliveries > 0 {
+            if range.state == DeliveryState::Available && range.deliveries > 0 {
                 let records = range.last - first + 1;
                 *(if range.lock.is_some() { &mut summary.acquired } else { &mut summary.released }) +=
                     records;
@@ -232,6 +287,7 @@ impl SharePartition {
         lock: &Lock,
         demand: Demand,
         limits: &Limits,
+        throttle: &mut Throttle,
         acquired: &mut Vec<Acquired>,
     ) -> i64 {
         let (mut left, mut from) = (demand.records, batch.first);
@@ -248,13 +304,9 @@ impl SharePartition {
             if last < first {
                 return left;
             }
-            let throttled = throttled_count(deliveries, batch.last - batch.first + 1, limits);
-            if let Some(count) = throttled {
-                if !acquired.is_empty() {
-                    return 0;
-                }
-                last = last.min(first + count - 1);
-            }
+            let Some(last) = throttle.admit(&self.in_flight, (first, last), deliveries, limits) else {
+                return 0;
+            };
             let deliveries = deliveries.saturating_add(1);
             for (_, range) in self.in_flight.exactly(first, last) {
                 assert!(range.can_be_acquired(), "offset {first} is acquired twice");
@@ -263,9 +315,6 @@ impl SharePartition {
             match acquired.last_mut() {
                 Some(it) if (it.last + 1, it.deliveries) == (first, deliveries) => it.last = last,
                 _ => acquired.push(Acquired { first, last, deliveries }),
-            }
-            if throttled.is_some() {
-                return 0;
             }
             (left, from) = (left - (last - first + 1), last + 1);
         }
@@ -311,7 +360,8 @@ impl SharePartition {
             self.in_flight.all_mut().filter(|(_, range)| range.lock.as_ref().is_some_and(&ends))
         {
             released += range.last - first + 1;
-            self.unwritten.push(unlock(first, range, after_release(range, limits)));
+            let state = after_release(first, range, limits, &mut self.dead_letters);
+            self.unwritten.push(unlock(first, range, state));
         }
         self.next_expiry =
             self.in_flight.all_mut().filter_map(|(_, range)| Some(range.lock.as_ref()?.until)).min();
@@ -324,26 +374,23 @@ impl SharePartition {
     }
 }
 
-fn after_release(range: &Range, limits: &Limits) -> DeliveryState {
-    if range.deliveries >= limits.deliveries_max { DeliveryState::Archived } else { DeliveryState::Available }
+fn after_release(
+    first: i64,
+    range: &Range,
+    limits: &Limits,
+    dead_letters: &mut DeadLetters,
+) -> DeliveryState {
+    if range.deliveries >= limits.deliveries_max {
+        dead_letters.add(first, range, DeadLetterCause::DeliveryLimit)
+    } else {
+        DeliveryState::Available
+    }
 }
 
 /// Ends the lock of a range, and returns the change to store.
 fn unlock(first: i64, range: &mut Range, state: DeliveryState) -> StateBatch {
     (range.state, range.lock) = (state, None);
     StateBatch { first, last: range.last, state, deliveries: range.deliveries }
-}
-
-/// The number of records that one fetch may acquire, if they have been delivered often. As in Kafka, it
-/// halves with each delivery, and the last delivery has one record. So a record that crashes its consumer
-/// does not take the rest of its batch to the delivery limit.
-fn throttled_count(deliveries: i16, batch_records: i64, limits: &Limits) -> Option<i64> {
-    let from = ((limits.deliveries_max + 1) / 2).max(2);
-    if deliveries < from {
-        return None;
-    }
-    let is_last = deliveries >= limits.deliveries_max - 1;
-    Some(if is_last { 1 } else { (batch_records >> (deliveries - from + 1).min(62)).max(1) })
 }
 
 #[cfg(test)]

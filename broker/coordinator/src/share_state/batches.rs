@@ -9,23 +9,35 @@ pub enum DeliveryState {
     Available = 0,
     /// A member has accepted it.
     Acknowledged = 2,
+    /// It is not delivered again, but its dead letter may not have been written yet (KIP-1191).
+    Archiving = 3,
     /// A member has rejected it, it has reached the delivery limit, or the offset has nothing to deliver.
     Archived = 4,
 }
 
 impl DeliveryState {
-    /// The state with this id. Kafka's transient states count as the state that follows them.
+    /// The state with this id. Kafka's ACQUIRED counts as available.
     pub fn from_id(id: i8) -> DeliveryState {
         match id {
             2 => DeliveryState::Acknowledged,
-            3 | 4 => DeliveryState::Archived,
+            3 => DeliveryState::Archiving,
+            4 => DeliveryState::Archived,
             _ => DeliveryState::Available,
         }
     }
 
-    /// Whether the record is never delivered again.
+    /// Whether the start offset may pass the record.
     pub fn is_complete(self) -> bool {
-        self != DeliveryState::Available
+        matches!(self, DeliveryState::Acknowledged | DeliveryState::Archived)
+    }
+
+    /// A number that never decreases for a record.
+    pub fn stage(self) -> u8 {
+        match self {
+            DeliveryState::Available => 0,
+            DeliveryState::Archiving => 1,
+            DeliveryState::Acknowledged | DeliveryState::Archived => 2,
+        }
     }
 }
 
@@ -44,7 +56,7 @@ pub struct StateBatch {
 
 /// Orders the states of one offset: the greatest is the latest. Kafka compares the delivery counts first,
 /// so there a late release can undo an acknowledgement.
-type Rank = (bool, i16, DeliveryState);
+type Rank = (u8, i16, DeliveryState);
 
 /// Merges batches that may overlap, in any order, and drops the offsets below `start`. The result is sorted,
 /// and has no overlapping batches and no adjacent equal ones.
@@ -53,7 +65,7 @@ pub fn combine(batches: impl IntoIterator<Item = StateBatch>, start: i64) -> Vec
     for batch in batches {
         let (first, end) = (batch.first.max(start), batch.last.saturating_add(1));
         if first < end {
-            let rank = (batch.state.is_complete(), batch.deliveries, batch.state);
+            let rank = (batch.state.stage(), batch.deliveries, batch.state);
             edges.extend([(first, true, rank), (end, false, rank)]);
         }
     }

@@ -1,6 +1,6 @@
 //! The share-partitions of one partition of `__share_group_state`: decisions, records and their replay.
 
-use super::{
+use super::v2::{
     DeliveryState, SharePartitionKey, StateBatch, StateChanges, StateError, StateOperation, StoredState,
     combine,
 };
@@ -81,7 +81,8 @@ impl ShareStates {
     }
 
     /// Decides on an operation, and applies its record. Only a read and a summary return the state.
-    pub fn handle(
+    #[doc(hidden)]
+    pub fn apply(
         &mut self,
         key: &SharePartitionKey,
         operation: StateOperation,

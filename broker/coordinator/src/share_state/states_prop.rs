@@ -31,7 +31,7 @@ fn in_use() -> ShareStates {
         StateOperation::Initialize { state_epoch: 1, start_offset: -1 },
         StateOperation::Read { leader_epoch: 1 },
     ] {
-        states.handle(&key(), it, WALL).0.unwrap();
+        states.apply(&key(), it, WALL).0.unwrap();
     }
     states
 }
@@ -47,7 +47,7 @@ proptest! {
         for offset in 0..55 {
             let at = |all: &[StateBatch]| -> Vec<_> {
                 let containing = all.iter().filter(|it| (it.first..=it.last).contains(&offset));
-                containing.map(|it| (it.state.is_complete(), it.deliveries, it.state)).collect()
+                containing.map(|it| (it.state.stage(), it.deliveries, it.state)).collect()
             };
             let expected = at(&batches).into_iter().max().filter(|_| offset >= start);
             prop_assert_eq!(at(&combined), Vec::from_iter(expected));
@@ -62,10 +62,10 @@ proptest! {
     fn writes_commute_and_are_idempotent(writes in vec((0..30i64, vec(batch(), 0..4)), 1..8)) {
         let (mut forward, mut backward) = (in_use(), in_use());
         for (start, batches) in &writes {
-            forward.handle(&key(), write(1, 1, *start, batches.clone()), WALL).0.unwrap();
+            forward.apply(&key(), write(1, 1, *start, batches.clone()), WALL).0.unwrap();
         }
         for (start, batches) in writes.iter().rev().chain(&writes[..1]) {
-            backward.handle(&key(), write(1, 1, *start, batches.clone()), WALL).0.unwrap();
+            backward.apply(&key(), write(1, 1, *start, batches.clone()), WALL).0.unwrap();
         }
         prop_assert_eq!(state(&forward), state(&backward));
     }
@@ -74,7 +74,7 @@ proptest! {
 #[test]
 fn stale_epochs_are_fenced() {
     let mut states = in_use();
-    let mut error = |operation| states.handle(&key(), operation, WALL).0.err();
+    let mut error = |operation| states.apply(&key(), operation, WALL).0.err();
     assert_eq!(error(write(1, 0, 5, Vec::new())), Some(StateError::FencedLeaderEpoch));
     assert_eq!(error(StateOperation::Read { leader_epoch: 0 }), Some(StateError::FencedLeaderEpoch));
     assert_eq!(error(write(0, 1, 5, Vec::new())), Some(StateError::FencedStateEpoch));
@@ -90,10 +90,10 @@ fn stale_epochs_are_fenced() {
 #[test]
 fn a_late_copy_of_the_initialization_keeps_the_progress() {
     let mut states = in_use();
-    states.handle(&key(), write(1, 1, 20, Vec::new()), WALL).0.unwrap();
-    states.handle(&key(), StateOperation::Initialize { state_epoch: 1, start_offset: -1 }, WALL).0.unwrap();
+    states.apply(&key(), write(1, 1, 20, Vec::new()), WALL).0.unwrap();
+    states.apply(&key(), StateOperation::Initialize { state_epoch: 1, start_offset: -1 }, WALL).0.unwrap();
     assert_eq!(state(&states).unwrap().start_offset, 20);
-    states.handle(&key(), StateOperation::Initialize { state_epoch: 2, start_offset: 4 }, WALL).0.unwrap();
+    states.apply(&key(), StateOperation::Initialize { state_epoch: 2, start_offset: 4 }, WALL).0.unwrap();
     assert_eq!(state(&states).unwrap().start_offset, 4);
 }
 
@@ -102,7 +102,7 @@ fn a_write_beyond_the_batch_limit_is_rejected() {
     let apart =
         |at| StateBatch { first: 2 * at, last: 2 * at, state: DeliveryState::Archived, deliveries: 1 };
     let operation = write(1, 1, 0, (0..=BATCHES_MAX as i64).map(apart).collect());
-    assert_eq!(in_use().handle(&key(), operation, WALL), (Err(StateError::TooManyBatches), None));
+    assert_eq!(in_use().apply(&key(), operation, WALL), (Err(StateError::TooManyBatches), None));
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn write_before_the_read_of_a_new_leader_replaces_the_state_once() {
     let mut states = in_use();
     let accepted = StateBatch { first: 30, last: 31, state: DeliveryState::Acknowledged, deliveries: 1 };
     let mut apply = |operation| {
-        states.handle(&key(), operation, WALL).0?;
+        states.apply(&key(), operation, WALL).0?;
         let state = states.durable_state()[&key()].clone();
         Ok((state.start_offset, state.batches.len()))
     };
@@ -135,4 +135,17 @@ fn write_before_the_read_of_a_new_leader_replaces_the_state_once() {
     assert_eq!(apply(write(1, 1, 25, Vec::new())), Err(StateError::FencedLeaderEpoch));
     assert_eq!(apply(write(1, 2, 9, Vec::new())), Ok((9, 0)));
     assert_eq!(apply(write(1, 2, 5, Vec::new())), Ok((9, 0)), "a late copy changes nothing");
+}
+
+#[test]
+fn archiving_outlasts_a_late_release_and_is_archived_in_the_released_api() {
+    use crate::share_state as released;
+    let mut states = in_use();
+    let batch = |state, deliveries| StateBatch { first: 3, last: 4, state, deliveries };
+    for it in [batch(DeliveryState::Archiving, 1), batch(DeliveryState::Available, 2)] {
+        states.apply(&key(), write(1, 1, 0, vec![it]), WALL).0.unwrap();
+    }
+    assert_eq!(states.durable_state()[&key()].batches, [batch(DeliveryState::Archiving, 1)]);
+    let read = states.handle(&key(), released::StateOperation::Read { leader_epoch: 1 }, WALL).0.unwrap();
+    assert_eq!(read.batches[0].state, released::DeliveryState::Archived);
 }

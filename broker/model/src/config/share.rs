@@ -95,3 +95,39 @@ impl ShareGroupConfig {
         }
     }
 }
+
+/// The configs of a share group's dead-letter topic (KIP-1191).
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct DeadLetterConfig {
+    /// The group's `errors.deadletterqueue.topic.name`.
+    pub topic: String,
+    /// The group's `errors.deadletterqueue.copy.record.enable`.
+    pub copies_records: bool,
+    /// The broker's `errors.deadletterqueue.topic.name.prefix`.
+    pub prefix: String,
+    /// The broker's `errors.deadletterqueue.auto.create.topics.enable`.
+    pub creates_topic: bool,
+}
+
+impl DeadLetterConfig {
+    /// The topic config that allows dead letters.
+    pub const TOPIC_ENABLE: &str = "errors.deadletterqueue.group.enable";
+
+    /// Resolves the configs from a group's layers. `None` if the group has no dead-letter topic.
+    pub fn resolve(layers: &Layers<'_>) -> Option<DeadLetterConfig> {
+        let broker = |name| layers.broker_value(name).expect("the config has a default");
+        let topic = layers.group_value("errors.deadletterqueue.topic.name").text().trim().to_owned();
+        (!topic.is_empty()).then(|| DeadLetterConfig {
+            topic,
+            copies_records: layers.group_value("errors.deadletterqueue.copy.record.enable").bool(),
+            prefix: broker("errors.deadletterqueue.topic.name.prefix").text().trim().to_owned(),
+            creates_topic: broker("errors.deadletterqueue.auto.create.topics.enable").bool(),
+        })
+    }
+
+    /// Whether the topic with these layers allows dead letters.
+    pub fn is_enabled_for(topic: &Layers<'_>) -> bool {
+        topic.valid(DeadLetterConfig::TOPIC_ENABLE).is_some_and(|value| value.bool())
+    }
+}

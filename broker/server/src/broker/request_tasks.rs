@@ -16,7 +16,7 @@ use crate::share::Shares;
 use crate::transactions::{LocalMarkerWriter, TransactionManager};
 use model::time::Duration;
 use runtime::Runtime;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use tokio::sync::Notify;
 
 /// The handles of the started tasks.
@@ -41,15 +41,17 @@ impl<R: Runtime> Startup<R> {
             producer_ids.clone(),
             security.clone(),
         );
-        let context = Arc::new(Context::new(
-            settings.clone(),
-            self.start_services(&transactions, diagnostics, producer_ids),
-            metadata.members.clone(),
-            metadata.image.clone(),
-            metadata.request_settings.clone(),
-            logins,
-            RuntimeAdapter(rt.clone()),
-        ));
+        let context = Arc::new_cyclic(|context| {
+            Context::new(
+                settings.clone(),
+                self.start_services(context, &transactions, diagnostics, producer_ids),
+                metadata.members.clone(),
+                metadata.image.clone(),
+                metadata.request_settings.clone(),
+                logins,
+                RuntimeAdapter(rt.clone()),
+            )
+        });
         login_tasks.start(rt, metadata.image.clone(), security.clone());
         // The transaction coordinators write markers through a handler, so they need the context.
         let clock = storage.checkpoints.retention_clock();
@@ -58,9 +60,10 @@ impl<R: Runtime> Startup<R> {
         RequestTasks { context, stop_transactions }
     }
 
-    /// Starts the tasks that need no context.
+    /// Starts the tasks that the context refers to. `context` is usable only afterwards.
     fn start_services(
         &self,
+        context: &Weak<Context>,
         transactions: &TransactionManager,
         diagnostics: Diagnostics,
         producer_ids: ProducerIds,
@@ -96,7 +99,7 @@ impl<R: Runtime> Startup<R> {
             forwarder: Forwarder::start(rt, &metadata.members, &metadata.handle),
             producer_ids,
             registry: SchemaRegistry::new(rt, settings, handles(&metadata.image_changed.registry)),
-            shares: Shares::new(rt, handles(&metadata.image_changed.shares)),
+            shares: Shares::new(rt, handles(&metadata.image_changed.shares), Arc::new(context.clone())),
             diagnostics,
             suspect_leaders: SuspectLeaders::default(),
             quotas: Quotas::start(rt, windows),

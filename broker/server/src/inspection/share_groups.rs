@@ -10,7 +10,7 @@ pub(super) async fn local(context: &Context, access: &Access, group: &str) -> Ve
     let Some(service) = context.shares.started() else { return Vec::new() };
     let summaries = service.summaries(|key| &*key.group == group).await;
     let image = context.image();
-    let partitions = summaries.into_iter().filter_map(|(key, summary)| {
+    let partitions = summaries.into_iter().filter_map(|(key, summary, _)| {
         let topic = &image.topic(key.partition.topic)?.name;
         access.allows(AclOperation::Describe, ResourceType::Topic, topic).then(|| PartitionInFlight {
             topic: topic.to_string(),

@@ -10,7 +10,7 @@
 
 use super::startup::election_state;
 use super::timestamps::has_deltas;
-use super::unsupported_configs::{DEAD_LETTER_TOPIC, UnsupportedConfigs, ignored_restrictions};
+use super::unsupported_configs::{UnsupportedConfigs, ignored_restrictions};
 use crate::storage::bootstrap::{self, Bootstrap};
 use crate::storage::tiered_topics;
 use crate::support::node_client::NodeClient;
@@ -27,15 +27,12 @@ use records::batch::records;
 use records::metadata::{MetadataRecord, UserScramCredentialRecord};
 use records::snapshot::Part;
 use runtime::{Disk, DiskErrorKind, Runtime};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 use tracing::warn;
 
 /// How long one controller may take to connect, and to respond.
 const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// The `ConfigResource.Type` of a group.
-const GROUP_RESOURCE: i8 = 32;
 
 /// The result of [`inspect`].
 #[derive(Debug, Default)]
@@ -83,7 +80,7 @@ pub async fn inspect<R: Runtime>(rt: &R, settings: &BrokerSettings, security: &N
             configs.refresh(&mut link, deadline).await;
         }
     }
-    errors.extend(configs.errors());
+    errors.extend(configs.error());
     // Only a broker's registration depends on these features.
     if settings.roles.broker {
         let mut unsupported = unsupported_features(findings.image.visible().finalized_features());
@@ -179,15 +176,13 @@ struct Findings {
     unsupported: BTreeMap<&'static str, u64>,
     /// The error of the first record that cannot be decoded or has an unknown value.
     unknown: Option<String>,
-    /// The share groups that have a dead-letter topic.
-    dead_letter_groups: BTreeSet<String>,
 }
 
 impl Findings {
     fn new() -> Findings {
         let image = ClusterImage::new(ClusterId("".into()));
-        let (formats, unsupported, dead_letter_groups) = Default::default();
-        Findings { image, formats, unsupported, unknown: None, dead_letter_groups }
+        let (formats, unsupported) = Default::default();
+        Findings { image, formats, unsupported, unknown: None }
     }
 
     fn batch(&mut self, batch: &Bytes) {
@@ -205,14 +200,6 @@ impl Findings {
 
     fn record(&mut self, record: &MetadataRecord) {
         use MetadataRecord as M;
-        if let M::Config(config) = record
-            && (config.resource_type, &*config.name) == (GROUP_RESOURCE, DEAD_LETTER_TOPIC)
-        {
-            match config.value.as_ref().is_some_and(|topic| !topic.trim().is_empty()) {
-                true => self.dead_letter_groups.insert(config.resource_name.clone()),
-                false => self.dead_letter_groups.remove(&config.resource_name),
-            };
-        }
         let unsupported = match record {
             M::AccessControlEntry(_)
             | M::RemoveAccessControlEntry(_)
@@ -262,10 +249,7 @@ impl Findings {
     }
 
     fn unsupported_configs(&self) -> UnsupportedConfigs {
-        UnsupportedConfigs {
-            tiered_topics: tiered_topics::find(self.image.visible()),
-            dead_letter_groups: self.dead_letter_groups.iter().cloned().collect(),
-        }
+        UnsupportedConfigs { tiered_topics: tiered_topics::find(self.image.visible()) }
     }
 }
 

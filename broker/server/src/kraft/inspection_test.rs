@@ -18,7 +18,7 @@ fn findings(records: &[MetadataRecord]) -> Findings {
 }
 
 fn config_errors(records: &[MetadataRecord]) -> Vec<String> {
-    findings(records).unsupported_configs().errors().collect()
+    findings(records).unsupported_configs().error().into_iter().collect()
 }
 
 #[test]
@@ -31,24 +31,6 @@ fn every_kind_of_unsupported_record_is_named() {
         ["metadata.version is finalized at level 21", "2 record(s) of a quota", "AccessControlEntryRecord"];
     assert_eq!(refusals.len(), expected.len(), "{refusals:?}");
     assert!(refusals.iter().zip(expected).all(|(refusal, part)| refusal.contains(part)), "{refusals:?}");
-}
-
-#[test]
-fn dead_letter_topic_prevents_a_start_until_its_config_is_deleted() {
-    let config = |topic: Option<&str>| {
-        MetadataRecord::Config(ConfigRecord {
-            resource_type: GROUP_RESOURCE,
-            resource_name: "jobs".to_owned(),
-            name: DEAD_LETTER_TOPIC.to_owned(),
-            value: topic.map(str::to_owned),
-        })
-    };
-    let refusals = config_errors(&[config(Some("dlq"))]);
-    assert!(
-        matches!(&refusals[..], [only] if only.contains("\"jobs\" has a dead-letter topic")),
-        "{refusals:?}"
-    );
-    assert_eq!(config_errors(&[config(Some("dlq")), config(None)]), [""; 0]);
 }
 
 #[test]

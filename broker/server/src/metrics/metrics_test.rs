@@ -5,7 +5,7 @@ use super::*;
 use crate::support::test_image::image;
 use crate::support::topic_stats::TopicStats;
 use coordinator::GroupSummary;
-use coordinator::share_state::StoredState;
+use coordinator::share_state::v2::StoredState;
 use model::{LogEnd, Offset, PartitionIndex};
 use protocol::ErrorCode;
 use runtime::{CounterSample, LatencyHistogram, Process};

@@ -13,7 +13,9 @@ use crate::shard::cleanup::messages::{DeletePart, DeleteRecords};
 use crate::shard::fetch::offset_messages::Target;
 use crate::shard::messages::Message;
 use crate::support::state_diff;
-use ::coordinator::share_state::{SharePartitionKey, ShareStates, StateError, StateOperation, StoredState};
+use ::coordinator::share_state::v2::{
+    SharePartitionKey, ShareStates, StateError, StateOperation, StoredState,
+};
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, PartitionKey};
@@ -169,7 +171,7 @@ impl Coordinator for ShareCoordinator {
                     StateOperation::Delete => state.initialized.remove(&key),
                     _ => None,
                 };
-                let (result, record) = state.states.handle(&key, operation, time.wall);
+                let (result, record) = state.states.apply(&key, operation, time.wall);
                 (result.map_err(error_code), Vec::from_iter(record))
             }
         };

@@ -10,6 +10,7 @@
 //! Fetches that find no records cause no write. They make the leader poll the stored epochs instead, so that
 //! it notices a reset or a deletion of the group's offsets.
 
+use super::dead_letters::{LETTERS_MAX, Progress};
 use super::partition::{Acquire, Delivery, PartitionMessage, Pending, Reply, ShareError, Waiter};
 use super::state_client::StateResult;
 use super::{BoxFuture, ShareService};
@@ -18,7 +19,7 @@ use crate::shard::fetch::offset_messages::Target;
 use crate::shard::messages::Message;
 use crate::shard::purgatory::WatchedOffset;
 use ::coordinator::share_partition::{AcknowledgeError, Acquired, Limits, SharePartition};
-use ::coordinator::share_state::{SharePartitionKey, StateChanges, StateOperation, StoredState};
+use ::coordinator::share_state::v2::{SharePartitionKey, StateChanges, StateOperation, StoredState};
 use model::config::ShareGroupConfig;
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, Offset};
@@ -74,13 +75,15 @@ pub(super) struct Leadership {
     /// The start of the last successful read or write of the state.
     confirmed_at: Instant,
     write: Option<Write>,
+    /// The write of dead letters that is in progress.
+    dead_letters: Option<Progress>,
     /// The poll of the stored epochs that is in progress.
     poll: Option<BoxFuture<StateResult>>,
     polled_at: Instant,
     /// The requests that wait for the next write. Size limit: the requests in progress.
     queued: Vec<Waiting>,
     /// The reply to the last closed session, which keeps this task running. It is dropped when a write has
-    /// stored all changes, so that acknowledgements and delivery counts outlast failed writes.
+    /// stored all changes and no dead letter is left, so that both outlast failed writes.
     closed_session: Option<Reply<()>>,
     /// The end of the readable log while the shard watches it, and the shard's signal.
     watch: Option<(Offset, mpsc::Receiver<Wake>)>,
@@ -118,15 +121,18 @@ impl Leadership {
         read_at: Instant,
     ) -> Leadership {
         let image = service.image.load();
+        let mut partition = SharePartition::load(stored.start_offset, &stored.batches);
+        partition.enable_dead_letters(service.has_dead_letters(&image, &key));
         Leadership {
             config: (service.group_config(&image, &key.group), image.end()),
             service,
             key,
             leader_epoch,
             state_epoch: stored.state_epoch,
-            partition: SharePartition::new(stored.start_offset, &stored.batches),
+            partition,
             confirmed_at: read_at,
             write: None,
+            dead_letters: None,
             poll: None,
             polled_at: read_at,
             queued: Vec::new(),
@@ -148,7 +154,8 @@ impl Leadership {
             if inbox.is_empty() || self.queued.len() > inbox.len() {
                 self.start_write(now);
             }
-            if self.write.is_none() && !self.needs_write() {
+            self.start_dead_letters();
+            if self.write.is_none() && self.dead_letters.is_none() && !self.needs_write() {
                 self.closed_session = None;
             }
             if self.next_fetch_offset().is_some() {
@@ -156,7 +163,7 @@ impl Leadership {
             }
             let deadline = self.partition.next_deadline().into_iter().chain(self.paused_until).min();
             let (write, watch, tasks) = (&mut self.write, &mut self.watch, &self.service.tasks);
-            let poll = &mut self.poll;
+            let (poll, letters) = (&mut self.poll, &mut self.dead_letters);
             let step = tokio::select! { biased;
                 result = async { write.as_mut().expect("checked").result.as_mut().await }, if write.is_some() => {
                     self.write_finished(result)
@@ -164,6 +171,9 @@ impl Leadership {
                 result = async { poll.as_mut().expect("checked").await }, if poll.is_some() => {
                     self.poll_finished(result);
                     Ok(())
+                }
+                count = async { letters.as_mut().expect("checked").await }, if letters.is_some() => {
+                    self.dead_letters_finished(count.ok())
                 }
                 wake = async { watch.as_mut().expect("checked").1.recv().await }, if watch.is_some() => {
                     self.watch = None;
@@ -177,7 +187,9 @@ impl Leadership {
                     Some(message) => self.handle(message, waiters).await,
                     None => return,
                 },
-                () = async { tasks.sleep_until(deadline.unwrap_or_default()).await }, if deadline.is_some() => Ok(()),
+                () = async { tasks.sleep_until(deadline.unwrap_or_default()).await }, if deadline.is_some() => {
+                    self.follow_image()
+                }
             };
             if let Err(Fenced) = step {
                 return debug!(key = ?self.key.to_string(), "unloading a share-partition: its epoch has changed");
@@ -188,9 +200,8 @@ impl Leadership {
     async fn handle(&mut self, message: PartitionMessage, waiters: &mut Waiters) -> Result<(), Fenced> {
         self.follow_image()?;
         let (limits, now) = (self.limits(), self.service.tasks.now());
-        let is_fetch = matches!(message, PartitionMessage::Acquire(..) | PartitionMessage::Measure(..));
-        if is_fetch && self.poll.is_none() && now >= self.confirmed_at.max(self.polled_at) + POLL_INTERVAL {
-            (self.poll, self.polled_at) = (Some(self.service.call(&self.key, StateOperation::Summary)), now);
+        if matches!(message, PartitionMessage::Acquire(..) | PartitionMessage::Measure(..)) {
+            self.start_poll(now);
         }
         match message {
             PartitionMessage::Acquire(request, reply) if !reply.is_closed() => {
@@ -232,7 +243,9 @@ impl Leadership {
                 self.partition.release_member(&member, &limits);
                 self.closed_session = Some(reply);
             }
-            PartitionMessage::Summary(reply) => drop(reply.send(Ok(self.partition.summary()))),
+            PartitionMessage::Summary(reply) => {
+                drop(reply.send(Ok((self.partition.summary(), self.partition.archiving_count()))))
+            }
             PartitionMessage::CheckState => self.partition.require_write(),
         }
         Ok(())
@@ -340,7 +353,7 @@ impl Leadership {
         if !self.needs_write() || self.write.is_some() || self.paused_until.is_some() {
             return;
         }
-        let changes = self.partition.take_changes();
+        let changes = self.partition.start_write();
         let (state_epoch, leader_epoch) = (self.state_epoch, self.leader_epoch.0);
         let operation = StateOperation::Write { state_epoch, leader_epoch, changes: changes.clone() };
         let result = self.service.call(&self.key, operation);
@@ -353,6 +366,7 @@ impl Leadership {
         let result = match result {
             Ok(_) => {
                 self.confirmed_at = started;
+                self.partition.write_succeeded();
                 Ok(())
             }
             Err(code) => {
@@ -362,7 +376,7 @@ impl Leadership {
                 }
                 // Without sessions, no message would end the retries of a replaced leader.
                 self.follow_image()?;
-                self.partition.write_failed(changes);
+                self.partition.repeat_write(changes);
                 self.pause();
                 Err(code.into())
             }
@@ -377,6 +391,28 @@ impl Leadership {
             }
         }
         Ok(())
+    }
+
+    fn start_dead_letters(&mut self) {
+        if self.dead_letters.is_none() {
+            let letters = Vec::from_iter(self.partition.dead_letters(&self.limits()).take(LETTERS_MAX));
+            self.dead_letters = (!letters.is_empty())
+                .then(|| self.service.write_dead_letters(&self.key, self.leader_epoch, letters));
+        }
+    }
+
+    /// Without sessions, only these checks end the retries after a change of the leader or of the state.
+    fn dead_letters_finished(&mut self, count: Option<usize>) -> Result<(), Fenced> {
+        self.dead_letters = None;
+        self.partition.finish_dead_letters(count.filter(|_| self.service.router.is_open()).ok_or(Fenced)?);
+        self.start_poll(self.service.tasks.now());
+        self.follow_image()
+    }
+
+    fn start_poll(&mut self, now: Instant) {
+        if self.poll.is_none() && now >= self.confirmed_at.max(self.polled_at) + POLL_INTERVAL {
+            (self.poll, self.polled_at) = (Some(self.service.call(&self.key, StateOperation::Summary)), now);
+        }
     }
 
     /// A replaced share coordinator may report old epochs, so a write decides whether to unload.
@@ -423,6 +459,7 @@ impl Leadership {
                 return Err(Fenced);
             }
             self.config = (self.service.group_config(&image, &self.key.group), image.end());
+            self.partition.enable_dead_letters(self.service.has_dead_letters(&image, &self.key));
         }
         Ok(())
     }

@@ -78,7 +78,8 @@ impl ShareService {
                     aborted.producer == header.producer_id
                         && (aborted.first..aborted.marker).contains(&header.base_offset)
                 });
-            let is_deliverable = !header.is_control() && header.record_count > 0 && !is_aborted;
+            // As in Kafka, a member acquires a marker, and acknowledges it as a gap.
+            let is_deliverable = header.record_count > 0 && !is_aborted;
             read.batches.push(LogBatch {
                 first: header.base_offset.0,
                 last: header.last_offset().0,

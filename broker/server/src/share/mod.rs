@@ -11,6 +11,7 @@
 //! allocated before the first request.
 
 mod coordinator;
+mod dead_letters;
 mod leadership;
 mod log_reader;
 mod partition;
@@ -21,6 +22,7 @@ mod state_client;
 mod state_rpc;
 mod truncation;
 
+pub use dead_letters::{GroupDeadLetters, LocalHandlers};
 pub use partition::{Acquire, Delivery, Pending, ShareError};
 pub use service::{ShareService, ShareStats, Shares};
 pub use sessions::{ConnectionSessions, Resolved, SessionRequest};
@@ -31,4 +33,5 @@ use std::pin::Pin;
 /// The topic that stores the state of share-partitions.
 pub const SHARE_STATE_TOPIC: &str = "__share_group_state";
 
-type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+/// A future whose type does not depend on the runtime.
+pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;

@@ -51,7 +51,8 @@ pub(super) enum PartitionMessage {
     Acknowledge(Arc<str>, Vec<Acknowledgement>, Reply<()>),
     /// Releases a member's records. The task drops the reply when the sender may drop its handle.
     Release(Arc<str>, Reply<()>),
-    Summary(Reply<InFlightSummary>),
+    /// The reply also has the number of records that wait for their dead letter.
+    Summary(Reply<(InFlightSummary, i64)>),
     /// A session has added the partition. A former member's session may have kept the task running while the
     /// group's offsets were reset, and only a write shows the task that its state is outdated.
     CheckState,

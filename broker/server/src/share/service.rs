@@ -1,11 +1,13 @@
 //! What the share tasks of one broker have in common, and its start on first use.
 
 use super::coordinator::{ShareCoordinator, StateRequest, StateResponse};
+use super::dead_letters::{DeadLetterWriter, LocalHandlers};
 use super::sessions::Sessions;
 use super::state_client::RemoteCoordinators;
 use super::{BoxFuture, SHARE_STATE_TOPIC};
 use crate::coordinator_runtime::{CoordinatorHandles, CoordinatorLog, EventLoop, Router};
 use crate::shard::handle::Shards;
+use crate::transactions::batch_sender::BatchSender;
 use controller::{ClusterImage, ConfigResource};
 use model::config::{BrokerSettings, ShareGroupConfig};
 use model::{Instant, LeaderEpoch, PartitionKey, Timestamp};
@@ -41,6 +43,7 @@ pub struct ShareService {
     pub(super) remote: RemoteCoordinators,
     pub(super) sessions: Locked<Sessions>,
     pub(super) cold_reads: Semaphore,
+    pub(super) dead_letters: DeadLetterWriter,
     stop: Notify,
 }
 
@@ -88,7 +91,7 @@ impl<R: Runtime> Tasks for R {
 
 impl Shares {
     /// Prepares the start.
-    pub fn new<R: Runtime>(rt: &R, handles: CoordinatorHandles) -> Shares {
+    pub fn new<R: Runtime>(rt: &R, handles: CoordinatorHandles, local: Arc<dyn LocalHandlers>) -> Shares {
         let CoordinatorHandles { shards, security, image, image_changed: published } = handles;
         let rt = rt.clone();
         let start = move |settings: &BrokerSettings| {
@@ -103,6 +106,10 @@ impl Shares {
                 remote: RemoteCoordinators::start(&rt, settings, &security, &image),
                 sessions: Locked::new(Sessions::default()),
                 cold_reads: Semaphore::new(COLD_READS_MAX),
+                dead_letters: DeadLetterWriter::new(
+                    local.clone(),
+                    BatchSender::start(&rt, settings, security.clone(), image.clone()),
+                ),
                 stop: Notify::new(),
             });
             service.reconcile(&rt);

@@ -152,11 +152,11 @@ impl ShareService {
         self.sessions.with(|sessions| sessions.by_member.len())
     }
 
-    /// The figures of the loaded share-partitions that match.
+    /// The figures of the loaded share-partitions that match, each with its number of archiving records.
     pub async fn summaries(
         &self,
         matches: impl Fn(&SharePartitionKey) -> bool,
-    ) -> Vec<(SharePartitionKey, InFlightSummary)> {
+    ) -> Vec<(SharePartitionKey, InFlightSummary, i64)> {
         let handles: Vec<_> = self.sessions.with(|sessions| {
             let tasks = sessions.tasks.iter().filter(|(key, _)| matches(key));
             tasks.filter_map(|(key, task)| Some((key.clone(), task.upgrade()?))).collect()
@@ -164,7 +164,7 @@ impl ShareService {
         let mut summaries = Vec::new();
         for (key, handle) in handles {
             let summary = handle.send(PartitionMessage::Summary).await.result().await;
-            summaries.extend(summary.ok().map(|summary| (key, summary)));
+            summaries.extend(summary.ok().map(|(summary, archiving)| (key, summary, archiving)));
         }
         summaries
     }

@@ -9,7 +9,7 @@ use super::{BoxFuture, SHARE_STATE_TOPIC, ShareService};
 use crate::groups::partition_of;
 use crate::support::node_security::NodeSecurity;
 use crate::transactions::batch_sender::BatchSender;
-use ::coordinator::share_state::{SharePartitionKey, StateOperation, StoredState};
+use ::coordinator::share_state::v2::{SharePartitionKey, StateOperation, StoredState};
 use controller::ClusterImage;
 use model::config::BrokerSettings;
 use model::time::Duration;

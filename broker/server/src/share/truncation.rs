@@ -6,7 +6,9 @@
 
 use super::ShareService;
 use crate::shard::fetch::offset_messages::Target;
-use ::coordinator::share_state::{SharePartitionKey, StateBatch, StateChanges, StateOperation, StoredState};
+use ::coordinator::share_state::v2::{
+    SharePartitionKey, StateBatch, StateChanges, StateOperation, StoredState,
+};
 use model::time::Duration;
 use model::{LeaderEpoch, Offset};
 use protocol::ErrorCode;
@@ -37,7 +39,9 @@ pub(super) async fn fit_state_to_log(
         return Ok(());
     }
     let end = service.list_offset(key.partition, epoch, Target::EndOf(LeaderEpoch(previous))).await?;
-    let Some(Offset(end)) = end.filter(|end| start_offset > end.0 || complete_count > 0) else {
+    // The count leaves out the records that wait for their dead letter.
+    let may_have_batches = complete_count > 0 || service.has_dead_letters(&service.image.load(), key);
+    let Some(Offset(end)) = end.filter(|end| start_offset > end.0 || may_have_batches) else {
         return Ok(());
     };
     // A read in the previous epoch returns the batches, and leaves the epoch as it is.

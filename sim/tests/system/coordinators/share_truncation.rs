@@ -19,7 +19,7 @@ pub(super) async fn configure(fixture: &Fixture, topic: &str, name: &str, value:
 }
 
 /// The start offset and the lag of partition 0.
-async fn describe(fixture: &Fixture) -> (i64, i64) {
+pub(super) async fn describe(fixture: &Fixture) -> (i64, i64) {
     let topic = DescribeShareGroupOffsetsRequestTopic { topic_name: topic().name, partitions: vec![0] };
     let groups =
         vec![DescribeShareGroupOffsetsRequestGroup { group_id: GROUP.into(), topics: Some(vec![topic]) }];

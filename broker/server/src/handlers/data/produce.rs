@@ -88,7 +88,7 @@ pub(crate) async fn handle(
 }
 
 /// Appends the request's batches. `throttle` is the client's throttle time for this request.
-async fn apply(
+pub(in crate::handlers) async fn apply(
     context: &Arc<Context>,
     connection: &mut ConnectionState,
     request_ctx: RequestContext,

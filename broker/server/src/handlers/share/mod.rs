@@ -6,6 +6,7 @@ pub(crate) mod describe;
 pub(crate) mod describe_offsets;
 pub(crate) mod fetch;
 pub(crate) mod heartbeat;
+mod local_handlers;
 pub(crate) mod routing;
 mod session;
 pub(crate) mod state;

@@ -15,7 +15,7 @@ const NONE_SKIPPED: Rule = Rule::new(
 );
 const DELIVERABLE: Rule = Rule::new(
     "deliverable",
-    "It gets no marker and nothing below its start offset. With `read_committed`, it gets no record of an \
+    "It gets nothing below its start offset. With `read_committed`, it gets no record of an \
      open or aborted transaction.",
 );
 const PROGRESS: Rule = Rule::new(

@@ -11,6 +11,8 @@ use std::collections::BTreeMap;
 
 /// Maximum records in a batch of the share group's topics.
 pub const BATCH_RECORDS_MAX: u64 = 30;
+/// The value that stands for a transaction marker. Members acquire markers like records.
+pub const MARKER: u64 = 0;
 
 /// A member ID and the ID of the broker at which the member has a share session.
 pub type Holder = (String, i32);

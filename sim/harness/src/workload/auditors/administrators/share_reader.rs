@@ -134,6 +134,8 @@ impl Reader {
                 (data.error_code == 0 && data.acknowledge_error_code == 0).then_some(())?;
                 acquired = data.acquired_records;
                 let batches = batch::split(data.records.into_bytes()).map_while(Result::ok);
+                // A client acknowledges markers, but does not return them.
+                let batches = batches.filter(|it| !BatchHeader::parse(it).is_ok_and(|it| it.is_control()));
                 read.delivered.extend(batches.flat_map(|it| checksums(&it)).filter(|(offset, _)| {
                     acquired.iter().any(|it| (it.first_offset..=it.last_offset).contains(offset))
                 }));

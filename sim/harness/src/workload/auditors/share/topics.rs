@@ -11,7 +11,7 @@ use model::{Offset, PartitionIndex, Timestamp};
 use records::batch::{self, BatchBuilder, BatchHeader};
 use runtime::Runtime;
 use sim_checkers::checkers::membership::Partition;
-use sim_checkers::checkers::share::BATCH_RECORDS_MAX;
+use sim_checkers::checkers::share::{BATCH_RECORDS_MAX, MARKER};
 use sim_checkers::checkers::transactions::ProducerEpoch;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ const TRANSACTION_TIMEOUT_MS: u64 = 2_000;
 /// The key of a commit marker: its version and its type.
 const COMMIT_KEY: [u8; 4] = [0, 0, 0, 1];
 
-/// The records of a partition, without markers and aborted transactions.
+/// The records and markers of a partition, without the records of aborted transactions.
 pub(super) struct Log {
     pub(super) values: BTreeMap<i64, u64>,
     pub(super) end: i64,
@@ -101,10 +101,15 @@ fn fill(client: &Client, mut builder: BatchBuilder, records: u64) -> Bytes {
     builder.build()
 }
 
-/// The offsets and values of a batch. A marker or a corrupt batch has none.
+/// The offsets and values of a batch. A corrupt batch has none.
 pub(super) fn values(bytes: &Bytes) -> Vec<(i64, u64)> {
     if batch::check_crc(bytes).is_err() {
         return Vec::new();
+    }
+    if let Ok(header) = BatchHeader::parse(bytes)
+        && header.is_control()
+    {
+        return vec![(header.base_offset.0, MARKER)];
     }
     let records = batch::records(bytes).map_while(Result::ok);
     records
@@ -113,30 +118,44 @@ pub(super) fn values(bytes: &Bytes) -> Vec<(i64, u64)> {
 }
 
 /// Reads a partition with Fetch. Returns `None` on any error, and while a transaction is open.
-pub(super) async fn read(client: &mut Client, (name, index): &Partition) -> Option<Log> {
+pub(super) async fn read(client: &mut Client, partition: &Partition) -> Option<Log> {
+    let (batches, end) = read_batches(client, partition).await?;
+    let (mut log, mut open) = (Log { values: BTreeMap::new(), end }, BTreeMap::<_, Vec<_>>::new());
+    for bytes in batches {
+        let header = BatchHeader::parse(&bytes).ok()?;
+        if header.is_control() {
+            let commits = batch::records(&bytes).next()?.ok()?.key.as_deref() == Some(&COMMIT_KEY[..]);
+            log.values.extend(open.remove(&header.producer_id).filter(|_| commits).unwrap_or_default());
+        }
+        if header.is_transactional() && !header.is_control() {
+            open.entry(header.producer_id).or_default().extend(values(&bytes));
+        } else {
+            log.values.extend(values(&bytes));
+        }
+    }
+    open.is_empty().then_some(log)
+}
+
+/// All batches of a partition, and the offset after them. Returns `None` on any error.
+pub(super) async fn read_batches(
+    client: &mut Client,
+    (name, index): &Partition,
+) -> Option<(Vec<Bytes>, i64)> {
     let (mut session, topic) = leader_session(client, name, *index).await?;
     let led = PartitionInEpoch { topic: &topic, partition: *index, epoch: -1 };
-    let start = list_offset(client, &mut session, led, EARLIEST).await?.offset;
+    let mut next = list_offset(client, &mut session, led, EARLIEST).await?.offset;
     let end = list_offset(client, &mut session, led, LATEST).await?.offset;
-    let (mut log, mut open) = (Log { values: BTreeMap::new(), end: start }, BTreeMap::<_, Vec<_>>::new());
-    while log.end < end && !client.over() {
+    let mut batches = Vec::new();
+    while next < end && !client.over() {
         let limits = FetchLimits { max_wait_ms: 100, min_bytes: 1, max_bytes: 1 << 20 };
-        let request = single::fetch(&topic, PartitionIndex(*index), Offset(log.end), limits);
+        let request = single::fetch(&topic, PartitionIndex(*index), Offset(next), limits);
         let response = call(client, &mut session, 0, &request).await?;
         let data = single::fetched(&response).filter(|data| data.error_code == 0)?;
         for bytes in batch::split(data.records.clone().into_bytes()) {
             let bytes = bytes.ok()?;
-            let header = BatchHeader::parse(&bytes).ok()?;
-            if header.is_control() {
-                let commits = batch::records(&bytes).next()?.ok()?.key.as_deref() == Some(&COMMIT_KEY[..]);
-                log.values.extend(open.remove(&header.producer_id).filter(|_| commits).unwrap_or_default());
-            } else if header.is_transactional() {
-                open.entry(header.producer_id).or_default().extend(values(&bytes));
-            } else {
-                log.values.extend(values(&bytes));
-            }
-            log.end = header.next_offset().0;
+            next = BatchHeader::parse(&bytes).ok()?.next_offset().0;
+            batches.push(bytes);
         }
     }
-    (open.is_empty() && log.end >= end).then_some(log)
+    (next >= end).then_some((batches, next))
 }
