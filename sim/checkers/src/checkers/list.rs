@@ -133,6 +133,7 @@ impl Checkers {
             without_events(membership::member_commits::MemberCommits::default()),
             without_events(share::share_deliveries::ShareDeliveries::default()),
             with_events(share::share_locks::ShareLocks::default()),
+            without_events(share::dead_letters::DeadLetters::default()),
         ]);
         all
     }

@@ -5,6 +5,7 @@
 //! would exceed the time limit, so parallel readers (`reader-1.1` and so on) share the work, each using as
 //! few leaders as possible.
 
+use crate::workload::share::DEAD_LETTER_TOPIC;
 use crate::workload::{Client, ClientContext, Created, Poll, Session, create, describe_configs, topics};
 use client::single::FetchLimits;
 use protocol::messages::metadata::{MetadataResponse, MetadataResponsePartition, MetadataResponseTopic};
@@ -179,7 +180,7 @@ fn places(topics: Vec<(String, i32)>) -> Vec<(String, i32)> {
     topics
         .into_iter()
         .filter(|(name, _)| !name.starts_with(RECREATED) && !name.contains(KEPT))
-        .filter(|(name, _)| !Group::Share.owns(name))
+        .filter(|(name, _)| !Group::Share.owns(name) && name != DEAD_LETTER_TOPIC)
         .flat_map(of)
         .collect()
 }

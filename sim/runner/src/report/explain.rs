@@ -86,6 +86,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("sequences", "A log has a producer's batch twice, out of sequence, or from a stale producer epoch."),
     ("idle_logs", "A leader did not finish its work on a log although the cluster was healthy and idle."),
     ("share_deliveries", "A share group skipped a record, got it too often, or miscounted its deliveries."),
+    ("dead_letters", "A dead letter of a share group is missing or wrong."),
     ("share_locks", "Two members held one record, or the wrong member could acknowledge it."),
     ("snapshot_below", "Metadata left a node's log without a snapshot that covers it."),
     ("log_dir_failures", "A broker failed its log directory although its disk was healthy."),

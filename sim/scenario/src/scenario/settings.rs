@@ -63,6 +63,14 @@ impl AdminTask {
     }
 }
 
+/// What the dead letters of the share group contain.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DeadLetters {
+    Headers,
+    /// Also the key and the value of the record.
+    Copies,
+}
+
 /// The parsed settings. docs/simulator/settings.md lists their keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RunSettings {
@@ -78,6 +86,8 @@ pub struct RunSettings {
     pub administrators: BTreeMap<AdminTask, u64>,
     /// Whether the share group has `share.auto.offset.reset=latest` instead of `earliest`.
     pub share_starts_at_latest: bool,
+    /// `None` if the share group has no dead-letter topic.
+    pub share_dead_letters: Option<DeadLetters>,
     /// Whether the harness unregisters a stopped broker and starts it again.
     pub unregisters_broker: bool,
     /// Whether the operators of a dynamic quorum unregister controllers.
@@ -122,6 +132,14 @@ impl RunSettings {
             QUIET_FOR_MS => self.quiet_for_ms = number(0..=HOUR_MS)?,
             "simulator.share.auto.offset.reset" => {
                 self.share_starts_at_latest = switch("earliest", "latest")?
+            }
+            "simulator.share.dead.letters" => {
+                self.share_dead_letters = match value {
+                    "none" => None,
+                    "headers" => Some(DeadLetters::Headers),
+                    "copies" => Some(DeadLetters::Copies),
+                    _ => return Err("expected none, headers or copies".into()),
+                }
             }
             "simulator.unregister.broker" => self.unregisters_broker = switch("false", "true")?,
             "simulator.unregister.controllers" => self.unregisters_controllers = switch("false", "true")?,

@@ -1,4 +1,4 @@
-//! Share groups: membership and offsets, share sessions, and the share coordinator's own APIs.
+//! Share groups: membership and offsets, share sessions, dead letters, and the share coordinator's own APIs.
 //!
 //! Kafka initializes the state of subscribed partitions in the background, which changes the group epoch at a
 //! random time. So members subscribe only to a topic whose offsets were set first, and that keeps them.
@@ -76,28 +76,64 @@ fn membership(catalog: &Catalog) -> Steps {
     ])
 }
 
+/// The fields of a request in the share session, for the partition of `~a`.
+fn in_session(epoch: Json, partition: Json) -> Json {
+    object! {
+        GroupId: pick!["~g"],
+        MemberId: pick!["AAAAAAAAAAAAAAAAAAAAAQ"],
+        ShareSessionEpoch: epoch,
+        Topics: one(object! {TopicId: pick!["~a"], Partitions: one(partition)}),
+    }
+}
+
+fn acquire_all(catalog: &Catalog, epoch: i32) -> Steps {
+    let limits = object! {MaxWaitMs: pick![2000], MinBytes: pick![1, 100], MaxRecords: pick![100], BatchSize: pick![100]};
+    catalog.request("ShareFetch", merged(vec![in_session(pick![epoch], object! {}), limits]))
+}
+
 /// A member acquires all records, acknowledges some, and closes its session.
 fn session(catalog: &Catalog) -> Steps {
-    let topics = |partition: Json| one(object! {TopicId: pick!["~a"], Partitions: one(partition)});
-    let member = |epoch: Json| object! {GroupId: pick!["~g"], MemberId: pick!["AAAAAAAAAAAAAAAAAAAAAQ"], ShareSessionEpoch: epoch};
-    let fetch = object! {
-        MaxWaitMs: pick![2000],
-        MinBytes: pick![1, 100],
-        MaxRecords: pick![100],
-        BatchSize: pick![100],
-        Topics: topics(object! {}),
-    };
     let acknowledge = |epoch: i32| {
         let offsets = pick![(0, 0), (0, 1), (1, 4), (2, 3), (5, 5), (0, 5), (3, 1)];
         let batch = (offsets, pick![1, 1, 2, 3, 9]).prop_map(|(offsets, kind)| {
             json!([{"FirstOffset": offsets[0], "LastOffset": offsets[1], "AcknowledgeTypes": [kind]}])
         });
         let partition = object! {AcknowledgementBatches: batch.boxed()};
-        let body = vec![member(mostly(pick![epoch], 8, pick![0, 99])), object! {Topics: topics(partition)}];
-        catalog.request("ShareAcknowledge", merged(body))
+        catalog.request("ShareAcknowledge", in_session(mostly(pick![epoch], 8, pick![0, 99]), partition))
     };
-    let fetch = catalog.request("ShareFetch", merged(vec![member(pick![0]), fetch]));
-    sequence(vec![fetch, acknowledge(1), acknowledge(2), acknowledge(-1)])
+    sequence(vec![acquire_all(catalog, 0), acknowledge(1), acknowledge(2), acknowledge(-1)])
+}
+
+/// A member rejects records or takes them to the delivery limit, and a consumer waits for their dead letters.
+/// Kafka writes those in one batch only for a single record or a whole acquisition.
+fn dead_letters(catalog: &Catalog) -> Steps {
+    let config = |name: &str, value: Json| object! {Name: pick![name], Value: value};
+    let set = |name, value| {
+        let group =
+            object! {ResourceType: pick![32], ResourceName: pick!["~g"], Configs: one(config(name, value))};
+        catalog.request("IncrementalAlterConfigs", object! {Resources: one(group)})
+    };
+    let acknowledge = |epoch: i32, first: i64, last: i64, kind: i8| {
+        let batches = json!([{"FirstOffset": first, "LastOffset": last, "AcknowledgeTypes": [kind]}]);
+        catalog.request(
+            "ShareAcknowledge",
+            in_session(pick![epoch], object! {AcknowledgementBatches: pick![batches]}),
+        )
+    };
+    let enable = config("errors.deadletterqueue.group.enable", mostly(pick!["true"], 10, pick!["false"]));
+    let topic = object! {Name: pick!["dlq.~d"], Configs: one(enable)};
+    let released_twice =
+        sequence(vec![acknowledge(1, 0, 5, 2), acquire_all(catalog, 2), acknowledge(3, 0, 5, 2)]);
+    let letters = json!([{"Topic": "dlq.~d", "Partitions": [{}]}]);
+    sequence(vec![
+        catalog.request("CreateTopics", object! {Topics: one(topic)}),
+        set("errors.deadletterqueue.topic.name", mostly(pick!["dlq.~d"], 10, pick!["", "~b", "__~d"])),
+        set("errors.deadletterqueue.copy.record.enable", pick!["true", "true", "false", "yes"]),
+        set("share.delivery.count.limit", pick!["2"]),
+        acquire_all(catalog, 0),
+        weighted(vec![(1, acknowledge(1, 0, 5, 3)), (1, acknowledge(1, 3, 3, 3)), (1, released_twice)]),
+        fixed("Fetch", json!({"MaxWaitMs": 1000, "MinBytes": 1, "Topics": letters})),
+    ])
 }
 
 /// The requests that brokers send to the share coordinator, for a group that no group coordinator knows.
@@ -108,6 +144,7 @@ fn state(catalog: &Catalog) -> Steps {
     };
     let batch = pick![
         json!({"FirstOffset": 4, "LastOffset": 5, "DeliveryState": 2, "DeliveryCount": 1}),
+        json!({"FirstOffset": 11, "LastOffset": 12, "DeliveryState": 3, "DeliveryCount": 1}),
         json!({"FirstOffset": 7, "LastOffset": 9, "DeliveryState": 0, "DeliveryCount": 2}),
     ];
     let write = object! {
@@ -134,12 +171,13 @@ fn state(catalog: &Catalog) -> Steps {
     ])
 }
 
-/// Requests of one of the four kinds.
+/// Requests of one of the five kinds.
 pub fn case(catalog: &Catalog) -> Steps {
     let kinds = vec![
         repeated(offsets(catalog), 4..10),
         repeated(membership(catalog), 4..10),
         session(catalog),
+        dead_letters(catalog),
         state(catalog),
     ];
     sequence(vec![setup(), weighted(kinds.into_iter().map(|kind| (1, kind)).collect())])

@@ -49,6 +49,10 @@ impl Node {
             let created = node.call("CreateTopics", 7, &topic)?;
             Ok([0, 36].iter().any(|code| created["Topics"][0]["ErrorCode"] == *code))
         })?;
+        node.until("share.version 2", |node| {
+            let update = json!({"Feature": "share.version", "MaxVersionLevel": 2, "UpgradeType": 1});
+            Ok(node.call("UpdateFeatures", 2, &json!({"FeatureUpdates": [update]}))?["ErrorCode"] == 0)
+        })?;
         node.until("the group coordinator", |node| {
             node.call("FindCoordinator", 3, &json!({"Key": node.marker}))?;
             node.group_barrier()

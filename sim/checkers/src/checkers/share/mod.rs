@@ -1,5 +1,6 @@
 //! The checkers of share groups (KIP-932).
 
+pub(crate) mod dead_letters;
 mod records;
 pub(crate) mod share_deliveries;
 pub(crate) mod share_locks;
@@ -13,6 +14,8 @@ use std::collections::BTreeMap;
 pub const BATCH_RECORDS_MAX: u64 = 30;
 /// The value that stands for a transaction marker. Members acquire markers like records.
 pub const MARKER: u64 = 0;
+/// The number of partitions of the group's dead-letter topic.
+pub const DEAD_LETTER_PARTITIONS: i32 = 2;
 
 /// A member ID and the ID of the broker at which the member has a share session.
 pub type Holder = (String, i32);
@@ -73,6 +76,11 @@ pub enum Observed {
         partition: Partition,
         log: BTreeMap<i64, u64>,
         end: i64,
+    },
+    /// The records of the dead-letter topic, each with its partition, after all partitions were drained.
+    DeadLetters {
+        have_copies: bool,
+        letters: Vec<(i32, ::records::batch::Record)>,
     },
     /// The state of a partition was replaced with one that starts at this offset.
     Reset(Partition, i64),

@@ -140,3 +140,42 @@ fn fault_that_keeps_the_leader_suspends_only_time_limits() {
         delayed(&[wait(31), acknowledge(Accept, Succeeded)]).assert_violations(&[]);
     }
 }
+
+/// The group has passed offset 0, which has dead letters with these delivery counts, messages and values.
+fn with_letters(letters: &[(&str, &str, Option<u64>)]) -> Steps {
+    use ::records::batch::{Header, Record};
+    let letters = letters.iter().map(|&(count, message, value)| {
+        let pairs = dead_letters::HEADERS.iter().zip(["t", "0", "0", "share:workers", count, message]);
+        let headers = pairs.map(|(name, text)| Header {
+            key: format!("__dlq.errors.{name}").into(),
+            value: Some(text.to_owned().into()),
+        });
+        let (offset, timestamp) = (model::Offset(0), model::Timestamp(0));
+        let value = value.map(|it| it.to_be_bytes().to_vec().into());
+        (0, Record { offset, timestamp, key: None, value, headers: headers.collect() })
+    });
+    [drained(&[(0, VALUE)]), vec![Observed::DeadLetters { have_copies: true, letters: letters.collect() }]]
+        .concat()
+}
+
+#[test]
+fn only_a_rejected_record_has_a_dead_letter() {
+    use dead_letters::{AT_LIMIT, REJECTED};
+    const LETTERS: [&str; 1] = ["dead_letters"];
+    let right = ("1", REJECTED, Some(VALUE));
+    let rejected = |letters: &[_]| faulty(&[acknowledge(Reject, Succeeded), with_letters(letters)]);
+    rejected(&[right, right]).assert_violations(&[]);
+    rejected(&[]).assert_violations(&LETTERS);
+    for wrong in [
+        ("2", REJECTED, Some(VALUE)),
+        ("1", AT_LIMIT, Some(VALUE)),
+        ("1", REJECTED, Some(8)),
+        ("1", REJECTED, None),
+    ] {
+        rejected(&[right, wrong]).assert_violations(&LETTERS);
+    }
+    let accepted =
+        [acknowledge(Reject, Unknown), wait(1), deliver("a", 0, 1), acknowledge(Accept, Succeeded)].concat();
+    faulty(&[accepted.clone(), with_letters(&[])]).assert_violations(&[]);
+    faulty(&[accepted, with_letters(&[right])]).assert_violations(&LETTERS);
+}

@@ -181,7 +181,7 @@ impl Records {
                 (sessions.current, sessions.is_closing) = (sessions.current + 1, false);
             }
             Observed::Reset(partition, _) => _ = self.partitions.remove(partition),
-            Observed::Drained { .. } => {}
+            Observed::Drained { .. } | Observed::DeadLetters { .. } => {}
         }
     }
 

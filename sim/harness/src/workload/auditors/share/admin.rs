@@ -1,7 +1,7 @@
 //! The admin requests for the share group: its configs and its start offsets.
 
 use super::super::{Client, Session, call};
-use super::GROUP;
+use super::{GROUP, dead_letters};
 use crate::workload::coordinators;
 use protocol::ErrorCode;
 use protocol::messages::alter_share_group_offsets::{self as alter, AlterShareGroupOffsetsRequest};
@@ -20,11 +20,13 @@ pub(in super::super) const GROUP_RESOURCE: i8 = 32;
 /// The first DescribeShareGroupOffsets version with the lag.
 const LAG_FROM: i16 = 1;
 
-/// Sets the group's `share.auto.offset.reset` and its isolation level.
+/// Sets the group's `share.auto.offset.reset`, its isolation level and its dead-letter topic.
 pub(crate) async fn configure(client: &mut Client, read_committed: bool) -> Result<(), String> {
     let reset = if client.settings().share_starts_at_latest { "latest" } else { "earliest" };
     while let Some(mut session) = Session::open(client).await {
-        if set_configs(client, &mut session, GROUP.id(), reset, read_committed).await.is_some() {
+        if set_configs(client, &mut session, GROUP.id(), reset, read_committed).await.is_some()
+            && dead_letters::configure(client, &mut session).await.is_some()
+        {
             return Ok(());
         }
         client.rest_ms(100).await;
@@ -32,7 +34,7 @@ pub(crate) async fn configure(client: &mut Client, read_committed: bool) -> Resu
     Err("its configs cannot be set".into())
 }
 
-/// Makes one attempt to set those configs of any group. Returns `None` on any error.
+/// Makes one attempt to set the first two for any group. Returns `None` on any error.
 pub(in super::super) async fn set_configs(
     client: &Client,
     session: &mut Session,
@@ -41,10 +43,21 @@ pub(in super::super) async fn set_configs(
     read_committed: bool,
 ) -> Option<()> {
     let isolation = if read_committed { "read_committed" } else { "read_uncommitted" };
-    let configs =
-        [("share.auto.offset.reset", reset), ("share.isolation.level", isolation)].map(|(name, value)| {
-            AlterableConfig { name: name.into(), config_operation: 0, value: Some(value.into()) }
-        });
+    let configs = [("share.auto.offset.reset", reset), ("share.isolation.level", isolation)];
+    alter_configs(client, session, group, configs).await
+}
+
+pub(super) async fn alter_configs(
+    client: &Client,
+    session: &mut Session,
+    group: &str,
+    configs: [(&str, &str); 2],
+) -> Option<()> {
+    let configs = configs.map(|(name, value)| AlterableConfig {
+        name: name.into(),
+        config_operation: 0,
+        value: Some(value.into()),
+    });
     let resource = AlterConfigsResource {
         resource_type: GROUP_RESOURCE,
         resource_name: group.into(),

@@ -4,7 +4,7 @@ use super::super::Client;
 use super::super::membership::{Member, Subscription, partitions};
 use super::consumer::Consumer;
 use super::topics::{self, Log};
-use super::{GROUP, admin, report};
+use super::{GROUP, admin, dead_letters, report};
 use crate::workload::topic_admin;
 use sim_checkers::checkers::membership::Partition;
 use sim_checkers::checkers::share::Observed;
@@ -100,6 +100,18 @@ async fn accept_all(client: &mut Client, name: &str, logs: &Logs) -> Result<(), 
     }
     consumer.close(client).await;
     member.leave(client, false).await;
+    report_dead_letters(client).await
+}
+
+async fn report_dead_letters(client: &mut Client) -> Result<(), String> {
+    let Some(mode) = client.settings().share_dead_letters else { return Ok(()) };
+    let letters = loop {
+        match dead_letters::read(client, mode).await {
+            Some(letters) => break letters,
+            None => back_off(client, "its dead-letter topic cannot be read").await?,
+        }
+    };
+    report(client, client.true_now(), letters);
     Ok(())
 }
 

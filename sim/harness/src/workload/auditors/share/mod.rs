@@ -6,12 +6,14 @@
 
 pub(super) mod admin;
 mod consumer;
+mod dead_letters;
 mod drain;
 mod requests;
 mod session;
 mod topics;
 
 pub(crate) use admin::configure;
+pub(crate) use dead_letters::DEAD_LETTER_TOPIC;
 pub(crate) use drain::{drain, leave_in_flight, start};
 pub(super) use topics::{produce, run_transactions};
 
