@@ -95,13 +95,12 @@ fn respond(model: &mut Option<Expected>, request: &StateOperation) -> Result<Sto
                 return Err(StateError::FencedStateEpoch);
             }
             if *leader_epoch > summary.leader_epoch {
-                (summary.leader_epoch, summary.start_offset) = (*leader_epoch, -1);
+                (summary.leader_epoch, summary.start_offset, summary.complete_count) =
+                    (*leader_epoch, -1, -1);
                 *offsets = [None; OFFSETS];
             }
-            if !(0..summary.start_offset).contains(&changes.start_offset) {
-                summary.complete_count = changes.complete_count;
-            }
-            summary.start_offset = summary.start_offset.max(changes.start_offset);
+            (summary.start_offset, summary.complete_count) = (summary.start_offset, summary.complete_count)
+                .max((changes.start_offset, changes.complete_count));
             for batch in &changes.batches {
                 for value in &mut offsets[batch.first as usize..=batch.last as usize] {
                     *value = (*value).max(Some((batch.state.stage(), batch.deliveries, batch.state)));

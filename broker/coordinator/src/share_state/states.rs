@@ -8,6 +8,7 @@ use model::{PartitionIndex, PartitionKey, Timestamp, TopicId, Uuid};
 use records::share_state::{
     self as stored, ShareSnapshotKey, ShareSnapshotValue, ShareStateRecord, ShareUpdateKey, ShareUpdateValue,
 };
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 /// Maximum batches of one share-partition, so that its snapshot fits into a record.
@@ -216,9 +217,12 @@ impl ShareStates {
         wall: Timestamp,
     ) -> ShareStateRecord {
         let state = &entry.state;
-        let is_late = changes.start_offset != -1 && changes.start_offset < state.start_offset;
         let start_offset = state.start_offset.max(changes.start_offset);
-        let complete_count = if is_late { state.complete_count } else { changes.complete_count };
+        let complete_count = match changes.start_offset.cmp(&state.start_offset) {
+            Ordering::Less => state.complete_count,
+            Ordering::Equal => state.complete_count.max(changes.complete_count),
+            Ordering::Greater => changes.complete_count,
+        };
         if entry.updates >= self.updates_per_snapshot || changes.batches.len() > BATCHES_MAX / 2 {
             let batches = merged(state, changes);
             let state = StoredState { leader_epoch, start_offset, complete_count, batches, ..*state };
