@@ -19,7 +19,8 @@ use crate::partitions::election::Event;
 use crate::settings::Settings;
 use crate::topics::topic_name::check_topic_name;
 use model::config::{
-    self, ConfigError, ConnectionLimits, Kind, Layers, Lookup, Overrides, Scope, TopicConfig, lookup,
+    self, CleanerSettings, ConfigError, ConnectionLimits, Kind, Layers, Lookup, Overrides, Scope,
+    TopicConfig, lookup,
 };
 use model::{BrokerId, PartitionIndex, PartitionKey, TopicId};
 use records::metadata::{ConfigRecord, MetadataRecord, PartitionChangeRecord};
@@ -276,7 +277,7 @@ fn check_broker(
 }
 
 /// Rejects a change that makes the topic defaults inconsistent, which would prevent creating or altering any
-/// topic.
+/// topic, or that leaves the log cleaners too little memory.
 fn check_defaults(
     image: &ClusterImage,
     is_cluster_default: bool,
@@ -285,12 +286,14 @@ fn check_defaults(
     settings: &Settings,
 ) -> Result<(), ApiError> {
     let (none, below) = (Overrides::new(), image.layers_below(settings.node, &settings.fixed));
+    let layers = |set| {
+        if is_cluster_default { Layers { cluster: set, ..below } } else { Layers { broker: set, ..below } }
+    };
+    if cleaners_lack_memory(&layers(after)) && !cleaners_lack_memory(&layers(before)) {
+        return invalid("log.cleaner.dedupe.buffer.size must be at least 1MB per cleaner thread.");
+    }
     let with = |set| {
-        let layers = if is_cluster_default {
-            Layers { cluster: set, ..below }
-        } else {
-            Layers { broker: set, ..below }
-        };
+        let layers = layers(set);
         ConnectionLimits::of(&layers).check()?;
         TopicConfig::validate(&none, layers)
     };
@@ -298,6 +301,12 @@ fn check_defaults(
         Err(error) if with(before).is_ok() => invalid(error.to_string()),
         _ => Ok(()),
     }
+}
+
+/// Whether several cleaners share the dedupe buffer and get at most 1 MiB each, which Kafka rejects.
+fn cleaners_lack_memory(layers: &Layers<'_>) -> bool {
+    let threads = CleanerSettings::threads(layers) as u64;
+    threads > 1 && CleanerSettings::resolve(layers).memory_bytes / threads <= 1 << 20
 }
 
 /// Rejects a new default of a group's assignment interval that is outside the bounds for groups.

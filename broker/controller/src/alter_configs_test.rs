@@ -280,6 +280,16 @@ fn conflicting_topic_defaults_are_rejected() {
 }
 
 #[test]
+fn each_cleaner_thread_needs_more_than_a_mebibyte() {
+    let mut fixture = Fixture::with_brokers(&[1]);
+    let mut alter = |name, value| alter_one(&mut fixture, BROKER, "1", &[set(name, value)]);
+    assert_eq!(alter("log.cleaner.dedupe.buffer.size", "2097152"), "");
+    assert!(alter("log.cleaner.threads", "2").contains("1MB per cleaner thread"));
+    assert_eq!(alter("log.cleaner.dedupe.buffer.size", "2097154"), "");
+    assert_eq!(alter("log.cleaner.threads", "2"), "");
+}
+
+#[test]
 fn append_drops_trailing_commas_and_accepts_a_member_that_is_already_listed() {
     let mut fixture = fixture_with(&[1], "cleanup.policy", "delete");
     for (value, stored) in
