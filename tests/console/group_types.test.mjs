@@ -50,4 +50,13 @@ test("each type of group has its pages", async (context) => {
     assert.match(await tab.go(`/groups/group?id=${type}`), offsets);
     await tab.check(`${type}-group`);
   }
+
+  // A member in another process that reports task offsets gets a warm-up task.
+  const header = [int(2, TYPES.streams.key), int(2, 1), int(4, 1), sized(2, Buffer.from("worker")), END];
+  const reporting = [text("other"), int(1, -1), NULL, EMPTY, EMPTY, int(1, 0)];
+  const fields = [...TYPES.streams.fields.slice(0, -processFields.length), ...reporting];
+  await eventually(async () => {
+    await send(cluster.nodes[0].address, ...header, text("streams"), text("second"), int(4, 0), ...fields, END);
+    assert.match(await tab.go("/groups/members?id=streams"), /Warm-up 0_1 Active 0_1/);
+  });
 });

@@ -53,7 +53,10 @@ impl Group {
             Some(group) => (group.group_type(), group.protocol_type(), group.state_name()),
             None => (CLASSIC, self.protocol_type.as_str(), self.state.name()),
         };
-        (wanted(&list.states, state) && wanted(&list.types, group_type)).then(|| Listed {
+        // Kafka's filter knows this state only as `not_ready`, although its admin client sends `NotReady`.
+        let has_state =
+            wanted(&list.states, state) || (state == "NotReady" && wanted(&list.states, "not_ready"));
+        (has_state && wanted(&list.types, group_type)).then(|| Listed {
             group: self.id.clone(),
             protocol_type: protocol_type.to_owned(),
             state,

@@ -17,8 +17,9 @@ use crate::messages::{
     init_producer_id, join_group, leave_group, list_config_resources, list_groups, list_offsets,
     list_partition_reassignments, list_transactions, metadata, offset_commit, offset_delete, offset_fetch,
     offset_for_leader_epoch, produce, remove_raft_voter, renew_delegation_token, sasl_authenticate,
-    sasl_handshake, streams_group_describe, streams_group_heartbeat, sync_group, txn_offset_commit,
-    unregister_broker, unregister_controller, update_features, update_raft_voter, vote, write_txn_markers,
+    sasl_handshake, streams_group_describe, streams_group_heartbeat,
+    streams_group_topology_description_update, sync_group, txn_offset_commit, unregister_broker,
+    unregister_controller, update_features, update_raft_voter, vote, write_txn_markers,
 };
 use crate::messages::{
     alter_share_group_offsets, delete_share_group_offsets, delete_share_group_state,
@@ -152,6 +153,7 @@ impl ApiKey {
             ApiKey::ConsumerGroupDescribe => consumer_group_describe::ConsumerGroupDescribeRequest::SCHEMA,
             ApiKey::StreamsGroupHeartbeat => streams_group_heartbeat::StreamsGroupHeartbeatRequest::SCHEMA,
             ApiKey::StreamsGroupDescribe => streams_group_describe::StreamsGroupDescribeRequest::SCHEMA,
+ApiKey::StreamsGroupTopologyDescriptionUpdate => streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest::SCHEMA,
             ApiKey::ControllerRegistration => controller_registration::ControllerRegistrationRequest::SCHEMA,
             ApiKey::AssignReplicasToDirs => assign_replicas_to_dirs::AssignReplicasToDirsRequest::SCHEMA,
             ApiKey::ListConfigResources => list_config_resources::ListConfigResourcesRequest::SCHEMA,
@@ -424,6 +426,11 @@ pub fn supported() -> &'static [Supported] {
         Supported::of(
             ApiKey::DeleteShareGroupOffsets,
             delete_share_group_offsets::DeleteShareGroupOffsetsRequest::SCHEMA.versions,
+        ),
+        Supported::of(
+            ApiKey::StreamsGroupTopologyDescriptionUpdate,
+            streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest::SCHEMA
+                .versions,
         ),
         Supported::of(
             ApiKey::UnregisterController,

@@ -94,6 +94,7 @@ pub const APIS: &[(&str, Effect)] = &[
     ("ShareGroupHeartbeat", Effect::Group),
     ("StreamsGroupDescribe", Effect::None),
     ("StreamsGroupHeartbeat", Effect::Group),
+    ("StreamsGroupTopologyDescriptionUpdate", Effect::None),
     ("SyncGroup", Effect::Rebalance),
     ("TxnOffsetCommit", Effect::Group),
     ("UnregisterBroker", Effect::None),

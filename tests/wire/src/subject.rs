@@ -15,8 +15,9 @@ use protocol::messages::{
     init_producer_id, join_group, leave_group, list_config_resources, list_groups, list_offsets,
     list_partition_reassignments, list_transactions, metadata, offset_commit, offset_delete, offset_fetch,
     offset_for_leader_epoch, produce, remove_raft_voter, renew_delegation_token, sasl_authenticate,
-    sasl_handshake, streams_group_describe, streams_group_heartbeat, sync_group, txn_offset_commit,
-    unregister_broker, unregister_controller, update_features, update_raft_voter, vote, write_txn_markers,
+    sasl_handshake, streams_group_describe, streams_group_heartbeat,
+    streams_group_topology_description_update, sync_group, txn_offset_commit, unregister_broker,
+    unregister_controller, update_features, update_raft_voter, vote, write_txn_markers,
 };
 use protocol::messages::{
     alter_share_group_offsets, delete_share_group_offsets, delete_share_group_state,
@@ -156,6 +157,8 @@ pub fn requests() -> Vec<RequestType> {
         request_type::<consumer_group_describe::ConsumerGroupDescribeRequest>(),
         request_type::<streams_group_heartbeat::StreamsGroupHeartbeatRequest>(),
         request_type::<streams_group_describe::StreamsGroupDescribeRequest>(),
+        request_type::<streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest>(
+        ),
         request_type::<add_partitions_to_txn::AddPartitionsToTxnRequest>(),
         request_type::<add_offsets_to_txn::AddOffsetsToTxnRequest>(),
         request_type::<end_txn::EndTxnRequest>(),
@@ -298,6 +301,12 @@ pub fn messages() -> Vec<Subject> {
         subject::<streams_group_heartbeat::StreamsGroupHeartbeatResponse>("clients"),
         subject::<streams_group_describe::StreamsGroupDescribeRequest>("clients"),
         subject::<streams_group_describe::StreamsGroupDescribeResponse>("clients"),
+        subject::<streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest>(
+            "clients",
+        ),
+        subject::<streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateResponse>(
+            "clients",
+        ),
         subject::<add_partitions_to_txn::AddPartitionsToTxnRequest>("clients"),
         subject::<add_partitions_to_txn::AddPartitionsToTxnResponse>("clients"),
         subject::<add_offsets_to_txn::AddOffsetsToTxnRequest>("clients"),

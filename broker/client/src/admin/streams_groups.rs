@@ -1,5 +1,6 @@
 //! Describes streams groups (KIP-1071).
 
+use super::groups::only;
 use super::routing::{Batched, Parsed};
 use super::{Admin, AdminError, GroupDescription, GroupEpochs, GroupMember, PerGroup, TopicPartition, check};
 use model::CollectByInsert;
@@ -48,6 +49,35 @@ pub struct StreamsTasks {
 }
 
 impl<R: Runtime> Admin<R> {
+    /// Removes the warm-up tasks from the standby tasks of a described group, and returns them by member ID.
+    /// It describes the group again, unless each member has the standby tasks of its target.
+    #[doc(hidden)]
+    pub async fn take_warmup_tasks(
+        &mut self,
+        group: &mut GroupDescription,
+    ) -> Result<BTreeMap<String, Vec<String>>, AdminError> {
+        if group
+            .members
+            .iter()
+            .flat_map(|member| &member.streams)
+            .all(|it| it.tasks.standby == it.target.standby)
+        {
+            return Ok(BTreeMap::new());
+        }
+        let build =
+            |ids: &[String]| StreamsGroupDescribeRequest { group_ids: ids.to_vec(), ..Default::default() };
+        let call = Batched { newest_version: i16::MAX, build: &build, parse: &parse_warmups };
+        let mut warmups = only(self.call_coordinators(std::slice::from_ref(&group.id), &call).await?)?;
+        for member in &mut group.members {
+            if let (Some(streams), Some(own)) = (&mut member.streams, warmups.get_mut(&member.member_id)) {
+                let replicas = std::mem::take(&mut streams.tasks.standby).into_iter();
+                (*own, streams.tasks.standby) = replicas.partition(|task| own.contains(task));
+            }
+        }
+        warmups.retain(|_, tasks| !tasks.is_empty());
+        Ok(warmups)
+    }
+
     /// Describes streams groups, without their coordinators. A member's assignment is the input partitions of
     /// its active tasks.
     pub(super) async fn describe_streams_groups(
@@ -93,6 +123,16 @@ fn parse(response: StreamsGroupDescribeResponse) -> Parsed<String, GroupDescript
             epochs: Some(GroupEpochs { group: group.group_epoch, assignment: group.assignment_epoch }),
         };
         (group.group_id, check(group.error_code, group.error_message).map(|()| description))
+    });
+    described.collect()
+}
+
+fn parse_warmups(response: StreamsGroupDescribeResponse) -> Parsed<String, BTreeMap<String, Vec<String>>> {
+    let of_member =
+        |it: wire::Member| (it.member_id, Vec::from_iter(task_names(&it.assignment.warmup_tasks)));
+    let described = response.groups.into_iter().map(|group| {
+        let warmups = group.members.into_iter().map(of_member).collect_by_insert();
+        (group.group_id, check(group.error_code, group.error_message).map(|()| warmups))
     });
     described.collect()
 }

@@ -28,6 +28,8 @@ struct Members<'a> {
     has_targets: bool,
     /// Whether the members have the tasks of a streams group.
     has_tasks: bool,
+    /// The warm-up tasks of the members that have any.
+    warmups: BTreeMap<String, Vec<String>>,
     pager: Pager,
 }
 
@@ -54,7 +56,9 @@ pub(super) async fn offsets(cx: Context, paging: Paging, Query(query): Query<Gro
 }
 
 pub(super) async fn members(cx: Context, paging: Paging, Query(query): Query<GroupId>) -> Result<Page> {
-    let group = describe(&mut partial::admin(&cx).await?, &query.id).await?;
+    let mut admin = partial::admin(&cx).await?;
+    let mut group = describe(&mut admin, &query.id).await?;
+    let warmups = admin.take_warmup_tasks(&mut group).await?;
     let matches = |member: &&GroupMember| {
         let names = [&member.member_id, &member.client_id, &member.host];
         names.into_iter().chain(&member.instance_id).any(|name| paging.matches(name))
@@ -62,7 +66,7 @@ pub(super) async fn members(cx: Context, paging: Paging, Query(query): Query<Gro
     let (members, pager) = paging.cut(group.members.iter().filter(matches).collect());
     let has_tasks = group.members.iter().any(|member| member.streams.is_some());
     let has_targets = group.members.iter().any(|member| member.consumer.is_some());
-    Ok(frame(&group, &Members { members, has_targets, has_tasks, pager }, true))
+    Ok(frame(&group, &Members { members, has_targets, has_tasks, warmups, pager }, true))
 }
 
 /// The title, the actions and the tabs that the pages of a group share.

@@ -2,17 +2,27 @@
 //!
 //! The members' numbers of active tasks differ by at most one, and so do their numbers of stateful ones.
 //! Within that bound, a task stays with its member, or else goes to a process that has its state. A stateful
-//! task's standbys are in other processes, each in a different one.
+//! task's standbys are in other processes, each in a different one. With rack-aware tags, each standby goes
+//! where the most tags have a value that the task's other copies lack, even if that unbalances the standbys.
 
+use super::locations::Locations;
 use super::messages::{Role, TaskId, TaskOffsets, Tasks};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The number of locations that the assignor compares for one standby, the least loaded first. It bounds the
+/// time of an assignment if every process has its own tag values.
+const LOCATIONS_MAX: usize = 128;
 
 /// What the assignor knows about a member.
 pub(super) struct MemberSpec<'a> {
     pub(super) process: &'a str,
     /// Its previous target.
     pub(super) previous: &'a Tasks,
+    /// The tasks outside that target that it runs until another member has warmed up.
+    pub(super) kept: &'a Tasks,
+    /// Its value of each rack-aware tag. The first member of a process decides for the process.
+    pub(super) tags: Vec<Option<&'a str>>,
     /// The state that it has on disk.
     pub(super) offsets: &'a TaskOffsets,
 }
@@ -81,20 +91,21 @@ fn assign_standbys(
     // The processes that have each task.
     let mut copies: Vec<Vec<usize>> = owners.iter().map(|owner| vec![loads.process_of[*owner]]).collect();
     for (task, processes) in tasks.iter().zip(&mut copies) {
-        for holder in history.holders(task) {
-            let process = loads.process_of[holder];
-            let member = loads.in_process_of(holder).into_iter().find(|it| loads.targets[*it].len() < share);
-            if let Some(member) =
-                member.filter(|_| processes.len() <= standbys && !processes.contains(&process))
-            {
-                loads.add(member, Role::Standby, task);
-                processes.push(process);
-            }
+        while processes.len() <= standbys {
+            let best = loads.best_for_standby(processes);
+            let Some(member) = loads.holder_like(best, history.holders(task), processes, share) else {
+                break;
+            };
+            loads.add(member, Role::Standby, task);
+            processes.push(loads.process_of[member]);
         }
     }
     for (task, processes) in tasks.iter().zip(&mut copies) {
         while processes.len() <= standbys {
-            let member = loads.least_outside(processes);
+            // A small location exceeds the share. Its members keep their standbys at about equal loads.
+            let best = loads.best_for_standby(processes);
+            let load_max = loads.targets[best].len() + if loads.locations.count() > 1 { 2 } else { 0 };
+            let member = loads.holder_like(best, history.holders(task), processes, load_max).unwrap_or(best);
             loads.add(member, Role::Standby, task);
             processes.push(loads.process_of[member]);
         }
@@ -119,6 +130,9 @@ impl<'a> History<'a> {
                 } else {
                     history.copies.entry(task).or_default().insert((Reverse(i64::MAX), at));
                 }
+            }
+            for (_, task) in member.kept {
+                history.copies.entry(task).or_default().insert((Reverse(i64::MAX), at));
             }
             for (task, offset) in member.offsets {
                 history.copies.entry(task).or_default().insert((Reverse(*offset), at));
@@ -147,6 +161,10 @@ struct Loads {
     by_process: Vec<BTreeSet<Load>>,
     /// The least loaded member of each process.
     least: BTreeSet<Load>,
+    locations: Locations,
+    by_location: Vec<BTreeSet<Load>>,
+    /// The least loaded member of each location.
+    least_of_locations: BTreeSet<Load>,
 }
 
 impl Loads {
@@ -162,6 +180,13 @@ impl Loads {
             loads.rank_of.push(rank);
         }
         loads.least = (0..processes.len()).map(|process| loads.least_in(process)).collect();
+        let tags = (0..processes.len()).map(|process| &*members[loads.least_in(process).2].tags);
+        loads.locations = Locations::new(&Vec::from_iter(tags));
+        loads.by_location = vec![BTreeSet::new(); loads.locations.count()];
+        for (location, members) in loads.locations.of_process.iter().zip(&loads.by_process) {
+            loads.by_location[*location].extend(members);
+        }
+        loads.least_of_locations = loads.by_location.iter().filter_map(BTreeSet::first).copied().collect();
         loads
     }
 
@@ -173,10 +198,15 @@ impl Loads {
         let (process, rank, load) =
             (self.process_of[member], self.rank_of[member], self.targets[member].len());
         assert!(self.targets[member].insert((role, task.clone())), "a member gets a task once");
-        self.least.remove(&self.least_in(process));
-        self.by_process[process].remove(&(load, rank, member));
-        self.by_process[process].insert((load + 1, rank, member));
-        self.least.insert(self.least_in(process));
+        for (members, least) in [
+            (&mut self.by_process[process], &mut self.least),
+            (&mut self.by_location[self.locations.of_process[process]], &mut self.least_of_locations),
+        ] {
+            least.remove(members.first().expect("the member is among them"));
+            members.remove(&(load, rank, member));
+            members.insert((load + 1, rank, member));
+            least.extend(members.first());
+        }
     }
 
     fn least_in(&self, process: usize) -> Load {
@@ -186,6 +216,44 @@ impl Loads {
     /// The candidates for a task whose state `member` has: itself, and the least loaded of its process.
     fn in_process_of(&self, member: usize) -> [usize; 2] {
         [member, self.least_in(self.process_of[member]).2]
+    }
+
+    /// The least loaded of the members that add the most tag values to a task with copies in `processes`.
+    fn best_for_standby(&self, processes: &[usize]) -> usize {
+        let mut best = self.least_outside(processes);
+        let (mut most, bound) = (self.new_values(best, processes), self.locations.new_values_max(processes));
+        for &(.., member) in self.least_of_locations.iter().take(LOCATIONS_MAX) {
+            if most == bound {
+                break;
+            }
+            let count = self.new_values(member, processes);
+            if count > most {
+                (best, most) = (member, count);
+            }
+        }
+        best
+    }
+
+    /// A member outside `processes` that has a task's state, adds as many tag values as `best`, and has fewer
+    /// than `load_max` tasks.
+    fn holder_like(
+        &self,
+        best: usize,
+        holders: impl Iterator<Item = usize>,
+        processes: &[usize],
+        load_max: usize,
+    ) -> Option<usize> {
+        let needed = self.new_values(best, processes);
+        holders
+            .filter(|it| {
+                !processes.contains(&self.process_of[*it]) && self.new_values(*it, processes) >= needed
+            })
+            .flat_map(|holder| self.in_process_of(holder))
+            .find(|member| self.targets[*member].len() < load_max)
+    }
+
+    fn new_values(&self, member: usize, processes: &[usize]) -> usize {
+        self.locations.new_values(self.process_of[member], processes)
     }
 
     /// The least loaded member that is in none of `processes`.

@@ -7,11 +7,26 @@ fn ids(subtopology: &str, count: i32) -> Vec<TaskId> {
     (0..count).map(|partition| TaskId { subtopology: subtopology.into(), partition }).collect()
 }
 
+/// The characters after the first of a process's name are its tag values. `-` is a missing one.
+fn spec<'a>(process: &'a str, previous: &'a Tasks, offsets: &'a TaskOffsets) -> MemberSpec<'a> {
+    static NONE: Tasks = Tasks::new();
+    let tags = (1..process.len()).map(|at| Some(&process[at..=at]).filter(|it| *it != "-")).collect();
+    MemberSpec { process, previous, offsets, kept: &NONE, tags }
+}
+
+/// The number of values of a tag among the processes.
+fn values<'a>(processes: impl IntoIterator<Item = &'a String>, tag: usize) -> usize {
+    BTreeSet::from_iter(processes.into_iter().map(|it| &it[tag..=tag]).filter(|it| *it != "-")).len()
+}
+
+fn with_copy<'a>(members: &'a [(String, Tasks)], task: &TaskId) -> Vec<&'a String> {
+    members.iter().filter(|it| it.1.iter().any(|it| it.1 == *task)).map(|it| &it.0).collect()
+}
+
 /// Assigns the stateful subtopology 0 and the stateless subtopology 1 to members with a process and a target.
 fn reassign(members: &mut [(String, Tasks)], counts: (i32, i32), standbys: usize) {
     let offsets = &TaskOffsets::new();
-    let specs: Vec<_> =
-        members.iter().map(|(process, previous)| MemberSpec { process, previous, offsets }).collect();
+    let specs: Vec<_> = members.iter().map(|(process, previous)| spec(process, previous, offsets)).collect();
     let targets = assign(&specs, &ids("0", counts.0), &ids("1", counts.1), standbys);
     members.iter_mut().zip(targets).for_each(|(member, target)| member.1 = target);
 }
@@ -21,6 +36,36 @@ fn active(tasks: &Tasks) -> BTreeSet<TaskId> {
 }
 
 proptest! {
+    #[test]
+    fn copies_are_in_as_many_zones_as_possible(processes in prop::collection::vec("[a-c][xyz-]", 1..9), count in 1..14, standbys in 0..3usize) {
+        let mut members = Vec::new();
+        for process in processes {
+            members.push((process, Tasks::new()));
+            reassign(&mut members, (count, 2), standbys);
+            let all = BTreeSet::from_iter(members.iter().map(|it| &it.0));
+            for task in ids("0", count) {
+                let owner = members.iter().filter(|it| active(&it.1).contains(&task)).map(|it| &it.0);
+                let copies = BTreeSet::from_iter(with_copy(&members, &task));
+                prop_assert_eq!(copies.len(), all.len().min(1 + standbys));
+                prop_assert_eq!(values(copies, 1), values(all.clone(), 1).min(values(owner, 1) + standbys));
+            }
+        }
+    }
+
+    #[test]
+    fn standby_differs_in_as_many_tags_as_possible(processes in prop::collection::vec("[ab][xy-][123-]", 1..9), count in 1..14) {
+        let spread = |processes: Vec<&String>| values(processes.clone(), 1) + values(processes, 2);
+        let mut members = Vec::new();
+        for process in processes {
+            members.push((process, Tasks::new()));
+            reassign(&mut members, (count, 0), 1);
+            for (owner, tasks) in &members {
+                let most = members.iter().map(|it| spread(vec![owner, &it.0])).max().unwrap();
+                prop_assert!(active(tasks).iter().all(|task| spread(with_copy(&members, task)) == most));
+            }
+        }
+    }
+
     #[test]
     fn assignment_is_complete_balanced_and_sticky(
         changes in prop::collection::vec(("[a-d]", prop::option::weighted(0.3, 0..9usize)), 1..12),
@@ -70,7 +115,7 @@ fn restarted_application_gets_its_tasks_where_their_state_is_most_recent() {
     let (tasks, previous) = (ids("0", 1), &Tasks::new());
     let offsets = [5, 9, 7].map(|offset| TaskOffsets::from([(tasks[0].clone(), offset)]));
     let specs = ["a", "b", "c"].into_iter().zip(&offsets);
-    let specs: Vec<_> = specs.map(|(process, offsets)| MemberSpec { process, previous, offsets }).collect();
+    let specs: Vec<_> = specs.map(|(process, offsets)| spec(process, previous, offsets)).collect();
     let roles: Vec<_> = assign(&specs, &tasks, &[], 1).iter().map(|it| it.first().map(|it| it.0)).collect();
     assert_eq!(roles, [None, Some(Role::Active), Some(Role::Standby)]);
 }

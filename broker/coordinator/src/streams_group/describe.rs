@@ -1,11 +1,30 @@
-//! What a streams group reports: its description, and the partitions at each endpoint.
+//! What a streams group reports: its description, its members' settings, and each endpoint's partitions.
 
 use super::group::StreamsGroup;
 use super::members::Member;
-use super::messages::{EndpointPartitions, GroupDescription, MemberDescription, Role, by_subtopology};
+use super::messages::{
+    EndpointPartitions, GroupDescription, MemberDescription, MemberSettings, Role, Tasks, by_subtopology,
+};
 use super::topology::inputs;
-use crate::kind::HeartbeatGroup;
+use crate::Groups;
+use crate::kind::{GroupKind, HeartbeatGroup};
 use std::sync::Arc;
+
+impl Groups {
+    /// The settings of a streams group's member, as of the group's last heartbeat.
+    #[doc(hidden)]
+    pub fn streams_member_settings(&self, group: &str, member: &str) -> Option<MemberSettings> {
+        let GroupKind::Streams(group) = &self.by_id.get(group)?.kind else { return None };
+        let (member, config) = (group.members.get(member)?, &group.config);
+        let interval_max = if member.must_report_soon() { config.heartbeat_interval_ms } else { i32::MAX };
+        let tags = config.rack_tags.iter().zip(member.tag_values(&config.rack_tags));
+        Some(MemberSettings {
+            task_offset_interval_ms: config.task_offset_interval_ms.min(interval_max),
+            acceptable_recovery_lag: config.acceptable_lag,
+            missing_tags: tags.filter(|(_, value)| value.is_none()).map(|(key, _)| key.clone()).collect(),
+        })
+    }
+}
 
 impl StreamsGroup {
     pub(super) fn describe(&self) -> GroupDescription {
@@ -60,10 +79,13 @@ impl StreamsGroup {
         (epoch, Some(self.endpoints.1.clone()))
     }
 
-    /// The input partitions of a member's tasks with a role.
+    /// The input partitions of a member's tasks with a role. A warm-up task counts as a standby.
     fn partitions(&self, member: &Member, role: Role) -> Vec<(String, Vec<i32>)> {
         let mut topics = Vec::new();
-        for (id, tasks) in by_subtopology(member.current.assigned.keys(), role) {
+        let assigned =
+            member.current.assigned.keys().filter(|it| (it.0 == Role::Active) == (role == Role::Active));
+        let assigned: Tasks = assigned.map(|(_, task)| (role, task.clone())).collect();
+        for (id, tasks) in by_subtopology(&assigned, role) {
             for topic in self.topology.iter().filter_map(|it| it.subtopology(&id)).flat_map(inputs) {
                 // An input topic may have fewer partitions than its subtopology has tasks.
                 let count = self.plan.existing.get(topic).copied().unwrap_or(0);

@@ -4,7 +4,9 @@ use super::*;
 use crate::kind::GroupKind;
 pub(super) use crate::log_fixture::Fixture;
 use crate::{GroupError, GroupRequest, GroupResponse, Groups};
+use model::time::Duration;
 use records::streams_group::{StreamsGroupTopologyValue, Subtopology, TopicInfo};
+use std::collections::BTreeMap;
 
 /// A coordinator whose cluster has the topics of [`join`].
 pub(super) fn coordinator(standbys: usize) -> Fixture {
@@ -80,5 +82,73 @@ pub(super) fn join(member: &str) -> Heartbeat {
         topology: Some(topology("t #log")),
         process: Some(member[..1].into()),
         ..owning(member, 0, Tasks::new())
+    }
+}
+
+/// Adds the partition, offset and end offset of some tasks, as Kafka Streams 4.4 does.
+pub(super) fn reporting(request: Heartbeat, offsets: &[(i32, i64, i64)]) -> Heartbeat {
+    let task = |partition| TaskId { subtopology: "0".into(), partition };
+    Heartbeat {
+        task_offsets: Some(offsets.iter().map(|it| (task(it.0), it.1)).collect()),
+        task_end_offsets: Some(offsets.iter().map(|it| (task(it.0), it.2)).collect()),
+        ..request
+    }
+}
+
+/// Members that apply each assignment at once.
+pub(super) struct Application {
+    pub(super) fixture: Fixture,
+    /// The epoch and the tasks of each member.
+    pub(super) members: BTreeMap<String, (i32, Tasks)>,
+}
+
+impl Application {
+    pub(super) fn new(standbys: usize) -> Application {
+        Application { fixture: coordinator(standbys), members: BTreeMap::new() }
+    }
+
+    pub(super) fn start(&mut self, join: Heartbeat) {
+        self.members.insert(join.member.clone(), Default::default());
+        self.exchange(join);
+    }
+
+    pub(super) fn stop(&mut self, leave: Heartbeat) {
+        self.members.remove(&leave.member);
+        send(&mut self.fixture, leave).unwrap();
+    }
+
+    pub(super) fn poll(&mut self, id: &str) {
+        self.exchange(beat(id, 0));
+    }
+
+    pub(super) fn report(&mut self, id: &str, offsets: &[(i32, i64, i64)]) {
+        self.exchange(reporting(beat(id, 0), offsets));
+    }
+
+    /// Lets each member send a heartbeat per second. Returns their tasks, each with the initial of its role.
+    pub(super) fn run(&mut self, seconds: usize) -> String {
+        for _ in 0..seconds {
+            self.members.clone().keys().for_each(|id| self.poll(id));
+            self.fixture.advance(Duration::from_secs(1));
+        }
+        let name =
+            |(role, task): &(Role, TaskId)| format!("{}{}", ["A", "S", "W"][*role as usize], task.partition);
+        let members = self
+            .members
+            .iter()
+            .map(|(id, it)| format!("{id}: {}", Vec::from_iter(it.1.iter().map(name)).join(" ")));
+        Vec::from_iter(members).join(", ")
+    }
+
+    /// Sends a request with the member's epoch and tasks.
+    fn exchange(&mut self, request: Heartbeat) {
+        let (epoch, tasks) = self.members.get_mut(&request.member).unwrap();
+        let reply =
+            send(&mut self.fixture, Heartbeat { epoch: *epoch, owned: Some(tasks.clone()), ..request })
+                .unwrap();
+        *epoch = reply.epoch;
+        if let Some(assignment) = reply.assignment {
+            *tasks = assignment;
+        }
     }
 }

@@ -23,6 +23,12 @@ const TASK_BYTES: usize = 256;
 /// The name of the number of standbys among the stored configs of the assignor.
 const STANDBYS_KEY: &str = "num.standby.replicas";
 
+/// The name of the rack-aware tags there. As in Kafka, it is stored only if there are tags.
+const TAGS_KEY: &str = "rack.aware.assignment.tags";
+
+/// The maximum length of a string in a record.
+const STRING_BYTES_MAX: usize = i16::MAX as usize;
+
 /// A streams group. See the [module](super) documentation.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StreamsGroup {
@@ -44,6 +50,10 @@ pub(crate) struct StreamsGroup {
     pub(super) admitted_bytes: usize,
     /// The earliest time of the next target assignment, and the config that sets it.
     pub(super) delay: Option<(Instant, &'static str)>,
+    /// Whether the members' moves must be planned again, in a new epoch.
+    pub(super) has_stale_moves: bool,
+    /// The last group epoch that began only for that reason. It keeps the targets of the epoch before it.
+    pub(super) warmup_epoch: Option<i32>,
     /// The member that has requested a shutdown. The request holds until the group is empty.
     pub(super) shutdown_by: Option<String>,
     /// The last computed partitions of the endpoints, with their hash.
@@ -53,11 +63,15 @@ pub(crate) struct StreamsGroup {
 /// The group's configs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Config {
-    session_timeout: Duration,
+    pub(super) session_timeout: Duration,
     pub(super) heartbeat_interval_ms: i32,
     pub(super) assignment_interval: Duration,
     pub(super) initial_delay: Duration,
     pub(super) standbys: usize,
+    pub(super) rack_tags: Vec<String>,
+    pub(super) warmups: usize,
+    pub(super) acceptable_lag: i64,
+    pub(super) task_offset_interval_ms: i32,
 }
 
 impl StreamsGroup {
@@ -74,12 +88,19 @@ impl StreamsGroup {
             return;
         }
         let number = |name| cluster.group_config(&self.id, name).number() as i32;
+        let warmups = number("streams.num.warmup.replicas").max(0) as usize;
+        self.has_stale_moves |=
+            warmups != self.config.warmups && self.members.values().any(|it| !it.moves.is_empty());
         self.config = Config {
             session_timeout: millis(number("streams.session.timeout.ms")),
             heartbeat_interval_ms: number("streams.heartbeat.interval.ms"),
             assignment_interval: millis(number("streams.assignment.interval.ms")),
             initial_delay: millis(number("streams.initial.rebalance.delay.ms")),
             standbys: number("streams.num.standby.replicas").max(0) as usize,
+            rack_tags: cluster.group_config(&self.id, "streams.rack.aware.assignment.tags").list(),
+            warmups,
+            acceptable_lag: cluster.group_config(&self.id, "streams.acceptable.recovery.lag").number(),
+            task_offset_interval_ms: number("streams.task.offset.interval.ms"),
         };
         let Some(topology) = &self.topology else { return };
         let topics = existing_topics(&topology.record, cluster);
@@ -96,10 +117,15 @@ impl StreamsGroup {
         let validated = self.topology.as_ref().filter(|_| self.plan.problem.is_none());
         let standbys =
             LastAssignmentConfig { key: STANDBYS_KEY.into(), value: self.config.standbys.to_string() };
+        let mut tags = self.config.rack_tags.join(",");
+        while tags.len() > STRING_BYTES_MAX {
+            tags.pop();
+        }
+        let tags = (!tags.is_empty()).then(|| LastAssignmentConfig { key: TAGS_KEY.into(), value: tags });
         let metadata = StreamsGroupMetadataValue {
             metadata_hash: self.plan.metadata_hash,
             validated_topology_epoch: validated.map_or(-1, |topology| topology.record.epoch),
-            last_assignment_configs: Some(vec![standbys]),
+            last_assignment_configs: Some([standbys].into_iter().chain(tags).collect()),
             ..self.metadata
         };
         if !changed && metadata.metadata_hash != self.metadata.metadata_hash {
@@ -132,7 +158,11 @@ impl StreamsGroup {
         }
         self.take_member(id, context);
         if self.members.is_empty() {
-            (self.shutdown_by, self.endpoints) = Default::default();
+            (self.shutdown_by, self.endpoints, self.delay) = Default::default();
+            // An empty group's assignment is current. This record is the last, so that no prefix of the log
+            // has it with outdated targets.
+            self.assignment_epoch = self.metadata.epoch;
+            self.write_assignment_epoch(context);
         }
     }
 
@@ -205,6 +235,7 @@ impl HeartbeatGroup for StreamsGroup {
 
     fn resume(&mut self, context: &mut StepContext) {
         self.refresh(context);
+        self.resume_moves();
         let assigned: usize = self.members.values().map(|member| member.target.len()).sum();
         self.admitted_bytes = assigned * (1 + self.config.standbys) * TASK_BYTES;
         for id in self.members.keys().cloned().collect::<Vec<_>>() {

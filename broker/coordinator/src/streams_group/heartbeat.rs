@@ -4,11 +4,12 @@
 
 use super::group::StreamsGroup;
 use super::members::{Current, Member, Metadata, member_bytes, offsets_bytes};
-use super::messages::{Heartbeat, HeartbeatReply, Status};
+use super::messages::{Heartbeat, HeartbeatReply, Status, Tasks};
 use crate::consumer_group::{JOIN_EPOCH, STATIC_LEAVE_EPOCH};
 use crate::membership::{check_size, fenced_instance, unknown_member, unreleased_instance};
 use crate::step_context::StepContext;
 use crate::{GroupError, RebalanceCause, Rejection};
+use std::collections::BTreeMap;
 
 /// A change of a member that has passed all checks.
 pub(super) struct Update {
@@ -28,9 +29,10 @@ impl StreamsGroup {
         let replaces = if request.epoch == JOIN_EPOCH {
             self.check_join(request, context)?
         } else {
-            let current = &self.find_member(request)?.current;
-            current.check_epoch("streams", request.epoch, request.owned.as_ref())?;
-            self.check_tasks(current, request)?;
+            let member = self.find_member(request)?;
+            let owned = request.owned.as_ref().map(|tasks| member.in_current_roles(tasks));
+            member.current.check_epoch("streams", request.epoch, owned.as_ref())?;
+            self.check_tasks(&member.current, owned.as_ref())?;
             None
         };
         let before = self.members.get_key_value(replaces.as_ref().unwrap_or(&request.member));
@@ -82,8 +84,8 @@ impl StreamsGroup {
     }
 
     /// Rejects a task that the topology lacks, unless the member got it before a topic was replaced.
-    fn check_tasks(&self, current: &Current, request: &Heartbeat) -> Result<(), Rejection> {
-        let mut reported = request.owned.iter().flatten().filter(|_| self.plan.problem.is_none());
+    fn check_tasks(&self, current: &Current, owned: Option<&Tasks>) -> Result<(), Rejection> {
+        let mut reported = owned.into_iter().flatten().filter(|_| self.plan.problem.is_none());
         match reported.find(|it| !self.plan.has(&it.1) && current.assignment_epoch(it).is_none()) {
             Some((_, task)) => {
                 let message = format!("The topology has no task {}_{}.", task.subtopology, task.partition);
@@ -115,6 +117,9 @@ impl StreamsGroup {
         if request.epoch == JOIN_EPOCH {
             self.drop_conflicting_tasks(id, context);
         }
+        if request.task_end_offsets.is_some() && !self.members[id].reports_offsets {
+            self.members.update(id, |member| member.reports_offsets = true);
+        }
         for (at, offsets) in
             [request.task_offsets.take(), request.task_end_offsets.take()].into_iter().enumerate()
         {
@@ -122,6 +127,7 @@ impl StreamsGroup {
                 self.members.update(id, |member| member.offsets[at] = offsets);
             }
         }
+        self.check_warmups(id, context);
         let delayed = self.assign_if_due(context);
         let knows_epoch = request.epoch != JOIN_EPOCH && request.epoch == self.members[id].current.epoch;
         let changed = self.reconcile(id, request.epoch, request.owned.as_ref(), context);
@@ -151,16 +157,19 @@ impl StreamsGroup {
         }
         let cause = before.map_or(RebalanceCause::Joined, |_| RebalanceCause::MetadataChanged);
         // A static member may return with another client ID or address without a rebalance.
-        let needs_assignment =
-            metadata.instance_id.is_none() || before.is_none_or(|it| it.process_id != metadata.process_id);
+        let needs_assignment = metadata.instance_id.is_none()
+            || before.is_none_or(|it| assignor_inputs(it) != assignor_inputs(&metadata));
         let generation = self.metadata.epoch;
         self.update_epoch(needs_assignment, context);
         let inherited = replaces.map(|holder| self.take_member(&holder, context));
         self.members.update(id, |member| member.metadata = metadata);
         self.write_member(id, context);
-        if let Some(Member { target, current, .. }) = inherited {
+        if let Some(Member { target, current, moves, .. }) = inherited {
             let current = Current { epoch: JOIN_EPOCH, previous_epoch: JOIN_EPOCH, ..current };
             self.members.update(id, |member| (member.target, member.current) = (target, current));
+            // An older client may have replaced one that was warming up.
+            self.has_stale_moves |= !moves.is_empty();
+            *self.members.moves(id) = moves;
             self.write_target(id, context);
             self.write_current(id, context);
         }
@@ -223,6 +232,12 @@ impl StreamsGroup {
         }
         Ok(HeartbeatReply { epoch: request.epoch, ..HeartbeatReply::default() })
     }
+}
+
+/// The fields whose change starts a rebalance for a static member too.
+fn assignor_inputs(it: &Metadata) -> impl PartialEq {
+    let tags = BTreeMap::from_iter(it.client_tags.iter().map(|tag| (&tag.key, &tag.value)));
+    (&it.process_id, &it.rack_id, it.topology_epoch, tags)
 }
 
 /// The member's metadata with the fields of the request.

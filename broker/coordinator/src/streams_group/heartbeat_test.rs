@@ -1,11 +1,10 @@
 //! Tests of streams groups through their heartbeats.
 
 use super::super::fixture::*;
-use super::super::messages::Tasks;
 use super::*;
 use crate::{GroupRequest, GroupResponse};
 use model::time::Duration;
-use records::streams_group::Endpoint;
+use records::streams_group::{Endpoint, KeyValue};
 
 fn step(fixture: &mut Fixture, request: Heartbeat) -> (i32, Option<Tasks>) {
     let reply = send(fixture, request).unwrap();
@@ -21,7 +20,7 @@ fn revoking() -> Fixture {
     let mut fixture = coordinator(1);
     assert_eq!(step(&mut fixture, join("a")), (2, Some(tasks(&[0, 1, 2, 3], &[]))));
     assert_eq!(step(&mut fixture, join("b")), (3, Some(tasks(&[], &[0, 1]))));
-    assert_eq!(step(&mut fixture, beat("a", 2)), (2, Some(tasks(&[0, 1], &[]))));
+    assert_eq!(step(&mut fixture, beat("a", 2)), (2, Some(tasks(&[0, 1], &[2, 3]))));
     fixture
 }
 
@@ -38,7 +37,7 @@ fn task_moves_after_its_owner_has_revoked_it_also_across_a_failover() {
 #[test]
 fn lost_assignment_is_sent_again() {
     let request = owning("a", 2, tasks(&[0, 1, 2, 3], &[]));
-    assert_eq!(step(&mut revoking(), request), (2, Some(tasks(&[0, 1], &[]))));
+    assert_eq!(step(&mut revoking(), request), (2, Some(tasks(&[0, 1], &[2, 3]))));
 }
 
 #[test]
@@ -172,4 +171,32 @@ fn offsets_are_retained_from_the_time_at_which_the_last_member_leaves() {
         fixture.advance(Duration::from_secs(30));
         step(fixture, beat("a", -1));
     });
+}
+
+#[test]
+fn rack_aware_tags_start_a_rebalance_and_missing_ones_are_reported() {
+    let mut it = Application::new(1);
+    for (id, zone) in [("a", "east"), ("b", "east"), ("c", "west")] {
+        it.start(Heartbeat {
+            tags: Some(vec![KeyValue { key: "zone".into(), value: zone.into() }]),
+            ..join(id)
+        });
+    }
+    it.run(4);
+    assert!(it.members["c"].1.len() < 4);
+    it.fixture.cluster.set_config("g", "streams.rack.aware.assignment.tags", "zone, cluster");
+    it.run(4);
+    assert_eq!(it.members["c"].1.len(), 4);
+    assert_eq!(it.fixture.groups.streams_member_settings("g", "a").unwrap().missing_tags, ["cluster"]);
+    let stored = &group(&it.fixture.groups).unwrap().metadata.last_assignment_configs.as_ref().unwrap()[1];
+    assert_eq!((&*stored.key, &*stored.value), ("rack.aware.assignment.tags", "zone,cluster"));
+}
+
+#[test]
+fn empty_group_has_a_current_assignment() {
+    let fixture = &mut coordinator(0);
+    step(fixture, join("a"));
+    step(fixture, beat("a", -1));
+    let group = described(fixture);
+    assert_eq!((group.epoch, group.assignment_epoch), (3, 3));
 }

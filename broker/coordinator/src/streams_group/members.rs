@@ -1,6 +1,7 @@
 //! The members of a streams group, with indexes over their tasks.
 
 use super::messages::{Role, TaskId, TaskOffsets, Tasks};
+use super::warmup::Moves;
 use crate::Client;
 use crate::cluster::fnv;
 use crate::counts::Counts;
@@ -25,19 +26,42 @@ pub(super) struct Member {
     pub(super) deadlines: Deadlines,
     /// The reported offsets and end offsets of its tasks. They are not in the log.
     pub(super) offsets: [TaskOffsets; 2],
+    /// Whether its client reports end offsets, as Kafka Streams does from 4.4. Others get no warm-up tasks.
+    pub(super) reports_offsets: bool,
+    pub(super) moves: Moves,
 }
 
 impl Default for Member {
     fn default() -> Member {
         let metadata = Metadata { instance_id: None, rack_id: None, ..Metadata::default() };
-        let (target, current, deadlines, offsets) = Default::default();
-        Member { metadata, target, current, deadlines, offsets }
+        let (target, current, deadlines, offsets, reports_offsets, moves) = Default::default();
+        Member { metadata, target, current, deadlines, offsets, reports_offsets, moves }
     }
 }
 
 impl Member {
     pub(super) fn client(&self) -> Client {
         Client { id: self.metadata.client_id.clone(), host: self.metadata.client_host.clone() }
+    }
+
+    /// The member's value of each of these client tags.
+    pub(super) fn tag_values(&self, keys: &[String]) -> Vec<Option<&str>> {
+        if keys.is_empty() {
+            return Vec::new();
+        }
+        let tags = BTreeMap::from_iter(self.metadata.client_tags.iter().map(|tag| (&tag.key, &*tag.value)));
+        keys.iter().map(|key| tags.get(key).copied()).collect()
+    }
+
+    /// The reported tasks in the roles that the coordinator has for them. A standby or warm-up task changes
+    /// its role without a revocation, so the member may still report the previous role.
+    pub(super) fn in_current_roles(&self, reported: &Tasks) -> Tasks {
+        let convert = |(role, task): &(Role, TaskId)| {
+            let is_owned = |it: &Role| self.current.assignment_epoch(&(*it, task.clone())).is_some();
+            let owned = [*role, Role::Standby, Role::Warmup, Role::Active].into_iter().find(is_owned);
+            (owned.filter(|_| *role != Role::Active).unwrap_or(*role), task.clone())
+        };
+        reported.iter().map(convert).collect()
     }
 
     /// A hash of the member's endpoint and tasks, or 0 if it has no endpoint.
@@ -94,6 +118,10 @@ impl Members {
 
     pub(super) fn deadlines(&mut self, id: &str) -> &mut Deadlines {
         &mut self.by_id.get_mut(id).expect("the member exists").deadlines
+    }
+
+    pub(super) fn moves(&mut self, id: &str) -> &mut Moves {
+        &mut self.by_id.get_mut(id).expect("the member exists").moves
     }
 
     /// Whether `member` must wait for another member before it may have a task in a role.

@@ -26,7 +26,7 @@ pub enum Role {
     Active,
     /// It keeps a copy of the task's state.
     Standby,
-    /// It restores the task's state. Only Kafka assigns this role.
+    /// It restores the task's state, in order to take over the active task.
     Warmup,
 }
 
@@ -110,6 +110,18 @@ pub struct HeartbeatReply {
     pub endpoints: Option<Arc<[EndpointPartitions]>>,
 }
 
+/// What the group's configs require of one member.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MemberSettings {
+    /// The time between its reports of task offsets, in milliseconds.
+    pub task_offset_interval_ms: i32,
+    /// The lag at which a warm-up task has caught up.
+    pub acceptable_recovery_lag: i64,
+    /// The rack-aware tags that the member lacks.
+    pub missing_tags: Vec<String>,
+}
+
 /// A condition of a group or a member. The numbers are Kafka's status codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
@@ -134,7 +146,7 @@ pub struct EndpointPartitions {
     pub endpoint: Endpoint,
     /// The topics and partitions of its active tasks.
     pub active: Vec<(String, Vec<i32>)>,
-    /// The topics and partitions of its standby tasks.
+    /// The topics and partitions of its standby and warm-up tasks.
     pub standby: Vec<(String, Vec<i32>)>,
 }
 

@@ -5,7 +5,7 @@
 //! because the members of a process share the task's state directory.
 //!
 //! ```text
-//! topology + the cluster's topics ──▶ plan ──▶ assignor ──▶ targets ──▶ reconciliation
+//! topology + the cluster's topics ──▶ plan ──▶ assignor ──▶ targets ──▶ warm-ups ──▶ reconciliation
 //!                                      └─▶ missing internal topics, which the caller creates
 //! ```
 
@@ -14,6 +14,7 @@ mod describe;
 pub(crate) mod durable;
 mod group;
 mod heartbeat;
+mod locations;
 mod log;
 mod members;
 mod messages;
@@ -21,6 +22,7 @@ mod plan;
 mod reconcile;
 mod requests;
 mod topology;
+mod warmup;
 
 pub(crate) use group::StreamsGroup;
 pub(crate) use log::replay;

@@ -65,6 +65,10 @@ impl Plan {
         self.subtopologies.get(&task.subtopology).is_some_and(|it| (0..it.count).contains(&task.partition))
     }
 
+    pub(super) fn is_stateful(&self, task: &TaskId) -> bool {
+        self.subtopologies.get(&task.subtopology).is_some_and(|it| it.is_stateful)
+    }
+
     /// The stateful or the stateless tasks to assign, in ascending order.
     pub(super) fn tasks(&self, stateful: bool) -> Vec<TaskId> {
         let mut tasks = Vec::new();

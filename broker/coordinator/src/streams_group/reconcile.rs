@@ -23,9 +23,22 @@ impl StreamsGroup {
             return Some((Status::AssignmentDelayed, message.to_owned()));
         }
         self.admitted_bytes = bytes;
+        if self.warmup_epoch != Some(self.metadata.epoch) {
+            self.update_targets(context);
+        }
+        self.plan_moves();
+        self.assignment_epoch = self.metadata.epoch;
+        self.delay = Some((context.now + self.config.assignment_interval, "streams.assignment.interval.ms"));
+        self.write_assignment_epoch(context);
+        None
+    }
+
+    fn update_targets(&mut self, context: &mut StepContext) {
         let specs = self.members.values().map(|member| MemberSpec {
             process: &member.metadata.process_id,
             previous: &member.target,
+            kept: &member.moves.kept,
+            tags: member.tag_values(&self.config.rack_tags),
             offsets: &member.offsets[0],
         });
         let (stateful, stateless) = (self.plan.tasks(true), self.plan.tasks(false));
@@ -36,10 +49,6 @@ impl StreamsGroup {
                 self.write_target(&id, context);
             }
         }
-        self.assignment_epoch = self.metadata.epoch;
-        self.delay = Some((context.now + self.config.assignment_interval, "streams.assignment.interval.ms"));
-        self.write_assignment_epoch(context);
-        None
     }
 
     /// Takes a member's next step. The member reports `known_epoch` and, perhaps, what it owns. Returns
@@ -52,10 +61,11 @@ impl StreamsGroup {
         context: &mut StepContext,
     ) -> bool {
         let member @ Member { current, .. } = &self.members[id];
-        if current.is_revoking(owned) || current.is_reconciled(self.assignment_epoch) {
+        let owned = owned.map(|tasks| member.in_current_roles(tasks));
+        if current.is_revoking(owned.as_ref()) || current.is_reconciled(self.assignment_epoch) {
             return false;
         }
-        let next = self.towards_target(member, owned);
+        let next = self.towards_target(member, owned.as_ref());
         if next == *current {
             return false;
         }
@@ -66,20 +76,35 @@ impl StreamsGroup {
         changed
     }
 
+    /// A task that stays with the member changes its role within one response. Otherwise Kafka Streams would
+    /// close the task, and lose the contents of its in-memory stores.
     fn towards_target(&self, member: &Member, owned: Option<&Tasks>) -> Current {
-        let current = &member.current;
-        let (mut assigned, revoking): (BTreeMap<_, _>, _) =
-            current.assigned.clone().into_iter().partition(|(task, _)| member.target.contains(task));
+        let (current, target) = (&member.current, member.interim_target());
+        let (mut assigned, mut revoking): (BTreeMap<_, _>, _) =
+            current.assigned.clone().into_iter().partition(|(task, _)| target.contains(task));
+        revoking.retain(|(role, task), _| {
+            let is_wanted = |role: &Role| target.contains(&(*role, task.clone()));
+            let Some(next) = [Role::Active, Role::Standby, Role::Warmup].into_iter().find(is_wanted) else {
+                return true;
+            };
+            // The member keeps its copy until it can have the active task.
+            assigned.insert((if next == Role::Active { *role } else { next }, task.clone()), 0);
+            *role == Role::Active
+        });
         if !revoking.is_empty() && may_own_any(owned, &revoking) {
             return Current { state: MemberState::Unrevoked, assigned, revoking, ..*current };
         }
-        let mut state = MemberState::Stable;
-        for task in member.target.iter().filter(|task| !current.assigned.contains_key(task)) {
+        // In the state `Unreleased`, any later coordinator continues towards the stored target.
+        let mut state = if member.moves.is_empty() { MemberState::Stable } else { MemberState::Unreleased };
+        for task in target.iter().filter(|task| !current.assigned.contains_key(task)) {
             if self.members.is_unreleased(member, task) {
                 state = MemberState::Unreleased;
-            } else {
-                assigned.insert(task.clone(), if task.0 == Role::Active { self.assignment_epoch } else { 0 });
+                continue;
             }
+            for role in [Role::Standby, Role::Warmup] {
+                assigned.remove(&(role, task.1.clone()));
+            }
+            assigned.insert(task.clone(), if task.0 == Role::Active { self.assignment_epoch } else { 0 });
         }
         Current { epoch: self.assignment_epoch, state, assigned, revoking: BTreeMap::new(), ..*current }
     }

@@ -109,6 +109,8 @@ const APIS: &[ApiSpec] = &[
     api(ApiKey::StreamsGroupDescribe, Resources("Describe on each group and on its topics"))
         .on_broker(Local(handler!(streams::describe::apply)))
         .holding(RequestAndResponse),
+    api(ApiKey::StreamsGroupTopologyDescriptionUpdate, Resources("Read on the group"))
+        .on_broker(Local(handler!(streams::topology_description::apply))),
     // Transactions.
     api(ApiKey::AddPartitionsToTxn, Resources("Write on the transactional id and on each topic; ClusterAction on the cluster from version 4 on"))
         .on_broker(Local(handler!(transaction::add_partitions_to_txn::apply))),

@@ -31,7 +31,7 @@ impl Cluster {
         self.topics.retain(|topic| *topic.name != *name);
     }
 
-    pub(super) fn configure(&mut self, name: &str, value: u64) {
+    pub(super) fn configure(&mut self, name: &str, value: impl std::fmt::Display) {
         self.changes += 1;
         self.configs.insert(name.into(), value.to_string().into());
     }

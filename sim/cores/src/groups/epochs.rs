@@ -111,13 +111,20 @@ impl Broker {
         });
         let new = &new.required()?.metadata;
         let has_changed = old.is_none_or(|old| match new.instance_id {
-            Some(_) => old.metadata.process_id != new.process_id,
+            Some(_) => {
+                let [old, new] =
+                    [&old.metadata, new].map(|it| (&it.process_id, &it.rack_id, &it.client_tags));
+                old != new
+            }
             None => old.metadata != *new,
         });
         if has_changed {
             ensure!(after.epoch > before.epoch, "{request:?} starts no rebalance");
-        } else if knows_cluster && request.epoch > 0 {
-            ensure_eq!(after.epoch, before.epoch, "{request:?} starts a rebalance without a cause");
+        } else if knows_cluster && request.epoch > 0 && after.epoch != before.epoch {
+            // The end of a warm-up starts an epoch with the same targets.
+            let [old, new] = [before, after].map(|it| Vec::from_iter(it.members.iter().map(|it| &it.target)));
+            let moves_tasks = before.members.iter().any(|it| it.assigned != it.target);
+            ensure!(moves_tasks && old == new, "{request:?} starts a rebalance without a cause");
         }
         Ok(())
     }

@@ -99,6 +99,7 @@ static ALL: &[Schemas] = &[
     of::<m::share_group_heartbeat::ShareGroupHeartbeatRequest>(),
     of::<m::streams_group_describe::StreamsGroupDescribeRequest>(),
     of::<m::streams_group_heartbeat::StreamsGroupHeartbeatRequest>(),
+    of::<m::streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest>(),
     of::<m::sync_group::SyncGroupRequest>(),
     of::<m::txn_offset_commit::TxnOffsetCommitRequest>(),
     of::<m::unregister_broker::UnregisterBrokerRequest>(),

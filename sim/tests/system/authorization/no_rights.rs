@@ -182,6 +182,12 @@ fn coordinator_cases(key: ApiKey, version: i16, names: &Names) -> Option<Vec<Cas
                 member_epoch: 1
             }),
         ),
+        ApiKey::StreamsGroupTopologyDescriptionUpdate => case(
+            GROUP,
+            new!(streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest {
+                group_id: names.group.into()
+            }),
+        ),
         ApiKey::StreamsGroupDescribe => case(
             GROUP,
             new!(streams_group_describe::StreamsGroupDescribeRequest { group_ids: vec![names.group.into()] }),

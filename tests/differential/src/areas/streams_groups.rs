@@ -1,7 +1,8 @@
 //! Streams groups (KIP-1071): two members and an administrator, in random order.
 //!
 //! The assignors choose differently among balanced assignments. So a topology with two members has one
-//! subtopology with an even number of tasks, and only the numbers of tasks are compared.
+//! subtopology with an even number of tasks, and only the numbers of tasks are compared. Kafka assigns no
+//! warm-up tasks, so each case turns them off.
 
 use super::Catalog;
 use super::values::*;
@@ -43,6 +44,35 @@ fn invalid_topology() -> Json {
     ]
 }
 
+fn task_offsets() -> Json {
+    let at = |offset| json!({"SubtopologyId": "0", "Partition": 1, "Offset": offset});
+    pick![json!([]), json!([at(7)]), json!([at(i64::MAX)])]
+}
+
+fn set_config(name: &str, value: &str) -> Steps {
+    let configs = json!([{"Name": format!("streams.{name}"), "Value": value}]);
+    let resource = json!({"ResourceType": 32, "ResourceName": "~g", "Configs": configs});
+    fixed("IncrementalAlterConfigs", json!({"Resources": [resource]}))
+}
+
+/// Sets a group config, to a valid or an invalid value.
+fn configure() -> Steps {
+    weighted(vec![
+        (3, set_config("rack.aware.assignment.tags", "zone")),
+        (2, set_config("rack.aware.assignment.tags", "zone, cluster")),
+        (1, set_config("rack.aware.assignment.tags", "zone,zone")),
+        (1, set_config("rack.aware.assignment.tags", "")),
+        (5, set_config("num.standby.replicas", "1")),
+        (1, set_config("num.warmup.replicas", "21")),
+        (1, set_config("acceptable.recovery.lag", "5000000000")),
+        (1, set_config("acceptable.recovery.lag", "-1")),
+        (1, set_config("task.offset.interval.ms", "15000")),
+        (1, set_config("task.offset.interval.ms", "14999")),
+        (1, set_config("assignor.name", "sticky")),
+        (1, set_config("assignor.name", "uniform")),
+    ])
+}
+
 /// The requests of one member. The first strategy joins the group; the second is any action.
 fn member(catalog: &Catalog, client: u8, topology: &Value) -> (Steps, Steps) {
     let id = format!("consumer{client}");
@@ -52,6 +82,8 @@ fn member(catalog: &Catalog, client: u8, topology: &Value) -> (Steps, Steps) {
             MemberId: mostly(pick![id], 3, pick![""]),
             EndpointInformationEpoch: pick![-1],
             ShutdownApplication: flag(3),
+            TaskOffsets: sometimes(30, task_offsets()),
+            TaskEndOffsets: sometimes(30, task_offsets()),
         };
         catalog.request("StreamsGroupHeartbeat", merged([vec![identity], fields].concat()))
     };
@@ -94,7 +126,7 @@ fn offsets() -> Json {
 fn administrator(catalog: &Catalog) -> Steps {
     let describe = object! {GroupIds: one(group()), IncludeAuthorizedOperations: flag(20)};
     let filters = object! {
-        StatesFilter: sometimes(40, few(pick!["Stable", "Empty", "notready"])),
+        StatesFilter: sometimes(40, few(pick!["Stable", "Empty", "notready", "not_ready"])),
         TypesFilter: sometimes(40, few(pick!["classic", "Streams"])),
     };
     let growth = json!({"Topics": [{"Name": "~a", "Count": 6, "Assignments": Value::Null}]});
@@ -106,6 +138,14 @@ fn administrator(catalog: &Catalog) -> Steps {
         (2, catalog.request("OffsetCommit", offsets())),
         (2, catalog.request("OffsetDelete", offsets())),
         (2, fixed("CreatePartitions", growth)),
+        (3, configure()),
+        (
+            1,
+            catalog.request(
+                "StreamsGroupTopologyDescriptionUpdate",
+                object! {GroupId: group(), MemberId: pick!["consumer0", ""]},
+            ),
+        ),
     ])
 }
 
@@ -117,6 +157,8 @@ pub fn case(catalog: &Catalog) -> Steps {
         let topics = json!([{"Name": "~a", "NumPartitions": 4}, {"Name": "~b", "NumPartitions": 2}]);
         sequence(vec![
             fixed("CreateTopics", json!({"Topics": topics})),
+            set_config("num.warmup.replicas", "0"),
+            repeated(configure(), 0..3),
             join,
             repeated(second_join, 0..2),
             repeated(weighted(vec![(3, first), (3, second), (2, administrator(catalog))]), 6..14),

@@ -67,6 +67,24 @@ pub const KNOWN: &[Known] = &[
             |step: &Step| step.body["ShutdownApplication"] == true && step.body["Topology"].is_object();
         d.kafka.is_null() && d.tidemark["StatusCode"] == 4 && d.steps.iter().any(requests_it)
     }),
+    response("internal-topic-partitions", |d| {
+        let is_ready =
+            find_all(&d.exchange.kafka, "GroupState").iter().all(|state| state.as_str() != Some("NotReady"));
+        d.api("StreamsGroupDescribe") && d.field() == "Partitions" && *d.kafka == 0 && is_ready
+    }),
+    response("offsets-in-first-join", |d| {
+        let reports_them = |step: &Step| step.body["Topology"].is_object() && step.body[d.field()].is_array();
+        d.api("StreamsGroupDescribe")
+            && d.field().ends_with("Offsets")
+            && d.kafka.is_null()
+            && d.steps.iter().any(reports_them)
+    }),
+    response("not-ready-filter", |d| {
+        d.api("ListGroups")
+            && d.kafka.is_null()
+            && d.tidemark["GroupState"] == "NotReady"
+            && d.requested_elements("StatesFilter").iter().any(|state| state.as_str() == Some("notready"))
+    }),
     state("leader-choice", |d| {
         let (kafka, tidemark) =
             (find_all(&d.exchange.kafka, "Leader"), find_all(&d.exchange.tidemark, "Leader"));

@@ -76,7 +76,7 @@ pub(crate) async fn apply(
         for (requested, pending) in pending {
             let mut unstable_partitions = BTreeSet::new();
             let mut found = match async { routing::response(&context, pending?).await }.await {
-                Ok(CoordinatorResponse { body: GroupResponse::Offsets(offsets), unstable }) => {
+                Ok(CoordinatorResponse { body: GroupResponse::Offsets(offsets), unstable, .. }) => {
                     unstable_partitions = unstable;
                     offsets.map_err(error_codes::group)
                 }

@@ -3,7 +3,7 @@
 //! * Versions 0 and 1. No description of a topology's processors is stored, as in Kafka without a plugin.
 //! * A group whose topology has a topic that the client may not describe gets TOPIC_AUTHORIZATION_FAILED.
 
-use super::{DISABLED, task_ids};
+use super::task_ids;
 use crate::context::Context;
 use crate::handlers::common::metadata_view::GROUP_OPERATIONS;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
@@ -43,9 +43,7 @@ pub(crate) async fn apply(
                     described.map_err(|it| (error_codes::group(it.error), Some(it.message)))
                 }
                 Ok(other) => routing::unexpected_response(&other),
-                Err(code) => {
-                    Err((code, (code == ErrorCode::UnsupportedVersion).then(|| DISABLED.to_owned())))
-                }
+                Err(code) => Err((code, None)),
             };
             let mut described = DescribedGroup::default();
             match result.and_then(|it| group(it, &access)) {

@@ -5,7 +5,7 @@
 //! * The client needs Describe on each topic of its topology, and Create on the missing internal ones.
 //! * The response is sent when the group's records are committed.
 
-use super::{DISABLED, internal_topics, task_ids};
+use super::{internal_topics, task_ids};
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial, encode};
 use crate::handlers::group::{error_codes, routing};
@@ -13,8 +13,8 @@ use crate::security::Access;
 use controller::features::STREAMS_VERSION;
 use controller::{INTERNAL_TOPICS, check_topic_name};
 use coordinator::streams_group::{
-    EndpointPartitions, Heartbeat, HeartbeatReply, ID_BYTES_MAX, Role, Status, StreamsRequest,
-    StreamsResponse, TaskId, TaskOffsets, Tasks, tasks_of, topic_names,
+    EndpointPartitions, Heartbeat, HeartbeatReply, ID_BYTES_MAX, MemberSettings, Role, Status,
+    StreamsRequest, StreamsResponse, TaskId, TaskOffsets, Tasks, tasks_of, topic_names,
 };
 use coordinator::{Client, GroupRequest, GroupResponse};
 use model::security::{AclOperation, ResourceType};
@@ -25,8 +25,8 @@ use protocol::messages::streams_group_heartbeat::{
 use records::streams_group::{self as stored, StreamsGroupTopologyValue};
 use std::sync::Arc;
 
-/// How often a member reports the offsets of its tasks from version 1 on. This is Kafka's default.
-const TASK_OFFSET_INTERVAL_MS: i32 = 60_000;
+/// The status of a member that lacks a rack-aware tag. A client of version 0 fails on this code.
+const MISSING_CLIENT_TAGS: i8 = 6;
 
 /// An error code with its message.
 type Failure = (ErrorCode, Option<String>);
@@ -47,7 +47,9 @@ pub(crate) async fn apply(
     let request = GroupRequest::Streams(StreamsRequest::Heartbeat(heartbeat));
     let pending = context.coordinators.send(&group, request).await;
     Ok(Outcome::Delayed(Box::pin(async move {
-        let response = match routing::result(&context, pending).await {
+        let mut result = routing::response(&context, pending).await;
+        let settings = result.as_mut().ok().and_then(|it| it.streams_member.take());
+        let response = match result.map(|it| it.body) {
             Ok(GroupResponse::Streams(StreamsResponse::Heartbeat(Ok(mut reply)))) => {
                 let missing = reply.statuses.iter_mut().find(|it| it.0 == Status::MissingInternalTopics);
                 if let Some((_, detail)) = missing
@@ -56,7 +58,11 @@ pub(crate) async fn apply(
                 {
                     *detail += &format!("; {why}");
                 }
-                response(member, reply, request_ctx.version)
+                let mut response = response(member, reply);
+                if let Some(settings) = settings {
+                    add_settings(&mut response, &settings, request_ctx.version);
+                }
+                response
             }
             Ok(GroupResponse::Streams(StreamsResponse::Heartbeat(Err(rejection)))) => {
                 failed((error_codes::group(rejection.error), Some(rejection.message)))
@@ -76,7 +82,7 @@ fn prepare(
 ) -> Result<Heartbeat, Failure> {
     let access = request_ctx.access();
     if context.image().feature_level(STREAMS_VERSION) == 0 {
-        return Err((ErrorCode::UnsupportedVersion, Some(DISABLED.to_owned())));
+        return Err((ErrorCode::UnsupportedVersion, None));
     } else if let Some(code) = denial::of_group(&access, AclOperation::Read, &request.group_id) {
         return Err((code, None));
     }
@@ -98,8 +104,8 @@ fn prepare(
         process: request.process_id,
         endpoint: request.user_endpoint.map(|wire::Endpoint { host, port }| stored::Endpoint { host, port }),
         tags: request.client_tags.map(|tags| tags.into_iter().map(tag).collect()),
-        task_offsets: request.task_offsets.map(offsets),
-        task_end_offsets: request.task_end_offsets.map(offsets),
+        task_offsets: request.task_offsets.map(offsets).transpose()?,
+        task_end_offsets: request.task_end_offsets.map(offsets).transpose()?,
         shutdown: request.shutdown_application,
     })
 }
@@ -145,11 +151,16 @@ fn owned(request: &StreamsGroupHeartbeatRequest) -> Result<Option<Tasks>, &'stat
     Ok(Some(tasks))
 }
 
-fn offsets(list: Vec<wire::TaskOffset>) -> TaskOffsets {
+fn offsets(list: Vec<wire::TaskOffset>) -> Result<TaskOffsets, Failure> {
     let entry = |wire::TaskOffset { subtopology_id, partition, offset }| {
         (TaskId { subtopology: subtopology_id.into(), partition }, offset)
     };
-    list.into_iter().map(entry).collect()
+    let count = list.len();
+    let offsets: TaskOffsets = list.into_iter().map(entry).collect();
+    if offsets.len() < count {
+        return Err((ErrorCode::InvalidRequest, Some("A list of task offsets has a task twice.".to_owned())));
+    }
+    Ok(offsets)
 }
 
 fn topology(topology: wire::Topology) -> StreamsGroupTopologyValue {
@@ -173,7 +184,7 @@ fn topology(topology: wire::Topology) -> StreamsGroupTopologyValue {
     StreamsGroupTopologyValue { epoch: topology.epoch, subtopologies: subtopologies.collect() }
 }
 
-fn response(member_id: String, reply: HeartbeatReply, version: i16) -> StreamsGroupHeartbeatResponse {
+fn response(member_id: String, reply: HeartbeatReply) -> StreamsGroupHeartbeatResponse {
     let tasks = |role| reply.assignment.as_ref().map(|tasks| task_ids(tasks, role));
     let status =
         |(status, status_detail): (Status, String)| wire::Status { status_code: status as i8, status_detail };
@@ -187,7 +198,6 @@ fn response(member_id: String, reply: HeartbeatReply, version: i16) -> StreamsGr
         member_id,
         member_epoch: reply.epoch,
         heartbeat_interval_ms: reply.interval_ms,
-        task_offset_interval_ms: if version >= 1 { TASK_OFFSET_INTERVAL_MS } else { 0 },
         status: Some(reply.statuses.into_iter().map(status).collect()),
         active_tasks: tasks(Role::Active),
         standby_tasks: tasks(Role::Standby),
@@ -195,6 +205,22 @@ fn response(member_id: String, reply: HeartbeatReply, version: i16) -> StreamsGr
         endpoint_information_epoch: reply.endpoints_epoch,
         partitions_by_user_endpoint: reply.endpoints.map(|all| all.iter().cloned().map(endpoint).collect()),
         ..StreamsGroupHeartbeatResponse::default()
+    }
+}
+
+fn add_settings(response: &mut StreamsGroupHeartbeatResponse, settings: &MemberSettings, version: i16) {
+    response.task_offset_interval_ms = settings.task_offset_interval_ms;
+    response.acceptable_recovery_lag = settings.acceptable_recovery_lag;
+    if version >= 1 && !settings.missing_tags.is_empty() {
+        let status_detail = format!(
+            "Missing required client tags for rack-aware standby assignment: [{:.1000}]. Set client.tag.KEY for \
+             each in the application's config.",
+            settings.missing_tags.join(", ")
+        );
+        response
+            .status
+            .get_or_insert_default()
+            .push(wire::Status { status_code: MISSING_CLIENT_TAGS, status_detail });
     }
 }
 

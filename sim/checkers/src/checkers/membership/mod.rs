@@ -22,6 +22,8 @@ pub enum Observed {
     /// The heartbeat has succeeded. `assigned` is `None` if the response has no assignment.
     /// `epochs_restart` is whether the group's epochs start again when it converts without members.
     Accepted { instance: Option<String>, epoch: i32, epochs_restart: bool, assigned: Option<Partitions> },
+    /// The assignment in that response has a warm-up task.
+    Warmup { task: Partition, is_stateful: bool, reports_offsets: bool },
     /// The coordinator has rejected the member's ID or epoch, although it has sent its heartbeats in time
     /// since the observation began.
     Fenced,

@@ -31,6 +31,10 @@ const NOT_FENCED: Rule = Rule::new(
     "A member that follows the protocol is not fenced and can commit, except at a replaced coordinator or \
      while a clock drifts.",
 );
+const WARMUP: Rule = Rule::new(
+    "warmup",
+    "Only a member that reports task offsets gets a warm-up task, and only for a stateful task.",
+);
 
 /// The state of the `one_owner` checker.
 #[derive(Default)]
@@ -76,7 +80,7 @@ impl Checker for OneOwner {
     }
 
     fn rules(&self) -> &'static [Rule] {
-        &[ONE_PER_EPOCH, RELEASED_FIRST, EPOCH_GROWS, STALE_COMMIT, NOT_FENCED]
+        &[ONE_PER_EPOCH, RELEASED_FIRST, EPOCH_GROWS, STALE_COMMIT, NOT_FENCED, WARMUP]
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
@@ -133,6 +137,12 @@ impl Checker for OneOwner {
                     let replaces =
                         |hold: &Hold| hold.since < sent && (is_current || has_order && hold.epoch < *epoch);
                     self.assign(id, partition, context.now, *epoch, replaces);
+                }
+            }
+            Observed::Warmup { task, is_stateful, reports_offsets } => {
+                report.evaluated(WARMUP);
+                if !(*is_stateful && *reports_offsets) {
+                    report.violation(format!("{id} got {task:?}, for which it cannot report a lag"));
                 }
             }
             Observed::Invalid(what) => report.violation(format!("{id} {what}")),

@@ -159,7 +159,8 @@ fn total_lag(lag: &GroupLag) -> Option<u64> {
 
 async fn describe(admin: &mut Admin<TokioRuntime>, id: &str) -> Result<Report, Exit> {
     let failed = |error: AdminError| Exit::Client(group_failure(id, &error));
-    let group = admin.describe_group(id).await.map_err(failed)?;
+    let mut group = admin.describe_group(id).await.map_err(failed)?;
+    let warmups = admin.take_warmup_tasks(&mut group).await.map_err(failed)?;
     if group.is_share() {
         return share::describe(admin, &group).await.map_err(failed);
     }
@@ -203,7 +204,7 @@ async fn describe(admin: &mut Admin<TokioRuntime>, id: &str) -> Result<Report, E
         report.text += &format!("\n{}", table.render());
     }
     if !group.topology.is_empty() {
-        streams::extend(&mut report, &group);
+        streams::extend(&mut report, &group, &warmups);
     } else if group.members.iter().any(|member| member.consumer.is_some()) {
         report.text += &format!("\n{}", consumer_members_table(&group.members));
     } else if !group.members.is_empty() {

@@ -3,9 +3,10 @@
 use crate::commands::admin::report::{Report, Table, optional};
 use client::admin::{GroupDescription, StreamsTasks};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
-/// Adds to a report whose JSON already lists the group's members.
-pub fn extend(report: &mut Report, group: &GroupDescription) {
+/// Adds to a report whose JSON already lists the group's members. `warmups` has their warm-up tasks.
+pub fn extend(report: &mut Report, group: &GroupDescription, warmups: &BTreeMap<String, Vec<String>>) {
     let list = |names: &[String]| optional((!names.is_empty()).then(|| names.join(",")));
     let mut table = Table::new(["SUBTOPOLOGY", "READS", "REPARTITIONS-TO", "CHANGELOGS"]);
     let mut topology = Vec::new();
@@ -19,14 +20,24 @@ pub fn extend(report: &mut Report, group: &GroupDescription) {
     report.json["subtopologies"] = topology.into();
     report.text += &format!("\n{}", table.render());
 
-    let mut table = Table::new(["MEMBER", "PROCESS", "HOST", "EPOCH", "ACTIVE", "STANDBY"]);
+    let mut table = Table::new(["MEMBER", "PROCESS", "HOST", "EPOCH", "ACTIVE", "STANDBY", "WARM-UP"]);
     for (at, member) in group.members.iter().enumerate() {
         let Some(it) = &member.streams else { continue };
         let (active, standby) = (list(&it.tasks.active), list(&it.tasks.standby));
-        table.row([&member.member_id, &it.process, &member.host, &it.epoch, &active, &standby]);
+        let warmup = warmups.get(&member.member_id).map(Vec::as_slice).unwrap_or_default();
+        table.row([
+            &member.member_id,
+            &it.process,
+            &member.host,
+            &it.epoch,
+            &active,
+            &standby,
+            &list(warmup),
+        ]);
         let json = &mut report.json["members"][at];
         (json["member_epoch"], json["process_id"]) = (it.epoch.into(), json!(it.process));
         (json["tasks"], json["target_tasks"]) = (tasks_json(&it.tasks), tasks_json(&it.target));
+        json["warmup_tasks"] = json!(warmup);
     }
     if !group.members.is_empty() {
         report.text += &format!("\n{}", table.render());

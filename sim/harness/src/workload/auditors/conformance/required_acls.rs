@@ -83,6 +83,8 @@ pub(super) fn without_effect(fixture: &Fixture) -> Vec<Row> {
         api::<m::consumer_group_describe::ConsumerGroupDescribeRequest>().needs(&[(Describe, Group)]),
         api::<m::share_group_describe::ShareGroupDescribeRequest>().needs(&[(Describe, Group)]),
         api::<m::streams_group_describe::StreamsGroupDescribeRequest>().needs(&[(Describe, Group)]),
+        api::<m::streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest>()
+            .needs(&[(Read, Group)]),
         api::<m::create_topics::CreateTopicsRequest>()
             .needs(&[(Create, Topic)])
             .or((Create, Cluster))

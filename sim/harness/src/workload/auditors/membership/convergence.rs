@@ -78,7 +78,7 @@ async fn compare_description(client: &mut Client, group: Group, members: &[Membe
     for described in description.members {
         let member = members.iter().find(|it| it.id() == described.id && it.epoch == described.epoch);
         let Some(member) = member else { continue };
-        let active = member.assigned.iter().filter(|it| !streams::is_standby(it)).cloned().collect();
+        let active = member.assigned.iter().filter(|it| !streams::is_replica(it)).cloned().collect();
         let (found, known) = ((described.assigned, described.rack), (active, rack_of(client, member.id())));
         client.compare(MEMBERS, &format!("the description of {}", member.id()), found, known);
     }
@@ -115,7 +115,9 @@ async fn settle(client: &mut Client, group: Group, members: &mut [Member]) -> Re
         let failed = results.into_iter().find_map(Result::err);
         if let Some(all) = all {
             let of_kind = || match group {
-                Group::Streams => streams::defect(members, &all, standbys as usize),
+                Group::Streams => {
+                    streams::defect(members, &all, standbys as usize, streams::has_zones(client))
+                }
                 Group::Share => idle_subscriber(members, &all),
                 Group::Consumer | Group::Mixed => None,
             };
@@ -155,7 +157,7 @@ async fn refresh_partitions(
 fn wrong_owners(group: Group, members: &[Member], all: &Partitions) -> Option<String> {
     all.iter()
         .chain(members.iter().flat_map(|member| &member.owned))
-        .filter(|it| !streams::is_standby(it))
+        .filter(|it| !streams::is_replica(it))
         .find_map(|partition| {
             let is_subscriber = |member: &Member| member.subscription.includes(&partition.0);
             let owners: Vec<&Member> =

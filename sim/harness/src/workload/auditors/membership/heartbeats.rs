@@ -1,6 +1,7 @@
 //! ConsumerGroupHeartbeat and ShareGroupHeartbeat, with topic names in place of topic IDs.
 
 use super::super::{Client, Session, call};
+use super::warmups::Warmups;
 use super::{Group, Subscription};
 use model::Uuid;
 use protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
@@ -20,6 +21,7 @@ pub(super) struct Heartbeat<'a> {
     pub(super) epoch: i32,
     pub(super) subscription: Option<&'a Subscription>,
     pub(super) owned: Option<&'a Partitions>,
+    pub(super) warmups: &'a Warmups,
 }
 
 /// A response.

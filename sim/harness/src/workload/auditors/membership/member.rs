@@ -3,6 +3,7 @@
 use super::super::{Client, Session};
 use super::classic::Classic;
 use super::heartbeats::{Heartbeat, Response};
+use super::warmups::Warmups;
 use super::{Group, Subscription, streams};
 use crate::workload::{code, coordinators};
 use protocol::ErrorCode;
@@ -32,6 +33,7 @@ pub(crate) struct Member {
     pub(super) assigned: Partitions,
     /// The assigned partitions, and those that the member has yet to release.
     pub(super) owned: Partitions,
+    warmups: Warmups,
     /// The epoch in which the member last got each partition.
     got_in: BTreeMap<Partition, i32>,
     /// The last partition that the member has released, and the epoch that it then had.
@@ -61,6 +63,7 @@ impl Member {
             subscription,
             assigned: Partitions::new(),
             owned: Partitions::new(),
+            warmups: Warmups::default(),
             released: None,
             sends_all: true,
             sends_owned: true,
@@ -124,7 +127,7 @@ impl Member {
 
     /// Gives up the partitions that are no longer assigned. The next heartbeat reports that.
     pub(in super::super) fn release(&mut self) {
-        if let Some(partition) = self.owned.difference(&self.assigned).find(|it| !streams::is_standby(it)) {
+        if let Some(partition) = self.owned.difference(&self.assigned).find(|it| !streams::is_replica(it)) {
             self.released = self.classic.is_none().then(|| (partition.clone(), self.epoch));
         }
         self.sends_owned |= self.owned != self.assigned;
@@ -157,7 +160,7 @@ impl Member {
 
     /// A random partition for which the member may commit.
     fn any_active(&self, client: &mut Client) -> Option<Partition> {
-        let active = self.owned.iter().filter(|it| self.group != Group::Share && !streams::is_standby(it));
+        let active = self.owned.iter().filter(|it| self.group != Group::Share && !streams::is_replica(it));
         client.stream.pick(&Vec::from_iter(active)).copied().cloned()
     }
 
@@ -183,12 +186,14 @@ impl Member {
         // A failed heartbeat leaves the flag set.
         let sends_all =
             (std::mem::replace(&mut self.sends_all, true) || self.classic.is_some()) && epoch >= 0;
+        self.warmups.advance(&self.owned);
         let heartbeat = Heartbeat {
             member: &self.id,
             instance: self.instance.as_deref(),
             epoch,
             subscription: sends_all.then_some(&self.subscription),
             owned: (sends_all || self.sends_owned && epoch > 0).then_some(&self.owned),
+            warmups: &self.warmups,
         };
         let began = client.true_now();
         self.report(client, began, Observed::Sending { owned: self.exclusive(&self.owned) });
@@ -236,12 +241,8 @@ impl Member {
         self.report(client, began, accepted);
         (self.epoch, self.sends_all, self.sends_owned) = (epoch, false, assigned.is_some());
         if let Some(assigned) = assigned {
-            if let Some(task) = assigned.iter().find(|task| assigned.contains(&streams::standby_of(task))) {
-                self.report(
-                    client,
-                    began,
-                    Observed::Invalid(format!("got {task:?} as active and as standby")),
-                );
+            for observed in streams::observe_roles(client, &self.id, &assigned) {
+                self.report(client, began, observed);
             }
             self.got_in.extend(assigned.difference(&self.owned).map(|partition| (partition.clone(), epoch)));
             self.owned.extend(assigned.iter().cloned());

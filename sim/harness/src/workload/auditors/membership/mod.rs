@@ -8,6 +8,7 @@ mod convergence;
 mod heartbeats;
 mod member;
 mod streams;
+mod warmups;
 
 pub(crate) use convergence::{begin_rebalance, converge};
 pub(crate) use member::Member;
