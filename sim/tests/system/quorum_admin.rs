@@ -3,9 +3,12 @@
 use crate::retention::run;
 use ::runtime::Runtime;
 use model::time::Duration;
+use protocol::ErrorCode;
+use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, RequestedPartitionData, RequestedTopicData,
 };
+use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
 #[test]
@@ -44,5 +47,29 @@ fn feature_downgrade_and_upgrade_work_at_every_version() {
             assert_eq!(actual, (0, None, usize::from(version < 2)), "version {version}, level {level}");
         }
         fixture.in_sync(3).await;
+    });
+}
+
+#[test]
+fn disabled_group_protocol_is_unsupported_without_a_message() {
+    run(42, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        let disable = |feature: &str| FeatureUpdateKey {
+            feature: feature.to_owned(),
+            max_version_level: 0,
+            allow_downgrade: false,
+            upgrade_type: 2,
+        };
+        let feature_updates = vec![disable("group.version"), disable("share.version")];
+        let request = UpdateFeaturesRequest { feature_updates, ..Default::default() };
+        assert_eq!(fixture.connect(1).await.call(2, &request, fixture.soon()).await.unwrap().error_code, 0);
+        fixture.seconds(1).await;
+        let expected = (ErrorCode::UnsupportedVersion as i16, None::<String>);
+        let request = ConsumerGroupHeartbeatRequest::default();
+        let response = fixture.connect(1).await.call(1, &request, fixture.soon()).await.unwrap();
+        assert_eq!((response.error_code, response.error_message), expected);
+        let request = ShareGroupHeartbeatRequest::default();
+        let response = fixture.connect(1).await.call(1, &request, fixture.soon()).await.unwrap();
+        assert_eq!((response.error_code, response.error_message), expected);
     });
 }

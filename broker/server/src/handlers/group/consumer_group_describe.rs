@@ -5,7 +5,6 @@
 //! * A group of another type gets GROUP_ID_NOT_FOUND. Clients then use DescribeGroups.
 //! * A group that is assigned a topic which the client may not describe gets TOPIC_AUTHORIZATION_FAILED.
 
-use super::consumer_group_heartbeat::DISABLED;
 use super::{error_codes, routing};
 use crate::context::Context;
 use crate::handlers::common::metadata_view::GROUP_OPERATIONS;
@@ -44,7 +43,7 @@ pub(crate) async fn apply(
                     failed(error_codes::group(rejection.error), Some(&rejection.message))
                 }
                 Ok(other) => routing::unexpected_response(&other),
-                Err(code) => failed(code, (code == ErrorCode::UnsupportedVersion).then_some(DISABLED)),
+                Err(code) => failed(code, None),
             };
             if request.include_authorized_operations && described.error_code == 0 {
                 described.authorized_operations =

@@ -27,10 +27,6 @@ use tracing::debug;
 /// The first version in which the client generates its member ID (KIP-1082).
 const CLIENT_ID_FROM: i16 = 1;
 
-/// The message for a cluster whose `group.version` is 0.
-pub(super) const DISABLED: &str = "The consumer group protocol is disabled. Enable it with \
-                                   `kafka-features upgrade --feature group.version=1`.";
-
 /// An error code with its message.
 type Failure = (ErrorCode, Option<String>);
 
@@ -75,7 +71,7 @@ async fn prepare(
     request: ConsumerGroupHeartbeatRequest,
 ) -> Result<Heartbeat, Failure> {
     if context.image().feature_level(GROUP_VERSION) == 0 {
-        return Err((ErrorCode::UnsupportedVersion, Some(DISABLED.to_owned())));
+        return Err((ErrorCode::UnsupportedVersion, None));
     }
     if let Some(code) = denial::of_group(access, AclOperation::Read, &request.group_id) {
         return Err((code, None));

@@ -7,6 +7,7 @@
 //! * While the share coordinator is unavailable, a partition has no records and no error.
 //! * The client needs Read on the group and on each topic. Fetch quotas apply.
 
+use super::batch_size;
 use super::routing::Failure;
 use super::session::{self, Applied, MemberRequest, WireBatch};
 use crate::context::Context;
@@ -29,6 +30,7 @@ use protocol::messages::share_fetch::{
     ShareFetchableTopicResponse,
 };
 use records::RecordBytes;
+use records::batch::BatchHeader;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::mpsc;
@@ -43,6 +45,7 @@ const RECORD_LIMIT: i8 = 1;
 /// What a request may acquire.
 struct FetchLimits {
     demand: Demand,
+    batch_size: i64,
     bytes_min: usize,
     bytes_max: usize,
     arrived: Instant,
@@ -154,6 +157,7 @@ fn limits(
             records: request.max_records.into(),
             whole_batches: request.share_acquire_mode != RECORD_LIMIT,
         },
+        batch_size: request.batch_size.into(),
         bytes_min: usize::try_from(request.min_bytes).unwrap_or(0).min(bytes_max),
         bytes_max,
         arrived: request_ctx.arrived,
@@ -234,7 +238,7 @@ async fn fetch(
     is_authorized: impl Fn() -> bool,
     history: ReadHistory,
     Applied { member, fetched, .. }: &Applied,
-    FetchLimits { mut demand, mut bytes_max, arrived, deadline, rotation, .. }: FetchLimits,
+    FetchLimits { mut demand, batch_size, mut bytes_max, arrived, deadline, rotation, .. }: FetchLimits,
     results: &mut Results,
 ) {
     let (wake, mut woken) = mpsc::channel(fetched.len().max(1));
@@ -278,7 +282,11 @@ async fn fetch(
             _ = woken.recv_many(&mut slots, fetched.len()) => {}
         }
     }
-    for (key, Delivery { acquired, records, confirmed }) in deliveries {
+    for (key, Delivery { mut acquired, records, confirmed }) in deliveries {
+        if demand.whole_batches {
+            let headers = records.segments().filter_map(|batch| BatchHeader::parse(batch).ok());
+            acquired = batch_size::split(acquired, headers.map(|header| header.base_offset.0), batch_size);
+        }
         let result = results.entry(key).or_default();
         match confirmed.result().await {
             Ok(()) => (result.error, result.acquired, result.records) = (None, acquired, records),

@@ -45,8 +45,7 @@ pub(super) fn admit(
         return Err(code.into());
     }
     if context.image().feature_level(SHARE_VERSION) == 0 {
-        let message = "Share groups are not enabled. Set the feature share.version to 1 with kafka-features.";
-        return Err(Failure::new(ErrorCode::UnsupportedVersion, message));
+        return Err(Failure { code: ErrorCode::UnsupportedVersion, message: None });
     }
     Ok(())
 }
