@@ -213,10 +213,13 @@ fn apply(config: &AlteredConfig, scope: Scope, configs: &mut Overrides) -> Resul
     Ok(())
 }
 
-/// The default value of a list config, or `None` if the config is not a list.
+/// The default value of a list config, or `None` if the config is not a list. As in Kafka, no group config
+/// counts as one.
 fn list_default(scope: Scope, name: &str) -> Option<&'static str> {
     match lookup(scope, name) {
-        Lookup::Known(entry) if entry.kind == Kind::List => Some(entry.default.unwrap_or_default()),
+        Lookup::Known(entry) if entry.kind == Kind::List && scope != Scope::Group => {
+            Some(entry.default.unwrap_or_default())
+        }
         _ => None,
     }
 }
@@ -315,7 +318,7 @@ fn check_assignment_intervals(
     after: &Overrides,
     settings: &Settings,
 ) -> Result<(), ApiError> {
-    for kind in ["consumer", "streams"] {
+    for kind in ["consumer", "share", "streams"] {
         let name = &*format!("group.{kind}.assignment.interval.ms");
         let changed = after.get(name).filter(|text| before.get(name) != Some(text));
         let Some(value) = changed.and_then(|text| text.trim().parse::<i64>().ok()) else { continue };

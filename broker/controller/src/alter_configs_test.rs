@@ -158,6 +158,12 @@ fn invalid_changes_return_kafka_error_messages() {
             &[set("group.streams.assignment.interval.ms", "15001")],
             "InvalidRequest: group.streams.assignment.interval.ms must be between 0 and 15000.",
         ),
+        (
+            GROUP,
+            "g",
+            &[config("streams.rack.aware.assignment.tags", AlteredConfig::APPEND, Some("zone"))],
+            "InvalidConfig: Can't APPEND to key streams.rack.aware.assignment.tags because its type is not LIST.",
+        ),
         (GROUP, "", &[], "InvalidRequest: Default group resources are not allowed."),
         (GROUP, "g", &[set("nonsense", "5")], "InvalidConfig: Unknown group config name: nonsense"),
         (METRICS, "", &[], "InvalidRequest: Subscription name can't be empty"),

@@ -154,10 +154,8 @@ static TABLE: &[(Origin, Treatment, &[&str])] = &[
     (Kafka, Ignored, &[
         "alter.log.dirs.replication.quota.window.num", "alter.log.dirs.replication.quota.window.size.seconds",
         "cordoned.log.dirs", "group.consumer.regex.refresh.interval.ms",
-        "group.coordinator.rebalance.protocols", "group.share.assignment.interval.ms",
-        "group.share.assignors", "group.share.initialize.retry.interval.ms",
-        "group.share.max.assignment.interval.ms", "group.share.min.assignment.interval.ms",
-        "num.replica.alter.log.dirs.threads",
+        "group.coordinator.rebalance.protocols", "group.share.assignors",
+        "group.share.initialize.retry.interval.ms", "num.replica.alter.log.dirs.threads",
     ]),
     // Threads, buffers, timeouts and sizes. Tidemark has its own limits.
     (Kafka, Ignored, &[
