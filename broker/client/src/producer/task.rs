@@ -113,13 +113,15 @@ impl<R: Runtime> Task<R> {
         }
     }
 
-    /// Applies a command, and further queued ones while the buffer has space.
+    /// Applies a command, and further queued ones while the buffer has space. They share one reading of the
+    /// clocks.
     pub(super) fn accept(&mut self, command: Command, commands: &mut mpsc::Receiver<Command>) {
-        self.command(command);
+        let (now, wall_ms) = (self.runtime.now(), self.runtime.wall_ms());
+        self.command_at(command, now, wall_ms);
         for _ in 1..COMMANDS_PER_STEP_MAX {
             let Ok(command) = commands.try_recv() else { break };
             let had_space = self.has_buffer_space();
-            self.command(command);
+            self.command_at(command, now, wall_ms);
             if !had_space {
                 break;
             }
@@ -205,9 +207,13 @@ impl<R: Runtime> Task<R> {
     }
 
     pub(super) fn command(&mut self, command: Command) {
+        self.command_at(command, self.runtime.now(), self.runtime.wall_ms());
+    }
+
+    fn command_at(&mut self, command: Command, now: Instant, wall_ms: i64) {
         match command {
             Command::Send { record, outcome } => {
-                let (wall_ms, moment) = (self.runtime.wall_ms(), self.moment());
+                let moment = Moment { now, random: self.runtime.draw() };
                 let ticket = self.core.push(record, wall_ms, self.cluster.metadata_mut(), moment);
                 self.next_ticket = ticket + 1;
                 self.pending.insert(ticket, outcome);

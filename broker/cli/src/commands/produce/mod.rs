@@ -30,11 +30,14 @@ use record::RecordOptions;
 use report::{DeliveryResult, Report};
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
+use std::collections::VecDeque;
 use std::io::IsTerminal;
+use std::pin::Pin;
+use std::task::{Context, Poll, Waker};
 use stdin_lines::Reservation;
 use tokio::sync::mpsc;
 
-/// Capacity of the channel for delivery results.
+/// Capacity of the channel for lists of delivery results.
 const RESULTS_MAX: usize = 1_024;
 /// Timeout for the auto-creation of the topic.
 pub const TOPIC_CREATION_TIMEOUT: Duration = Duration::from_secs(10);
@@ -294,7 +297,7 @@ struct ProduceLoop {
     rt: TokioRuntime,
     producer: Producer,
     signals: Signals,
-    results: mpsc::Receiver<DeliveryResult>,
+    results: mpsc::Receiver<Vec<DeliveryResult>>,
     /// The lines and deliveries of the sent records whose group is not complete yet.
     group: Vec<(u64, Delivery)>,
     report: Report,
@@ -308,12 +311,12 @@ impl ProduceLoop {
     async fn run(
         &mut self,
         mut input: Input<'_>,
-        result_sender: &mpsc::Sender<DeliveryResult>,
+        result_sender: &mpsc::Sender<Vec<DeliveryResult>>,
     ) -> Option<String> {
         loop {
             let item = tokio::select! { biased;
-                Some(result) = self.results.recv() => {
-                    self.report.on_result(result, self.rt.now());
+                Some(results) = self.results.recv() => {
+                    self.report.on_results(results, self.rt.now());
                     continue;
                 }
                 item = input.next() => item?,
@@ -342,7 +345,7 @@ impl ProduceLoop {
         let mut sending = std::pin::pin!(self.producer.send(record));
         let delivery = loop {
             tokio::select! { biased;
-                Some(result) = self.results.recv() => self.report.on_result(result, self.rt.now()),
+                Some(results) = self.results.recv() => self.report.on_results(results, self.rt.now()),
                 delivery = &mut sending => break delivery,
                 () = self.signals.next() => {
                     self.is_signalled = true;
@@ -350,19 +353,33 @@ impl ProduceLoop {
                 }
             }
         };
-        self.report.sent(self.rt.now());
+        self.report.sent(|| self.rt.now());
         self.group.push((number, delivery));
         true
     }
 
-    /// Starts a task that passes the delivery results of the group to the channel.
-    fn await_group(&mut self, reservation: Option<Reservation>, result_sender: mpsc::Sender<DeliveryResult>) {
+    /// Starts a task that passes the delivery results of the group to the channel. The results that are
+    /// ready together share one message.
+    fn await_group(
+        &mut self,
+        reservation: Option<Reservation>,
+        result_sender: mpsc::Sender<Vec<DeliveryResult>>,
+    ) {
         let next = Vec::with_capacity(self.group.len());
         let group = std::mem::replace(&mut self.group, next);
         self.rt.spawn_detached("delivery", async move {
-            for (number, delivery) in group {
+            let mut waiting = VecDeque::from(group);
+            while let Some((number, delivery)) = waiting.pop_front() {
+                let mut results = vec![(number, delivery.await)];
+                while let Some((number, delivery)) = waiting.front_mut()
+                    && let Poll::Ready(result) =
+                        Pin::new(delivery).poll(&mut Context::from_waker(Waker::noop()))
+                {
+                    results.push((*number, result));
+                    waiting.pop_front();
+                }
                 // The send fails only if the command has already exited.
-                let _ = result_sender.send((number, delivery.await)).await;
+                let _ = result_sender.send(results).await;
             }
             drop(reservation);
         });
@@ -375,8 +392,8 @@ impl ProduceLoop {
         let mut flushed = false;
         loop {
             tokio::select! { biased;
-                result = self.results.recv() => match result {
-                    Some(result) => self.report.on_result(result, self.rt.now()),
+                results = self.results.recv() => match results {
+                    Some(results) => self.report.on_results(results, self.rt.now()),
                     None => return self.report.end(input_error),
                 },
                 () = &mut flushing, if !flushed => flushed = true,

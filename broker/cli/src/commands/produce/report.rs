@@ -51,13 +51,20 @@ impl Report {
         }
     }
 
-    pub fn sent(&mut self, now: Instant) {
+    /// Counts a record. Only `--report-gaps` reads the clock for it.
+    pub fn sent(&mut self, now: impl FnOnce() -> Instant) {
         self.sent += 1;
-        self.gaps.on_send(now);
+        if self.report_gaps {
+            self.gaps.on_send(now());
+        }
     }
 
-    pub fn on_result(&mut self, (line, result): DeliveryResult, now: Instant) {
-        let gap = self.gaps.on_result(result.is_ok(), now);
+    pub fn on_results(&mut self, results: Vec<DeliveryResult>, now: Instant) {
+        results.into_iter().for_each(|result| self.on_result(result, now));
+    }
+
+    fn on_result(&mut self, (line, result): DeliveryResult, now: Instant) {
+        let gap = if self.report_gaps { self.gaps.on_result(result.is_ok(), now) } else { None };
         match result {
             Ok(Delivered { partition, offset }) => {
                 self.delivered += 1;
@@ -67,7 +74,7 @@ impl Report {
             }
             Err(why) => self.failed(line, &why),
         }
-        if let Some(gap) = gap.filter(|gap| self.report_gaps && gap.length >= GAP_MIN) {
+        if let Some(gap) = gap.filter(|gap| gap.length >= GAP_MIN) {
             eprintln_escaped!("nothing was acknowledged for {}", format_gap(gap));
         }
     }
