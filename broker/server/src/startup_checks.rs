@@ -61,10 +61,6 @@ pub fn invalid_settings(settings: &BrokerSettings) -> Vec<String> {
                 && (settings.other_controllers().next().is_some() || !roles.broker),
             "controller.listener.names must name a listener for the other nodes",
         ),
-        (
-            settings.quorum_auto_join() && !roles.controller,
-            "controller.quorum.auto.join.enable is only supported when process.roles contains controller",
-        ),
     ];
     let mut errors: Vec<String> =
         rules.iter().filter(|(broken, _)| *broken).map(|(_, why)| why.to_string()).collect();

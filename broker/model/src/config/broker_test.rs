@@ -189,3 +189,11 @@ fn first_retention_check_follows_the_initial_task_delay() {
         (("log.retention.check.interval.ms", "1000"), ("log.initial.task.delay.ms", "5000"));
     assert_eq!([first(&[]), first(&[interval]), first(&[interval, delay])], [30_000, 1000, 5000]);
 }
+
+#[test]
+fn auto_join_applies_only_to_controllers() {
+    let (mut settings, _) = settings("controller.quorum.auto.join.enable=true");
+    assert!(settings.quorum_auto_join());
+    settings.roles.controller = false;
+    assert!(!settings.quorum_auto_join());
+}

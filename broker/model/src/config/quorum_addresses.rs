@@ -4,10 +4,10 @@ use super::static_configs::StaticConfigs;
 use super::{BrokerSettings, Endpoint};
 
 impl BrokerSettings {
-    /// `controller.quorum.auto.join.enable`.
+    /// `controller.quorum.auto.join.enable`, which has no effect on a node that is only a broker.
     #[doc(hidden)]
     pub fn quorum_auto_join(&self) -> bool {
-        StaticConfigs(&self.given).value("controller.quorum.auto.join.enable").bool()
+        self.roles.controller && StaticConfigs(&self.given).value("controller.quorum.auto.join.enable").bool()
     }
 
     /// The members of `controller.quorum.bootstrap.servers` that are neither this node nor a static voter.

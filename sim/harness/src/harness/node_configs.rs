@@ -1,16 +1,12 @@
 //! Turns the settings of a run into the configs of one node.
 
 use sim_scenario::scenario::Scenario;
-use sim_scenario::scenario::dynamic_quorum::AUTO_JOIN;
 use std::collections::BTreeMap;
 
 const RACK_SELECTOR: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
-/// Adds the node's role and rack, and removes a config that only controllers accept.
+/// Adds the node's role and rack.
 pub(super) fn apply_settings(scenario: &Scenario, node: i32, configs: &mut BTreeMap<String, String>) {
-    if !scenario.dynamic_controllers().contains(&node) {
-        configs.remove(AUTO_JOIN);
-    }
     if !scenario.broker_ids().contains(&node) {
         configs.insert("process.roles".into(), "controller".into());
     } else if let Some(rack) = scenario.settings().rack(node) {
