@@ -39,8 +39,9 @@ pub(super) async fn fit_state_to_log(
         return Ok(());
     }
     let end = service.list_offset(key.partition, epoch, Target::EndOf(LeaderEpoch(previous))).await?;
-    // The count leaves out the records that wait for their dead letter.
-    let may_have_batches = complete_count > 0 || service.has_dead_letters(&service.image.load(), key);
+    // The count leaves out the records that wait for their dead letter. The group may have such records
+    // although its config has been deleted.
+    let may_have_batches = complete_count > 0 || ShareService::supports_dead_letters(&service.image.load());
     let Some(Offset(end)) = end.filter(|end| start_offset > end.0 || may_have_batches) else {
         return Ok(());
     };

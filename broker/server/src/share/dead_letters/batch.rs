@@ -4,7 +4,7 @@ use ::coordinator::share_partition::{DeadLetter, DeadLetterCause};
 use ::coordinator::share_state::SharePartitionKey;
 use bytes::Bytes;
 use model::Timestamp;
-use records::batch::{BatchBuilder, BatchHeader, DECOMPRESSED_BYTES_MAX, Record, records_capped};
+use records::batch::{BatchBuilder, BatchHeader, DECOMPRESSED_BYTES_MAX, Record, check_crc, records_capped};
 
 /// Maximum bytes of a batch with more than one dead letter.
 const BATCH_BYTES: usize = 1024 * 1024;
@@ -79,7 +79,9 @@ impl<'a> LetterBatch<'a> {
     /// Adds the first of `letters` while their offsets ascend up to `last`, the last offset of `source`. Each
     /// gets a copy of its record if `source` has that.
     pub(super) fn push_from(&mut self, letters: &[DeadLetter], source: &Bytes, last: i64) {
-        let is_data = BatchHeader::parse(source).is_ok_and(|header| !header.is_control());
+        // The Java client rejects a corrupt batch by itself. A copy would give its data a valid CRC.
+        let is_data =
+            BatchHeader::parse(source).is_ok_and(|header| !header.is_control()) && check_crc(source).is_ok();
         let records = records_capped(source, self.bytes_max.clamp(SOURCE_BYTES_MAX, DECOMPRESSED_BYTES_MAX));
         let mut records = records.map_while(Result::ok).filter(|_| is_data).peekable();
         let ascending = letters.chunk_by(|a, b| a.offset < b.offset && b.offset <= last).next();

@@ -58,3 +58,10 @@ fn compacted_records_and_markers_have_no_copy() {
     assert_eq!(build(&compacted, &[2, 0], BATCH_BYTES).1, [Some(7)]);
     assert_eq!(build(&source(BatchBuilder::produced().control(), &[(0, 6)]), &[0], BATCH_BYTES).1, [None]);
 }
+
+#[test]
+fn corrupt_record_has_no_copy() {
+    let mut corrupt = source(BatchBuilder::produced(), &[(0, 5)]).to_vec();
+    *corrupt.iter_mut().nth_back(2).unwrap() ^= 1;
+    assert_eq!(build(&corrupt.into(), &[0], BATCH_BYTES).1, [None]);
+}

@@ -24,12 +24,16 @@ pub(super) struct Destination {
 }
 
 impl ShareService {
+    pub(in crate::share) fn supports_dead_letters(image: &ClusterImage) -> bool {
+        image.feature_level(SHARE_VERSION) >= DEAD_LETTERS_FROM
+    }
+
     /// Whether the group's records get a dead letter before they are archived.
     pub(in crate::share) fn has_dead_letters(&self, image: &ClusterImage, key: &SharePartitionKey) -> bool {
         if self.dead_letter_config(image, &key.group).is_none() {
             return false;
         }
-        let is_enabled = image.feature_level(SHARE_VERSION) >= DEAD_LETTERS_FROM;
+        let is_enabled = Self::supports_dead_letters(image);
         if !is_enabled && self.dead_letter_group(&key.group).drop_warning.allows(self.tasks.now()) {
             warn!(group = ?key.group, "the dead-letter topic of a share group is unused until share.version is 2");
         }
@@ -58,7 +62,10 @@ impl ShareService {
         }
         let image = self.image.load();
         let topic = image.topic_named(&name).ok_or_else(|| match creates_topic {
-            true => Retriable(format!("the active controller has not created topic {name}")),
+            true => Retriable(format!(
+                "the active controller has not created topic {name}; check default.replication.factor, the \
+                 ACLs of the brokers, and topics with a colliding name"
+            )),
             false => Permanent(format!("topic {name} does not exist")),
         })?;
         if !DeadLetterConfig::is_enabled_for(&image.layers(&name, *node_id, given)) {

@@ -132,8 +132,8 @@ impl Write {
     async fn copy_next(&self, batch: &mut LetterBatch<'_>, letters: &[DeadLetter]) -> Result<(), ErrorCode> {
         let (partition, mut from) = ((self.key.partition, self.epoch), letters[batch.count()].offset);
         let read = match self.service.read(partition, Offset(from), READ_BYTES, false).await {
-            // Retention has deleted the record.
-            Err(ErrorCode::OffsetOutOfRange) => {
+            // Retention has deleted the record, or it is corrupt.
+            Err(ErrorCode::OffsetOutOfRange | ErrorCode::CorruptMessage) => {
                 batch.push(&letters[batch.count()], None);
                 return Ok(());
             }
@@ -164,6 +164,8 @@ impl Write {
                 self.group.not_copied.add(if to.copies_records { (count - copies) as u64 } else { 0 });
                 self.finished += count;
             }
+            // A missing ACL shows only when another broker becomes the leader, so it must lose nothing.
+            ErrorCode::TopicAuthorizationFailed => return Err(Retriable(why())),
             _ if code.is_retriable() => return Err(Retriable(why())),
             _ => self.drop_letters(count, &why()),
         }
