@@ -57,15 +57,15 @@ impl StreamsGroup {
         &mut self,
         id: &str,
         known_epoch: i32,
-        owned: Option<&Tasks>,
+        reported: Option<&Tasks>,
         context: &mut StepContext,
     ) -> bool {
         let member @ Member { current, .. } = &self.members[id];
-        let owned = owned.map(|tasks| member.in_current_roles(tasks));
+        let owned = reported.map(|tasks| member.in_current_roles(tasks));
         if current.is_revoking(owned.as_ref()) || current.is_reconciled(self.assignment_epoch) {
             return false;
         }
-        let next = self.towards_target(member, owned.as_ref());
+        let next = self.towards_target(member, reported);
         if next == *current {
             return false;
         }
@@ -78,7 +78,8 @@ impl StreamsGroup {
 
     /// A task that stays with the member changes its role within one response. Otherwise Kafka Streams would
     /// close the task, and lose the contents of its in-memory stores.
-    fn towards_target(&self, member: &Member, owned: Option<&Tasks>) -> Current {
+    fn towards_target(&self, member: &Member, reported: Option<&Tasks>) -> Current {
+        let owned = reported.map(|tasks| member.in_current_roles(tasks));
         let (current, target) = (&member.current, member.interim_target());
         let (mut assigned, mut revoking): (BTreeMap<_, _>, _) =
             current.assigned.clone().into_iter().partition(|(task, _)| target.contains(task));
@@ -89,9 +90,13 @@ impl StreamsGroup {
             };
             // The member keeps its copy until it can have the active task.
             assigned.insert((if next == Role::Active { *role } else { next }, task.clone()), 0);
+            // A member that has missed its promotion sees no change, and would never report a revocation.
             *role == Role::Active
+                && reported.is_none_or(|tasks| {
+                    tasks.contains(&(*role, task.clone())) || !tasks.contains(&(next, task.clone()))
+                })
         });
-        if !revoking.is_empty() && may_own_any(owned, &revoking) {
+        if !revoking.is_empty() && may_own_any(owned.as_ref(), &revoking) {
             return Current { state: MemberState::Unrevoked, assigned, revoking, ..*current };
         }
         // In the state `Unreleased`, any later coordinator continues towards the stored target.
@@ -109,3 +114,7 @@ impl StreamsGroup {
         Current { epoch: self.assignment_epoch, state, assigned, revoking: BTreeMap::new(), ..*current }
     }
 }
+
+#[cfg(test)]
+#[path = "reconcile_test.rs"]
+mod tests;
