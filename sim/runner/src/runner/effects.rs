@@ -28,6 +28,9 @@ const MEANT_TO_FAIL: &[&str] = &[
     "transactional.producer/WriteTxnMarkers",
 ];
 
+/// The API whose only response is an error, as on a Kafka broker without a plugin for it.
+const NEEDS_PLUGIN: &str = "StreamsGroupTopologyDescriptionUpdate";
+
 /// What took effect in many runs.
 #[derive(Debug, Default)]
 pub(super) struct Effects {
@@ -107,10 +110,13 @@ impl Effects {
         let kinds = |category| self.counts.of(category).map(|(name, _)| first_part(name).to_owned());
         let always_fails = |api: &String| {
             let responses = |name: &str| self.counts.sum(Category::Responses, name);
-            responses(api) > 0 && responses(&format!("{api}/{SUCCESS}")) == 0
+            api != NEEDS_PLUGIN && responses(api) > 0 && responses(&format!("{api}/{SUCCESS}")) == 0
         };
-        let should_succeed =
-            |name: &str| !MEANT_TO_FAIL.contains(&name) && !MEANT_TO_FAIL.contains(&first_part(name));
+        let should_succeed = |name: &str| {
+            !MEANT_TO_FAIL.contains(&name)
+                && !MEANT_TO_FAIL.contains(&first_part(name))
+                && !name.ends_with(NEEDS_PLUGIN)
+        };
         let failing = self
             .counts
             .of(Category::ClientErrors)
