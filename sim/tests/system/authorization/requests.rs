@@ -176,11 +176,11 @@ impl Names {
             group_id: self.group.into(),
             producer_id: self.producer.0,
             producer_epoch: self.producer.1,
-            topics: vec![new!(TxnOffsetCommitRequestTopic {
+            topics: vec![TxnOffsetCommitRequestTopic {
                 name: self.topic.into(),
                 topic_id: self.topic_id,
                 partitions
-            })],
+            }],
         })
     }
 
