@@ -10,11 +10,13 @@
 //! `cargo xtask conformance migration` moves Kafka clusters to Tidemark and back.
 //! `cargo xtask conformance suites` runs the clients' own test suites, and
 //! `cargo xtask conformance integrations` the examples.
+//! `cargo xtask conformance kafka` runs Apache Kafka's own tests.
 //! `cargo xtask conformance avro` compares our Avro schemas with Apache Avro's Java library.
 //! `cargo xtask conformance upgrade` upgrades a cluster of the last release under load.
 
 mod avro;
 mod integrations;
+pub(crate) mod kafka;
 mod suites;
 
 use crate::{Outcome, cargo, python};
@@ -38,11 +40,12 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     match args.split_first() {
         Some((name, rest)) if name == "suites" => return suites::run(rest),
         Some((name, rest)) if name == "integrations" => return integrations::run(rest),
+        Some((name, rest)) if name == "kafka" => return kafka::run(rest),
         Some((name, rest)) if name == "avro" => return avro::run(rest),
-        Some((name, rest)) if name == "upgrade" => return crate::released::upgrade(rest, status),
+        Some((name, rest)) if name == "upgrade" => return crate::released::upgrade(rest, build_release),
         _ => {}
     }
-    let program = status()?;
+    let program = build_release()?;
     let mut command = cargo::command(&["test", "--locked", "--quiet", "--package", "tidemark-tests"]);
     command.args(["--test", "clients", "--"]);
     command.args(["--ignored", "--test-threads=1", "--nocapture"]).args(args);
@@ -65,7 +68,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
 }
 
 /// Builds the release binary and returns its path.
-fn status() -> Result<PathBuf, String> {
+fn build_release() -> Result<PathBuf, String> {
     let status =
         cargo::command(&["build", "--locked", "--quiet", "--release", "--package", "tidemark"]).status();
     if !status.is_ok_and(|status| status.success()) {

@@ -1,9 +1,11 @@
-//! The `lint` stage of `cargo xtask ci`: lints the Python, JavaScript and Go files.
+//! The `lint` stage of `cargo xtask ci`: lints the Python, JavaScript and Go files, and the Java classes
+//! that run Kafka's own tests.
 //!
 //! It leaves out the files in `.ci/lint/exempt.txt`. It installs a linter under `target` only if a file needs
 //! that linter.
 
 use crate::cargo::run_command;
+use crate::conformance::kafka;
 use crate::{Outcome, cargo, git, npm, python};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -41,6 +43,7 @@ const LANGUAGES: &[Language] = &[
         lint: lint_javascript,
     },
     Language { name: "Go", extensions: &[".go"], toolchain: "go", lint: lint_go },
+    Language { name: "Java", extensions: &[".java"], toolchain: "mvn", lint: lint_java },
 ];
 
 /// Lints every language, and calls `skip` with the reason for each language whose toolchain is missing.
@@ -123,6 +126,11 @@ fn lint_go(files: &[&str]) -> Outcome {
     by_directory(files).keys().try_for_each(|directory| {
         run_command(Command::new("go").args(["vet", "."]).current_dir(cargo::root().join(directory)))
     })
+}
+
+/// The other Java files need other jars, and the tests that run them compile them.
+fn lint_java(files: &[&str]) -> Outcome {
+    if files.iter().any(|path| path.starts_with(kafka::SOURCES)) { kafka::lint() } else { Ok(()) }
 }
 
 fn by_directory<'a>(files: &[&'a str]) -> BTreeMap<&'a str, Vec<&'a str>> {

@@ -22,6 +22,7 @@ const STAGES: &[Stage] = &[
     },
     Stage { name: "migration", commands: &["xtask conformance migration"] },
     Stage { name: "suites", commands: &["xtask conformance suites"] },
+    Stage { name: "kafka", commands: &["xtask conformance kafka --fresh"] },
     Stage { name: "examples", commands: &["xtask conformance integrations"] },
     Stage {
         name: "chaos",
