@@ -1,5 +1,5 @@
 //! The `lint` stage of `cargo xtask ci`: lints the Python, JavaScript and Go files, and the Java classes
-//! that run Kafka's own tests.
+//! of the client tests and of the runner of Kafka's own tests.
 //!
 //! It leaves out the files in `.ci/lint/exempt.txt`. It installs a linter under `target` only if a file needs
 //! that linter.

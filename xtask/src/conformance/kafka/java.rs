@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 pub(crate) const SOURCES: &str = "tests/conformance/kafka/src";
+const CLIENTS: &str = "tests/clients";
 const POM: &str = "tests/conformance/kafka/pom.xml";
 
 /// The JVM options that use the least CPU time in short runs.
@@ -43,9 +44,18 @@ pub(super) struct Java {
     classes: PathBuf,
 }
 
-/// Compiles the classes, with every warning as an error.
+/// Compiles the classes, and the programs of the client tests, which need the same jars.
 pub(crate) fn lint() -> Outcome {
-    Java::prepare(&default_state()).map(drop)
+    let java = Java::prepare(&default_state())?;
+    compile(&files(&cargo::root().join(CLIENTS), ".java")?, &java.libs, &java.state.join("clients"))
+}
+
+/// Every warning is an error.
+fn compile(sources: &[PathBuf], libs: &Path, output: &Path) -> Outcome {
+    let mut javac = Command::new("javac");
+    javac.args(JVM_OPTIONS.map(|option| format!("-J{option}")));
+    javac.args(["-proc:none", "-encoding", "UTF-8", "-Xlint:all", "-Werror", "-cp"]).arg(libs.join("*"));
+    cargo::run_command(javac.arg("-d").arg(output).args(sources))
 }
 
 impl Java {
@@ -63,12 +73,7 @@ impl Java {
         })?;
         let sources = files(&cargo::root().join(SOURCES), ".java")?;
         let texts: Vec<String> = sources.iter().map(|path| read(path)).collect::<Result<_, _>>()?;
-        let classes = cached(state, "classes", (&pom, texts), |output| {
-            let mut javac = Command::new("javac");
-            javac.args(JVM_OPTIONS.map(|option| format!("-J{option}")));
-            javac.args(["-proc:none", "-Xlint:all", "-Werror", "-cp"]).arg(libs.join("*"));
-            cargo::run_command(javac.arg("-d").arg(output).args(&sources))
-        })?;
+        let classes = cached(state, "classes", (&pom, texts), |output| compile(&sources, &libs, output))?;
         Ok(Java { kafka_version, state: state.to_path_buf(), libs, classes })
     }
 
