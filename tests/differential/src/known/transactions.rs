@@ -7,9 +7,13 @@ const TRANSACTIONAL: i64 = 16;
 pub const KNOWN: &[Known] = &[
     state("stale-verification", |d| {
         let is_transactional = |attributes: &&serde_json::Value| **attributes == TRANSACTIONAL;
+        // Kafka's state of the failed verification outlasts a batch outside a transaction.
+        let batches = d.sent("Produce", "Records").into_iter().map(|batch| &batch["attributes"]);
+        let follows_plain_batch =
+            batches.skip_while(|it| !is_transactional(it)).any(|it| !is_transactional(&it));
         d.api("Produce")
             && d.errors("OUT_OF_ORDER_SEQUENCE_NUMBER", "NONE")
-            && !d.requested("attributes").iter().any(is_transactional)
+            && (follows_plain_batch || !d.requested("attributes").iter().any(is_transactional))
             && d.sent("Produce", "attributes").iter().any(is_transactional)
     }),
     state("init-waits", |d| d.api("InitProducerId") && d.errors("CONCURRENT_TRANSACTIONS", "NONE")),
