@@ -28,9 +28,15 @@ const SECTIONS: [(&str, &str); 9] = [
     ("Process", "process_"),
 ];
 
-/// The labels of the families that have no sample on a broker without TLS.
-const UNSAMPLED: [(&str, &[&str]); 1] =
-    [("tidemark_tls_certificate_expiry_timestamp_seconds", &["listener"])];
+/// The labels of the families that have no sample on a broker without TLS and dead letters.
+const UNSAMPLED: [(&str, &[&str]); 6] = [
+    ("tidemark_share_dead_letter_failures_total", &["group"]),
+    ("tidemark_share_dead_letter_requests_total", &["group"]),
+    ("tidemark_share_dead_letters_dropped_total", &["group"]),
+    ("tidemark_share_dead_letters_not_copied_total", &["group"]),
+    ("tidemark_share_dead_letters_total", &["group"]),
+    ("tidemark_tls_certificate_expiry_timestamp_seconds", &["listener"]),
+];
 
 /// One metric family of the response.
 #[derive(Default)]

@@ -134,7 +134,7 @@ fn listing_has_kafka_4_4_configs_and_hides_unset_internal_ones() {
     assert!(entries.iter().all(|entry| entry.name != "internal.segment.bytes"));
     let with = overrides(&[("internal.segment.bytes", "4096")]);
     let layers = Layers { own: &with, ..Layers::fixed(&none, &none) };
-    assert_eq!(layers.entries().len(), 34);
+    assert_eq!(layers.entries().len(), 38);
     assert_eq!(TopicConfig::resolve(&layers).unwrap().segment_bytes, 4096);
 }
 

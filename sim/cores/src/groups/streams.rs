@@ -342,6 +342,6 @@ impl Machine for StreamsGroup {
     }
 
     fn effects(&self) -> String {
-        format!("{} {:?}", self.broker.effects(), self.clients)
+        format!("{} {:?} {:?}", self.broker.effects(), self.clients, self.positions)
     }
 }

@@ -411,7 +411,11 @@ fn header_versions_are_the_same() {
     for request in tidemark_wire_tests::subject::requests() {
         assert_eq!(request.key.flexible(), Some(request.schema.flexible), "{:?}", request.key);
         let Ok(key) = theirs::ApiKey::try_from(request.key as i16) else {
-            assert!(request.schema.name.starts_with("Streams"), "the library lacks only streams groups");
+            let name = request.schema.name;
+            assert!(
+                name.starts_with("Streams") || name == "UnregisterControllerRequest",
+                "the library lacks {name}"
+            );
             continue;
         };
         for version in request.schema.versions.min..=request.schema.versions.max {
