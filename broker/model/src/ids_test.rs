@@ -53,3 +53,10 @@ proptest! {
         prop_assert_eq!(bytes[8] >> 6, 2);
     }
 }
+
+#[test]
+fn no_first_digit_gives_a_leading_dash() {
+    let has_dash = |id: Uuid| id.to_string().starts_with('-');
+    assert!((0..64).any(|digit| has_dash(Uuid::from_random_bits(digit << 58, 0))));
+    assert!(!(0..64).any(|digit| has_dash(Uuid::without_leading_dash(digit << 58, 0))));
+}

@@ -254,11 +254,9 @@ fn assigned(image: &ClusterImage, topic: &NewTopic) -> Result<Vec<Vec<BrokerId>>
     Ok(partitions.into_values().collect())
 }
 
-/// Generates a random topic ID. As in Kafka, its text never starts with `-`, which a command line would parse
-/// as an option. That leading base64 digit is replaced by clearing the top bit.
+/// Generates a random topic ID.
 fn topic_id(image: &ClusterImage, [high, low]: [u64; 2]) -> TopicId {
-    let dashed = Uuid::from_random_bits(high, low).to_string().starts_with('-');
-    let id = TopicId(Uuid::from_random_bits(if dashed { high & !(1 << 63) } else { high }, low));
+    let id = TopicId(Uuid::without_leading_dash(high, low));
     assert!(image.topic(id).is_none(), "duplicate topic ID {id}: the random source is broken");
     id
 }

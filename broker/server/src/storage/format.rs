@@ -273,7 +273,7 @@ fn meta_properties<R: Runtime>(rt: &R, settings: &BrokerSettings) -> MetaPropert
     MetaProperties {
         cluster: settings.cluster_id.clone().unwrap_or_else(|| random_cluster_id(|| rt.draw())),
         node: settings.node_id,
-        directory: Some(DirectoryId(Uuid::from_random_bits(rt.draw(), rt.draw()))),
+        directory: Some(DirectoryId(Uuid::without_leading_dash(rt.draw(), rt.draw()))),
     }
 }
 
