@@ -1,6 +1,7 @@
 //! Turns events into relaxed atomic counters for the metrics exporter.
 
-use runtime::{CounterSample, Event, LATENCY_BUCKETS, LatencyHistogram, OfflineReason};
+use runtime::internal::Event;
+use runtime::{CounterSample, LATENCY_BUCKETS, LatencyHistogram, OfflineReason};
 use sync::Counter;
 
 /// Number of per-API slots. Kafka's highest API key was 92 in 2026. The last slot counts all other requests.
@@ -157,7 +158,10 @@ impl Counts {
     pub(crate) fn observe(&self, event: &Event) {
         let all = &self.counters;
         match event {
-            Event::Started { .. } | Event::Stopped { .. } | Event::AclsApplied { .. } => {}
+            Event::Started { .. }
+            | Event::Stopped { .. }
+            | Event::AclsApplied { .. }
+            | Event::ReplayChecked(_) => {}
             Event::Recovered { truncated_bytes, clean, .. } => {
                 all.recovered_logs.add(1);
                 all.recovered_unclean_logs.add(u64::from(!clean));

@@ -61,7 +61,8 @@ pub use threads::{Threads, descriptors_max};
 use counters::Counts;
 use lookups::Lookups;
 use model::time::Instant;
-use runtime::{Aborted, DiskMetrics, Event, LatencyHistogram, Loggers, Runtime, RuntimeMetrics, Task};
+use runtime::internal::Event;
+use runtime::{Aborted, DiskMetrics, LatencyHistogram, Loggers, Runtime, RuntimeMetrics, Task};
 use std::cell::RefCell;
 use std::future::Future;
 use std::io;
@@ -197,7 +198,11 @@ impl Runtime for TokioRuntime {
         read.await.map_err(io::Error::other)?
     }
 
-    fn observe(&self, event: Event) {
+    fn observe(&self, event: runtime::Event) {
+        self.report(event.into());
+    }
+
+    fn report(&self, event: Event) {
         self.shared.counts.observe(&event);
     }
 

@@ -1,4 +1,6 @@
-//! Deprecated aliases for names that release c6f19e4 exported. The documentation hides them.
+//! Released types that the broker no longer uses, and aliases for names that release c6f19e4 exported.
+
+pub(crate) mod event;
 
 /// Re-exported by `conformance`.
 pub(crate) mod conformance {

@@ -4,6 +4,7 @@
 //! event is reported after the fact, carries only `model` types, and is cheap enough to leave enabled in
 //! production.
 
+use crate::ReplayCheck;
 use model::{BrokerEpoch, BrokerId, DurableEnd, LeaderEpoch, LogEnd, Offset, PartitionEpoch, PartitionKey};
 
 /// An event in one broker process.
@@ -223,6 +224,8 @@ pub enum Event {
     },
     /// The log directory went offline. It must not be written to or trusted until the next recovery.
     Fenced(OfflineReason),
+    /// The controller or a coordinator compared its state with a replay of its records.
+    ReplayChecked(Box<ReplayCheck>),
 }
 
 /// The API and latency of a completed request.

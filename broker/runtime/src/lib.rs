@@ -17,8 +17,9 @@ mod task;
 pub mod conformance;
 mod deprecated;
 
+pub use deprecated::event::Event;
 pub use disk::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
-pub use event::{Acks, CompletedRequest, Event, FencingReason, OfflineReason};
+pub use event::{Acks, CompletedRequest, FencingReason, OfflineReason};
 pub use file_range::FileRange;
 #[doc(hidden)]
 pub use file_write::{AfterWrite, FileWrite};
@@ -30,6 +31,12 @@ pub use net::{Listener, Stream};
 #[doc(hidden)]
 pub use replay_check::{ReplayCheck, ReplaySource, StateOwner};
 pub use task::{Aborted, Task, YIELD_BYTES, yield_now};
+
+/// The successors of released types. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::event::Event;
+}
 
 use model::time::Instant;
 use std::future::Future;
@@ -107,6 +114,15 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     /// Reports an event. It must not block. In production it only updates counters.
     fn observe(&self, event: Event);
 
+    /// The broker reports all events here. By default, [`Runtime::observe`] gets those that have a released
+    /// form.
+    #[doc(hidden)]
+    fn report(&self, event: internal::Event) {
+        if let Some(event) = event.into_released() {
+            self.observe(event);
+        }
+    }
+
     /// Whether the controller and the coordinators compare their state with replays of their records. That
     /// costs CPU time and memory, but performs no I/O and changes no decision. The result must not change
     /// while the process runs.
@@ -114,10 +130,6 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     fn checks_replay(&self) -> bool {
         false
     }
-
-    /// Reports one such comparison. It must not block.
-    #[doc(hidden)]
-    fn observe_replay(&self, _check: ReplayCheck) {}
 
     /// The current metrics of the process.
     fn figures(&self) -> RuntimeMetrics;

@@ -3,7 +3,7 @@
 use model::PartitionKey;
 
 /// One comparison. See [`Runtime::checks_replay`](crate::Runtime::checks_replay).
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ReplayCheck {
     /// The component whose state was compared.
     pub owner: StateOwner,
@@ -16,7 +16,7 @@ pub struct ReplayCheck {
 }
 
 /// A component that keeps its state in a log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum StateOwner {
     /// The active controller.
     Controller,
@@ -31,7 +31,7 @@ pub enum StateOwner {
 }
 
 /// The records of a replay.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ReplaySource {
     /// The log.
     Log,

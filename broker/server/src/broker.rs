@@ -17,7 +17,8 @@ use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::journal::Journal;
 use model::BrokerEpoch;
 use model::time::Duration;
-use runtime::{Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{OfflineReason, Runtime};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use sync::Snapshot;
@@ -134,7 +135,7 @@ impl<R: Runtime> Broker<R> {
         if !closed {
             return Stopped::Unclean;
         }
-        self.rt.observe(Event::Stopped { broker: self.context.settings.node_id });
+        self.rt.report(Event::Stopped { broker: self.context.settings.node_id });
         Stopped::Clean
     }
 

@@ -29,7 +29,8 @@ use controller::ClusterImage;
 use model::config::{BrokerSettings, RequestSettings};
 use model::time::Duration;
 use model::{Instant, PartitionKey, Timestamp};
-use runtime::{Disk, DiskMetrics, Event, Loggers, Runtime};
+use runtime::internal::Event;
+use runtime::{Disk, DiskMetrics, Loggers, Runtime};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -169,7 +170,7 @@ impl Context {
         let frames = FrameMemory::new(pools.arriving.clone(), pools.arriving_large.clone());
         let runtime = Arc::new(runtime);
         let (clock, observer) = (runtime.clone(), runtime.clone());
-        let audit = Arc::new(Audit::new(move || clock.now(), move |event| observer.observe(event)));
+        let audit = Arc::new(Audit::new(move || clock.now(), move |event| observer.report(event)));
         let security_image = handles.metadata.security_image().clone();
         let authorizer = Authorizer::of_node(&settings, security_image, audit.clone());
         let fetch_sessions = Arc::new(Semaphore::new(settings.fetch_sessions_max as usize));
@@ -374,7 +375,7 @@ pub trait DynRuntime: Send + Sync + 'static {
     /// The wall clock.
     fn wall(&self) -> Timestamp;
     /// Reports an event.
-    fn observe(&self, event: Event);
+    fn report(&self, event: Event);
     /// Completes at `deadline`.
     fn sleep_until(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
     /// As [`Context::disk_bytes`].
@@ -397,8 +398,8 @@ impl<R: Runtime> DynRuntime for RuntimeAdapter<R> {
         Timestamp(self.0.wall_ms())
     }
 
-    fn observe(&self, event: Event) {
-        self.0.observe(event);
+    fn report(&self, event: Event) {
+        self.0.report(event);
     }
 
     fn sleep_until(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {

@@ -22,7 +22,8 @@ use crate::support::node_security::NodeSecurity;
 use model::BrokerEpoch;
 use model::config::BrokerSettings;
 use model::time::Duration;
-use runtime::{Event, Runtime};
+use runtime::Runtime;
+use runtime::internal::Event;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use sync::Snapshot;
@@ -103,7 +104,7 @@ impl<R: Runtime> Broker<R> {
             broker.context.open();
             crate::inspection::sampler::start(&broker.rt, &broker.context);
         }
-        broker.rt.observe(Event::Started { broker: startup.settings.node_id, epoch: *broker.epoch.load() });
+        broker.rt.report(Event::Started { broker: startup.settings.node_id, epoch: *broker.epoch.load() });
         Ok(broker)
     }
 

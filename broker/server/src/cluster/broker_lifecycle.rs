@@ -31,7 +31,8 @@ use model::time::{Duration, controller_backoff};
 use model::{BrokerEpoch, BrokerId, Instant, Offset, Uuid};
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use protocol::messages::broker_registration::{BrokerRegistrationRequest, Feature, Listener};
-use runtime::{Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{OfflineReason, Runtime};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use sync::Snapshot;
@@ -182,7 +183,7 @@ impl<R: Runtime> Lifecycle<R> {
             why = self.heartbeat_loop() => {
                 error!(%why, "this broker has lost its registration; stopping");
                 if self.dir_failure.fail(OfflineReason::Displaced) {
-                    self.rt.observe(Event::Fenced(OfflineReason::Displaced));
+                    self.rt.report(Event::Fenced(OfflineReason::Displaced));
                 }
                 return;
             }

@@ -35,7 +35,8 @@ use model::config::{BrokerSettings, TopicConfig};
 use model::{BrokerEpoch, BrokerId, DirectoryId, PartitionKey, TopicId};
 use protocol::ErrorCode;
 use replica::{Isr, Leadership};
-use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -125,7 +126,7 @@ impl<R: Runtime> LocalReplicas<R> {
         let Some(error) = tiered_topics::start_error(&tiered_topics::find(image)) else { return Ok(()) };
         error!("cannot start: {error}");
         if self.dir_failure.fail(OfflineReason::MetadataFailed) {
-            self.rt.observe(Event::Fenced(OfflineReason::MetadataFailed));
+            self.rt.report(Event::Fenced(OfflineReason::MetadataFailed));
         }
         Err(ShardStopped)
     }
@@ -224,7 +225,7 @@ impl<R: Runtime> LocalReplicas<R> {
             }
         }
         for (name, topic) in std::mem::take(&mut self.pending_deletion) {
-            self.rt.observe(Event::Left { partition: PartitionKey { topic, index: name.index } });
+            self.rt.report(Event::Left { partition: PartitionKey { topic, index: name.index } });
         }
         self.dir_deleter.wake();
         Ok(())
@@ -278,7 +279,7 @@ impl<R: Runtime> LocalReplicas<R> {
             Err(error) => {
                 error!(%error, "cannot rename partition directories");
                 if self.dir_failure.fail(OfflineReason::WriteFailed) {
-                    self.rt.observe(Event::Fenced(OfflineReason::WriteFailed));
+                    self.rt.report(Event::Fenced(OfflineReason::WriteFailed));
                 }
                 Err(ShardStopped)
             }

@@ -9,6 +9,7 @@ use super::coordinator::{Coordinator, Time};
 use super::log_copy::{LogCopy, Tombstones};
 use crate::support::replay_budget::ReplayBudget;
 use model::PartitionKey;
+use runtime::internal::Event;
 use runtime::{ReplayCheck, ReplaySource, Runtime};
 
 /// Records that the checks may replay for each new record.
@@ -50,7 +51,8 @@ impl ReplayChecker {
             let result = coordinator.compare_with_replay(state, log, time);
             // An unused partition must not count as tested.
             if records > 0 || result.is_err() {
-                rt.observe_replay(ReplayCheck { owner: C::OWNER, partition, source, result });
+                let check = ReplayCheck { owner: C::OWNER, partition, source, result };
+                rt.report(Event::ReplayChecked(Box::new(check)));
             }
         };
         compare(ReplaySource::Log, &self.log);

@@ -25,7 +25,8 @@ use model::{
 use raft::Input;
 use records::batch::BatchBuilder;
 use records::metadata::MetadataRecord;
-use runtime::{Event, FencingReason, Runtime};
+use runtime::internal::Event;
+use runtime::{FencingReason, Runtime};
 use std::collections::{BTreeMap, VecDeque};
 use tracing::{info, warn};
 
@@ -222,7 +223,7 @@ impl<R: Runtime> KraftDriver<R> {
                 TimedAction::Fenced(id, epoch) => {
                     warn!(%id, "fenced a broker: its session has expired");
                     self.applied.timeline.fenced(id, FencingReason::Silent);
-                    self.rt.observe(Event::BrokerFenced { broker: id, epoch, sign: FencingReason::Silent });
+                    self.rt.report(Event::BrokerFenced { broker: id, epoch, sign: FencingReason::Silent });
                 }
                 TimedAction::Balanced(leaders) => info!(leaders, "elected preferred leaders"),
             }

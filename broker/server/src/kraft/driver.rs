@@ -32,7 +32,8 @@ use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, PartitionKey, Timestamp, TopicId, Uuid};
 use raft::{Failure, Input, Quorum, RequestId, Response, Token};
-use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use sync::Snapshot;
@@ -472,7 +473,7 @@ impl<R: Runtime> KraftDriver<R> {
 
     fn fail_dir(&self, why: OfflineReason) {
         if self.dir_failure.fail(why) {
-            self.rt.observe(Event::Fenced(why));
+            self.rt.report(Event::Fenced(why));
         }
     }
 
@@ -498,7 +499,7 @@ impl<R: Runtime> KraftDriver<R> {
             Err(error) => {
                 error!(%error, "the metadata log can't be closed");
                 if dir_failure.fail(OfflineReason::SyncFailed) {
-                    rt.observe(Event::Fenced(OfflineReason::SyncFailed));
+                    rt.report(Event::Fenced(OfflineReason::SyncFailed));
                 }
             }
         }

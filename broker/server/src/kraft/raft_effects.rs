@@ -15,7 +15,8 @@ use model::{DurableEnd, LeaderEpoch, LogEnd, Offset};
 use raft::{ELECTION_FILE_NAME, Effect, ElectionState, Input, Response, ResponseBody, Token};
 use records::batch::{BatchError, BatchHeader};
 use records::control::ControlRecord;
-use runtime::{DiskError, DiskErrorKind, Event, Runtime};
+use runtime::internal::Event;
+use runtime::{DiskError, DiskErrorKind, Runtime};
 use std::collections::VecDeque;
 use tracing::{info, warn};
 
@@ -38,7 +39,7 @@ impl<R: Runtime> KraftDriver<R> {
                 Effect::Persist(state) => self.persist(&state).await?,
                 Effect::BecameLeader { epoch, .. } => {
                     self.log.begin_epoch(epoch);
-                    self.rt.observe(Event::BecameLeader { partition: METADATA, epoch });
+                    self.rt.report(Event::BecameLeader { partition: METADATA, epoch });
                 }
                 Effect::BecameFollower { epoch, leader } => {
                     // A voter that cannot win a majority repeatedly returns to its old leader. Log only a
@@ -47,7 +48,7 @@ impl<R: Runtime> KraftDriver<R> {
                     if (known.epoch, known.leader) != (epoch, Some(leader)) {
                         info!(%epoch, %leader, "following the metadata quorum's leader");
                     }
-                    self.rt.observe(Event::BecameFollower { partition: METADATA, epoch, leader });
+                    self.rt.report(Event::BecameFollower { partition: METADATA, epoch, leader });
                 }
                 Effect::AppendLeaderChange { base, epoch, message } => {
                     let record = ControlRecord::LeaderChange(message);
@@ -71,7 +72,7 @@ impl<R: Runtime> KraftDriver<R> {
                 Effect::LeaderAccepted { epoch } => self.become_active(epoch),
                 Effect::Resigned { epoch } => {
                     info!(%epoch, "resigned as controller");
-                    self.rt.observe(Event::Resigned { partition: METADATA, epoch });
+                    self.rt.report(Event::Resigned { partition: METADATA, epoch });
                     self.controller.resigned();
                     self.activation.clear();
                     self.pending.resigned();
@@ -112,7 +113,7 @@ impl<R: Runtime> KraftDriver<R> {
         self.record_write_result(true);
         if let Some(voted) = state.voted {
             let (epoch, candidate) = (state.epoch, voted.id);
-            self.rt.observe(Event::Voted { partition: METADATA, epoch, candidate });
+            self.rt.report(Event::Voted { partition: METADATA, epoch, candidate });
         }
         Ok(())
     }
@@ -136,7 +137,7 @@ impl<R: Runtime> KraftDriver<R> {
             checker.appended(batches);
         }
         for AppendBatch { header, .. } in &batches {
-            self.rt.observe(Event::Appended {
+            self.rt.report(Event::Appended {
                 partition: METADATA,
                 epoch: header.leader_epoch,
                 base: header.base_offset,
@@ -181,7 +182,7 @@ impl<R: Runtime> KraftDriver<R> {
         }
         self.check_dir()?;
         self.log.truncate(to).await.map_err(DriverError::Truncate)?;
-        self.rt.observe(Event::Truncated { partition: METADATA, end: self.log.end() });
+        self.rt.report(Event::Truncated { partition: METADATA, end: self.log.end() });
         Ok(())
     }
 
@@ -249,14 +250,14 @@ impl<R: Runtime> KraftDriver<R> {
         let Some(ticket) = self.log.begin_sync() else { return Ok(None) };
         let done = ticket.run(self.rt.disk()).await.map_err(DriverError::Disk)?;
         let end = self.log.finish_sync(done);
-        self.rt.observe(Event::Synced { partition: METADATA, end });
+        self.rt.report(Event::Synced { partition: METADATA, end });
         self.checkpoints.record(self.log_offsets());
         Ok(Some(end))
     }
 
     /// Applies a new high watermark to the controller, the pending responses and the metadata publisher.
     pub(super) async fn committed(&mut self, to: Offset) -> Result<(), DriverError> {
-        self.rt.observe(Event::HighWatermark { partition: METADATA, to });
+        self.rt.report(Event::HighWatermark { partition: METADATA, to });
         let mut replayed = 0;
         if self.controller.active().is_some() {
             self.controller.committed_to(to);
@@ -273,7 +274,7 @@ impl<R: Runtime> KraftDriver<R> {
             followed.await.map_err(DriverError::Replay)?;
         }
         self.snapshot_policy.committed(replayed, self.rt.now());
-        self.pending.events(to).for_each(|event| self.rt.observe(event));
+        self.pending.events(to).for_each(|event| self.rt.report(event));
         self.security_image.replace(|| self.applied.committed(self.controller.committed().clone()));
         self.pending.committed(to);
         if let Some(checker) = &mut self.replay_checker {

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use controller::{ClusterImage, features};
 use model::{LeaderEpoch, Offset, Timestamp};
 use records::snapshot::{self, Part, Reader};
+use runtime::internal::Event;
 use runtime::{ReplayCheck, ReplaySource, Runtime, StateOwner};
 use std::collections::VecDeque;
 
@@ -41,12 +42,8 @@ impl ReplayChecker {
     /// Checks the committed image after the high watermark has advanced to `to`.
     pub(super) fn committed(&mut self, rt: &impl Runtime, live: &ClusterImage, to: Offset) {
         let report = |source, result| {
-            rt.observe_replay(ReplayCheck {
-                owner: StateOwner::Controller,
-                partition: METADATA,
-                source,
-                result,
-            });
+            let check = ReplayCheck { owner: StateOwner::Controller, partition: METADATA, source, result };
+            rt.report(Event::ReplayChecked(Box::new(check)));
         };
         report(ReplaySource::Log, self.replay(to).and_then(|()| state_diff::compare(live, &self.replayed)));
         // No snapshot is taken inside a metadata transaction.

@@ -149,7 +149,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
         let leaderless = Arc::new(Notify::new());
         let observer = settings.security().authorizer.map(|_| {
             let rt = rt.clone();
-            Box::new(move |event| rt.observe(event)) as Observer
+            Box::new(move |event| rt.report(event)) as Observer
         });
         let security_image = Arc::new(SecurityImage::new(applied.latest(), observer));
         let driver = KraftDriver {

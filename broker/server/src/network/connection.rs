@@ -27,7 +27,8 @@ use crate::security::listener::SecuredListener;
 use http::Duplex;
 use model::config::BrokerSettings;
 use model::time::Duration;
-use runtime::{Event, Runtime, Stream, Task};
+use runtime::internal::Event;
+use runtime::{Runtime, Stream, Task};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use sync::Holder;
@@ -109,7 +110,7 @@ pub(super) async fn run<R: Runtime>(
         // Pending responses continue in their own task, which ends with the process.
         () = shared.force_close.wait() => {}
     }
-    shared.rt.observe(Event::Disconnected);
+    shared.rt.report(Event::Disconnected);
     drop(slot);
 }
 
@@ -119,7 +120,7 @@ async fn serve<R: Runtime>(
     peer: SocketAddr,
     login: Option<Box<(LoginClient, PendingLogin)>>,
 ) {
-    rt.observe(Event::Connected);
+    rt.report(Event::Connected);
     let (address, Port { listener_type, listener, is_http_only }) = (peer.ip().to_canonical(), port);
     let _counted = context.diagnostics.listeners.open(match listener_type {
         ListenerType::Broker => ListenerIndex::Broker(listener),

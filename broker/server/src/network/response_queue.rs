@@ -16,7 +16,8 @@ use bytes::Bytes;
 use model::Instant;
 use model::time::Duration;
 use protocol::ApiKey;
-use runtime::{Event, Runtime, Stream};
+use runtime::internal::Event;
+use runtime::{Runtime, Stream};
 use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
@@ -148,7 +149,7 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
                     };
                 self.context.diagnostics.errors.count(api, &errors);
                 for event in events {
-                    rt.observe(event);
+                    rt.report(event);
                 }
                 if api == ApiKey::Produce as i16 && lease.is_none() && charge.is_none() {
                     held.bytes += parts.iter().map(Bytes::len).sum::<usize>();
@@ -178,7 +179,7 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
                 std::mem::take(&mut held).requests.into_iter().chain([(version, arrived)])
             {
                 let nanos = u64::try_from(now.since(arrived).as_nanos()).unwrap_or(u64::MAX);
-                rt.observe(Event::Answered(runtime::CompletedRequest { api, version, nanos }));
+                rt.report(Event::Answered(runtime::CompletedRequest { api, version, nanos }));
             }
         }
     }

@@ -37,7 +37,8 @@ use protocol::messages::assign_replicas_to_dirs::{
     AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, RequestedDirectoryData,
     RequestedPartitionData, RequestedTopicData,
 };
-use runtime::{Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, error, warn};
@@ -136,7 +137,7 @@ impl<R: Runtime> ReplicaRepairer<R> {
         if logs.iter().filter(|log| log.is_unreadable).count() > UNREADABLE_MAX {
             error!("too many unreadable logs: the disk is failing");
             if self.dir_failure.fail(OfflineReason::Unreadable) {
-                self.rt.observe(Event::Fenced(OfflineReason::Unreadable));
+                self.rt.report(Event::Fenced(OfflineReason::Unreadable));
             }
             return;
         }

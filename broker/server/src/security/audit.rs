@@ -16,7 +16,7 @@ use model::security::{AclOperation, ResourceType};
 use model::time::Duration;
 use protocol::ApiKey;
 use records::metadata::MetadataRecord;
-use runtime::Event;
+use runtime::internal::Event;
 use std::fmt::{self, Display};
 use std::net::IpAddr;
 use sync::{Counter, Snapshot};

@@ -6,7 +6,8 @@ use crate::shard::{DelayedRequest, Shard};
 use ::replica::{Advance, Step};
 use model::{Instant, Offset, PartitionKey};
 use protocol::ErrorCode;
-use runtime::{Event, Runtime};
+use runtime::Runtime;
+use runtime::internal::Event;
 
 impl<R: Runtime> Shard<R> {
     /// Handles a change to the offsets of `key`: applies `step` and completes the delayed requests that are
@@ -14,7 +15,7 @@ impl<R: Runtime> Shard<R> {
     pub(crate) fn offsets_changed(&mut self, key: PartitionKey, step: Step) {
         let Some(partition) = self.partitions.get_mut(&key) else { return };
         if let Some(event) = partition.isr_event() {
-            self.rt.observe(event);
+            self.rt.report(event);
         }
         partition.update_watchers();
         if partition.needs_tick() {
@@ -26,7 +27,7 @@ impl<R: Runtime> Shard<R> {
         let mut completed = Vec::new();
         self.purgatory.advance(key, WatchedOffset::End, partition.log.end().0, &mut completed);
         if let Some(Advance { to, .. }) = step.advance {
-            self.rt.observe(Event::HighWatermark { partition: key, to });
+            self.rt.report(Event::HighWatermark { partition: key, to });
             self.purgatory.advance(key, WatchedOffset::Committed, to, &mut completed);
             partition.forget_stable_transactions();
         }

@@ -79,7 +79,8 @@ use purgatory::Purgatory;
 use replica::corrupt_logs::CorruptLogs;
 use replica::open_queue::OpenQueue;
 use replica::roles::PendingRemovals;
-use runtime::{Disk, Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{Disk, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::mpsc;
@@ -426,7 +427,7 @@ impl<R: Runtime> Shard<R> {
         let partition = self.partitions.get_mut(&key).expect("checked by the caller");
         let step = partition.synced(end, now);
         if end != before.durable_end {
-            self.rt.observe(Event::Synced { partition: key, end });
+            self.rt.report(Event::Synced { partition: key, end });
         }
         // In page-cache mode the fetcher already has the position. Sending it again late would move the
         // fetcher back.
@@ -439,7 +440,7 @@ impl<R: Runtime> Shard<R> {
     /// Fails the log directory and all delayed requests.
     fn fail_dir(&mut self, why: OfflineReason) {
         if self.dir_failure.fail(why) {
-            self.rt.observe(Event::Fenced(why));
+            self.rt.report(Event::Fenced(why));
         }
         let waiting: Vec<PartitionKey> = self.partitions.keys().copied().collect();
         for key in waiting {

@@ -21,7 +21,8 @@ use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, Offset, PartitionEpoch, 
 use protocol::ErrorCode;
 use records::batch::BatchHeader;
 use replica::{Acks, Advance, Ends, Follower, Leader, LeaderConfig, Step};
-use runtime::{Disk, Event};
+use runtime::Disk;
+use runtime::internal::Event;
 use std::sync::Arc;
 
 /// A partition of which this broker has a replica.

@@ -7,7 +7,8 @@ use super::dir_failure::LogDirFailure;
 use super::dir_rename;
 use log::is_deleted_dir;
 use model::time::Duration;
-use runtime::{Disk, DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{Disk, DiskError, DiskErrorKind, OfflineReason, Runtime};
 use std::path::Path;
 use tokio::sync::mpsc;
 use tracing::{debug, error, warn};
@@ -43,7 +44,7 @@ async fn run<R: Runtime>(rt: R, dir_failure: LogDirFailure, mut woken: mpsc::Rec
             Err(DeletionError::Sync(error)) => {
                 error!(%error, "cannot fsync the data directory");
                 if dir_failure.fail(OfflineReason::SyncFailed) {
-                    rt.observe(Event::Fenced(OfflineReason::SyncFailed));
+                    rt.report(Event::Fenced(OfflineReason::SyncFailed));
                 }
                 return;
             }

@@ -6,7 +6,8 @@
 
 use super::dir_failure::LogDirFailure;
 use bytes::Bytes;
-use runtime::{Disk, DiskError, Event, File, OfflineReason, OpenMode, Runtime};
+use runtime::internal::Event;
+use runtime::{Disk, DiskError, File, OfflineReason, OpenMode, Runtime};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use tracing::error;
@@ -104,7 +105,7 @@ impl<R: Runtime> ReserveFiles<R> {
         {
             error!(%error, "cannot fsync the data directory");
             if self.dir_failure.fail(OfflineReason::SyncFailed) {
-                self.rt.observe(Event::Fenced(OfflineReason::SyncFailed));
+                self.rt.report(Event::Fenced(OfflineReason::SyncFailed));
             }
         }
     }

@@ -17,7 +17,8 @@ use log::{JournalDone, JournalPin, JournalTicket, JournalWriter, UpkeepDone};
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
-use runtime::{DiskError, Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{DiskError, OfflineReason, Runtime};
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{Notify, mpsc, oneshot};
@@ -364,7 +365,7 @@ impl<R: Runtime> JournalTask<R> {
     fn fail(&self, error: &DiskError, why: OfflineReason) {
         error!(%error, "the journal has failed");
         if self.health.failure.fail(why) {
-            self.rt.observe(Event::Fenced(why));
+            self.rt.report(Event::Fenced(why));
         }
     }
 }

@@ -3,7 +3,8 @@
 use super::open_transactions;
 use log::{Log, Recovered};
 use model::PartitionKey;
-use runtime::{Event, Runtime};
+use runtime::Runtime;
+use runtime::internal::Event;
 use tracing::info;
 
 /// Reports the result of a log's recovery.
@@ -18,12 +19,12 @@ pub fn report_recovery<R: Runtime>(
         info!(dir = %log.dir().display(), bytes = recovered.truncated_bytes, %end, "recovery truncated a torn write at the end of the log");
     }
     open_transactions::report(log);
-    rt.observe(Event::Recovered {
+    rt.report(Event::Recovered {
         partition,
         start,
         end,
         truncated_bytes: recovered.truncated_bytes,
         clean: recovered.clean,
     });
-    rt.observe(Event::Synced { partition, end: log.durable_end() });
+    rt.report(Event::Synced { partition, end: log.durable_end() });
 }

@@ -171,7 +171,11 @@ impl Runtime for SimRuntime {
         self.inner.process.shared.lock().machine(self.node()).observer.is_some()
     }
 
-    fn observe_replay(&self, check: ReplayCheck) {
+    fn report(&self, event: runtime::internal::Event) {
+        let check: ReplayCheck = match event {
+            runtime::internal::Event::ReplayChecked(check) => *check,
+            event => return event.into_released().into_iter().for_each(|event| self.observe(event)),
+        };
         let mut state = self.inner.process.shared.lock();
         let now = state.queue.now();
         if state.is_alive(self.node(), self.incarnation())

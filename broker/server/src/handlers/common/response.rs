@@ -8,7 +8,7 @@ use crate::handlers::common::throttle_time;
 use crate::support::file_records::FileRecords;
 use bytes::Bytes;
 use protocol::{ErrorCounts, Frame, Response};
-use runtime::Event;
+use runtime::internal::Event;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;

@@ -39,7 +39,8 @@ use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant, LeaderEpoch};
 use probe::{ProbeResult, is_late, probe_deadline, probe_node};
 use raft::Failure;
-use runtime::{Event, FencingReason, Runtime};
+use runtime::internal::Event;
+use runtime::{FencingReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use suspicion::BrokerContact;
 use tokio::sync::mpsc;
@@ -470,7 +471,7 @@ impl<R: Runtime> Probe<R> {
             Ok(committed) if committed.value => {
                 warn!(%id, ?sign, "fenced a broker: it failed a liveness probe");
                 self.metadata.applied.timeline.fenced(id, sign);
-                self.rt.observe(Event::BrokerFenced { broker: id, epoch, sign });
+                self.rt.report(Event::BrokerFenced { broker: id, epoch, sign });
                 ProbeOutcome::Fenced
             }
             // Another incarnation has registered, another controller is active, or the write failed.

@@ -27,7 +27,8 @@ use policy::RetainedSnapshot;
 use raft::{Input, Rejection, SnapshotPiece};
 use records::batch::BatchHeader;
 use records::control::VotersRecord;
-use runtime::{Disk, DiskError, DiskErrorKind, Event, Runtime};
+use runtime::internal::Event;
+use runtime::{Disk, DiskError, DiskErrorKind, Runtime};
 use tokio::sync::oneshot;
 use tracing::{error, info, warn};
 
@@ -127,7 +128,7 @@ impl<R: Runtime> KraftDriver<R> {
         }
         info!(snapshot = %id, bytes, "took a snapshot of the metadata");
         self.snapshot_policy.add(RetainedSnapshot { id, bytes, last_contained });
-        self.rt.observe(Event::SnapshotTaken { partition: METADATA, end: id.end, epoch: id.epoch });
+        self.rt.report(Event::SnapshotTaken { partition: METADATA, end: id.end, epoch: id.epoch });
         self.process(Input::SnapshotTaken(id)).await?;
         self.apply_retention().await
     }
@@ -169,7 +170,7 @@ impl<R: Runtime> KraftDriver<R> {
         self.snapshots.remove_before(to).await.map_err(DriverError::Disk)?;
         self.snapshot_policy.removed_before(to);
         info!(snapshot = %to, "advanced the metadata log's start offset");
-        self.rt.observe(Event::Trimmed { partition: METADATA, start: to.end });
+        self.rt.report(Event::Trimmed { partition: METADATA, start: to.end });
         self.process(Input::Trimmed(to)).await?;
         Ok(true)
     }

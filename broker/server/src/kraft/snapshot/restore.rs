@@ -23,7 +23,8 @@ use model::{ClusterId, LeaderEpoch, Offset, SnapshotId, Timestamp};
 use raft::{EpochStart, InvalidVoters, LogView, VoterHistory};
 use records::control::ControlRecord;
 use records::snapshot::{Part, ReadError, metadata};
-use runtime::{Disk, Event, Runtime};
+use runtime::internal::Event;
+use runtime::{Disk, Runtime};
 use std::fmt;
 use tracing::{info, warn};
 
@@ -166,8 +167,8 @@ pub(crate) async fn replace_log<R: Runtime>(
         .record_durably(LogOffsets { name: name.clone(), recovery_point, log_start: log.start() })
         .await?;
     log.reset_to(id.end).await?;
-    rt.observe(Event::SnapshotInstalled { partition: METADATA, end: id.end, epoch: id.epoch });
-    rt.observe(Event::Synced { partition: METADATA, end: log.durable_end() });
+    rt.report(Event::SnapshotInstalled { partition: METADATA, end: id.end, epoch: id.epoch });
+    rt.report(Event::Synced { partition: METADATA, end: log.durable_end() });
     Ok(())
 }
 

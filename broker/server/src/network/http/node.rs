@@ -10,7 +10,8 @@ use http::inspection::Inspection;
 use http::{BoxFuture, Duplex, Identity, Readiness, RegistryService, StorageHealth};
 use model::time::Duration;
 use model::{BrokerId, Instant};
-use runtime::{CompletedRequest, Event, Runtime};
+use runtime::internal::Event;
+use runtime::{CompletedRequest, Runtime};
 use std::io;
 use std::sync::Arc;
 use sync::Locked;
@@ -126,7 +127,7 @@ impl<R: Runtime> http::Node for HttpNode<R> {
 
     fn observe_response(&self, elapsed: Duration) {
         let nanos = u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX);
-        self.rt.observe(Event::Answered(CompletedRequest { api: NO_API, version: 0, nanos }));
+        self.rt.report(Event::Answered(CompletedRequest { api: NO_API, version: 0, nanos }));
     }
 
     fn broker_at(&self, listener: &str, host: &str, port: u16) -> Option<i32> {

@@ -21,7 +21,8 @@ use log::{Replacement, Swap, Swapped};
 use model::config::{CleanerSettings, TopicConfig};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey, Timestamp};
-use runtime::{Disk, Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{Disk, OfflineReason, Runtime};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::{SetOnce, mpsc, oneshot};
@@ -201,7 +202,7 @@ impl<R: Runtime> Shard<R> {
             self.checkpoints.record_cleaned(partition.name.clone(), to);
             // Later reads must see the compacted log.
             self.tail.remove_below(key, to);
-            self.rt.observe(Event::Cleaned { partition: key, to });
+            self.rt.report(Event::Cleaned { partition: key, to });
         }
         if partition.log.has_deletable_segments() {
             // Delete the files that the compaction had to keep.

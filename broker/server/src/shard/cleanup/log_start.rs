@@ -18,7 +18,8 @@ use log::{PartitionName, Removal, Removed};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
 use replica::Step;
-use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use tracing::{debug, error, warn};
 
@@ -308,7 +309,7 @@ impl<R: Runtime> Shard<R> {
         let start = partition.log.start();
         debug!(partition = %key, %start, "advanced the log start offset");
         self.tail.remove_below(key, start);
-        self.rt.observe(Event::Trimmed { partition: key, start });
+        self.rt.report(Event::Trimmed { partition: key, start });
         if partition.position().is_some() {
             // The leader needs the follower's new log start offset for DeleteRecords.
             self.update_fetcher(key);

@@ -18,7 +18,8 @@ use log::{AppendError, ReadError, Retention, RetentionResult};
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey, RetentionClock, Timestamp};
-use runtime::{Disk, Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{Disk, OfflineReason, Runtime};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Weak};
 use tracing::{error, warn};
@@ -238,7 +239,7 @@ impl<R: Runtime> Shard<R> {
             match self.roll_segment(key).await {
                 Ok(()) => {
                     self.group_commit.mark(key);
-                    self.rt.observe(Event::Rolled { partition: key, base: to });
+                    self.rt.report(Event::Rolled { partition: key, base: to });
                 }
                 // The next check retries.
                 Err(AppendError::NoSpace(error)) => self.others.space.optional_write_failed(&error),

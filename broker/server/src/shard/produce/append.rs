@@ -11,7 +11,8 @@ use log::AppendError;
 use model::time::Duration;
 use model::{Instant, PartitionKey, Timestamp};
 use protocol::ErrorCode;
-use runtime::{Acks, Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{Acks, OfflineReason, Runtime};
 use std::collections::BTreeMap;
 use tracing::{error, warn};
 
@@ -203,10 +204,10 @@ impl<R: Runtime> Shard<R> {
         let step = partition.parts_appended(&mut placed, &batches, now, &mut self.tail);
         let (epoch, end, segment) = (partition.epoch(), partition.log.end(), partition.log.active_base());
         let crc = batches.last().expect("an append has batches").header.crc;
-        self.rt.observe(Event::Appended { partition: key, epoch, base: placed.base, end, crc });
+        self.rt.report(Event::Appended { partition: key, epoch, base: placed.base, end, crc });
         let rolled = segment != placed.segment;
         if rolled {
-            self.rt.observe(Event::Rolled { partition: key, base: segment });
+            self.rt.report(Event::Rolled { partition: key, base: segment });
         }
         self.schedule_sync(key, rolled);
         self.offsets_changed(key, step);

@@ -6,7 +6,8 @@ use crate::storage::checkpoints::LogOffsets;
 use crate::support::fd_permits::LOGS_PER_SHARD_MAX;
 use log::PartitionName;
 use model::{DurableEnd, Offset, PartitionKey};
-use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
 use std::collections::VecDeque;
 use tracing::{error, warn};
 
@@ -49,7 +50,7 @@ impl<R: Runtime> Shard<R> {
             };
             match task.await.expect("closing tasks are never aborted") {
                 Ok(recovery_point) => {
-                    self.rt.observe(Event::Synced { partition: key, end: DurableEnd(recovery_point) });
+                    self.rt.report(Event::Synced { partition: key, end: DurableEnd(recovery_point) });
                     self.checkpoints.record_closed(LogOffsets { name, recovery_point, log_start }).await;
                 }
                 Err(error) if error.kind == DiskErrorKind::NoSpace => {

@@ -16,7 +16,8 @@ use log::{Damage, ValidPrefix};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
 use protocol::ErrorCode;
-use runtime::{Event, Runtime};
+use runtime::Runtime;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tracing::warn;
@@ -157,7 +158,7 @@ impl<R: Runtime> Shard<R> {
 
     fn start_repair(&mut self, key: PartitionKey, prefix: Arc<ValidPrefix>) {
         self.corrupt.get_mut(&key).expect("checked by the caller").stage = Stage::Repairing(prefix);
-        self.rt.observe(Event::Left { partition: key });
+        self.rt.report(Event::Left { partition: key });
         self.open_queue.resume(key);
     }
 

@@ -25,7 +25,8 @@ use log::TruncateError;
 use model::{Offset, PartitionKey};
 use records::batch::BatchHeader;
 use replica::{FetchOutcome, FollowerAction, LeaderResponse, Step};
-use runtime::{Disk, DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{Disk, DiskError, DiskErrorKind, OfflineReason, Runtime};
 use tracing::{error, info, warn};
 
 /// A leader's response for one partition, and the follower's decision.
@@ -240,7 +241,7 @@ impl<R: Runtime> Shard<R> {
             partition.log.truncate(to).await.map_err(|error| truncation_failed(key, &error))?;
             let ends = partition.ends();
             let _nothing = partition.follower_mut().expect("checked by the caller").truncated(ends);
-            self.rt.observe(Event::Truncated { partition: key, end: ends.log });
+            self.rt.report(Event::Truncated { partition: key, end: ends.log });
             return Ok(true);
         }
         info!(partition = %key, %to, end = %partition.log.end(), "truncating the log where it diverges from the leader's");
@@ -256,8 +257,8 @@ impl<R: Runtime> Shard<R> {
             warn!(partition = %key, %committed, "truncated committed records that the leader does not have");
             self.checkpoint_high_watermarks();
         }
-        self.rt.observe(Event::Truncated { partition: key, end: ends.log });
-        self.rt.observe(Event::Synced { partition: key, end: ends.durable });
+        self.rt.report(Event::Truncated { partition: key, end: ends.log });
+        self.rt.report(Event::Synced { partition: key, end: ends.durable });
         Ok(true)
     }
 
@@ -279,8 +280,8 @@ impl<R: Runtime> Shard<R> {
         let ends = partition.ends();
         partition.follower_mut().expect("checked by the caller").started_over(ends);
         self.checkpoint_high_watermarks();
-        self.rt.observe(Event::Truncated { partition: key, end: ends.log });
-        self.rt.observe(Event::Synced { partition: key, end: ends.durable });
+        self.rt.report(Event::Truncated { partition: key, end: ends.log });
+        self.rt.report(Event::Synced { partition: key, end: ends.durable });
         Ok(true)
     }
 

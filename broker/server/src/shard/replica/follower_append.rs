@@ -7,7 +7,8 @@ use controller::INTERNAL_TOPICS;
 use log::{AppendBatch, AppendError, SPAN_MAX};
 use model::{Offset, PartitionKey, Timestamp};
 use records::batch::{ExpectedRange, check_replicated};
-use runtime::{Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{OfflineReason, Runtime};
 use tracing::{error, warn};
 
 /// A log's end offset and the base offset of its active segment, before an append.
@@ -74,10 +75,10 @@ impl<R: Runtime> Shard<R> {
         partition.traffic.replicated(&batches);
         let end = partition.log.end();
         partition.follower_mut().expect("a role does not change during a write").appended(end);
-        self.rt.observe(Event::Appended { partition: key, epoch, base: before.end, end, crc });
+        self.rt.report(Event::Appended { partition: key, epoch, base: before.end, end, crc });
         let rolled = partition.log.active_base() != before.segment;
         if rolled {
-            self.rt.observe(Event::Rolled { partition: key, base: partition.log.active_base() });
+            self.rt.report(Event::Rolled { partition: key, base: partition.log.active_base() });
         }
         self.schedule_sync(key, rolled);
         Ok(true)

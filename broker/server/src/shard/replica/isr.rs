@@ -26,7 +26,7 @@ impl<R: Runtime> Shard<R> {
     pub(crate) fn observe_isr(&mut self, key: PartitionKey) {
         let event = self.partitions.get_mut(&key).and_then(|partition| partition.isr_event());
         if let Some(event) = event {
-            self.rt.observe(event);
+            self.rt.report(event);
         }
     }
 

@@ -22,7 +22,8 @@ use model::PartitionKey;
 use model::config::TopicConfig;
 use model::time::Duration;
 use protocol::ErrorCode;
-use runtime::{Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{OfflineReason, Runtime};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -80,13 +81,13 @@ impl<R: Runtime> Shard<R> {
     fn observe_role(&mut self, key: PartitionKey, role: &Role) {
         match role {
             Role::Leader(leadership) => {
-                self.rt.observe(Event::BecameLeader { partition: key, epoch: leadership.epoch });
+                self.rt.report(Event::BecameLeader { partition: key, epoch: leadership.epoch });
                 self.observe_isr(key);
                 let leader = self.partitions[&key].leader().expect("the role was applied");
-                self.rt.observe(Event::HighWatermark { partition: key, to: leader.high_watermark() });
+                self.rt.report(Event::HighWatermark { partition: key, to: leader.high_watermark() });
             }
             Role::Follower { epoch, leader: Some(leader) } => {
-                self.rt.observe(Event::BecameFollower { partition: key, epoch: *epoch, leader: *leader });
+                self.rt.report(Event::BecameFollower { partition: key, epoch: *epoch, leader: *leader });
             }
             Role::Follower { leader: None, .. } => {}
         }

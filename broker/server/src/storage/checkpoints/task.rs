@@ -7,7 +7,8 @@ use crate::storage::dir_failure::LogDirFailure;
 use log::{Directory, PartitionName, Recovery};
 use model::time::Duration;
 use model::{BrokerEpoch, Instant, Offset, RetentionClock, Timestamp, Uuid};
-use runtime::{DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
+use runtime::internal::Event;
+use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -361,7 +362,7 @@ impl<R: Runtime> CheckpointTask<R> {
     /// Fails the log directory after an error of a background write, unless the disk is full.
     fn handle_write_error(&self, error: &DiskError) {
         if error.kind != DiskErrorKind::NoSpace && self.dir_failure.fail(OfflineReason::WriteFailed) {
-            self.rt.observe(Event::Fenced(OfflineReason::WriteFailed));
+            self.rt.report(Event::Fenced(OfflineReason::WriteFailed));
         }
     }
 }

@@ -22,7 +22,7 @@ use protocol::messages::fetch::{
     NodeEndpoint, PartitionData,
 };
 use records::RecordBytes;
-use runtime::Event;
+use runtime::internal::Event;
 use std::sync::Arc;
 use sync::{Lease, Pool};
 

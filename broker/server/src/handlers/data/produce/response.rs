@@ -13,7 +13,8 @@ use protocol::messages::produce::{
     TopicProduceResponse,
 };
 use records::batch::ProduceValidationError;
-use runtime::{Acks, Event};
+use runtime::Acks;
+use runtime::internal::Event;
 
 /// The first version with leader hints (KIP-951).
 const HINTS_FROM: i16 = 10;
