@@ -22,6 +22,9 @@ use protocol::messages::metadata::{
 };
 use std::collections::BTreeMap;
 
+/// A topic name and a partition index.
+pub type TopicPartition = (String, i32);
+
 /// Maximum number of topics that one client tracks.
 pub const TOPICS_MAX: usize = 10_000;
 

@@ -6,15 +6,13 @@ use super::config::{ConsumeError, ConsumeErrorKind, ConsumerConfig, Start};
 use super::position::{Position, Task};
 use super::reading::{Consumed, FetchBuffer, Next};
 use crate::metadata::Metadata;
+pub(super) use crate::metadata::TopicPartition;
 use bytes::Bytes;
 use model::time::Instant;
 use model::{LeaderEpoch, TopicId};
 use protocol::ErrorCode;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;
-
-/// A topic name and a partition index.
-pub(super) type TopicPartition = (String, i32);
 
 /// A request for one broker. Each partition carries the leader epoch that the consumer believes is current.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -33,13 +33,13 @@ fn check_complete(members: &[Subscriber], topics: &BTreeMap<String, i32>, plan: 
     let subscribed = |topic: &&String| members.iter().any(|member| member.topics.contains(*topic));
     for topic in topics.keys().filter(subscribed) {
         for partition in 0..topics[topic] {
-            let place = (topic.clone(), partition);
+            let partition = (topic.clone(), partition);
             let readers: Vec<&String> = plan
                 .iter()
-                .filter(|(_, partitions)| partitions.contains(&place))
+                .filter(|(_, partitions)| partitions.contains(&partition))
                 .map(|(name, _)| name)
                 .collect();
-            assert_eq!(readers.len(), 1, "{place:?} is assigned to {readers:?}");
+            assert_eq!(readers.len(), 1, "{partition:?} is assigned to {readers:?}");
             let reader =
                 members.iter().find(|member| member.member == *readers[0]).expect("the owner is a member");
             assert!(reader.topics.contains(topic), "{readers:?} does not subscribe to {topic}");
@@ -90,7 +90,7 @@ proptest! {
             for (name, partitions) in &plan {
                 for other in members.iter().filter(|member| member.member != *name) {
                     let own = &members.iter().find(|member| member.member == *name).expect("the owner is a member").owned;
-                    let mut taken = partitions.difference(own).filter(|place| other.owned.contains(place));
+                    let mut taken = partitions.difference(own).filter(|partition| other.owned.contains(partition));
                     prop_assert_eq!(taken.next(), None, "{} still owns the partition", other.member);
                 }
             }

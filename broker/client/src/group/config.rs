@@ -3,12 +3,10 @@
 use super::assignor::Assignor;
 use crate::backoff::Backoff;
 use crate::consumer::{ConsumeError, Consumed, Progress};
+pub use crate::metadata::TopicPartition;
 use model::time::Duration;
 use protocol::ErrorCode;
 use std::collections::BTreeMap;
-
-/// A topic name and a partition index.
-pub type TopicPartition = (String, i32);
 
 /// Positions by partition, as a group commits them.
 pub type Offsets = BTreeMap<TopicPartition, Progress>;

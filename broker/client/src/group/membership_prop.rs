@@ -191,9 +191,9 @@ impl World {
         if !client.waits {
             client.core.polled(self.now);
             self.done.extend(client.handed.drain(..));
-            client
-                .reads
-                .retain(|place| client.core.held().contains(place) || client.core.lost.contains(place));
+            client.reads.retain(|partition| {
+                client.core.held().contains(partition) || client.core.lost.contains(partition)
+            });
             client.waits = true;
         }
     }
@@ -205,9 +205,12 @@ impl World {
         client.waits &= change.is_none();
         client.core.tick(self.now, self.random);
         if let Some(reason) = client.core.wants_commit(self.now).filter(|_| client.waits) {
-            let read =
-                |place: &TopicPartition| Progress { offset: client.positions[place], leader_epoch: -1 };
-            let offsets = client.core.held().iter().map(|place| (place.clone(), read(place))).collect();
+            let read = |partition: &TopicPartition| Progress {
+                offset: client.positions[partition],
+                leader_epoch: -1,
+            };
+            let offsets =
+                client.core.held().iter().map(|partition| (partition.clone(), read(partition))).collect();
             client.core.commit(reason, offsets, self.now);
         }
         client.core.on_metadata(&self.metadata);
@@ -228,10 +231,10 @@ impl World {
     /// Returns one record to an application that is waiting in a poll, if it owns a partition.
     fn read(&mut self, member: usize) {
         let client = &mut self.clients[member];
-        let next = client.core.held().iter().min_by_key(|place| client.positions[*place]).cloned();
-        if let Some(place) = next.filter(|_| client.waits && client.core.may_return_records()) {
-            let position = client.positions.get_mut(&place).expect("an owned partition has a position");
-            client.handed.push((place, *position));
+        let next = client.core.held().iter().min_by_key(|partition| client.positions[*partition]).cloned();
+        if let Some(partition) = next.filter(|_| client.waits && client.core.may_return_records()) {
+            let position = client.positions.get_mut(&partition).expect("an owned partition has a position");
+            client.handed.push((partition, *position));
             *position += 1;
             client.waits = false;
         }
@@ -240,39 +243,42 @@ impl World {
     fn apply_change(&mut self, member: usize, change: Change) {
         match change {
             Change::Lost(places) => {
-                places.iter().for_each(|place| _ = self.clients[member].reads.remove(place))
+                places.iter().for_each(|partition| _ = self.clients[member].reads.remove(partition))
             }
             Change::Revoked(_) => {}
             Change::Assigned(assignment) => {
                 let incarnation = self.clients[member].incarnation;
-                for place in assignment.kept.iter().chain(assignment.added.iter().map(|(place, _)| place)) {
+                for partition in
+                    assignment.kept.iter().chain(assignment.added.iter().map(|(partition, _)| partition))
+                {
                     let owner =
-                        *self.owners.entry((assignment.generation, place.clone())).or_insert(incarnation);
+                        *self.owners.entry((assignment.generation, partition.clone())).or_insert(incarnation);
                     assert_eq!(
                         owner, incarnation,
-                        "{place:?} has two owners in generation {}",
+                        "{partition:?} has two owners in generation {}",
                         assignment.generation
                     );
                 }
-                for (place, read) in assignment.added {
-                    self.begin(member, place, read.map_or(0, |read| read.offset));
+                for (partition, read) in assignment.added {
+                    self.begin(member, partition, read.map_or(0, |read| read.offset));
                 }
             }
         }
     }
 
-    fn begin(&mut self, member: usize, place: TopicPartition, from: i64) {
-        let skipped = (0..from).find(|offset| !self.done.contains(&(place.clone(), *offset)));
-        assert_eq!(skipped, None, "an unprocessed record was skipped: {place:?} resumes at {from}");
+    fn begin(&mut self, member: usize, partition: TopicPartition, from: i64) {
+        let skipped = (0..from).find(|offset| !self.done.contains(&(partition.clone(), *offset)));
+        assert_eq!(skipped, None, "an unprocessed record was skipped: {partition:?} resumes at {from}");
         // An evicted member may not know it yet. It can still read, but it cannot commit.
         let is_member = |client: &Client| self.model.has_member(&client.core.identity.member);
         for (at, other) in self.clients.iter().enumerate().filter(|(at, _)| *at != member) {
-            let both = is_member(&self.clients[member]) && is_member(other) && other.reads.contains(&place);
-            assert!(!both, "{place:?} is also read by member {at}");
+            let both =
+                is_member(&self.clients[member]) && is_member(other) && other.reads.contains(&partition);
+            assert!(!both, "{partition:?} is also read by member {at}");
         }
         let client = &mut self.clients[member];
-        client.positions.insert(place.clone(), from);
-        client.reads.insert(place);
+        client.positions.insert(partition.clone(), from);
+        client.reads.insert(partition);
     }
 
     fn settle(&mut self) {
@@ -288,9 +294,9 @@ impl World {
 
     fn check(&self) {
         for partition in 0..self.partitions {
-            let place = ("t".to_string(), partition);
-            let readers = self.clients.iter().filter(|client| client.core.held().contains(&place));
-            assert_eq!(readers.count(), 1, "readers of {place:?}");
+            let partition = ("t".to_string(), partition);
+            let readers = self.clients.iter().filter(|client| client.core.held().contains(&partition));
+            assert_eq!(readers.count(), 1, "readers of {partition:?}");
         }
         let shares = || self.clients.iter().map(|client| client.core.held().len());
         assert!(

@@ -11,15 +11,13 @@ use super::partition_queue::{PartitionQueue, QueueContext, RecordOutcome};
 use super::partitioner::Partitioner;
 use super::record::{Cause, Record, Undelivered};
 use super::retry_policy::Attempt;
+pub(super) use crate::metadata::TopicPartition;
 use crate::metadata::{Leader, Metadata};
 use bytes::Bytes;
 use model::time::{Duration, Instant};
 use protocol::ErrorCode;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;
-
-/// A topic name and a partition index.
-pub(super) type TopicPartition = (String, i32);
 
 /// The current time and a random value, passed in so that the core reads no clock or random source.
 #[derive(Clone, Copy, Debug)]

@@ -57,7 +57,7 @@ impl MetadataTasks {
             fetchers: publisher.image_changed(),
         };
         let (handle, controller_tasks) = quorum.start(rt, settings, committed, checkpoints, dir_failure);
-        rt.spawn_detached("applier", publisher.run());
+        rt.spawn_detached("metadata-publisher", publisher.run());
         controller_tasks.start(rt, settings);
         (MetadataTasks { handle, members, image, request_settings, image_changed }, diagnostics)
     }

@@ -54,7 +54,7 @@ impl EndOffsetLookup {
         let listener = settings.inter_broker_listener.clone();
         let client_id = format!("broker-{}-ends", settings.node_id);
         let task = LookupTask { rt: rt.clone(), listener, security, client_id, image };
-        rt.spawn_detached("ends", task.run(receiver));
+        rt.spawn_detached("remote-offsets", task.run(receiver));
         EndOffsetLookup { requests }
     }
 

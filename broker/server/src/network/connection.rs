@@ -183,7 +183,7 @@ pub(super) async fn serve_requests<R: Runtime, S: Stream>(
         stats: connection.stats.clone(),
         idle_max,
     };
-    let mut responder_task = rt.spawn("answers", responder.run(responses));
+    let mut responder_task = rt.spawn("responder", responder.run(responses));
     let requests = RequestLoop::new(rt, context, listener_type, &client, queue);
     let end = requests.run(&mut reader, &mut session, &mut connection, idle_max).await;
     // Any other connection frees its buffers now.

@@ -58,7 +58,7 @@ pub fn start<R: Runtime>(
     proposed: ProposalReceiver,
 ) {
     let manager = AlterPartitionManager { rt: rt.clone(), me, epoch, shards, channel };
-    rt.spawn_detached("alterations", manager.run(proposed));
+    rt.spawn_detached("alter-partition", manager.run(proposed));
 }
 
 type PendingProposals = BTreeMap<PartitionKey, Proposal>;

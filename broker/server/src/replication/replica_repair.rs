@@ -98,7 +98,7 @@ pub fn start<R: Runtime>(
         lagging_since: BTreeMap::new(),
         reserved: BTreeMap::new(),
     };
-    rt.spawn_detached("damage", repairer.run(receiver.reports));
+    rt.spawn_detached("replica-repair", repairer.run(receiver.reports));
 }
 
 impl<R: Runtime> ReplicaRepairer<R> {

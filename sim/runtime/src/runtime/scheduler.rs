@@ -88,7 +88,7 @@ impl ProcessScheduler {
 
     /// Wraps a new task, unless the scheduler will never delay it.
     pub(super) fn schedule<T: 'static>(&self, name: &str, mut task: Boxed<T>) -> Boxed<T> {
-        let mut stream = self.stream.lock().unwrap_or_else(PoisonError::into_inner).fork(name);
+        let mut stream = self.stream.lock().unwrap_or_else(PoisonError::into_inner).fork(stream_key(name));
         if matches!(self.scheduler, Scheduler::Starve { tasks_percent, .. } if stream.below(100) >= tasks_percent)
         {
             return task;
@@ -154,6 +154,18 @@ impl TaskDelays {
 /// A random number of higher priorities.
 fn rank(stream: &mut Stream) -> u64 {
     stream.between(1, 2 * LOW_PRIORITIES).saturating_sub(LOW_PRIORITIES)
+}
+
+/// The key of a task's random stream. A renamed task keeps its key, so that stored scenarios keep their runs.
+fn stream_key(task: &str) -> &str {
+    match task {
+        "metadata-publisher" => "applier",
+        "remote-offsets" => "ends",
+        "responder" => "answers",
+        "alter-partition" => "alterations",
+        "replica-repair" => "damage",
+        other => other,
+    }
 }
 
 #[cfg(test)]

@@ -22,11 +22,12 @@
 //! size. The zero directory ID means "none", as for voters configured by node ID only (`kraft.version` 0).
 
 pub mod batches;
-pub mod begin_epoch;
-pub mod end_epoch;
+mod epochs;
 pub mod fetch;
 pub mod fetch_snapshot;
 pub mod vote;
+
+pub use epochs::{begin_epoch, end_epoch};
 
 use batches::ReplicatedBatchError;
 use controller::{METADATA_TOPIC, NodeEndpoint};
