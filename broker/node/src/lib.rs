@@ -11,7 +11,8 @@ mod systemd;
 use cli::{Exit, Node, READY, Signals, console_url};
 use model::config::BrokerSettings;
 use runtime_tokio::{Threads, TokioRuntime, descriptors_max};
-use server::{Broker, Stopped};
+use server::{Broker, StartError, Stopped};
+use std::pin::Pin;
 use systemd::State;
 use tracing::{info, warn};
 
@@ -25,13 +26,24 @@ pub fn run(Node { settings, supervised, loggers }: Node) -> Result<(), Exit> {
     served.map_err(|error| Exit::Directory { path: data_dir, why: error.to_string() })?
 }
 
+/// [`Broker::start_reporting`] in a box, so that the caller does not compile the generic broker again.
+#[doc(hidden)]
+#[inline(never)]
+pub fn start(
+    rt: TokioRuntime,
+    settings: BrokerSettings,
+    lacks_controller: fn(),
+) -> Pin<Box<dyn Future<Output = Result<Broker<TokioRuntime>, StartError>> + Send>> {
+    Box::pin(Broker::start_reporting(rt, settings, descriptors_max(), lacks_controller))
+}
+
 async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> Result<(), Exit> {
     let data_dir = settings.log_dirs[0].clone();
     let mut signals = if supervised { Signals::listen_with_stdin() } else { Signals::listen() };
     // The nodes of `tidemark local` inherit its socket, but are not the service.
     let notify: fn(State) = if supervised { |_| () } else { systemd::notify };
     let lacks_controller: fn() = if supervised { || () } else { || systemd::notify(State::Waiting) };
-    let starting = Broker::start_reporting(rt, settings.clone(), descriptors_max(), lacks_controller);
+    let starting = start(rt, settings.clone(), lacks_controller);
     let broker = tokio::select! { biased;
         () = signals.next() => {
             warn!("stopped before startup finished: the next start runs log recovery");

@@ -36,18 +36,36 @@ impl Threads {
     where
         F: Future,
     {
+        self.run_with_timeout(data_dir, SHUTDOWN_TIMEOUT, main)
+    }
+
+    /// Like [`Threads::run`], with another time for the disk operations to finish.
+    #[doc(hidden)]
+    pub fn run_with_timeout<F: Future>(
+        self,
+        data_dir: &Path,
+        timeout: Duration,
+        main: impl FnOnce(TokioRuntime) -> F,
+    ) -> io::Result<F::Output> {
         let (mut output, mut dir_io) = (None, None);
-        self.block_on(Box::pin(async {
-            let rt = TokioRuntime::new(data_dir)?;
-            dir_io = Some(rt.disk.io.clone());
-            output = Some(main(rt).await);
-            Ok(())
-        }))?;
-        dir_io.into_iter().for_each(|io| io.shut_down(Instant::now() + SHUTDOWN_TIMEOUT));
+        self.block_on(
+            timeout,
+            Box::pin(async {
+                let rt = TokioRuntime::new(data_dir)?;
+                dir_io = Some(rt.disk.io.clone());
+                output = Some(main(rt).await);
+                Ok(())
+            }),
+        )?;
+        dir_io.into_iter().for_each(|io| io.shut_down(Instant::now() + timeout));
         Ok(output.expect("the future has completed"))
     }
 
-    fn block_on(self, main: Pin<Box<dyn Future<Output = io::Result<()>> + '_>>) -> io::Result<()> {
+    fn block_on(
+        self,
+        timeout: Duration,
+        main: Pin<Box<dyn Future<Output = io::Result<()>> + '_>>,
+    ) -> io::Result<()> {
         raise_descriptor_limit();
         let mut builder = tokio::runtime::Builder::new_multi_thread();
         if self.workers > 0 {
@@ -60,7 +78,7 @@ impl Threads {
             .enable_time();
         let tokio = builder.build()?;
         let output = tokio.block_on(main);
-        tokio.shutdown_timeout(SHUTDOWN_TIMEOUT);
+        tokio.shutdown_timeout(timeout);
         output
     }
 }

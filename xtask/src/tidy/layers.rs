@@ -139,6 +139,17 @@ const LAYERS: &[Layer] = &[
     ),
     Layer::adapter("tidemark", &["tidemark-cli", "tidemark-node"]),
     Layer::adapter(
+        "tidemark-test-cluster",
+        &[
+            "tidemark-client",
+            "tidemark-model",
+            "tidemark-node",
+            "tidemark-runtime",
+            "tidemark-runtime-tokio",
+            "tidemark-server",
+        ],
+    ),
+    Layer::adapter(
         "tidemark-sim-cores",
         &[
             "tidemark-controller",

@@ -16,6 +16,7 @@ const ADAPTERS: &[&str] = &[
     "broker/cli/",
     "broker/runtime-tokio/",
     "broker/sync/",
+    "broker/test-cluster/",
     "sim/",
     "tests/",
     "scenarios/",
