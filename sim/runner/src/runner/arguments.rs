@@ -132,7 +132,7 @@ pub(super) struct HuntArguments {
     /// The file for one JSON line per run [default: results.jsonl in the --keep directory]
     #[arg(long, value_name = "FILE")]
     pub results: Option<PathBuf>,
-    /// Directory for failed scenarios and their reports
+    /// Directory for failed scenarios, their reports, and details.txt with what the hunt never reached
     #[arg(long, value_name = "DIR", default_value = "target/simulate")]
     pub keep: PathBuf,
     /// Do not shrink the failure or write a report

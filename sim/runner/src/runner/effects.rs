@@ -1,16 +1,18 @@
 //! Sums up the counts of many runs, and finds what never took effect.
 
 use super::one::CountedResult;
+use sim_checkers::checkers::admin::conformance::REQUIRED_ACLS;
 use sim_harness::counts::{self, Category, Counts, SUCCESS, TIMED};
+use sim_harness::timeline::line::HARNESS;
 use sim_scenario::scenario::swarm::SWARM;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of errors without any success from which a client's request counts as never taking effect.
 const ERRORS_MIN: u64 = 20;
-/// The number of triggers that the summary names.
+/// The number of triggers that the details name.
 const TRIGGERS_LISTED: usize = 6;
-const LINE_WIDTH: usize = 110;
+pub(super) const LINE_WIDTH: usize = 110;
 
 /// The requests that clients send in order to get an error, as `KIND` or `KIND/API`.
 const MEANT_TO_FAIL: &[&str] = &[
@@ -35,6 +37,9 @@ const NEEDS_PLUGIN: &str = "StreamsGroupTopologyDescriptionUpdate";
 #[derive(Debug, Default)]
 pub(super) struct Effects {
     counts: Counts,
+    /// The harness's errors in the runs that check the required ACLs. That check sends many APIs only if the
+    /// broker must deny them, or for a resource that does not exist.
+    intended_errors: Counts,
     /// The faults fired and drawn, by kind of source.
     faults: BTreeMap<&'static str, (u64, u64)>,
     swarm_seeds: u64,
@@ -51,6 +56,13 @@ struct Unreached {
 impl Effects {
     pub(super) fn add(&mut self, run: &CountedResult) {
         self.counts.merge(&run.counts);
+        if run.counts.of(Category::Rules).any(|(rule, _)| rule.ends_with(REQUIRED_ACLS.name())) {
+            for (name, errors) in
+                run.counts.of(Category::ClientErrors).filter(|it| first_part(it.0) == HARNESS)
+            {
+                self.intended_errors.add(Category::ClientErrors, name, errors);
+            }
+        }
         let is_swarm = run.result.name == SWARM;
         let source = match (is_swarm, run.is_variation()) {
             (true, _) => SWARM,
@@ -67,7 +79,7 @@ impl Effects {
         }
     }
 
-    /// The lines of the summary. `features` are all that the swarm has.
+    /// The rates, and what was never reached. `features` are all that the swarm has.
     pub(super) fn describe(&self, features: &[String]) -> Vec<String> {
         if self.counts.is_empty() {
             return Vec::new();
@@ -117,10 +129,10 @@ impl Effects {
                 && !MEANT_TO_FAIL.contains(&first_part(name))
                 && !name.ends_with(NEEDS_PLUGIN)
         };
-        let failing = self
-            .counts
-            .of(Category::ClientErrors)
-            .filter(|(name, errors)| *errors >= ERRORS_MIN && should_succeed(name));
+        let failing = self.counts.of(Category::ClientErrors).filter(|(name, errors)| {
+            *errors >= ERRORS_MIN + self.intended_errors.sum(Category::ClientErrors, name)
+                && should_succeed(name)
+        });
         let failing = failing.map(|(name, _)| name.to_owned());
         let checkers = counts::rules().into_iter().map(|rule| first_part(&rule).to_owned());
         let mut undrawn = self.unreached("faults never drawn", counts::fault_kinds(), Category::FaultsDrawn);

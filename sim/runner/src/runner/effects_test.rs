@@ -75,3 +75,14 @@ fn summary_has_the_rates_of_features_and_faults() {
         assert!(lines.iter().any(|line| line == expected), "{lines:?}");
     }
 }
+
+#[test]
+fn harness_may_always_fail_only_in_runs_that_check_the_required_acls() {
+    let mut effects = effects("", &[(Category::ClientErrors, "harness/Vote", ERRORS_MIN)]);
+    assert_eq!(effects.require_all(), Ok(()));
+
+    let mut other = CountedResult::from(SeedResult::empty(SWARM.into(), 1));
+    other.counts.add(Category::ClientErrors, "harness/Vote", ERRORS_MIN);
+    effects.add(&other);
+    assert!(effects.require_all().unwrap_err().ends_with("always failed: harness/Vote"));
+}

@@ -10,7 +10,7 @@ use super::one::CountedResult;
 use super::results::{ResultsFile, Tally};
 use super::schedule::Schedule;
 use super::worker::HANGS;
-use super::{many, shrink};
+use super::{failure_groups, many, shrink};
 use corpus::Corpus;
 use sim_scenario::scenario::Scenario;
 use sim_scenario::scenario::variation::Actions;
@@ -26,6 +26,9 @@ const DEFAULT_MINUTES: f64 = 5.0;
 const SHRINK_MINUTES: f64 = 2.0;
 /// Interval between progress lines when the output is not a terminal.
 const LOG_INTERVAL: Duration = Duration::from_secs(30);
+/// The numbers of causes and of known causes with which the summary fits on a screen of 24 lines.
+const CAUSES_MAX: usize = 5;
+const KNOWN_MAX: usize = 3;
 
 /// The state that the worker threads share.
 struct Hunt<'a> {
@@ -72,20 +75,14 @@ pub(super) fn run(arguments: &HuntArguments) -> Result<(), String> {
     })?;
     let hunt = hunt.into_inner().unwrap_or_else(PoisonError::into_inner);
     clear_progress();
-    if arguments.keep_going || hunt.tally.failures.is_empty() {
-        hunt.tally.print();
-    } else {
-        // A hunt that has stopped early has not reached much, and the lists would hide its failure.
-        println!("{}", hunt.tally);
-    }
-    hunt.outdated.iter().for_each(|line| println!("{line}"));
-    println!("results: {}", results_path.display());
+    let mut summary = hunt.summarize(&results_path);
     // Each further run of a scenario that hangs would take the whole time limit.
     let mut violations = hunt.tally.failures.iter().take(1).flat_map(|failure| &failure.result.violations);
     let hangs = violations.any(|violation| violation.what.starts_with(HANGS));
-    if let Some(scenario) = hunt.first_failure.filter(|_| !arguments.no_shrink && !hangs) {
-        explain(scenario, &arguments.keep)?;
-    }
+    let scenario = hunt.first_failure.filter(|_| !arguments.no_shrink && !hangs);
+    let explained = scenario.map_or(Ok(()), |it| explain(it, &arguments.keep, &mut summary));
+    println!("\n{}", summary.join("\n"));
+    explained?;
     hunt.tally.verdict()
 }
 
@@ -139,6 +136,28 @@ impl<'a> Hunt<'a> {
             self.record(Run { counted, scenario: Some(entry.scenario.clone()) })?;
         }
         Ok(())
+    }
+
+    /// Writes the details to a file, and returns the lines of the summary.
+    fn summarize(&self, results: &Path) -> Vec<String> {
+        let mut lines = self.tally.summary(CAUSES_MAX, KNOWN_MAX);
+        if let Some(first) = self.outdated.first() {
+            lines.push(failure_groups::one_line(&format!(
+                "outdated known causes: {}; {first}",
+                self.outdated.len()
+            )));
+        }
+        let path = self.arguments.keep.join("details.txt");
+        let details = [self.tally.details(), self.outdated.clone()].concat().join("\n") + "\n";
+        lines.push(
+            match std::fs::create_dir_all(&self.arguments.keep).and_then(|()| std::fs::write(&path, details))
+            {
+                Ok(()) => format!("all causes, feature rates and what was never reached: {}", path.display()),
+                Err(error) => format!("cannot write {}: {error}", path.display()),
+            },
+        );
+        lines.push(format!("results: {}", results.display()));
+        lines
     }
 
     /// The next source and seed, unless the hunt is over.
@@ -199,8 +218,8 @@ fn seed_from_clock() -> u64 {
     SystemTime::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64)
 }
 
-/// Shrinks a failure and writes its report.
-fn explain(scenario: Scenario, dir: &Path) -> Result<(), String> {
+/// Shrinks a failure, writes its report, and names both files in the summary.
+fn explain(scenario: Scenario, dir: &Path, summary: &mut Vec<String>) -> Result<(), String> {
     let original = many::keep(&scenario, dir)?;
     let task = shrink::Task {
         name: format!("{}-{}-shrunk", scenario.name, scenario.seed),
@@ -215,8 +234,8 @@ fn explain(scenario: Scenario, dir: &Path) -> Result<(), String> {
         eprintln!("cannot shrink the scenario: {why}");
         original
     });
-    println!("replay: cargo xtask simulate {}", path.display());
-    println!("report: {}", report(&path)?.display());
+    summary.push(format!("replay: cargo xtask simulate {}", path.display()));
+    summary.push(format!("report: {}", report(&path)?.display()));
     Ok(())
 }
 

@@ -52,3 +52,23 @@ fn outdated_entry_is_reported_and_fails_the_hunt_only_with_another_failure() {
         assert_eq!(hunt.tally.verdict(), Err("1 of 1 runs failed".into()));
     });
 }
+
+#[test]
+fn summary_fits_on_one_screen_and_the_file_has_all_causes() {
+    with_hunt(|hunt| {
+        for letter in 'a'..='z' {
+            let run = result(&[panicked(format!("{}\nsecond line", letter.to_string().repeat(200)))]);
+            hunt.tally.add(CountedResult { known: Some(letter.into()), ..run.clone() });
+            hunt.tally.add(run);
+            hunt.outdated.push(letter.into());
+        }
+        let lines = hunt.summarize(Path::new("results.jsonl"));
+        // An empty line precedes them. The replay, the report and the errors of two programs follow.
+        assert!(lines.len() + 5 <= 24, "{lines:#?}");
+        let path = hunt.arguments.keep.join("details.txt").display().to_string();
+        assert!(lines.iter().all(|line| line.replace(&path, "").chars().count() <= 110), "{lines:#?}");
+        assert!(lines.iter().any(|line| line.ends_with(&path)));
+        let details = std::fs::read_to_string(path).unwrap();
+        assert!(details.contains("zzz") && details.contains("known cause z"), "{details}");
+    });
+}

@@ -55,18 +55,25 @@ impl Tally {
         }
     }
 
-    /// Prints what took effect, the causes of the failures, and the totals.
-    pub(super) fn print(&self) {
+    /// The lines with what took effect, all causes of failures, and the totals.
+    pub(super) fn details(&self) -> Vec<String> {
         // Results can be merged on a machine without the scenario files.
         let swarm = source::swarm().inspect_err(|why| eprintln!("warning: cannot list the features: {why}"));
         let features: Vec<String> =
             swarm.iter().flat_map(|it| it.feature_names()).map(str::to_owned).collect();
-        let causes = failure_groups::describe(&self.failures);
-        self.effects.describe(&features).iter().chain(&causes).for_each(|line| println!("{line}"));
-        for (name, runs) in &self.known {
-            println!("known cause {}: {runs} runs", printable(name));
+        [self.effects.describe(&features), self.summary(usize::MAX, usize::MAX)].concat()
+    }
+
+    /// The lines with the most frequent causes of failures, the most frequent known causes, and the totals.
+    pub(super) fn summary(&self, causes_max: usize, known_max: usize) -> Vec<String> {
+        let mut lines = failure_groups::describe(&self.failures, self.cpu_nanos as f64 / 3600e9, causes_max);
+        let mut known = Vec::from_iter(&self.known);
+        known.sort_by_key(|(_, runs)| std::cmp::Reverse(**runs));
+        for (name, runs) in known.into_iter().take(known_max) {
+            lines.push(format!("known cause {}: {runs} runs", printable(name)));
         }
-        println!("{self}");
+        lines.push(self.to_string());
+        lines
     }
 
     /// The result of a command: an error if a run failed.
@@ -115,7 +122,7 @@ pub(super) fn merge(files: &[PathBuf], require_effects: bool) -> Result<(), Stri
     if tally.failures.iter().any(|failure| failure.result.name == SWARM) {
         println!("after a hunt with --without, replay the JSON file that the hunt kept instead");
     }
-    tally.print();
+    println!("{}", tally.details().join("\n"));
     let effects = if require_effects { tally.effects.require_all() } else { Ok(()) };
     let errors = Vec::from_iter([tally.verdict(), effects].into_iter().filter_map(Result::err));
     if errors.is_empty() { Ok(()) } else { Err(errors.join("\n")) }
