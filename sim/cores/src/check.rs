@@ -47,7 +47,7 @@ macro_rules! ensure {
     };
 }
 
-/// Like `assert_eq!`.
+/// Like `assert_eq!`, but shows only the fields that differ.
 macro_rules! ensure_eq {
     ($left:expr, $right:expr $(,)?) => {
         ensure_eq!($left, $right, "expected {} == {}", stringify!($left), stringify!($right))
@@ -55,7 +55,9 @@ macro_rules! ensure_eq {
     ($left:expr, $right:expr, $($message:tt)+) => {
         match (&$left, &$right) {
             (left, right) if *left == *right => {}
-            (left, right) => fail!("{}\n   left: {left:?}\n  right: {right:?}", format_args!($($message)+)),
+            (left, right) => {
+                fail!("{}\n{}", format_args!($($message)+), $crate::check::differences::describe(&left, &right))
+            }
         }
     };
 }
@@ -75,3 +77,6 @@ impl<T, E: Debug> Required<T> for Result<T, E> {
         }
     }
 }
+
+// Its tests use the macros above.
+pub(crate) mod differences;
