@@ -4,22 +4,16 @@
 //! the child. The events also stay out of the child's memory, which a checker limits.
 
 use super::one::{self, panicked};
-use super::worker::{HANGS, HEAVY_SEED_MAX, SEED_MAX};
+use super::worker::{HANGS, HEAVY_SEED_MAX, Process, SEED_MAX};
 use sim_harness::harness::Main;
 use sim_harness::timeline::Timeline;
 use sim_harness::timeline::line::{Line, Summary};
 use sim_scenario::scenario::Scenario;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread::JoinHandle;
+use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
-/// Lines that may wait for the reader. Beyond this the child blocks.
-const QUEUED_LINES_MAX: usize = 4096;
-/// Number of trailing lines of the child's stderr in which to look for the panic's message.
-const STDERR_LINES_MAX: usize = 200;
 /// Number of lines of a panic's message that the violation quotes.
 const PANIC_LINES_MAX: usize = 6;
 /// A scenario with more brokers gets the time limit of a heavy scenario.
@@ -65,47 +59,18 @@ fn parse(text: &str) -> Result<Line, String> {
 
 /// Runs a scenario in a child process. A panic or a hang becomes the last line, as a violation.
 pub(super) fn run(scenario: &Scenario) -> Result<Lines, String> {
-    let failed = |e: std::io::Error| format!("cannot start a worker: {e}");
-    let mut child = Command::new(std::env::current_exe().map_err(failed)?)
-        .arg("trace-worker")
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .map_err(failed)?;
-    let mut stdin = child.stdin.take().expect("piped");
-    let (stdout, stderr) = (child.stdout.take().expect("piped"), child.stderr.take().expect("piped"));
-    let (sender, lines) = mpsc::sync_channel(QUEUED_LINES_MAX);
-    std::thread::spawn(move || {
-        BufReader::new(stdout).lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
-    });
+    let mut process = Process::start("trace-worker", ".", |line| eprintln!("{line}"))?;
+    let mut stdin = process.child.stdin.take().expect("piped");
     let limit = if scenario.topology.brokers.len() > LIGHT_BROKERS_MAX { HEAVY_SEED_MAX } else { SEED_MAX };
-    let stderr = Some(std::thread::spawn(move || forward(stderr)));
-    let running = Running { child, lines, stderr, limit, began: Instant::now(), now: 0, ended: false };
+    let running = Running { process, limit, began: Instant::now(), now: 0, ended: false };
     let json = scenario.to_json();
-    stdin.write_all(json.as_bytes()).map_err(failed)?;
+    stdin.write_all(json.as_bytes()).map_err(|e| format!("cannot start a worker: {e}"))?;
     let first = Line::Scenario(serde_json::from_str(&json).expect("`to_json` writes valid JSON"));
     Ok(Box::new(std::iter::once(Ok(first)).chain(running)))
 }
 
-/// Copies the child's stderr to this process's, and returns its last lines.
-fn forward(stderr: impl Read) -> Vec<String> {
-    let mut tail = std::collections::VecDeque::new();
-    for line in BufReader::new(stderr).split(b'\n').map_while(Result::ok) {
-        let line = String::from_utf8_lossy(&line).into_owned();
-        eprintln!("{line}");
-        if tail.len() == STDERR_LINES_MAX {
-            tail.pop_front();
-        }
-        tail.push_back(line);
-    }
-    tail.into()
-}
-
 struct Running {
-    child: Child,
-    lines: mpsc::Receiver<String>,
-    stderr: Option<JoinHandle<Vec<String>>>,
+    process: Process,
     limit: Duration,
     began: Instant,
     /// Simulated time of the latest line.
@@ -119,7 +84,7 @@ impl Iterator for Running {
     fn next(&mut self) -> Option<Self::Item> {
         while !self.ended {
             let left = self.limit.checked_sub(self.began.elapsed()).ok_or(RecvTimeoutError::Timeout);
-            let what = match left.and_then(|left| self.lines.recv_timeout(left)) {
+            let what = match left.and_then(|left| self.process.stdout.recv_timeout(left)) {
                 Ok(text) => {
                     let Ok(line) = parse(&text) else {
                         // The output of a `println!` that was added to the broker for debugging.
@@ -136,10 +101,8 @@ impl Iterator for Running {
                 }
                 Err(RecvTimeoutError::Timeout) => format!("{HANGS}: more than {} s", self.limit.as_secs()),
                 Err(RecvTimeoutError::Disconnected) => {
-                    let status =
-                        self.child.wait().map_or_else(|e| e.to_string(), |status| status.to_string());
-                    let stderr = self.stderr.take().and_then(|thread| thread.join().ok()).unwrap_or_default();
-                    panic_message(&stderr).unwrap_or_else(|| format!("the process died ({status})"))
+                    let (exit, stderr) = self.process.wait();
+                    panic_message(&stderr).unwrap_or(exit)
                 }
             };
             self.ended = true;
@@ -148,14 +111,6 @@ impl Iterator for Running {
             return Some(Ok(Line::Violation(violation)));
         }
         None
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        // Either call may fail if the process has already exited.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 

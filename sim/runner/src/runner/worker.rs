@@ -9,8 +9,9 @@ use sim_harness::harness::Main;
 use sim_scenario::scenario::Scenario;
 use std::collections::VecDeque;
 use std::io::{BufRead, BufReader, Write};
-use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
-use std::sync::{Arc, Mutex, PoisonError, mpsc};
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread::JoinHandle;
 use std::time::Duration;
 
 /// Real-time limit after which a seed is considered hung.
@@ -21,6 +22,10 @@ pub const HEAVY_SEED_MAX: Duration = Duration::from_secs(7200);
 pub const HANGS: &str = "hangs";
 /// Number of trailing lines of a worker's stderr that a report includes.
 const STDERR_LINES_MAX: usize = 12;
+/// Lines that may wait for the reader. Beyond this the child blocks.
+const QUEUED_LINES_MAX: usize = 4096;
+/// Number of trailing lines of the child's stderr in which to look for the panic's message.
+const KEPT_LINES_MAX: usize = 200;
 
 /// The main loop of the `worker` command.
 pub fn serve(broker: Main) -> Result<(), String> {
@@ -39,13 +44,6 @@ pub struct Worker {
     process: Option<Process>,
     /// Whether every scenario gets a process of its own.
     fresh: bool,
-}
-
-struct Process {
-    child: Child,
-    stdin: ChildStdin,
-    results: mpsc::Receiver<String>,
-    stderr_tail: Arc<Mutex<VecDeque<String>>>,
 }
 
 impl Worker {
@@ -74,97 +72,74 @@ impl Worker {
     pub(super) fn run_counted(&mut self, input: &Input, timeout: Duration) -> Result<CountedResult, String> {
         let mut process = match self.process.take() {
             Some(process) => process,
-            None => Process::start(if self.fresh { "." } else { "/" })?,
+            None => Process::start("worker", if self.fresh { "." } else { "/" }, |_| {})?,
         };
-        let line = input.to_line();
-        let sent = writeln!(process.stdin, "{line}").and_then(|()| process.stdin.flush());
-        let result = match sent {
-            Ok(()) => process.results.recv_timeout(timeout),
-            Err(_) => Err(mpsc::RecvTimeoutError::Disconnected),
-        };
-        let what = match result {
+        let sent = writeln!(process.child.stdin.as_mut().expect("piped"), "{}", input.to_line());
+        let sent = sent.map_err(|_| RecvTimeoutError::Disconnected);
+        let what = match sent.and_then(|()| process.stdout.recv_timeout(timeout)) {
             Ok(line) => {
-                if self.fresh {
-                    process.end();
-                } else {
-                    self.process = Some(process);
-                }
+                self.process = (!self.fresh).then_some(process);
                 return serde_json::from_str(&line)
                     .map_err(|e| format!("invalid result from worker: {line:?}: {e}"));
             }
-            Err(mpsc::RecvTimeoutError::Timeout) => {
-                format!("{HANGS}: more than {} s", timeout.as_secs())
+            Err(RecvTimeoutError::Timeout) => format!("{HANGS}: more than {} s", timeout.as_secs()),
+            Err(RecvTimeoutError::Disconnected) => {
+                let (exit, stderr) = process.wait();
+                format!("{exit}: {}", stderr[stderr.len().saturating_sub(STDERR_LINES_MAX)..].join(" | "))
             }
-            Err(mpsc::RecvTimeoutError::Disconnected) => process.describe_exit(),
         };
-        process.end();
         let violations = vec![panicked(what)];
         Ok(SeedResult { violations, ..input.empty_result() }.into())
     }
 }
 
-impl Drop for Worker {
-    fn drop(&mut self) {
-        if let Some(process) = self.process.take() {
-            process.end();
-        }
-    }
+/// A child process of the simulator. Dropping it kills the process.
+pub(super) struct Process {
+    pub(super) child: Child,
+    pub(super) stdout: mpsc::Receiver<String>,
+    stderr: Option<JoinHandle<Vec<String>>>,
 }
 
 impl Process {
-    fn start(working_dir: &str) -> Result<Process, String> {
-        let own = std::env::current_exe().map_err(|e| e.to_string())?;
-        let mut child = Command::new(own)
-            .arg("worker")
-            .current_dir(working_dir)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .map_err(|e| format!("cannot start a worker: {e}"))?;
-        let stdin = child.stdin.take().expect("piped");
-        let stdout = child.stdout.take().expect("piped");
-        let stderr = child.stderr.take().expect("piped");
-        let stderr_tail = Arc::new(Mutex::new(VecDeque::new()));
-        let tail = stderr_tail.clone();
+    /// Runs a command of the simulator. `on_stderr` receives each line of its stderr.
+    pub(super) fn start(command: &str, working_dir: &str, on_stderr: fn(&str)) -> Result<Process, String> {
+        let failed = |e| format!("cannot start a worker: {e}");
+        let mut own = Command::new(std::env::current_exe().map_err(failed)?);
+        own.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut child = own.arg(command).current_dir(working_dir).spawn().map_err(failed)?;
+        let (stdout, stderr) = (child.stdout.take().expect("piped"), child.stderr.take().expect("piped"));
+        let (sender, lines) = mpsc::sync_channel(QUEUED_LINES_MAX);
         std::thread::spawn(move || {
-            for line in BufReader::new(stderr).lines().map_while(Result::ok) {
-                let mut tail = tail.lock().unwrap_or_else(PoisonError::into_inner);
-                tail.push_back(line);
-                if tail.len() > STDERR_LINES_MAX {
+            BufReader::new(stdout).lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+        });
+        let stderr = std::thread::spawn(move || {
+            let mut tail = VecDeque::new();
+            for line in BufReader::new(stderr).split(b'\n').map_while(Result::ok) {
+                let line = String::from_utf8_lossy(&line).into_owned();
+                on_stderr(&line);
+                if tail.len() == KEPT_LINES_MAX {
                     tail.pop_front();
                 }
+                tail.push_back(line);
             }
+            tail.into()
         });
-        Ok(Process { child, stdin, results: lines(stdout), stderr_tail })
+        Ok(Process { child, stdout: lines, stderr: Some(stderr) })
     }
 
-    /// Describes a dead worker: its exit status and last lines of stderr.
-    fn describe_exit(&mut self) -> String {
+    /// Waits for a process that has closed its output. Returns a text with its exit status, and the last
+    /// lines of its stderr.
+    pub(super) fn wait(&mut self) -> (String, Vec<String>) {
         let status = self.child.wait().map_or_else(|e| e.to_string(), |status| status.to_string());
-        // Give the stderr thread time to read the last lines.
-        std::thread::sleep(Duration::from_millis(50));
-        let words = self.stderr_tail.lock().unwrap_or_else(PoisonError::into_inner);
-        let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        format!("the process died ({status}): {}", words.join(" | "))
+        let stderr = self.stderr.take().and_then(|thread| thread.join().ok()).unwrap_or_default();
+        (format!("the process died ({status})"), stderr)
     }
+}
 
-    fn end(mut self) {
-        drop(self.stdin);
+impl Drop for Process {
+    fn drop(&mut self) {
         // Either call may fail if the process has already exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
-}
-
-fn lines(stdout: ChildStdout) -> mpsc::Receiver<String> {
-    let (sender, receiver) = mpsc::channel();
-    std::thread::spawn(move || {
-        for line in BufReader::new(stdout).lines().map_while(Result::ok) {
-            if sender.send(line).is_err() {
-                return;
-            }
-        }
-    });
-    receiver
 }
