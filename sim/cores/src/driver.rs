@@ -24,6 +24,15 @@ macro_rules! kinds {
     };
 }
 
+/// The strategy of a struct or a variant, written as a literal with a strategy for each field.
+macro_rules! fields {
+    ($($path:ident)::+ { $($field:ident $(: $strategy:expr)?),+ $(,)? }) => {
+        ($(fields!(@strategy $field $($strategy)?),)+).prop_map(|($($field,)+)| $($path)::+ { $($field),+ })
+    };
+    (@strategy $field:ident) => { $field };
+    (@strategy $field:ident $strategy:expr) => { $strategy };
+}
+
 /// A core with its environment and its reference model.
 pub(crate) trait Machine: Sized {
     /// The settings of a case.

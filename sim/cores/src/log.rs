@@ -45,9 +45,8 @@ impl LogEvent {
         kinds![
             commits => percent().prop_map(|percent| LogEvent::Commit { percent }),
             1 => lag().prop_map(|lag| LogEvent::Reload { lag }),
-            1 => (0..100u8, lag()).prop_map(|(kept_percent, lag)| LogEvent::LoseTail { kept_percent, lag }),
-            1 => (percent(), any::<bool>())
-                .prop_map(|(percent, removes_tombstones)| LogEvent::Compact { percent, removes_tombstones }),
+            1 => fields!(LogEvent::LoseTail { kept_percent: 0..100u8, lag: lag() }),
+            1 => fields!(LogEvent::Compact { percent: percent(), removes_tombstones: any::<bool>() }),
         ]
     }
 }

@@ -368,7 +368,7 @@ impl Machine for Model {
                 may_renew,
             },
         );
-        (limits, log()).prop_map(|(limits, log)| Setup { limits, log }).boxed()
+        fields!(Setup { limits, log: log() }).boxed()
     }
 
     fn operations() -> Kinds<Step> {

@@ -142,9 +142,7 @@ impl Machine for ShareCoordinator {
     type Operation = Step;
 
     fn setup() -> BoxedStrategy<Setup> {
-        (0..12u32, 1..=KEYS)
-            .prop_map(|(updates_per_snapshot, keys)| Setup { updates_per_snapshot, keys })
-            .boxed()
+        fields!(Setup { updates_per_snapshot: 0..12u32, keys: 1..=KEYS }).boxed()
     }
 
     fn operations() -> Kinds<Step> {

@@ -1,14 +1,14 @@
 //! The leader, the ELR and the replicas that a change of a partition must give (KIP-455, KIP-704, KIP-966).
 
-use super::Node;
 use super::features::has_elr;
 use super::images::min_isr;
+use super::{ByBroker, Node};
 use crate::check::{Checked, Required};
 use controller::*;
-use model::{BrokerId, DirectoryId, EpochEnd, LeaderEpoch, Offset};
+use model::{BrokerId, DirectoryId, EpochEnd, LeaderEpoch, Offset, PartitionIndex};
 
 /// Logs that a partition's replicas can have together, as the epoch of each record.
-const LOGS: [&[i32]; 8] =
+pub(super) const LOGS: [&[i32]; 8] =
     [&[0], &[0, 0], &[0, 0, 0], &[0, 0, 0, 0], &[0, 1], &[0, 1, 1], &[0, 0, 2], &[0, 1, 3]];
 /// Added to those epochs, so that they differ from the epoch with which the controller asks for a log end.
 const EPOCH_BASE: i32 = 1 << 20;
@@ -101,10 +101,10 @@ pub(super) fn respond<'a>(recovery: &mut Recovery, replica: impl Fn(BrokerId) ->
     }
 }
 
-/// Runs the due log comparisons. Three bits of `logs` select each broker's log. The new leader must have the
+/// Runs the due log comparisons, in which the brokers have these logs. The new leader must have the
 /// latest log among those that contain the last leader's. There may be none if the last leader is lost.
-pub(super) fn compare_logs(node: &mut Node, logs: u32) -> Checked {
-    let log = |id: BrokerId| LOGS[(logs >> (3 * id.0)) as usize % LOGS.len()];
+pub(super) fn compare_logs(node: &mut Node, logs: ByBroker<&[i32]>) -> Checked {
+    let log = |id: BrokerId| logs[id.0 as usize];
     let is_lost = |it: &Partition, id| it.directory(id) == Some(DirectoryId::LOST);
     let (before, mut recoveries) = (node.image().clone(), node.controller.recoveries());
     for recovery in &mut recoveries {
@@ -132,5 +132,36 @@ pub(super) fn compare_logs(node: &mut Node, logs: u32) -> Checked {
             active().map(log).filter(|it| it.starts_with(prefix)).max_by_key(|it| (it.last(), it.len()));
         ensure_eq!(Some(log(leader)), best, "the comparison elects a wrong log: {old:?}, {new:?}");
     }
+    Ok(())
+}
+
+pub(super) fn elect_leaders(node: &mut Node, unclean: bool) -> Checked {
+    let kind = if unclean { ElectionKind::Unclean } else { ElectionKind::Preferred };
+    let before = node.image().clone();
+    let request = ElectLeaders { kind, partitions: None };
+    let decision =
+        node.controller.elect_leaders(&request, &node.controller.recoveries_for(&request)).required()?;
+    let results = if unclean { node.append_unclean(decision)? } else { node.append(decision)? };
+    if !unclean {
+        super::images::check_preferred_leaders(node.image())?;
+    }
+    for (name, outcomes) in results {
+        let (before, after) =
+            (before.topic_named(&name).required()?, node.image().topic_named(&name).required()?);
+        for (index, outcome) in outcomes {
+            let index = PartitionIndex(index);
+            let (before, after) = (before.partition(index).required()?, after.partition(index).required()?);
+            ensure_eq!(outcome.is_ok(), before.leader != after.leader);
+            ensure!(outcome.is_err() || after.leader.is_some());
+            ensure!(unclean || after.recovery == before.recovery || before.last_known_elr.len() == 1);
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn time_out_comparisons(node: &mut Node) -> Checked {
+    node.append_unclean(node.controller.recover(&node.controller.recoveries()).required()?)?;
+    let due = node.controller.recoveries();
+    ensure!(due.iter().all(|it| !it.can_elect()), "a due recovery has elected no leader: {due:?}");
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! The controller: each request has its specified effect, and the images match the log and its snapshots
 //! through commits, resignations and restarts.
 
+mod brokers;
 mod elections;
 mod features;
 mod heartbeats;
@@ -13,15 +14,17 @@ mod partitions;
 mod rejections;
 mod security;
 
-use crate::check::{Checked, Required};
+use crate::check::Checked;
 use crate::driver::{Kinds, Machine};
 use crate::log::LogEvent;
+use brokers::heartbeat;
 use controller::*;
 use model::time::Duration;
-use model::{BrokerId, Offset, PartitionIndex, TopicId};
+use model::{BrokerId, Offset};
 pub(crate) use node::Node;
 use partitions::{Stale, alter, configure, create, lose, new_topic, reassign};
 use proptest::prelude::*;
+use proptest::{bool::weighted, collection::vec, option, sample::select};
 
 /// One step of a test case.
 #[derive(Clone, Debug)]
@@ -50,7 +53,7 @@ pub(crate) enum Step {
         partitions: i32,
         factor: i16,
         start: u64,
-        unclean: bool,
+        config: (&'static str, &'static str),
     },
     Assign {
         name: usize,
@@ -69,16 +72,17 @@ pub(crate) enum Step {
     },
     Alter {
         name: usize,
-        mask: u8,
+        isr: ByBroker<bool>,
         stale: Option<Stale>,
+        checks_errors: bool,
     },
-    /// A broker loses its replica of a topic's first partition. The brokers in the mask `open` respond from
+    /// A broker loses its replica of a topic's first partition. The brokers in `open` respond from
     /// an open log, or for `id` from a closed one. The broker `restarts` registers again between its response
     /// and the decision.
     Lose {
         name: usize,
         id: i32,
-        open: u8,
+        open: ByBroker<bool>,
         restarts: Option<i32>,
     },
     /// Reassigns a topic's first partition, or cancels its reassignment for `None`.
@@ -95,7 +99,7 @@ pub(crate) enum Step {
     /// The due log comparisons time out.
     Recover,
     /// The replicas respond to the due log comparisons.
-    CompareLogs(u32),
+    CompareLogs(ByBroker<&'static [i32]>),
     Features(UpdateFeatures),
     /// Sends a request with `validate_only`, and then without it.
     Validated(Box<Step>),
@@ -103,261 +107,125 @@ pub(crate) enum Step {
     Log(LogEvent),
 }
 
+/// A value for each broker ID, from 0.
+type ByBroker<T> = [T; BROKERS.end as usize];
+
 const BROKERS: std::ops::Range<i32> = 1..5;
 const NAMES: [&str; 6] = ["a", "b.c", "b_c", "d", "e.f", "__consumer_offsets"];
 
 fn steps() -> Kinds<Step> {
-    let broker = BROKERS;
-    let name = 0..NAMES.len();
+    let (name, flag, start) = (|| 0..NAMES.len(), any::<bool>(), any::<u64>());
     let validated = |step: BoxedStrategy<Step>| {
-        (step, prop::bool::weighted(0.2))
-            .prop_map(|(step, is)| if is { Step::Validated(step.into()) } else { step })
+        (step, weighted(0.2)).prop_map(|(step, is)| if is { Step::Validated(step.into()) } else { step })
     };
+    let min_isr = (Just("min.insync.replicas"), select(&["1", "2", "3"][..]));
+    let config = prop_oneof![min_isr, Just(("unclean.leader.election.enable", "true"))];
+    let create = fields!(Step::Create { name: name(), partitions: -1..5, factor: -1..4i16, start, config });
+    let configure =
+        fields!(Step::Configure { name: option::of(name()), min_isr: 1..4u8, unclean: weighted(0.2) });
+    let (want_fence, want_shutdown) = (weighted(0.1), weighted(0.2));
+    let (isr, stale) = (any::<ByBroker<bool>>(), option::weighted(0.2, select(Stale::ALL)));
+    let open = prop_oneof![Just([true; BROKERS.end as usize]), any::<ByBroker<bool>>()];
     kinds![
-        3 => (broker.clone(), any::<bool>(), 0..3u8)
-            .prop_map(|(id, lossless, rack)| Step::Register { id, lossless, rack: rack.checked_sub(1) }),
-        12 => broker.clone().prop_map(Step::Unfence),
-        2 => broker.clone().prop_map(Step::Fence),
-        1 => broker.clone().prop_map(Step::ShutDown),
-        1 => broker.clone().prop_map(Step::ShutDownUnderLoad),
-        6 => (broker.clone(), any::<u8>(), prop::bool::weighted(0.1), prop::bool::weighted(0.2))
-            .prop_map(|(id, applied, want_fence, want_shutdown)| {
-                Step::Heartbeat { id, applied, want_fence, want_shutdown }
-            }),
-        1 => broker.clone().prop_map(Step::Contact),
-        1 => broker.clone().prop_map(Step::FoundDead),
+        3 => fields!(Step::Register { id: BROKERS, lossless: flag, rack: select(&[None, Some(0), Some(1)]) }),
+        12 => BROKERS.prop_map(Step::Unfence),
+        2 => BROKERS.prop_map(Step::Fence),
+        1 => BROKERS.prop_map(Step::ShutDown),
+        1 => BROKERS.prop_map(Step::ShutDownUnderLoad),
+        6 => fields!(Step::Heartbeat { id: BROKERS, applied: any::<u8>(), want_fence, want_shutdown }),
+        1 => BROKERS.prop_map(Step::Contact),
+        1 => BROKERS.prop_map(Step::FoundDead),
         2 => (0..12u64).prop_map(Step::AdvanceTime),
-        4 => validated((name.clone(), -1..5i32, -1..4i16, any::<u64>(), any::<bool>())
-            .prop_map(|(name, partitions, factor, start, unclean)| {
-                Step::Create { name, partitions, factor, start, unclean }
-            }).boxed()),
-        1 => (name.clone(), prop::collection::vec(1..6i32, 0..4)).prop_map(|(name, brokers)| {
-            Step::Assign { name, brokers }
-        }),
-        1 => name.clone().prop_map(Step::Remove),
-        1 => validated((name, 0..8i32, any::<u64>())
-            .prop_map(|(name, count, start)| Step::Grow { name, count, start }).boxed()),
-        1 => broker.clone().prop_map(Step::Unregister),
-        1 => broker.prop_map(Step::ProducerIds),
-        1 => any::<bool>().prop_map(|unclean| Step::Elect { unclean }),
-        10 => (0..NAMES.len(), any::<u8>(), prop::option::weighted(0.2, prop::sample::select(Stale::ALL)))
-            .prop_map(|(name, mask, stale)| Step::Alter { name, mask, stale }),
-        3 => (0..NAMES.len(), 1..5i32, prop_oneof![Just(u8::MAX), any::<u8>()], prop::option::weighted(0.2, 1..5i32))
-            .prop_map(|(name, id, open, restarts)| Step::Lose { name, id, open, restarts }),
-        2 => (0..NAMES.len(), prop::option::weighted(0.8, prop::collection::vec(1..6i32, 1..4)))
-            .prop_map(|(name, brokers)| Step::Reassign { name, brokers }),
-        2 => validated((prop::option::of(0..NAMES.len()), 1..4u8, prop::bool::weighted(0.2))
-            .prop_map(|(name, min_isr, unclean)| Step::Configure { name, min_isr, unclean }).boxed()),
+        4 => validated(create.boxed()),
+        1 => fields!(Step::Assign { name: name(), brokers: vec(1..6, 0..4) }),
+        1 => name().prop_map(Step::Remove),
+        1 => validated(fields!(Step::Grow { name: name(), count: 0..8, start }).boxed()),
+        1 => BROKERS.prop_map(Step::Unregister),
+        1 => BROKERS.prop_map(Step::ProducerIds),
+        1 => fields!(Step::Elect { unclean: flag }),
+        10 => fields!(Step::Alter { name: name(), isr, stale, checks_errors: weighted(0.125) }),
+        3 => fields!(Step::Lose { name: name(), id: BROKERS, open, restarts: option::weighted(0.2, BROKERS) }),
+        2 => fields!(Step::Reassign { name: name(), brokers: option::weighted(0.8, vec(1..6, 1..4)) }),
+        2 => validated(configure.boxed()),
         3 => Just(Step::Recover),
-        3 => any::<u32>().prop_map(Step::CompareLogs),
+        3 => prop::array::uniform(select(&elections::LOGS[..])).prop_map(Step::CompareLogs),
     ]
 }
 
 /// Applies a step if it is possible. The request may be rejected, but an accepted one must have its specified
 /// effect.
 fn apply(node: &mut Node, step: &Step) -> Checked {
-    let registered = |node: &Node, id: &i32| node.image().broker(BrokerId(*id)).is_some();
-    match step {
-        Step::Log(event) => node.change_log(*event)?,
-        Step::Features(request) => features::apply(node, request)?,
-        Step::Validated(step) => {
+    match *step {
+        Step::Unfence(id)
+        | Step::Fence(id)
+        | Step::ShutDown(id)
+        | Step::ShutDownUnderLoad(id)
+        | Step::Heartbeat { id, .. }
+        | Step::Contact(id)
+        | Step::FoundDead(id)
+        | Step::Lose { id, .. }
+        | Step::Unregister(id)
+        | Step::ProducerIds(id)
+            if !is_registered(node, id) =>
+        {
+            Ok(())
+        }
+        Step::Log(event) => node.change_log(event),
+        Step::Features(ref request) => features::apply(node, request),
+        Step::Validated(ref step) => {
             node.validates_first = true;
             apply(node, step)?;
             node.validates_first = false;
+            Ok(())
         }
-        Step::Security(user, change) => security::apply(node, user, *change)?,
-        Step::Register { id, lossless, rack } => {
-            let restarts = *lossless && registered(node, id);
-            let was_eligible = node.image().partitions_eligible_on(BrokerId(*id)).count();
-            let epoch = node.register(*id, restarts, *rack)?;
-            let eligible = node.image().partitions_eligible_on(BrokerId(*id)).count();
-            ensure!(restarts || eligible == 0, "a broker that may have lost records is in no ELR");
-            ensure!(!restarts || eligible >= was_eligible, "a clean restart removes a broker from an ELR");
-            for it in node.image().topics().flat_map(|topic| topic.partitions.values()) {
-                let may_stay = it.leader.is_none() && !features::has_elr(node.image());
-                ensure!(may_stay || !it.isr.contains(&BrokerId(*id)), "a new incarnation is in {it:?}");
-            }
-            let broker = node.image().broker(BrokerId(*id)).required()?;
-            ensure!(broker.fenced && broker.epoch == epoch);
-            ensure_eq!(led_by(node, *id), 0, "a new incarnation leads nothing");
+        Step::Security(user, change) => security::apply(node, user, change),
+        Step::Register { id, lossless, rack } => brokers::register(node, id, lossless, rack),
+        Step::Unfence(id) => heartbeat(node, node.heartbeat_of(id)),
+        Step::Fence(id) => heartbeat(node, Heartbeat { want_fence: true, ..node.heartbeat_of(id) }),
+        Step::ShutDown(id) => heartbeat(node, Heartbeat { want_shutdown: true, ..node.heartbeat_of(id) }),
+        Step::Heartbeat { id, applied, want_fence, want_shutdown } => {
+            let metadata_offset = Offset(node.controller.committed().end().0 * i64::from(applied) / 255 - 1);
+            heartbeat(node, Heartbeat { metadata_offset, want_fence, want_shutdown, ..node.heartbeat_of(id) })
         }
-        Step::Unfence(id) if registered(node, id) => {
-            let reply = node.heartbeat(node.heartbeat_of(*id))?;
-            check_heartbeat(node, *id, reply)?;
-        }
-        Step::Fence(id) if registered(node, id) => {
-            node.heartbeat(Heartbeat { want_fence: true, ..node.heartbeat_of(*id) })?;
-            ensure_eq!(led_by(node, *id), 0, "a fenced broker leads nothing");
-        }
-        Step::ShutDown(id) if registered(node, id) => {
-            node.heartbeat(Heartbeat { want_shutdown: true, ..node.heartbeat_of(*id) })?;
-            ensure_eq!(led_by(node, *id), 0, "a broker in controlled shutdown leads nothing");
-        }
-        Step::Heartbeat { id, applied, want_fence, want_shutdown } if registered(node, id) => {
-            let end = node.controller.committed().end().0;
-            let reply = node.heartbeat(Heartbeat {
-                metadata_offset: Offset(end * i64::from(*applied) / 255 - 1),
-                want_fence: *want_fence,
-                want_shutdown: *want_shutdown,
-                ..node.heartbeat_of(*id)
-            })?;
-            check_heartbeat(node, *id, reply)?;
-        }
-        Step::ShutDownUnderLoad(id) if registered(node, id) => shut_down_under_load(node, *id)?,
-        Step::Contact(id) if registered(node, id) => {
-            node.contacts.insert(*id, node.now);
-            node.controller.record_contact(node.now, BrokerId(*id), node.epoch_of(*id));
-            ensure!(node.controller.in_session(node.now, BrokerId(*id)));
-        }
-        Step::FoundDead(id) if registered(node, id) => {
-            let decision = node.controller.fence_dead_broker(BrokerId(*id), node.epoch_of(*id)).required()?;
-            node.append(decision)?;
-            ensure!(node.image().broker(BrokerId(*id)).required()?.fenced);
-            ensure!(!node.controller.in_session(node.now, BrokerId(*id)));
-            ensure_eq!(led_by(node, *id), 0, "a fenced broker leads nothing");
-        }
+        Step::ShutDownUnderLoad(id) => brokers::shut_down_under_load(node, id),
+        Step::Contact(id) => brokers::contact(node, id),
+        Step::FoundDead(id) => brokers::fence_dead(node, id),
+        Step::Unregister(id) => brokers::unregister(node, id),
+        Step::ProducerIds(id) => brokers::allocate_producer_ids(node, id),
         Step::AdvanceTime(seconds) => {
-            node.advance(Duration::from_secs(*seconds))?;
+            node.advance(Duration::from_secs(seconds))?;
             ensure!(node.controller.next_deadline().is_none_or(|deadline| deadline > node.now));
+            Ok(())
         }
-        Step::Create { name, partitions, factor, start, unclean } => {
-            let mut topic = new_topic(node, NAMES[*name]);
-            (topic.partitions, topic.replication_factor, topic.draws.start) = (*partitions, *factor, *start);
-            if *unclean {
-                topic.configs = vec![("unclean.leader.election.enable".to_owned(), Some("true".to_owned()))];
-            } else {
-                let min_isr = start % 3 + 1;
-                topic.configs = vec![("min.insync.replicas".to_owned(), Some(min_isr.to_string()))];
-            }
-            create(node, topic)?;
+        Step::Create { name, partitions, factor, start, config: (key, value) } => {
+            let mut topic = new_topic(node, NAMES[name]);
+            (topic.partitions, topic.replication_factor, topic.draws.start) = (partitions, factor, start);
+            topic.configs = vec![(key.into(), Some(value.into()))];
+            create(node, topic)
         }
-        Step::Assign { name, brokers } => {
-            let mut topic = new_topic(node, NAMES[*name]);
+        Step::Assign { name, ref brokers } => {
+            let mut topic = new_topic(node, NAMES[name]);
             topic.assignments = vec![ReplicaAssignment { partition: 0, brokers: brokers.clone() }];
-            create(node, topic)?;
+            create(node, topic)
         }
-        Step::Remove(name) => {
-            let topic = TopicToDelete { name: Some(NAMES[*name].to_owned()), id: TopicId::default() };
-            let existed = node.image().topic_named(NAMES[*name]).is_some();
-            let decision = node.controller.delete_topics(&[topic], &mut Permits::unlimited()).required()?;
-            ensure_eq!(decision.records.len(), usize::from(existed));
-            ensure_eq!(node.append(decision)?[0].outcome.is_ok(), existed);
-            ensure!(node.image().topic_named(NAMES[*name]).is_none());
-            ensure!(node.image().overrides(&ConfigResource::topic(NAMES[*name])).is_empty());
+        Step::Remove(name) => partitions::delete(node, NAMES[name]),
+        Step::Grow { name, count, start } => partitions::grow(node, NAMES[name], count, start),
+        Step::Elect { unclean } => elections::elect_leaders(node, unclean),
+        Step::CompareLogs(logs) => elections::compare_logs(node, logs),
+        Step::Recover => elections::time_out_comparisons(node),
+        Step::Alter { name, isr, stale, checks_errors } => {
+            alter(node, NAMES[name], isr, stale, checks_errors)
         }
-        Step::Grow { name, count, start } => {
-            let more = MorePartitions {
-                name: NAMES[*name].to_owned(),
-                count: *count,
-                assignments: None,
-                start: *start,
-            };
-            let before = node.image().clone();
-            let decision = node.decide(|controller, validate_only| {
-                let request = CreatePartitions { topics: vec![more.clone()], validate_only };
-                controller.create_partitions(&request, &mut Permits::unlimited())
-            })?;
-            match node.append(decision)?.remove(0).1 {
-                Ok(()) => {
-                    let topic = node.image().topic_named(NAMES[*name]).required()?;
-                    ensure_eq!(topic.partitions.len() as i32, *count);
-                }
-                Err(_) => ensure_eq!(node.image(), &before, "a rejected request changes nothing"),
-            }
+        Step::Lose { name, id, open, restarts } => {
+            lose(node, NAMES[name], id, open, restarts.filter(|it| *it != id && is_registered(node, *it)))
         }
-        Step::Elect { unclean } => {
-            let kind = if *unclean { ElectionKind::Unclean } else { ElectionKind::Preferred };
-            let before = node.image().clone();
-            let request = ElectLeaders { kind, partitions: None };
-            let decision = node
-                .controller
-                .elect_leaders(&request, &node.controller.recoveries_for(&request))
-                .required()?;
-            let results = if *unclean { node.append_unclean(decision)? } else { node.append(decision)? };
-            if !*unclean {
-                images::check_preferred_leaders(node.image())?;
-            }
-            for (name, outcomes) in results {
-                let (before, after) =
-                    (before.topic_named(&name).required()?, node.image().topic_named(&name).required()?);
-                for (index, outcome) in outcomes {
-                    let index = PartitionIndex(index);
-                    let (before, after) =
-                        (before.partition(index).required()?, after.partition(index).required()?);
-                    ensure_eq!(outcome.is_ok(), before.leader != after.leader);
-                    ensure!(outcome.is_err() || after.leader.is_some());
-                    ensure!(
-                        *unclean || after.recovery == before.recovery || before.last_known_elr.len() == 1
-                    );
-                }
-            }
-        }
-        Step::CompareLogs(logs) => elections::compare_logs(node, *logs)?,
-        Step::Recover => {
-            node.append_unclean(node.controller.recover(&node.controller.recoveries()).required()?)?;
-            let due = node.controller.recoveries();
-            ensure!(due.iter().all(|it| !it.can_elect()), "a due recovery has elected no leader: {due:?}");
-        }
-        Step::Alter { name, mask, stale } => alter(node, NAMES[*name], *mask, *stale)?,
-        Step::Lose { name, id, open, restarts } if registered(node, id) => {
-            let restarts = restarts.filter(|other| other != id && registered(node, other));
-            lose(node, NAMES[*name], *id, *open, restarts)?;
-        }
-        Step::Reassign { name, brokers } => reassign(node, NAMES[*name], brokers)?,
-        Step::Configure { name, min_isr, unclean } => configure(node, *name, *min_isr, *unclean)?,
-        Step::Unregister(id) if registered(node, id) => {
-            let decision = node.controller.unregister_broker(BrokerId(*id)).required()?;
-            node.append(decision)?;
-            ensure!(!registered(node, id));
-            ensure_eq!(led_by(node, *id), 0, "an unregistered broker leads nothing");
-        }
-        Step::ProducerIds(id) if registered(node, id) => {
-            let next = node.image().next_producer_id();
-            let epoch = node.epoch_of(*id);
-            let decision = node.controller.allocate_producer_ids(BrokerId(*id), epoch).required()?;
-            ensure_eq!(node.append(decision)?.first, next);
-            ensure_eq!(node.image().next_producer_id().0, next.0 + 1000);
-        }
-        Step::Unfence(_)
-        | Step::Fence(_)
-        | Step::ShutDown(_)
-        | Step::ShutDownUnderLoad(_)
-        | Step::Heartbeat { .. }
-        | Step::Contact(_)
-        | Step::FoundDead(_)
-        | Step::Lose { .. }
-        | Step::Unregister(_)
-        | Step::ProducerIds(_) => {}
+        Step::Reassign { name, ref brokers } => reassign(node, NAMES[name], brokers),
+        Step::Configure { name, min_isr, unclean } => configure(node, name, min_isr, unclean),
     }
-    Ok(())
 }
 
-fn shut_down_under_load(node: &mut Node, id: i32) -> Checked {
-    apply(node, &Step::ShutDown(id))?;
-    let metadata_offset = Offset(node.end().0 - 1);
-    apply(node, &Step::ProducerIds(id))?;
-    apply(node, &Step::ShutDown(id))?;
-    for other in BROKERS {
-        if node.image().broker(BrokerId(other)).is_some_and(|broker| broker.is_active()) {
-            node.heartbeat(Heartbeat { metadata_offset, ..node.heartbeat_of(other) })?;
-        }
-    }
-    apply(node, &Step::ShutDown(id))
-}
-
-/// Checks that the reply matches the image, and that a broker allowed to shut down is fenced and leads
-/// nothing.
-fn check_heartbeat(node: &Node, id: i32, reply: HeartbeatReply) -> Checked {
-    let broker = node.image().broker(BrokerId(id)).required()?;
-    ensure_eq!(reply.fenced, broker.fenced);
-    ensure!(!reply.should_shut_down || broker.fenced);
-    ensure!(broker.fenced || node.controller.in_session(node.now, BrokerId(id)));
-    ensure!(broker.is_active() || led_by(node, id) == 0);
-    ensure!(
-        broker.fenced || node.controller.next_deadline().is_some(),
-        "an unfenced broker has a session deadline"
-    );
-    Ok(())
+fn is_registered(node: &Node, id: i32) -> bool {
+    node.image().broker(BrokerId(id)).is_some()
 }
 
 fn led_by(node: &Node, id: i32) -> usize {
@@ -388,9 +256,7 @@ impl Machine for Node {
                 leader_balance: (balance_s > 10).then(|| Duration::from_secs(balance_s)),
             },
         );
-        (settings, 0..BROKERS.end, 1..12usize)
-            .prop_map(|(settings, brokers, batch_max)| Setup { settings, brokers, batch_max })
-            .boxed()
+        fields!(Setup { settings, brokers: 0..BROKERS.end, batch_max: 1..12usize }).boxed()
     }
 
     fn operations() -> Kinds<Step> {

@@ -2,10 +2,10 @@
 
 use super::elections::{completes, is_available, without};
 use super::images::{allows_unclean_election, min_isr};
-use super::{NAMES, Node, Step, apply};
+use super::{ByBroker, NAMES, Node, Step, apply};
 use crate::check::{Checked, Required};
 use controller::*;
-use model::{BrokerId, DirectoryId, LeaderEpoch, PartitionEpoch, PartitionIndex};
+use model::{BrokerId, DirectoryId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId};
 
 /// The epoch in an AlterPartition request that is out of date.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -19,13 +19,20 @@ impl Stale {
     pub(super) const ALL: &[Stale] = &[Stale::Partition, Stale::Leader, Stale::Member];
 }
 
-/// The leader of a topic's first partition requests an ISR of itself and the replicas in `mask`.
-pub(super) fn alter(node: &mut Node, name: &str, mask: u8, stale: Option<Stale>) -> Checked {
+/// The leader of a topic's first partition requests an ISR of itself and the replicas in `isr`. With
+/// `checks_errors`, it first sends invalid variants of the request.
+pub(super) fn alter(
+    node: &mut Node,
+    name: &str,
+    isr: ByBroker<bool>,
+    stale: Option<Stale>,
+    checks_errors: bool,
+) -> Checked {
     let Some(topic) = node.image().topic_named(name).cloned() else { return Ok(()) };
     let key = topic.key(PartitionIndex(0));
     let before = topic.partition(key.index).required()?.clone();
     let Some(leader) = before.leader else { return Ok(()) };
-    let requested = before.replicas.iter().filter(|id| **id == leader || mask & (1 << id.0) != 0);
+    let requested = before.replicas.iter().filter(|id| **id == leader || isr[id.0 as usize]);
     let lag = |epoch| i32::from(stale == Some(epoch));
     let mut isr: Vec<_> =
         requested.map(|id| (*id, node.image().broker(*id).map(|broker| broker.epoch))).collect();
@@ -44,7 +51,7 @@ pub(super) fn alter(node: &mut Node, name: &str, mask: u8, stale: Option<Stale>)
     let possible = stale.is_none() && partition.isr.iter().all(|(id, _)| active(id));
     let epoch = node.epoch_of(leader.0);
     let request = AlterPartitions { leader, epoch, partitions: vec![partition] };
-    if stale.is_none() && mask >= 224 {
+    if stale.is_none() && checks_errors {
         super::rejections::check_alter_partition(node, &request)?;
     }
     let decision = node.controller.alter_partitions(&request).required()?;
@@ -83,13 +90,19 @@ pub(super) fn alter(node: &mut Node, name: &str, mask: u8, stale: Option<Stale>)
 
 /// Checks that a lost replica leaves the ISR and ELR, and that a complete replica whose current incarnation
 /// has opened its log leads in a newer epoch. Without such a replica, only a closed log is marked.
-pub(super) fn lose(node: &mut Node, name: &str, id: i32, open: u8, restarts: Option<i32>) -> Checked {
+pub(super) fn lose(
+    node: &mut Node,
+    name: &str,
+    id: i32,
+    open: ByBroker<bool>,
+    restarts: Option<i32>,
+) -> Checked {
     let Some(topic) = node.image().topic_named(name).cloned() else { return Ok(()) };
     let key = topic.key(PartitionIndex(0));
     let (broker, epoch) = (BrokerId(id), node.epoch_of(id));
     let request = LoseReplicas { broker, epoch, partitions: [key].into() };
     let mut confirmed = node.controller.open_log_queries(&request);
-    confirmed.retain(|query| open & (1 << query.broker.id.0) != 0);
+    confirmed.retain(|query| open[query.broker.id.0 as usize]);
     let queried_in = node.image().partition(key).required()?.leader_epoch;
     if let Some(id) = restarts {
         apply(node, &Step::Register { id, lossless: true, rack: None })?;
@@ -97,8 +110,7 @@ pub(super) fn lose(node: &mut Node, name: &str, id: i32, open: u8, restarts: Opt
     }
     let image = node.image().clone();
     let before = image.partition(key).required()?;
-    let is_open =
-        |other: BrokerId| open & (1 << other.0) != 0 && other != broker && restarts != Some(other.0);
+    let is_open = |other: BrokerId| open[other.0 as usize] && other != broker && restarts != Some(other.0);
     let decision = node.controller.lose_replicas_with(&request, &confirmed).required()?;
     node.lost = Some(broker);
     let outcome = node.append(decision)?.remove(0).1;
@@ -110,7 +122,7 @@ pub(super) fn lose(node: &mut Node, name: &str, id: i32, open: u8, restarts: Opt
     let expected = if stays.is_some() { stays.filter(can_lead) } else { successor };
     let expected =
         expected.filter(|_| before.is_replica(broker) && !before.is_moving() && restarts.is_none());
-    let is_closed = open & (1 << id) != 0 && before.is_replica(broker) && before.leader_epoch == queried_in;
+    let is_closed = open[id as usize] && before.is_replica(broker) && before.leader_epoch == queried_in;
     let is_retry = is_closed && before.directory(broker) == Some(DirectoryId::LOST);
     let after = node.image().partition(key).required()?;
     ensure!(!is_retry || node.image() == &image, "a retry for a closed log changes {before:?} to {after:?}");
@@ -286,4 +298,32 @@ pub(super) fn new_topic(node: &mut Node, name: &str) -> NewTopic {
         configs: Vec::new(),
         draws,
     }
+}
+
+pub(super) fn delete(node: &mut Node, name: &str) -> Checked {
+    let topic = TopicToDelete { name: Some(name.to_owned()), id: TopicId::default() };
+    let existed = node.image().topic_named(name).is_some();
+    let decision = node.controller.delete_topics(&[topic], &mut Permits::unlimited()).required()?;
+    ensure_eq!(decision.records.len(), usize::from(existed));
+    ensure_eq!(node.append(decision)?[0].outcome.is_ok(), existed);
+    ensure!(node.image().topic_named(name).is_none());
+    ensure!(node.image().overrides(&ConfigResource::topic(name)).is_empty());
+    Ok(())
+}
+
+pub(super) fn grow(node: &mut Node, name: &str, count: i32, start: u64) -> Checked {
+    let more = MorePartitions { name: name.to_owned(), count, assignments: None, start };
+    let before = node.image().clone();
+    let decision = node.decide(|controller, validate_only| {
+        let request = CreatePartitions { topics: vec![more.clone()], validate_only };
+        controller.create_partitions(&request, &mut Permits::unlimited())
+    })?;
+    match node.append(decision)?.remove(0).1 {
+        Ok(()) => {
+            let topic = node.image().topic_named(name).required()?;
+            ensure_eq!(topic.partitions.len() as i32, count);
+        }
+        Err(_) => ensure_eq!(node.image(), &before, "a rejected request changes nothing"),
+    }
+    Ok(())
 }

@@ -52,16 +52,14 @@ pub(crate) enum Change {
 pub(super) fn changes() -> Kinds<super::Step> {
     let (name, flag) = (|| select(NAMES), any::<bool>());
     let kinds = kinds![
-        2 => (name(), flag, flag).prop_map(|(name, is_prefix, allows)| {
-            Change::CreateAcl { name, is_prefix, allows }
-        }),
+        2 => fields!(Change::CreateAcl { name: name(), is_prefix: flag, allows: flag }),
         1 => name().prop_map(Change::DeleteAcls),
         1 => (select(&ScramMechanism::ALL[..]), 4094..4099u32)
             .prop_map(|(mechanism, iterations)| Change::Credential { mechanism, iterations }),
-        1 => (name(), select(USERS), 1..60i64, 1..30i64).prop_map(|(id, renewer, lifetime_s, period_s)| {
-            Change::CreateToken { id, renewer, lifetime_s, period_s }
+        1 => fields!(Change::CreateToken {
+            id: name(), renewer: select(USERS), lifetime_s: 1..60i64, period_s: 1..30i64
         }),
-        1 => (name(), -5..30i64).prop_map(|(id, period_s)| Change::ExpireToken { id, period_s }),
+        1 => fields!(Change::ExpireToken { id: name(), period_s: -5..30i64 }),
         1 => Just(Change::RemoveExpiredTokens),
         1 => (select(QUOTAS), 0..3u8, prop::bool::weighted(0.2))
             .prop_map(|(key, rate, validate_only)| Change::Quota { key, rate, validate_only }),
@@ -94,6 +92,52 @@ impl Contents {
                 .collect(),
         }
     }
+
+    fn delete_acls(&mut self, node: &mut Node, user: &str, name: &str) -> Checked {
+        let principal = KafkaPrincipal::user(user);
+        let filter = AclFilter {
+            resource_name: Some(name.into()),
+            pattern: PatternFilter::Match,
+            principal: Some(principal.as_str().into()),
+            ..AclFilter::default()
+        };
+        node.append(node.controller.delete_acls(&[filter]).required()?)?;
+        self.acls.retain(|acl| {
+            let is_prefix = acl.pattern_type == PatternType::Prefixed && name.starts_with(&acl.resource_name);
+            acl.principal != principal.as_str() || !(is_prefix || acl.resource_name == name)
+        });
+        Ok(())
+    }
+
+    fn create_token(&mut self, node: &mut Node, request: NewToken) -> Checked {
+        let now = wall(node.now).0;
+        self.tokens.entry(request.id.clone()).or_insert_with(|| DelegationToken {
+            id: request.id.clone(),
+            owner: request.owner.clone(),
+            requester: request.requester.clone(),
+            renewers: request.renewers.clone(),
+            issued_ms: now,
+            expires_ms: now + request.lifetime_ms.min(request.period_ms),
+            expires_ms_max: now + request.lifetime_ms,
+        });
+        if let Ok(decision) = node.controller.create_token(request, now) {
+            node.append(decision)?;
+        }
+        Ok(())
+    }
+
+    fn expire_token(&mut self, node: &mut Node, request: TokenExpiry) -> Checked {
+        let (TokenExpiry { id, requester, period_ms }, now) = (&request, wall(node.now).0);
+        match self.tokens.get_mut(id).filter(|it| it.owner == *requester || it.renewers.contains(requester)) {
+            Some(_) if *period_ms < 0 => _ = self.tokens.remove(id),
+            Some(it) if now <= it.expires_ms => it.expires_ms = it.expires_ms_max.min(now + period_ms),
+            _ => {}
+        }
+        if let Ok(decision) = node.controller.expire_token(&request, now) {
+            node.append(decision)?;
+        }
+        Ok(())
+    }
 }
 
 pub(super) fn apply(node: &mut Node, user: &'static str, change: Change) -> Checked {
@@ -114,20 +158,7 @@ pub(super) fn apply(node: &mut Node, user: &'static str, change: Change) -> Chec
             expected.acls.insert(acl.clone());
             node.append(node.controller.create_acls(&[acl], &mut || random).required()?)?;
         }
-        Change::DeleteAcls(name) => {
-            let filter = AclFilter {
-                resource_name: Some(name.into()),
-                pattern: PatternFilter::Match,
-                principal: Some(principal.as_str().into()),
-                ..AclFilter::default()
-            };
-            node.append(node.controller.delete_acls(&[filter]).required()?)?;
-            expected.acls.retain(|acl| {
-                let is_prefix =
-                    acl.pattern_type == PatternType::Prefixed && name.starts_with(&acl.resource_name);
-                acl.principal != principal.as_str() || !(is_prefix || acl.resource_name == name)
-            });
-        }
+        Change::DeleteAcls(name) => expected.delete_acls(node, user, name)?,
         Change::Credential { mechanism, iterations } => {
             let key = || Secret::new(vec![1; 32 * mechanism.id() as usize]);
             let credential = ScramMechanism::ITERATIONS.contains(&iterations).then(|| ScramCredential {
@@ -144,42 +175,14 @@ pub(super) fn apply(node: &mut Node, user: &'static str, change: Change) -> Chec
             node.append(node.controller.alter_scram_credentials(&[change]).required()?)?;
         }
         Change::CreateToken { id, renewer, lifetime_s, period_s } => {
-            let (lifetime_ms, period_ms) = (lifetime_s * 1000, period_s * 1000);
-            let token = DelegationToken {
-                id: id.into(),
-                owner: principal,
-                requester: KafkaPrincipal::user("admin"),
-                renewers: vec![KafkaPrincipal::user(renewer)],
-                issued_ms: now,
-                expires_ms: now + lifetime_ms.min(period_ms),
-                expires_ms_max: now + lifetime_ms,
-            };
-            expected.tokens.entry(id.into()).or_insert_with(|| token.clone());
-            let DelegationToken { id, owner, requester, renewers, .. } = token;
-            if let Ok(decision) = node
-                .controller
-                .create_token(NewToken { id, owner, requester, renewers, lifetime_ms, period_ms }, now)
-            {
-                node.append(decision)?;
-            }
+            let (requester, renewers) = (KafkaPrincipal::user("admin"), vec![KafkaPrincipal::user(renewer)]);
+            let (id, lifetime_ms, period_ms) = (id.into(), lifetime_s * 1000, period_s * 1000);
+            let request = NewToken { id, owner: principal, requester, renewers, lifetime_ms, period_ms };
+            expected.create_token(node, request)?;
         }
         Change::ExpireToken { id, period_s } => {
-            let period_ms = period_s * 1000;
-            match expected
-                .tokens
-                .get_mut(id)
-                .filter(|it| it.owner == principal || it.renewers.contains(&principal))
-            {
-                Some(_) if period_ms < 0 => _ = expected.tokens.remove(id),
-                Some(it) if now <= it.expires_ms => it.expires_ms = it.expires_ms_max.min(now + period_ms),
-                _ => {}
-            }
-            if let Ok(decision) = node
-                .controller
-                .expire_token(&TokenExpiry { id: id.into(), requester: principal, period_ms }, now)
-            {
-                node.append(decision)?;
-            }
+            let request = TokenExpiry { id: id.into(), requester: principal, period_ms: period_s * 1000 };
+            expected.expire_token(node, request)?;
         }
         Change::RemoveExpiredTokens => {
             expected.tokens.retain(|_, token| now <= token.expires_ms);

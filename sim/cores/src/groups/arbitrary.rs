@@ -47,8 +47,8 @@ pub(crate) struct Identity {
 pub(crate) struct Fields {
     config: ClientConfig,
     is_full: bool,
-    /// A bit mask of the partitions or tasks that the member reports.
-    owned: Option<u8>,
+    /// For each partition or task, whether the member reports it.
+    owned: Option<[bool; 4]>,
 }
 
 #[derive(Clone, Debug)]
@@ -99,13 +99,12 @@ const DEFECTS: &[Defect] = &[
 ];
 
 fn identity() -> BoxedStrategy<Identity> {
-    (0..10usize, 0..12u8, -24..6)
-        .prop_map(|(id, instance, generation)| Identity {
-            id: (id < 8).then_some(id / 2),
-            instance: instance.checked_sub(10),
-            generation: (generation >= -2).then_some(generation),
-        })
-        .boxed()
+    fields!(Identity {
+        id: prop::option::weighted(0.8, 0..4usize),
+        instance: prop::option::weighted(1.0 / 6.0, 0..2u8),
+        generation: prop::option::weighted(4.0 / 15.0, -2..6)
+    })
+    .boxed()
 }
 
 /// A persisted generation that a correct coordinator would never write.
@@ -158,9 +157,8 @@ impl ArbitraryRequests {
         if sender.member.is_empty() {
             sender.member = format!("m{}", self.broker.requests);
         }
-        let owned = fields
-            .owned
-            .map(|mask| (0..4).filter(|bit| sender.generation != 0 && mask & (1 << bit) != 0).collect());
+        let owned =
+            fields.owned.map(|it| (0..4).filter(|at| sender.generation != 0 && it[*at as usize]).collect());
         (sender, owned)
     }
 
@@ -264,42 +262,26 @@ impl Machine for ArbitraryRequests {
 
     fn setup() -> BoxedStrategy<Setup> {
         let limit = |low: std::ops::Range<usize>| prop_oneof![3 => Just(1_000_000), 1 => low];
-        (
-            BrokerConfig::strategy(),
-            limit(1..4),
-            limit(200..2000),
-            limit(4000..40_000),
-            prop::option::weighted(0.3, malformed_generation()),
-            prop::bool::weighted(0.3),
-        )
-            .prop_map(
-                |(broker, size_max, record_bytes_max, metadata_bytes_max, first_record, is_classic_only)| {
-                    Setup {
-                        broker,
-                        size_max,
-                        record_bytes_max: if is_classic_only { 1 << 30 } else { record_bytes_max },
-                        metadata_bytes_max: if is_classic_only { 1 << 30 } else { metadata_bytes_max },
-                        first_record: first_record.filter(|_| !is_classic_only),
-                        is_classic_only,
-                    }
-                },
-            )
-            .boxed()
+        let setup = fields!(Setup {
+            broker: BrokerConfig::strategy(),
+            size_max: limit(1..4),
+            record_bytes_max: limit(200..2000),
+            metadata_bytes_max: limit(4000..40_000),
+            first_record: prop::option::weighted(0.3, malformed_generation()),
+            is_classic_only: prop::bool::weighted(0.3)
+        });
+        let plain =
+            |it| Setup { record_bytes_max: 1 << 30, metadata_bytes_max: 1 << 30, first_record: None, ..it };
+        setup.prop_map(move |it| if it.is_classic_only { plain(it) } else { it }).boxed()
     }
 
     fn operations() -> Kinds<Step> {
-        let fields = (ClientConfig::strategy(), any::<bool>(), 0..20u8)
-            .prop_map(|(config, is_full, mask)| Fields {
-                config,
-                is_full,
-                owned: (mask < 16).then_some(mask),
-            })
-            .boxed();
-        let rarely = prop::bool::weighted(0.1);
+        let owned = prop::option::weighted(0.8, any::<[bool; 4]>());
+        let fields =
+            fields!(Fields { config: ClientConfig::strategy(), is_full: any::<bool>(), owned }).boxed();
+        let (rarely, defect) = (prop::bool::weighted(0.1), prop::option::weighted(0.2, select(DEFECTS)));
         let kinds = kinds![
-            24 => (identity(), ClientConfig::strategy(), prop::bool::weighted(0.2), select(DEFECTS)).prop_map(
-                |(identity, config, has, it)| Step::Join { identity, config, defect: has.then_some(it) }
-            ),
+            24 => fields!(Step::Join { identity: identity(), config: ClientConfig::strategy(), defect }),
             20 => (identity(), vec(0..4usize, 0..4), rarely)
                 .prop_map(|(identity, members, is_malformed)| Step::Sync { identity, members, is_malformed }),
             8 => identity().prop_map(Step::Heartbeat),
@@ -307,8 +289,8 @@ impl Machine for ArbitraryRequests {
             4 => (identity(), CommitFields::strategy()).prop_map(|(sender, it)| Step::Commit(sender, it)),
             10 => (identity(), fields.clone()).prop_map(|(identity, it)| Step::Consumer(identity, it)),
             3 => (identity(), fields.clone()).prop_map(|(identity, it)| Step::Share(identity, it)),
-            8 => (identity(), fields, 0..2usize, rarely).prop_map(|(identity, fields, process, shutdown)| {
-                Step::Streams { identity, fields, process, shutdown }
+            8 => fields!(Step::Streams {
+                identity: identity(), fields, process: 0..2usize, shutdown: rarely
             }),
         ];
         Event::added_to(kinds, Step::Broker)

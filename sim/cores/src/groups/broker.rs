@@ -20,7 +20,7 @@ use coordinator::*;
 use model::time::Duration;
 use model::{Instant, ProducerId, Uuid};
 use proptest::prelude::*;
-use records::group::GroupRecord;
+use records::group::{GroupMetadataValue, GroupRecord};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -45,17 +45,16 @@ pub(crate) struct BrokerConfig {
 
 impl BrokerConfig {
     pub(super) fn strategy() -> BoxedStrategy<BrokerConfig> {
-        [0..6u64, 15..60, 0..3, 0..4, 1..200, 5..60]
-            .prop_map(|[mode, session, assignment, delay, retention, check]| BrokerConfig {
-                commits_at_once: mode < 2,
-                checks_heartbeats: mode % 2 == 0,
-                session_timeout_s: session,
-                assignment_interval_s: assignment,
-                initial_rebalance_delay_s: delay,
-                offsets_retention_s: retention,
-                retention_check_interval_s: check,
-            })
-            .boxed()
+        fields!(BrokerConfig {
+            commits_at_once: prop::bool::weighted(1.0 / 3.0),
+            checks_heartbeats: any::<bool>(),
+            session_timeout_s: 15..60u64,
+            assignment_interval_s: 0..3u64,
+            initial_rebalance_delay_s: 0..4u64,
+            offsets_retention_s: 1..200u64,
+            retention_check_interval_s: 5..60u64
+        })
+        .boxed()
     }
 }
 
@@ -175,13 +174,17 @@ impl Broker {
         Ok(broker)
     }
 
-    /// Compares the group with [`Rebalances`]. Call it before the coordinator's first request.
-    pub(super) fn model_classic_protocol(&mut self) {
-        let stored = self.log.history.iter().rev().find_map(|entry| match &entry.record {
+    /// The last record of the classic group.
+    pub(super) fn stored_generation(&self) -> Option<&GroupMetadataValue> {
+        self.log.history.iter().rev().find_map(|entry| match &entry.record {
             Some(GroupRecord::Group(_, value)) => Some(value.as_ref()),
             _ => None,
-        });
-        self.rebalances = Some(Rebalances::load(stored.flatten(), self.settings.clone(), self.now));
+        })?
+    }
+
+    /// Compares the group with [`Rebalances`]. Call it before the coordinator's first request.
+    pub(super) fn model_classic_protocol(&mut self) {
+        self.rebalances = Some(Rebalances::load(self.stored_generation(), self.settings.clone(), self.now));
         self.is_classic_only = true;
     }
 

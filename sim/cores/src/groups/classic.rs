@@ -135,14 +135,8 @@ impl Machine for ClassicGroup {
     type Operation = Step;
 
     fn setup() -> BoxedStrategy<Setup> {
-        (BrokerConfig::strategy(), ClientConfig::strategy(), any::<[bool; 2]>())
-            .prop_map(|(broker, client, [cooperative, starts_stable])| Setup {
-                broker,
-                client,
-                cooperative,
-                starts_stable,
-            })
-            .boxed()
+        let (broker, client) = (BrokerConfig::strategy(), ClientConfig::strategy());
+        fields!(Setup { broker, client, cooperative: any::<bool>(), starts_stable: any::<bool>() }).boxed()
     }
 
     fn operations() -> Kinds<Step> {

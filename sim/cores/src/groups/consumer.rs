@@ -47,21 +47,21 @@ fn request(heartbeat: Heartbeat) -> GroupRequest {
     GroupRequest::Consumer(ConsumerRequest::Heartbeat(Box::new(heartbeat)))
 }
 
+fn key(broker: &Broker, topic: &str, index: i32) -> PartitionKey {
+    PartitionKey { topic: broker.cluster.id(topic), index: PartitionIndex(index) }
+}
+
 impl ConsumerGroup {
     fn act(&mut self, at: usize, action: Action) -> Checked {
         let (client, broker) = (&mut self.clients[at], &mut self.broker);
         match action {
             Action::Poll { loses_response } => {
                 if client.is_ready(broker) {
-                    let heartbeat = client.config.consumer_heartbeat(
-                        client.identity.clone(),
-                        client.sends_all,
-                        &broker.cluster,
-                    );
-                    client.send(
-                        broker,
-                        request(Heartbeat { owned: Some(client.owned.clone()), ..heartbeat }),
-                    )?;
+                    let sender = client.identity.clone();
+                    let mut heartbeat =
+                        client.config.consumer_heartbeat(sender, client.sends_all, &broker.cluster);
+                    heartbeat.owned = Some(client.owned.clone());
+                    client.send(broker, request(heartbeat))?;
                 }
                 let Some(response) = client.receive(broker, loses_response) else { return Ok(()) };
                 let GroupResponse::Consumer(ConsumerResponse::Heartbeat(mut result)) = response else {
@@ -86,33 +86,22 @@ impl ConsumerGroup {
             Action::Stop { leaves } => {
                 let identity = client.restart(broker);
                 if leaves {
-                    broker.call(request(client.config.consumer_heartbeat(
-                        identity,
-                        false,
-                        &broker.cluster,
-                    )))?;
+                    let heartbeat = client.config.consumer_heartbeat(identity, false, &broker.cluster);
+                    broker.call(request(heartbeat))?;
                 }
             }
             Action::Configure(config) => client.configure(config),
             Action::Commit(age, fields) => {
-                let key = |(topic, index)| PartitionKey {
-                    topic: broker.cluster.id(topic),
-                    index: PartitionIndex(index),
-                };
-                let keys = Vec::from_iter(fields.partitions().map(key));
+                let keys =
+                    Vec::from_iter(fields.partitions().map(|(topic, index)| key(broker, topic, index)));
                 let members = if let Described::Consumer(group) = broker.describe()? {
                     group.members
                 } else {
                     Vec::new()
                 };
                 let member = members.iter().find(|it| it.member == client.identity.member);
-                client.commit(
-                    broker,
-                    age,
-                    fields,
-                    &keys,
-                    member.map(|it| (it.epoch, keys.iter().all(|key| it.assigned.contains(key)))),
-                )?;
+                let member = member.map(|it| (it.epoch, keys.iter().all(|key| it.assigned.contains(key))));
+                client.commit(broker, age, fields, &keys, member)?;
             }
         }
         Ok(())
@@ -188,8 +177,7 @@ fn claims<'a>(
     clients: &'a [Membership<PartitionKey>],
     classic: &'a [Consumer],
 ) -> Vec<(PartitionKey, &'a String)> {
-    let key =
-        |index: &i32| PartitionKey { topic: broker.cluster.id(TOPICS[0]), index: PartitionIndex(*index) };
+    let key = |index: &i32| key(broker, TOPICS[0], *index);
     let classic =
         classic.iter().flat_map(|it| it.owned.iter().map(|index| (key(index), &it.identity.member)));
     clients
@@ -204,15 +192,9 @@ impl Machine for ConsumerGroup {
     type Operation = Step;
 
     fn setup() -> BoxedStrategy<Setup> {
-        (BrokerConfig::strategy(), ClientConfig::strategy(), 1..4usize, 0..3usize, any::<[bool; 2]>())
-            .prop_map(|(broker, client, clients, classic_clients, [cooperative, ends_classic])| Setup {
-                broker,
-                client,
-                clients,
-                classic_clients,
-                cooperative,
-                ends_classic: ends_classic && classic_clients > 0,
-            })
+        let (broker, client) = (BrokerConfig::strategy(), ClientConfig::strategy());
+        let (clients, classic_clients, flag) = (1..4usize, 0..3usize, any::<bool>());
+        fields!(Setup { broker, client, clients, classic_clients, cooperative: flag, ends_classic: flag })
             .boxed()
     }
 
@@ -252,7 +234,7 @@ impl Machine for ConsumerGroup {
 
     fn finish(&mut self) -> Checked {
         self.broker.end_faults()?;
-        if self.setup.ends_classic {
+        if self.setup.ends_classic && !self.classic.is_empty() {
             (0..self.clients.len()).try_for_each(|at| self.act(at, Action::Stop { leaves: true }))?;
             self.clients.clear();
             self.broker.change_log(LogEvent::Reload { lag: 0 })?;

@@ -4,11 +4,10 @@
 use super::broker::Broker;
 use super::cluster::TOPICS;
 use super::offsets::{CommitFields, GROUPS, PARTITIONS};
-use super::requests::CHANGELOG;
+use super::requests::{CHANGELOG, non_member};
 use crate::check::Checked;
 use crate::driver::Kinds;
 use crate::log::LogEvent;
-use coordinator::Member;
 use model::ProducerId;
 use model::time::Duration;
 use proptest::prelude::*;
@@ -57,12 +56,10 @@ impl Event {
             commits => (group(), CommitFields::strategy()).prop_map(|(group, it)| Event::Commit(group, it)),
             commits / 2 => (0..PRODUCERS, prop::bool::weighted(0.7))
                 .prop_map(|(producer, commits)| Event::Marker { producer, commits }),
-            1 => (group(), topic(), 0..PARTITIONS)
-                .prop_map(|(group, topic, partition)| Event::DeleteOffset { group, topic, partition }),
+            1 => fields!(Event::DeleteOffset { group: group(), topic: topic(), partition: 0..PARTITIONS }),
             1 => group().prop_map(Event::DeleteGroup),
             2 => (topic(), 1..3).prop_map(|(topic, count)| Event::AddPartitions(topic, count)),
-            1 => (topic(), prop::bool::weighted(0.7))
-                .prop_map(|(topic, recreates)| Event::DeleteTopic { topic, recreates }),
+            1 => fields!(Event::DeleteTopic { topic: topic(), recreates: prop::bool::weighted(0.7) }),
             1 => Just(Event::RemoveOffsetsOfDeletedTopics),
             8 => (0..16u64).prop_map(|count| Event::Wait { ms: count * 250 }),
             1 => (0..80u64).prop_map(|seconds| Event::Skip { seconds }),
@@ -84,11 +81,9 @@ impl Broker {
         match event {
             Event::Commit(group, fields) => {
                 let has_members = self.member_count(group)? > 0;
-                let sender =
-                    Member { group: group.into(), member: String::new(), instance: None, generation: -1 };
-                let is_accepted = self.commit(sender, fields)?.is_ok();
+                let is_accepted = self.commit(non_member(group), fields)?.is_ok();
                 ensure!(
-                    !is_accepted || !has_members || fields.transaction.is_some(),
+                    !is_accepted || !has_members || fields.is_transactional(),
                     "a client outside the group commits"
                 );
             }

@@ -189,10 +189,10 @@ impl<T: Ord + Clone + Debug> Membership<T> {
         let had =
             |key| self.owned.contains(key) && self.got_between.get(key).is_some_and(|it| it.1 <= generation);
         match member {
-            Some((epoch, _)) if generation == epoch => ensure_eq!(result.is_ok(), !fields.is_classic),
+            Some((epoch, _)) if generation == epoch => ensure_eq!(result.is_ok(), !fields.is_classic()),
             // The result depends on the epoch in which the member got the partition (KIP-1251).
             Some((epoch, true)) if generation < epoch && !keys.iter().any(lacked) => {
-                let must_accept = !fields.is_classic && keys.iter().all(had);
+                let must_accept = !fields.is_classic() && keys.iter().all(had);
                 ensure!(
                     !must_accept || result.is_ok(),
                     "the owner cannot commit in epoch {generation}: {self:?}"

@@ -9,6 +9,7 @@ use crate::log::{Entry, Header, wall};
 use coordinator::*;
 use model::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, Uuid};
 use proptest::prelude::*;
+use proptest::sample::select;
 use records::consumer_group::ConsumerRecord;
 use records::group::{GroupRecord, OffsetCommitKey, OffsetCommitValue};
 use records::streams_group::StreamsRecord;
@@ -22,33 +23,44 @@ pub(super) const METADATA_BYTES_MAX: usize = 8;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CommitFields {
     /// The topic, the partition and the bytes of metadata of each offset. A partition may repeat.
-    offsets: [Option<(&'static str, i32, usize)>; 3],
-    /// The producer of a TxnOffsetCommit request.
-    pub(super) transaction: Option<i64>,
-    /// Whether the version is below 9.
-    pub(super) is_classic: bool,
-    retention_ms: Option<i64>,
+    offsets: [(&'static str, i32, usize); 3],
+    /// The number of those offsets that the request has.
+    count: usize,
+    kind: CommitKind,
     leader_epoch: i32,
+}
+
+/// `Classic` is OffsetCommit below version 9, and `Transactional` is TxnOffsetCommit.
+#[derive(Clone, Copy, Debug)]
+enum CommitKind {
+    Plain,
+    Classic { retention_s: Option<i64> },
+    Transactional { producer: i64 },
 }
 
 impl CommitFields {
     pub(super) fn strategy() -> BoxedStrategy<CommitFields> {
-        const CHOICES: usize = 4 * PARTITIONS as usize;
-        let code = || 0..CHOICES * (METADATA_BYTES_MAX + 2);
-        let offset = |code: usize| (TOPICS[code % 4 / 3], (code % CHOICES / 4) as i32, code / CHOICES);
-        ([code(), code(), code()], 0..8usize, 0..8i64, 0..200i64, -1..4)
-            .prop_map(move |(codes, count, kind, retention_s, leader_epoch)| CommitFields {
-                offsets: [0, 1, 2].map(|at| (at <= count.saturating_sub(5)).then(|| offset(codes[at]))),
-                transaction: (kind >= 5).then_some(kind % PRODUCERS),
-                is_classic: matches!(kind, 3 | 4),
-                retention_ms: (kind == 4).then_some(retention_s * 1000),
-                leader_epoch,
-            })
-            .boxed()
+        let topic = select(&[TOPICS[0], TOPICS[0], TOPICS[0], TOPICS[1]]);
+        let offsets = prop::array::uniform3((topic, 0..PARTITIONS, 0..=METADATA_BYTES_MAX + 1));
+        let count = select(&[1, 1, 1, 1, 1, 1, 2, 3]);
+        let kind = prop_oneof![
+            3 => Just(CommitKind::Plain),
+            2 => fields!(CommitKind::Classic { retention_s: prop::option::of(0..200i64) }),
+            3 => fields!(CommitKind::Transactional { producer: 0..PRODUCERS }),
+        ];
+        fields!(CommitFields { offsets, count, kind, leader_epoch: -1..4 }).boxed()
+    }
+
+    pub(super) fn is_classic(&self) -> bool {
+        matches!(self.kind, CommitKind::Classic { .. })
+    }
+
+    pub(super) fn is_transactional(&self) -> bool {
+        matches!(self.kind, CommitKind::Transactional { .. })
     }
 
     pub(super) fn partitions(&self) -> impl Iterator<Item = (&'static str, i32)> {
-        self.offsets.iter().flatten().map(|(topic, partition, _)| (*topic, *partition))
+        self.offsets[..self.count].iter().map(|(topic, partition, _)| (*topic, *partition))
     }
 }
 
@@ -132,11 +144,15 @@ impl<'a> Stored<'a> {
 impl Broker {
     /// Commits new offsets, and checks their records. Returns the result of the check of the sender.
     pub(super) fn commit(&mut self, sender: Member, fields: CommitFields) -> Checked<Result<(), GroupError>> {
-        let CommitFields { retention_ms, leader_epoch, .. } = fields;
+        let CommitFields { kind, leader_epoch, .. } = fields;
+        let retention_ms = match kind {
+            CommitKind::Classic { retention_s } => retention_s.map(|seconds| seconds * 1000),
+            _ => None,
+        };
         let Member { group, member, instance, generation } = sender.clone();
         let (start, now) = (self.log.end(), wall(self.now));
         let (mut offsets, mut expected) = (Vec::new(), Vec::new());
-        for (topic, partition, metadata_bytes) in fields.offsets.into_iter().flatten() {
+        for (topic, partition, metadata_bytes) in fields.offsets.into_iter().take(fields.count) {
             self.requests += 1;
             let topic_id = self.cluster.id(topic);
             // The record version with an expiry timestamp has no leader epoch or topic ID.
@@ -163,8 +179,9 @@ impl Broker {
             });
         }
         let commit = Commit { group, member, instance, generation, retention_ms, offsets };
-        let response = match fields.transaction.map(ProducerId) {
-            Some(producer) => {
+        let response = match kind {
+            CommitKind::Transactional { producer } => {
+                let producer = ProducerId(producer);
                 let decision = self.groups.decide_txn_commit(producer, &commit, now);
                 self.append(&decision.records, Some(producer))?;
                 for record in decision.records {
@@ -175,8 +192,8 @@ impl Broker {
                 }
                 GroupResponse::Committed(decision.results)
             }
-            None if fields.is_classic => self.call(GroupRequest::ClassicCommit(commit))?,
-            None => self.call(GroupRequest::Commit(commit))?,
+            CommitKind::Classic { .. } => self.call(GroupRequest::ClassicCommit(commit))?,
+            CommitKind::Plain => self.call(GroupRequest::Commit(commit))?,
         };
         let GroupResponse::Committed(results) = response else { fail!("OffsetCommit gets {response:?}") };
         let rejection =
@@ -186,15 +203,11 @@ impl Broker {
         }
         let errors = expected.iter().map(|it| it.as_ref().err());
         ensure!(results.iter().map(|it| it.as_ref().err()).eq(errors), "OffsetCommit gets {results:?}");
-        let written = || self.log.history[start..].iter().flat_map(|entry| &entry.record);
-        ensure!(
-            written().eq(expected.iter().flatten()),
-            "the log has {:?} instead of {expected:?}",
-            Vec::from_iter(written())
-        );
+        let written = Vec::from_iter(self.log.history[start..].iter().flat_map(|entry| &entry.record));
+        ensure_eq!(written, Vec::from_iter(expected.iter().flatten()), "a commit writes wrong records");
         let result = rejection.map_or(Ok(()), Err);
         if let Some(model) = self.rebalances.as_mut().filter(|_| sender.group == GROUP) {
-            model.check_commit(&sender, fields.transaction.is_some(), result)?;
+            model.check_commit(&sender, fields.is_transactional(), result)?;
         }
         Ok(result)
     }
@@ -266,11 +279,7 @@ impl Broker {
 
     /// Takes a classic group's subscriptions from its last record.
     pub(super) fn load_subscriptions(&mut self) {
-        let stored = self.log.history.iter().rev().find_map(|entry| match &entry.record {
-            Some(GroupRecord::Group(_, value)) => Some(value.as_ref()),
-            _ => None,
-        });
-        let members = stored.flatten().into_iter().flat_map(|it| &it.members);
+        let members = self.stored_generation().into_iter().flat_map(|it| &it.members);
         self.subscriptions = members.map(|it| it.subscription.clone()).collect();
     }
 

@@ -6,6 +6,7 @@ use coordinator::consumer_group::{self, RegexMatches};
 use coordinator::share_group::ShareHeartbeat;
 use coordinator::{Client, ClusterView, Join, Member, streams_group};
 use proptest::prelude::*;
+use proptest::sample::select;
 use records::consumer_protocol::{self, *};
 use records::streams_group::{Endpoint, KeyValue, StreamsGroupTopologyValue, Subtopology, TopicInfo};
 
@@ -39,23 +40,17 @@ pub(crate) struct ClientConfig {
 
 impl ClientConfig {
     pub(super) fn strategy() -> BoxedStrategy<ClientConfig> {
-        (0..4usize, 0..5u8, 0..3usize, 0..3usize, 6..30u64, 6..60u64, 0..16u8)
-            .prop_map(|(topics, regex, assignor, rack, session_timeout_s, rebalance_timeout_s, version)| {
-                ClientConfig {
-                    topics: [&TOPICS[..1], &TOPICS[..1], &TOPICS, &TOPICS[1..]][topics],
-                    subscription: match regex {
-                        0 | 1 => Subscription::Names,
-                        2 => Subscription::Regex,
-                        _ => Subscription::Both,
-                    },
-                    assignor: [None, Some("uniform"), Some("range")][assignor],
-                    rack: [None, Some("a"), Some("b")][rack],
-                    session_timeout_s,
-                    rebalance_timeout_s,
-                    version: version.min(9),
-                }
-            })
-            .boxed()
+        use Subscription::{Both, Names, Regex};
+        fields!(ClientConfig {
+            topics: select(vec![&TOPICS[..1], &TOPICS[..1], &TOPICS, &TOPICS[1..]]),
+            subscription: select(&[Names, Names, Regex, Both, Both]),
+            assignor: select(&[None, Some("uniform"), Some("range")]),
+            rack: select(&[None, Some("a"), Some("b")]),
+            session_timeout_s: 6..30u64,
+            rebalance_timeout_s: 6..60u64,
+            version: (0..16u8).prop_map(|version| version.min(9))
+        })
+        .boxed()
     }
 
     pub(super) fn client(&self) -> Client {
@@ -101,14 +96,9 @@ impl ClientConfig {
         cluster: &Cluster,
     ) -> consumer_group::Heartbeat {
         let Member { group, member, instance, generation: epoch } = sender;
-        let mut it = consumer_group::Heartbeat {
-            group,
-            member,
-            instance,
-            epoch,
-            client: self.client(),
-            ..Default::default()
-        };
+        let client = self.client();
+        let mut it =
+            consumer_group::Heartbeat { group, member, instance, epoch, client, ..Default::default() };
         if is_full {
             (it.rack, it.assignor) = (self.rack.map(Into::into), self.assignor.map(Into::into));
             it.rebalance_timeout_ms = Some(self.rebalance_timeout_s as i32 * 1000);
@@ -144,14 +134,9 @@ impl ClientConfig {
         process: usize,
     ) -> streams_group::Heartbeat {
         let Member { group, member, instance, generation: epoch } = sender;
-        let mut it = streams_group::Heartbeat {
-            group,
-            member,
-            instance,
-            epoch,
-            client: self.client(),
-            ..Default::default()
-        };
+        let client = self.client();
+        let mut it =
+            streams_group::Heartbeat { group, member, instance, epoch, client, ..Default::default() };
         if is_full {
             (it.rack, it.process) = (self.rack.map(Into::into), Some(process.to_string()));
             it.rebalance_timeout_ms = Some(self.rebalance_timeout_s as i32 * 1000);
@@ -191,4 +176,9 @@ pub(super) fn decode_assignment(bytes: &Bytes) -> impl Iterator<Item = i32> + us
 
 pub(super) fn decode_subscription(bytes: &Bytes) -> ConsumerProtocolSubscription {
     consumer_protocol::decode(bytes.clone()).unwrap_or_default()
+}
+
+/// The identity of a client that has not joined the group.
+pub(super) fn non_member(group: &str) -> Member {
+    Member { group: group.into(), member: String::new(), instance: None, generation: -1 }
 }

@@ -147,8 +147,7 @@ impl Machine for ShareGroup {
     fn operations() -> Kinds<Step> {
         let mut kinds = Action::kinds(true, Step::Client);
         kinds.extend(kinds![
-            12 => (0..3usize, -1..20)
-                .prop_map(|(index, failed_partition)| Step::Initialize { index, failed_partition }),
+            12 => fields!(Step::Initialize { index: 0..3usize, failed_partition: -1..20 }),
             2 => select(&TOPICS[..]).prop_map(Step::AlterOffsets),
             2 => select(&TOPICS[..]).prop_map(Step::DeleteOffsets),
         ]);

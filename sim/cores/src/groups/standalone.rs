@@ -3,9 +3,9 @@
 
 use super::broker::{Broker, BrokerConfig};
 use super::events::Event;
+use super::requests::non_member;
 use crate::check::{Checked, Required};
 use crate::driver::{Kinds, Machine};
-use coordinator::Member;
 use proptest::prelude::*;
 
 pub(crate) struct Standalone(Broker);
@@ -30,11 +30,7 @@ impl Machine for Standalone {
 
     fn apply(&mut self, event: Event) -> Checked {
         match event {
-            Event::Commit(group, fields) => {
-                let sender =
-                    Member { group: group.into(), member: String::new(), instance: None, generation: -1 };
-                self.0.commit(sender, fields)?.required()
-            }
+            Event::Commit(group, fields) => self.0.commit(non_member(group), fields)?.required(),
             Event::Log(crate::log::LogEvent::LoseTail { .. }) => {
                 self.0.apply(event)?;
                 self.0.check_fetches()

@@ -83,10 +83,8 @@ impl StreamsGroup {
                     heartbeat.task_end_offsets = position.map(|it| all_at(it.1));
                     let tag = || vec![KeyValue { key: "zone".into(), value: zone(process).to_string() }];
                     heartbeat.tags = client.sends_all.then(tag);
-                    client.send(
-                        broker,
-                        request(Heartbeat { owned: Some(client.owned.clone()), ..heartbeat }),
-                    )?;
+                    heartbeat.owned = Some(client.owned.clone());
+                    client.send(broker, request(heartbeat))?;
                 }
                 let Some(response) = client.receive(broker, loses_response) else { return Ok(()) };
                 let GroupResponse::Streams(StreamsResponse::Heartbeat(result)) = response else {
@@ -219,23 +217,12 @@ impl StreamsGroup {
             let owned = group.clients[at].owned.iter().filter(|it| it.0 == role && *it.1.subtopology == *"0");
             BTreeSet::from_iter(owned.map(|it| it.1.partition))
         };
-        for round in 0..6 {
+        for event in [PAUSE, PAUSE, Event::Log(LogEvent::Reload { lag: 0 }), PAUSE, PAUSE, PAUSE] {
             self.poll_all()?;
-            ensure!(
-                stateful(self, Role::Active).is_empty(),
-                "a task moves before its warm-up: {:?}",
-                self.clients
-            );
-            ensure!(
-                stateful(self, Role::Warmup).len() <= self.warmups,
-                "too many warm-ups: {:?}",
-                self.clients
-            );
-            self.apply(Step::Broker(if round == 2 {
-                Event::Log(LogEvent::Reload { lag: 0 })
-            } else {
-                PAUSE
-            }))?;
+            let [active, warmups] = [Role::Active, Role::Warmup].map(|role| stateful(self, role));
+            ensure!(active.is_empty(), "a task moves before its warm-up: {:?}", self.clients);
+            ensure!(warmups.len() <= self.warmups, "too many warm-ups: {:?}", self.clients);
+            self.apply(Step::Broker(event))?;
         }
         let warmups = stateful(self, Role::Warmup);
         self.positions[at] = Some(CAUGHT_UP);
@@ -297,33 +284,28 @@ impl Machine for StreamsGroup {
     }
 
     fn apply(&mut self, step: Step) -> Checked {
+        let mut configure = |name, value: &str| self.broker.change_cluster(|it| it.configure(name, value));
         match step {
-            Step::Client(at, action) => self.act(at % self.clients.len(), action),
+            Step::Client(at, action) => self.act(at % self.clients.len(), action)?,
             Step::StandbyReplicas(count) => {
                 self.standbys = count;
-                self.broker
-                    .change_cluster(|it| it.configure("group.streams.num.standby.replicas", count as u64));
-                Ok(())
+                configure("group.streams.num.standby.replicas", &count.to_string());
             }
             Step::WarmupReplicas(count) => {
                 self.warmups = count;
-                self.broker.change_cluster(|it| it.configure("group.streams.num.warmup.replicas", count));
-                Ok(())
+                configure("group.streams.num.warmup.replicas", &count.to_string());
             }
             Step::RackAware(is_on) => {
                 self.is_rack_aware = is_on;
-                let tags = if is_on { "zone" } else { "" };
-                self.broker
-                    .change_cluster(|it| it.configure("group.streams.rack.aware.assignment.tags", tags));
-                Ok(())
+                configure("group.streams.rack.aware.assignment.tags", if is_on { "zone" } else { "" });
             }
             Step::Restore(at, position) => {
                 let own = &mut self.positions[at % self.clients.len()];
                 *own = own.and(Some(position));
-                Ok(())
             }
-            Step::Broker(event) => apply_event(&mut self.broker, &mut self.clients, event),
+            Step::Broker(event) => apply_event(&mut self.broker, &mut self.clients, event)?,
         }
+        Ok(())
     }
 
     fn audit(&mut self) -> Checked {

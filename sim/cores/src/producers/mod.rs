@@ -195,32 +195,28 @@ impl Machine for Partition {
     type Operation = Step;
 
     fn setup() -> BoxedStrategy<Setup> {
-        (0..8u8, select(&[0, 0, i16::MAX - 4][..]), select(&[0, 7, i32::MAX - 9][..]), 1..60i64)
-            .prop_map(|(origin, first_epoch, first_sequence, expiration_s)| Setup {
-                origin: if origin == 7 { AppendOrigin::Coordinator } else { AppendOrigin::Client },
-                first_epoch,
-                first_sequence,
-                expiration_s,
-            })
-            .boxed()
+        let origin = prop_oneof![7 => Just(AppendOrigin::Client), 1 => Just(AppendOrigin::Coordinator)];
+        let (first_epoch, first_sequence) = (select(&[0, 0, i16::MAX - 4]), select(&[0, 7, i32::MAX - 9]));
+        fields!(Setup { origin, first_epoch, first_sequence, expiration_s: 1..60i64 }).boxed()
     }
 
     fn operations() -> Kinds<Step> {
-        let (rarely, mostly) = (prop::bool::weighted(0.03), prop::bool::weighted(0.8));
-        let batch = (-20..=20i16, mostly, -24..4, 1..5, -2..8i64, rarely, mostly).prop_map(
-            |(epoch, is_next, step, records, age_s, flips_transactional, may_begin)| Sent::Batch {
-                epoch_step: epoch / 20,
-                sequence_step: if is_next { 0 } else { step },
-                records,
-                age_s,
-                flips_transactional,
-                may_begin,
-            },
-        );
+        let batch = fields!(Sent::Batch {
+            epoch_step: (-20..=20i16).prop_map(|it| it / 20),
+            sequence_step: (prop::bool::weighted(0.8), -24..4).prop_map(|(is_next, step)| if is_next {
+                0
+            } else {
+                step
+            }),
+            records: 1..5,
+            age_s: -2..8i64,
+            flips_transactional: prop::bool::weighted(0.03),
+            may_begin: prop::bool::weighted(0.8)
+        });
+        let epoch_step = select(&[0, 0, 0, 0, 0, -1, 1, 1, 1]);
+        let coordinator_step = select(&[0, 0, 0, 0, 0, 0, 0, -1, 1, 1]);
         let marker =
-            (-3..6i16, -4..6, any::<bool>(), 0..3i8).prop_map(|(epoch, coordinator, commits, version)| {
-                Sent::Marker { epoch_step: epoch / 3, coordinator_step: coordinator / 4, commits, version }
-            });
+            fields!(Sent::Marker { epoch_step, coordinator_step, commits: any::<bool>(), version: 0..3i8 });
         let (batch, marker, retry) =
             (batch.boxed(), marker.boxed(), (0..10usize).prop_map(Sent::Retry).boxed());
         let mixed = prop_oneof![4 => batch.clone(), 1 => marker.clone(), 1 => retry.clone()];

@@ -9,7 +9,7 @@ use super::voter_changes::VoterRecords;
 use crate::check::{Checked, Required};
 use bytes::Bytes;
 use model::time::Duration;
-use model::{BrokerId, DirectoryId, DurableEnd, Instant, LeaderEpoch, LogEnd, Offset, Uuid};
+use model::{BrokerId, DirectoryId, DurableEnd, Instant, LeaderEpoch, Offset, Uuid};
 use raft::*;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -115,15 +115,12 @@ impl Cluster {
             return Ok(());
         }
         let message = self.network.remove(which % self.network.len().min(6)).expect("in range");
-        self.arrive(message)?;
-        Ok(())
+        self.arrive(message)
     }
 
     /// Delivers a message, unless its link is partitioned.
     pub(crate) fn arrive(&mut self, message: Message) -> Checked {
-        let (from, to) = match &message {
-            Message::Request { from, to, .. } | Message::Response { from, to, .. } => (*from, *to),
-        };
+        let (Message::Request { from, to, .. } | Message::Response { from, to, .. }) = message;
         if self.partitioned.contains(&(from, to)) {
             return self.lost(message, Failure::TimedOut);
         }
@@ -172,6 +169,11 @@ impl Cluster {
         Ok(())
     }
 
+    /// Partitions a replica from all others.
+    pub(crate) fn isolate(&mut self, at: usize) {
+        self.partitioned.extend((0..self.replicas.len()).flat_map(|other| [(at, other), (other, at)]));
+    }
+
     /// Pauses a process.
     pub(crate) fn pause(&mut self, at: usize) {
         if self.replicas[at].quorum.is_some() {
@@ -188,8 +190,7 @@ impl Cluster {
         for message in self.paused.remove(&at).unwrap_or_default() {
             self.arrive(message)?;
         }
-        self.input(at, Input::Tick)?;
-        Ok(())
+        self.input(at, Input::Tick)
     }
 
     pub(crate) fn propose(&mut self, at: usize, records: usize) -> Checked {
@@ -198,19 +199,14 @@ impl Cluster {
             return Ok(());
         };
         let Ok(placed) = quorum.propose(records) else { return Ok(()) };
-        self.append(at, placed)?;
-        Ok(())
+        self.append(at, placed)
     }
 
     pub(crate) fn append(&mut self, at: usize, placed: Placement) -> Checked {
         let (replica, records) = (&mut self.replicas[at], (placed.end.0 - placed.base.0) as usize);
         ensure_eq!(placed.base, offset(replica.end()), "a proposal must be placed at the log end");
-        if std::mem::take(&mut replica.fail_append) {
-            return self.input(at, Input::AppendFailed);
-        }
-        replica.log.extend(std::iter::repeat_n(placed.epoch, records));
-        self.input(at, Input::Appended { end: LogEnd(placed.end) })?;
-        Ok(())
+        let input = replica.append(std::iter::repeat_n(placed.epoch, records));
+        self.input(at, input)
     }
 
     pub(crate) fn sync(&mut self, at: usize) -> Checked {
@@ -221,8 +217,7 @@ impl Cluster {
         replica.durable = replica.end();
         replica.synced = replica.end();
         let end = DurableEnd(offset(replica.synced));
-        self.input(at, Input::Synced { end })?;
-        Ok(())
+        self.input(at, Input::Synced { end })
     }
 
     pub(crate) fn crash(&mut self, at: usize, kept: usize) -> Checked {
@@ -258,8 +253,7 @@ impl Cluster {
             Some(dynamic) => dynamic.quorum(config, replica.file, replica.view(), &replica.all()),
             None => Quorum::new(config, replica.file, replica.view()),
         });
-        self.input(at, Input::Start)?;
-        Ok(())
+        self.input(at, Input::Start)
     }
 
     pub(crate) fn snapshot(&mut self, at: usize, advance_start: bool) -> Checked {
@@ -331,82 +325,20 @@ impl Cluster {
 
     /// Performs an effect, and returns the input that results from it.
     fn perform(&mut self, at: usize, effect: Effect) -> Checked<Option<Input>> {
-        let committed = &self.committed;
         let replica = &mut self.replicas[at];
         match effect {
-            Effect::Persist(state) => {
-                let older = replica.file.replace(state);
-                ensure!(
-                    older.is_none_or(|older| older.epoch <= state.epoch),
-                    "the persisted epoch decreased"
-                );
-                if let Some(voted) = state.voted.filter(|_| at < self.voters || self.dynamic.is_some()) {
-                    let other = self.votes.insert((at, replica.disk, state.epoch), voted.id);
-                    ensure!(
-                        other.is_none_or(|other| other == voted.id),
-                        "{at} votes twice in {}",
-                        state.epoch
-                    );
-                }
-                replica.intact = true;
-            }
-            Effect::Send(to, id, request) => {
-                // A bootstrap server has a negative ID.
-                let to = if to.0 < 0 { -2 - to.0 } else { to.0 } as usize;
-                ensure!(to != at, "a replica sent a request to itself");
-                if let Request::Vote(Vote { pre_vote: false, epoch, .. }) = request {
-                    ensure_eq!(
-                        replica.file.map(|file| file.epoch),
-                        Some(epoch),
-                        "votes were requested before the candidate's own was persisted"
-                    );
-                }
-                if let Request::Fetch(fetch) = &request {
-                    ensure_eq!(
-                        fetch.from,
-                        offset(replica.synced),
-                        "a fetch reported records that are not durable"
-                    );
-                    ensure_eq!(fetch.from, offset(replica.end()));
-                }
-                let incarnation = replica.incarnation;
-                self.network.push_back(Message::Request { from: at, to, incarnation, id, request });
-            }
-            Effect::Reply(token, mut response) => {
-                let (to, incarnation, id) = replica.tokens.remove(&token).required()?;
-                if let Ok(ResponseBody::Records(Records { from, batches, .. })) = &mut response.body {
-                    *batches = replica.read(from.0 as usize);
-                    if let Some((dynamic, batches)) = self.dynamic.as_ref().zip(batches.as_mut()) {
-                        batches.bytes = dynamic.encode(&replica.all(), batches.base..batches.end);
-                    }
-                }
-                if let Ok(ResponseBody::SnapshotPiece(chunk)) = &mut response.body {
-                    // A snapshot has two chunks of one byte each.
-                    chunk.size = 2;
-                    chunk.bytes = Bytes::from_static(&[0]);
-                    if replica.snapshot != Some(chunk.id) {
-                        response.body = Err(Rejection::SnapshotNotFound);
-                    }
-                }
-                self.network.push_back(Message::Response { from: at, to, incarnation, id, response });
-            }
+            Effect::Persist(state) => self.persist(at, state)?,
+            Effect::Send(to, id, request) => self.send(at, to, id, request)?,
+            Effect::Reply(token, response) => self.respond(at, token, response)?,
             Effect::AppendLeaderChange { base, epoch, .. } => {
                 ensure_eq!(base, offset(replica.end()));
-                if std::mem::take(&mut replica.fail_append) {
-                    return Ok(Some(Input::AppendFailed));
-                }
-                replica.log.push(epoch);
-                return Ok(Some(Input::Appended { end: LogEnd(offset(replica.end())) }));
+                return Ok(Some(replica.append([epoch])));
             }
             Effect::Append(batches) => {
-                if std::mem::take(&mut replica.fail_append) {
-                    return Ok(Some(Input::AppendFailed));
-                }
-                for at in batches.base.0..batches.end.0 {
-                    let epoch = batches.epochs.iter().rev().find(|entry| entry.start.0 <= at);
-                    replica.log.push(epoch.expect("every record has an epoch").epoch);
-                }
-                return Ok(Some(Input::Appended { end: LogEnd(batches.end) }));
+                ensure_eq!(batches.base, offset(replica.end()));
+                let start = |at| batches.epochs.iter().rfind(|entry| entry.start.0 <= at);
+                let epoch = |at| start(at).expect("every record has an epoch").epoch;
+                return Ok(Some(replica.append((batches.base.0..batches.end.0).map(epoch))));
             }
             Effect::Truncate(to) => {
                 ensure!(to.0 as usize >= replica.snapshot_epochs.len());
@@ -418,56 +350,112 @@ impl Cluster {
                 ensure!(position == 0 || position == replica.written, "a snapshot chunk is missing");
                 replica.written = position + bytes.len() as u64;
             }
-            Effect::InstallSnapshot(id) => {
-                ensure_eq!(replica.written, 2, "an incomplete snapshot was installed");
-                if std::mem::take(&mut replica.fail_append) {
-                    return Ok(Some(Input::SnapshotFailed(id)));
-                }
-                let end = id.end.0 as usize;
-                ensure_eq!(
-                    committed.get(end - 1),
-                    Some(&id.epoch),
-                    "a snapshot contains uncommitted records"
-                );
-                replica.snapshot_epochs = committed[..end].to_vec();
-                replica.log.clear();
-                (replica.base, replica.snapshot) = (id, Some(id));
-                (replica.durable, replica.synced) = (end, end);
-                if let Some((dynamic, quorum)) = self.dynamic.as_ref().zip(replica.quorum.as_mut()) {
-                    quorum.snapshot_has_voters(dynamic.of_snapshot(&committed[..end]));
-                }
-                return Ok(Some(Input::SnapshotInstalled(id)));
-            }
-            Effect::BecameLeader { epoch, start } => {
-                let other = self.leaders.insert(epoch, at);
-                ensure_eq!(other, None, "{at} is a second leader of epoch {epoch}");
-                ensure_eq!(start, offset(replica.end()));
-                // A candidate that gets its votes late may win an epoch after a later one has committed
-                // records.
-                let end = self.committed_ends.range(..epoch).map(|(_, end)| *end).max().unwrap_or(0);
-                ensure!(replica.all().starts_with(&committed[..end]), "the leader lacks committed records");
-                ensure!(
-                    replica.log.iter().all(|earlier| *earlier < epoch),
-                    "epoch {epoch} is already in the log"
-                );
-                let file = replica.file.required()?;
-                ensure_eq!((file.epoch, file.leader), (epoch, Some(BrokerId(at as i32))));
-            }
-            Effect::HighWatermark { to } => {
-                let to = to.0 as usize;
-                let all = replica.all();
-                ensure!(to <= replica.synced, "the high watermark exceeds the durable end");
-                let shorter = to.min(committed.len());
-                ensure_eq!(all[..shorter], committed[..shorter], "a committed record changed at {at}");
-                if to > committed.len() {
-                    self.committed = all[..to].to_vec();
-                    self.committed_ends.insert(all[to - 1], to);
-                }
-            }
-            Effect::LeaderAccepted { epoch } => ensure!(committed.contains(&epoch)),
+            Effect::InstallSnapshot(id) => return self.install_snapshot(at, id).map(Some),
+            Effect::BecameLeader { epoch, start } => self.check_new_leader(at, epoch, start)?,
+            Effect::HighWatermark { to } => self.commit(at, to.0 as usize)?,
+            Effect::LeaderAccepted { epoch } => ensure!(self.committed.contains(&epoch)),
             Effect::BecameFollower { .. } | Effect::Resigned { .. } => {}
         }
         Ok(None)
+    }
+
+    fn persist(&mut self, at: usize, state: ElectionState) -> Checked {
+        let replica = &mut self.replicas[at];
+        let older = replica.file.replace(state);
+        ensure!(older.is_none_or(|older| older.epoch <= state.epoch), "the persisted epoch decreased");
+        if let Some(voted) = state.voted.filter(|_| at < self.voters || self.dynamic.is_some()) {
+            let other = self.votes.insert((at, replica.disk, state.epoch), voted.id);
+            ensure!(other.is_none_or(|other| other == voted.id), "{at} votes twice in {}", state.epoch);
+        }
+        replica.intact = true;
+        Ok(())
+    }
+
+    fn send(&mut self, at: usize, to: BrokerId, id: RequestId, request: Request) -> Checked {
+        let replica = &self.replicas[at];
+        // A bootstrap server has a negative ID.
+        let to = if to.0 < 0 { -2 - to.0 } else { to.0 } as usize;
+        ensure!(to != at, "a replica sent a request to itself");
+        if let Request::Vote(Vote { pre_vote: false, epoch, .. }) = request {
+            ensure_eq!(
+                replica.file.map(|file| file.epoch),
+                Some(epoch),
+                "votes were requested before the candidate's own was persisted"
+            );
+        }
+        if let Request::Fetch(fetch) = &request {
+            ensure_eq!(fetch.from, offset(replica.synced), "a fetch reported records that are not durable");
+            ensure_eq!(fetch.from, offset(replica.end()));
+        }
+        let incarnation = replica.incarnation;
+        self.network.push_back(Message::Request { from: at, to, incarnation, id, request });
+        Ok(())
+    }
+
+    fn respond(&mut self, at: usize, token: Token, mut response: Response) -> Checked {
+        let replica = &mut self.replicas[at];
+        let (to, incarnation, id) = replica.tokens.remove(&token).required()?;
+        if let Ok(ResponseBody::Records(Records { from, batches, .. })) = &mut response.body {
+            *batches = replica.read(from.0 as usize);
+            if let Some((dynamic, batches)) = self.dynamic.as_ref().zip(batches.as_mut()) {
+                batches.bytes = dynamic.encode(&replica.all(), batches.base..batches.end);
+            }
+        }
+        if let Ok(ResponseBody::SnapshotPiece(chunk)) = &mut response.body {
+            // A snapshot has two chunks of one byte each.
+            chunk.size = 2;
+            chunk.bytes = Bytes::from_static(&[0]);
+            if replica.snapshot != Some(chunk.id) {
+                response.body = Err(Rejection::SnapshotNotFound);
+            }
+        }
+        self.network.push_back(Message::Response { from: at, to, incarnation, id, response });
+        Ok(())
+    }
+
+    fn install_snapshot(&mut self, at: usize, id: SnapshotId) -> Checked<Input> {
+        let (replica, committed) = (&mut self.replicas[at], &self.committed);
+        ensure_eq!(replica.written, 2, "an incomplete snapshot was installed");
+        if std::mem::take(&mut replica.fail_append) {
+            return Ok(Input::SnapshotFailed(id));
+        }
+        let end = id.end.0 as usize;
+        ensure_eq!(committed.get(end - 1), Some(&id.epoch), "a snapshot contains uncommitted records");
+        replica.snapshot_epochs = committed[..end].to_vec();
+        replica.log.clear();
+        (replica.base, replica.snapshot) = (id, Some(id));
+        (replica.durable, replica.synced) = (end, end);
+        if let Some((dynamic, quorum)) = self.dynamic.as_ref().zip(replica.quorum.as_mut()) {
+            quorum.snapshot_has_voters(dynamic.of_snapshot(&committed[..end]));
+        }
+        Ok(Input::SnapshotInstalled(id))
+    }
+
+    fn check_new_leader(&mut self, at: usize, epoch: LeaderEpoch, start: Offset) -> Checked {
+        let (replica, committed) = (&self.replicas[at], &self.committed);
+        let other = self.leaders.insert(epoch, at);
+        ensure_eq!(other, None, "{at} is a second leader of epoch {epoch}");
+        ensure_eq!(start, offset(replica.end()));
+        // A candidate that gets its votes late may win an epoch after a later one has committed records.
+        let end = self.committed_ends.range(..epoch).map(|(_, end)| *end).max().unwrap_or(0);
+        ensure!(replica.all().starts_with(&committed[..end]), "the leader lacks committed records");
+        ensure!(replica.log.iter().all(|earlier| *earlier < epoch), "epoch {epoch} is already in the log");
+        let file = replica.file.required()?;
+        ensure_eq!((file.epoch, file.leader), (epoch, Some(BrokerId(at as i32))));
+        Ok(())
+    }
+
+    fn commit(&mut self, at: usize, to: usize) -> Checked {
+        let (replica, committed) = (&self.replicas[at], &self.committed);
+        let all = replica.all();
+        ensure!(to <= replica.synced, "the high watermark exceeds the durable end");
+        let shorter = to.min(committed.len());
+        ensure_eq!(all[..shorter], committed[..shorter], "a committed record changed at {at}");
+        if to > committed.len() {
+            self.committed = all[..to].to_vec();
+            self.committed_ends.insert(all[to - 1], to);
+        }
+        Ok(())
     }
 
     /// Removes all faults, and checks that all replicas converge within 30 seconds.

@@ -30,12 +30,6 @@ fn epoch(cluster: &Cluster, at: usize) -> LeaderEpoch {
     cluster.replicas[at].quorum.as_ref().map(Quorum::epoch).expect("the replica is running")
 }
 
-fn isolate(cluster: &mut Cluster, at: usize) {
-    for other in 0..cluster.replicas.len() {
-        cluster.partitioned.extend([(at, other), (other, at)]);
-    }
-}
-
 #[test]
 fn partitioned_voter_rejoins_without_forcing_an_election() {
     for seed in 0..20 {
@@ -43,7 +37,7 @@ fn partitioned_voter_rejoins_without_forcing_an_election() {
             let (mut cluster, leader) = cluster_with_leader(3, seed);
             let before = epoch(&cluster, leader);
             let follower = (leader + 1) % 3;
-            isolate(&mut cluster, follower);
+            cluster.isolate(follower);
             run(&mut cluster, Duration::from_secs(10));
             if proposes {
                 cluster.propose(leader, 1).unwrap();
@@ -141,11 +135,7 @@ fn new_cluster_elects_a_leader_within_1500_ms() {
 }
 
 fn end_of(cluster: &Cluster, at: usize) -> usize {
-    cluster.replicas[at]
-        .quorum
-        .as_ref()
-        .map(|quorum| quorum.log().end().0.0 as usize)
-        .expect("the replica is running")
+    cluster.running(at).unwrap().log().end().0.0 as usize
 }
 
 /// Runs until `done`, one message or deadline at a time.
@@ -171,7 +161,7 @@ fn run_until(cluster: &mut Cluster, done: impl Fn(&Cluster) -> bool) {
 fn longer_log_of_older_epoch_loses_to_shorter_log_of_newer_epoch() {
     for seed in 0..20 {
         let (mut cluster, old) = cluster_with_leader(3, seed);
-        isolate(&mut cluster, old);
+        cluster.isolate(old);
         cluster.propose(old, 20).unwrap();
         cluster.sync(old).unwrap();
         run_until(&mut cluster, |cluster| cluster.leader().is_some_and(|new| new != old));
@@ -194,7 +184,7 @@ fn records_of_an_earlier_epoch_are_not_committed_by_counting_replicas() {
     for seed in 0..20 {
         let (mut cluster, first) = cluster_with_leader(3, seed);
         // Five records that only the first leader has.
-        isolate(&mut cluster, first);
+        cluster.isolate(first);
         cluster.propose(first, 5).unwrap();
         cluster.sync(first).unwrap();
         cluster.crash(first, 100).unwrap();
@@ -204,14 +194,14 @@ fn records_of_an_earlier_epoch_are_not_committed_by_counting_replicas() {
         let third = 3 - first - second;
         let before = end_of(&cluster, third);
         cluster.sync(second).unwrap();
-        isolate(&mut cluster, second);
+        cluster.isolate(second);
         cluster.crash(second, 100).unwrap();
         cluster.network.clear();
         assert_eq!(end_of(&cluster, third), before);
         // The first leader is elected again, and replicates two or three of its old records to the third
         // voter.
         cluster.partitioned.clear();
-        isolate(&mut cluster, second);
+        cluster.isolate(second);
         cluster.crash(third, 100).unwrap();
         cluster.restart(first).unwrap();
         cluster.restart(third).unwrap();

@@ -122,27 +122,13 @@ fn apply(cluster: &mut Cluster, step: Step) -> Checked {
         }
         Step::Isolate(replica) => {
             let at = cluster.leader().filter(|_| replica % 2 == 0).unwrap_or(pick(cluster, replica));
-            for other in 0..cluster.replicas.len() {
-                cluster.partitioned.extend([(at, other), (other, at)]);
-            }
+            cluster.isolate(at);
         }
         Step::Heal => cluster.partitioned.clear(),
         Step::Snapshot(replica, advance_start) => cluster.snapshot(pick(cluster, replica), advance_start)?,
         Step::ToggleVoter(_) if cluster.dynamic.is_none() => {}
         Step::ToggleVoter(replica) => cluster.toggle_on_all_leaders(pick(cluster, replica))?,
-        Step::FallBehind(replica, voter) => {
-            for step in [
-                Step::Run(0),
-                Step::Crash(replica, 100),
-                Step::ToggleVoter(voter),
-                Step::Propose(0, 1),
-                Step::Run(0),
-            ] {
-                apply(cluster, step)?;
-            }
-            (0..cluster.replicas.len()).try_for_each(|at| cluster.snapshot(at, true))?;
-            cluster.restart(pick(cluster, replica))?;
-        }
+        Step::FallBehind(replica, voter) => fall_behind(cluster, replica, voter)?,
         Step::Run(ms) => cluster.run_for(Duration::from_millis(ms.into()))?,
         Step::Skip(ms) => cluster.wait_until(cluster.now + Duration::from_millis(ms.into()))?,
         // The model has no new directory IDs.
@@ -163,6 +149,15 @@ fn apply(cluster: &mut Cluster, step: Step) -> Checked {
         }
     }
     Ok(())
+}
+
+fn fall_behind(cluster: &mut Cluster, replica: u8, voter: u8) -> Checked {
+    cluster.run_for(Duration::ZERO)?;
+    for step in [Step::Crash(replica, 100), Step::ToggleVoter(voter), Step::Propose(0, 1), Step::Run(0)] {
+        apply(cluster, step)?;
+    }
+    (0..cluster.replicas.len()).try_for_each(|at| cluster.snapshot(at, true))?;
+    cluster.restart(pick(cluster, replica))
 }
 
 #[derive(Clone, Debug)]
@@ -187,15 +182,8 @@ impl Machine for Cluster {
             let [election, fetch, election_backoff_max, backoff, park] = ms.map(Duration::from_millis);
             Timeouts { election, fetch, election_backoff_max, backoff, park }
         });
-        (1..6usize, any::<(bool, bool, u64)>(), timeouts)
-            .prop_map(|(voters, (is_dynamic, is_formatted, seed), timeouts)| Setup {
-                voters,
-                is_dynamic,
-                is_formatted,
-                timeouts,
-                seed,
-            })
-            .boxed()
+        let (is_dynamic, is_formatted) = (any::<bool>(), any::<bool>());
+        fields!(Setup { voters: 1..6usize, is_dynamic, is_formatted, seed: any::<u64>(), timeouts }).boxed()
     }
 
     fn operations() -> Kinds<Step> {

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use model::{LeaderEpoch, LogEnd, Offset};
-use raft::{Batches, ElectionState, EpochStart, LogView, Quorum, RequestId, SnapshotId, Token};
+use raft::{Batches, ElectionState, EpochStart, Input, LogView, Quorum, RequestId, SnapshotId, Token};
 use std::collections::BTreeMap;
 
 /// A replica and its disk. The log is modelled as the epoch of each record: epoch and offset determine a
@@ -51,6 +51,15 @@ impl Replica {
     pub(crate) fn view(&self) -> LogView {
         let epochs = epochs(&self.log, self.snapshot_epochs.len());
         LogView::recovered(self.base, self.snapshot, epochs, LogEnd(offset(self.end()))).expect("fits")
+    }
+
+    /// Appends records unless the append is to fail, and returns the result for the core.
+    pub(crate) fn append(&mut self, records: impl IntoIterator<Item = LeaderEpoch>) -> Input {
+        if std::mem::take(&mut self.fail_append) {
+            return Input::AppendFailed;
+        }
+        self.log.extend(records);
+        Input::Appended { end: LogEnd(offset(self.end())) }
     }
 
     /// Reads up to three records starting at `from`, as the leader's log would.

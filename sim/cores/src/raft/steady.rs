@@ -54,7 +54,7 @@ impl Cluster {
         self.deliver_all()
     }
 
-    fn running(&self, at: usize) -> Checked<&Quorum> {
+    pub(super) fn running(&self, at: usize) -> Checked<&Quorum> {
         self.replicas[at].quorum.as_ref().required()
     }
 }

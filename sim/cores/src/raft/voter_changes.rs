@@ -162,7 +162,6 @@ impl Cluster {
             self.deliver_all()?;
             self.wait_until(self.now + Duration::from_millis(50))?;
         }
-        self.deliver_all()?;
-        Ok(())
+        self.deliver_all()
     }
 }

@@ -17,10 +17,6 @@ fn started(voters: usize, starts_static: bool) -> (Cluster, usize) {
     (cluster, leader)
 }
 
-fn isolate(cluster: &mut Cluster, node: usize) {
-    cluster.partitioned.extend((0..NODES).flat_map(|other| [(node, other), (other, node)]));
-}
-
 #[test]
 fn all_voters_can_be_replaced() {
     let (mut cluster, _) = started(1, false);
@@ -72,7 +68,7 @@ fn static_voters_are_stored_only_while_all_of_them_run() {
 #[test]
 fn a_truncation_restores_the_previous_voters() {
     let (mut cluster, leader) = started(3, false);
-    isolate(&mut cluster, leader);
+    cluster.isolate(leader);
     cluster.change_voters(leader, Add(voter(3))).unwrap().unwrap();
     cluster.run_for(SETTLE).unwrap();
     assert_eq!(cluster.voters_of(leader), [0, 1, 2, 3]);
@@ -84,7 +80,7 @@ fn a_truncation_restores_the_previous_voters() {
 #[test]
 fn a_voter_completes_its_own_uncommitted_removal() {
     let (mut cluster, leader) = started(2, false);
-    isolate(&mut cluster, leader);
+    cluster.isolate(leader);
     cluster.change_voters(leader, Remove(key(leader))).unwrap().unwrap();
     cluster.sync(leader).unwrap();
     cluster.crash(leader, 100).unwrap();

@@ -321,11 +321,8 @@ impl Machine for SchemaRegistry {
             4 => (target(), select(FIELDS), (1..6, 0..4), delay).prop_map(|(subject, fields, it, delay)| {
                 Register { subject, fields, imported: Some(it), is_delayed: delay }
             }),
-            3 => (target(), 1..3, flag, delay).prop_map(|(subject, version, normalize, is_delayed)| {
-                Refer { subject, version, normalize, is_delayed }
-            }),
-            1 => (target(), select(FIELDS), 1..12, 1..3)
-                .prop_map(|(subject, fields, id, version)| Overwrite { subject, fields, id, version }),
+            3 => fields!(Refer { subject: target(), version: 1..3, normalize: flag, is_delayed: delay }),
+            1 => fields!(Overwrite { subject: target(), fields: select(FIELDS), id: 1..12, version: 1..3 }),
             4 => (0..4usize).prop_map(Finish),
             8 => (subject(), 0..4, flag).prop_map(|(subject, number, permanent)| {
                 let version = if number == 0 { Version::Latest } else { Version::Number(number) };

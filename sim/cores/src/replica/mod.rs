@@ -33,6 +33,15 @@ enum Role {
     Follower(Follower),
 }
 
+impl Role {
+    fn high_watermark(&self) -> Offset {
+        match self {
+            Role::Leader(leader) => leader.high_watermark(),
+            Role::Follower(follower) => follower.high_watermark(),
+        }
+    }
+}
+
 /// A broker's replica. Its log outlives its process.
 #[derive(Debug)]
 struct Replica {
@@ -261,10 +270,7 @@ impl Cluster {
 
     fn advance_start(&mut self, at: usize, share: u8) -> Checked {
         let Replica { log, up: Some((_, role)), .. } = &mut self.replicas[at] else { return Ok(()) };
-        let known = match role {
-            Role::Leader(leader) => leader.high_watermark(),
-            Role::Follower(follower) => follower.high_watermark(),
-        };
+        let known = role.high_watermark();
         let deletable = known.0.min(log.durable) - log.start();
         if deletable <= 0 {
             return Ok(());
@@ -376,10 +382,7 @@ impl Cluster {
     fn stop(&mut self, at: usize) -> Checked {
         let replica = &mut self.replicas[at];
         if let Some((_, role)) = replica.up.take() {
-            replica.checkpoint = match role {
-                Role::Leader(leader) => leader.high_watermark(),
-                Role::Follower(follower) => follower.high_watermark(),
-            };
+            replica.checkpoint = role.high_watermark();
             self.fence(at)?;
         }
         Ok(())
@@ -396,8 +399,7 @@ impl Cluster {
         let ends = replica.log.ends();
         let follower = Follower::new(LeaderEpoch(-1), None, self.durability, ends, replica.checkpoint);
         replica.up = Some((broker, Role::Follower(follower)));
-        self.elect()?;
-        Ok(())
+        self.elect()
     }
 
     fn publish_metadata(&mut self, at: usize) -> Checked {
@@ -409,31 +411,20 @@ impl Cluster {
         let Some((_, role)) = &mut replica.up else { return Ok(()) };
         let (mine, known) = (leader == Some(ALL[at]), known.expect("a running replica has a role"));
         let leadership = Leadership { epoch, isr, partition_epoch };
-        match role {
-            Role::Leader(_) if mine => {
-                self.lead(at, Input::Partition(leadership))?;
-                self.lead(at, Input::Brokers(alive))?;
-            }
-            Role::Leader(leader) if epoch > known => {
-                let committed = leader.high_watermark();
-                let leader_id = self.controller.leader;
-                *role = Role::Follower(Follower::new(epoch, leader_id, config.durability, ends, committed));
-            }
-            Role::Follower(follower) if epoch > known => {
-                let committed = follower.high_watermark();
-                if mine {
-                    let expected = Expected::new(ALL[at], leadership.clone(), config, ends, committed, now);
-                    let leader = Leader::new(ALL[at], leadership, config, ends, committed, now);
-                    expected.check(&leader, ends, now)?;
-                    let high_watermark = leader.high_watermark();
-                    *role = Role::Leader(leader);
-                    replica.expected = Some(expected);
-                    self.commit(at, high_watermark)?;
-                } else {
-                    *role = Role::Follower(Follower::new(epoch, leader, config.durability, ends, committed));
-                }
-            }
-            Role::Leader(_) | Role::Follower(_) => {}
+        let committed = role.high_watermark();
+        if mine && matches!(role, Role::Leader(_)) {
+            self.lead(at, Input::Partition(leadership))?;
+            self.lead(at, Input::Brokers(alive))?;
+        } else if mine && epoch > known {
+            let expected = Expected::new(ALL[at], leadership.clone(), config, ends, committed, now);
+            let leader = Leader::new(ALL[at], leadership, config, ends, committed, now);
+            expected.check(&leader, ends, now)?;
+            let high_watermark = leader.high_watermark();
+            *role = Role::Leader(leader);
+            replica.expected = Some(expected);
+            self.commit(at, high_watermark)?;
+        } else if epoch > known {
+            *role = Role::Follower(Follower::new(epoch, leader, config.durability, ends, committed));
         }
         Ok(())
     }
@@ -477,19 +468,13 @@ impl Machine for Cluster {
     type Operation = Event;
 
     fn setup() -> BoxedStrategy<Setup> {
-        (
-            prop::sample::select(&[Durability::Durable, Durability::PageCache][..]),
-            1..4usize,
-            2..4usize,
-            30..400u64,
-        )
-            .prop_map(|(durability, min_isr, replicas, lag_max_ms)| Setup {
-                durability,
-                min_isr,
-                replicas,
-                lag_max_ms,
-            })
-            .boxed()
+        fields!(Setup {
+            durability: prop::sample::select(&[Durability::Durable, Durability::PageCache][..]),
+            min_isr: 1..4usize,
+            replicas: 2..4usize,
+            lag_max_ms: 30..400u64
+        })
+        .boxed()
     }
 
     fn operations() -> Kinds<Event> {

@@ -26,6 +26,7 @@ use records::transaction::{TransactionPartitions, TransactionRecord, Transaction
 use std::collections::BTreeMap;
 
 const IDS: [&str; 2] = ["orders", "payments"];
+const PARTITIONS: &[(&str, i32)] = &[("t", 0), ("t", 1), ("t", 2), ("t", 3), ("u", 0), ("u", 1)];
 const TIMEOUT_MS_MAX: i32 = 60_000;
 /// Maximum requests that wait for one transaction.
 const HELD_MAX: usize = 128;
@@ -179,28 +180,24 @@ impl Machine for TransactionCoordinator {
     type Operation = Step;
 
     fn setup() -> BoxedStrategy<Setup> {
-        (0..=2i16, prop_oneof![Just(0), 32755..=32766i16], 1..300u64, 1..100u64)
-            .prop_map(|(transaction_version, first_epoch, expiration_s, check_interval_s)| Setup {
-                transaction_version,
-                first_epoch,
-                expiration_s,
-                check_interval_s,
-            })
-            .boxed()
+        fields!(Setup {
+            transaction_version: 0..=2i16,
+            first_epoch: prop_oneof![Just(0), 32755..=32766i16],
+            expiration_s: 1..300u64,
+            check_interval_s: 1..100u64
+        })
+        .boxed()
     }
 
     fn operations() -> Kinds<Step> {
         let ages = &[0, 0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 2, 3, 4][..];
-        let sender = || (0..4usize, select(ages)).prop_map(|(id, age)| Sender { id: id / 3, age });
+        let sender = || fields!(Sender { id: select(&[0, 0, 0, 1]), age: select(ages) });
         let protocol = || select(&[Protocol::Classic, Protocol::EpochBump, Protocol::EpochBump][..]);
         let partitions = || {
-            (1..64u8).prop_map(|mask| {
+            [select(PARTITIONS), select(PARTITIONS)].prop_map(|drawn| {
                 let mut partitions = TransactionPartitions::new();
-                for bit in [mask % 6, mask / 11] {
-                    partitions
-                        .entry(if bit < 4 { "t" } else { "u" }.into())
-                        .or_default()
-                        .insert(i32::from(bit % 4));
+                for (topic, index) in drawn {
+                    partitions.entry(topic.into()).or_default().insert(index);
                 }
                 partitions
             })
@@ -212,8 +209,7 @@ impl Machine for TransactionCoordinator {
                 Step::Add(sender, added, it)
             }),
             3 => (sender(), partitions()).prop_map(|(sender, partitions)| Step::Verify(sender, partitions)),
-            15 => (sender(), any::<bool>(), protocol())
-                .prop_map(|(sender, commit, protocol)| Step::End { sender, commit, protocol }),
+            15 => fields!(Step::End { sender: sender(), commit: any::<bool>(), protocol: protocol() }),
             12 => (0..2usize).prop_map(Step::WriteMarkers),
             2 => (1..12u64).prop_map(|count| Step::Wait { ms: count * 125 }),
             2 => (1..90u64).prop_map(|seconds| Step::Wait { ms: seconds * 1000 }),
