@@ -6,12 +6,12 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// The libraries in these directories are released.
+/// The directories of the libraries whose items a released library may re-export.
 const DIRECTORIES: [&str; 2] = ["broker", "sim"];
 
-/// The directory and the alias of the simulator. The libraries in its subdirectories are internal: only what
-/// the simulator re-exports from them is released.
-const SIMULATOR: &str = "sim";
+/// The page whose table lists the released libraries. The others are internal: only what a listed library
+/// re-exports from them is recorded.
+const PAGE: &str = "docs/use/rust.md";
 
 struct Library {
     package: String,
@@ -42,10 +42,8 @@ pub(super) fn run(commit: &str, hidden_items: bool) -> Outcome {
     for Library { package, is_internal, target } in &libraries {
         let artifacts = messages.iter().filter(|message| message["target"]["name"] == target.as_str());
         let rmeta = artifacts.filter_map(|artifact| artifact["filenames"][0].as_str()).next_back();
-        match is_internal {
-            true => recorder.args(["internal", SIMULATOR]),
-            false => recorder.arg("released").arg(package.trim_start_matches("tidemark-").replace('-', "_")),
-        };
+        recorder.arg(if *is_internal { "internal" } else { "released" });
+        recorder.arg(package.trim_start_matches("tidemark-").replace('-', "_"));
         recorder.arg(source.join(format!("target/doc/{target}.json")));
         recorder.arg(rmeta.ok_or_else(|| format!("cargo check reported no file for {package}"))?);
     }
@@ -66,17 +64,27 @@ fn extract(commit: &str) -> Result<PathBuf, String> {
 
 fn libraries(source: &Path) -> Result<Vec<Library>, String> {
     let metadata = parse(&stdout(&mut cargo_in(source, &["metadata", "--format-version=1", "--no-deps"]))?)?;
+    let page = std::fs::read_to_string(cargo::root().join(PAGE)).map_err(|why| format!("{PAGE}: {why}"))?;
+    let listed = listed_packages(&page);
     let library = |package: &Value| {
         let manifest = Path::new(package["manifest_path"].as_str()?);
         let target = package["targets"].as_array()?.iter().find(|target| target["kind"][0] == "lib")?;
         let library = Library {
             package: package["name"].as_str()?.into(),
-            is_internal: manifest.parent()?.parent()?.starts_with(source.join(SIMULATOR)),
+            is_internal: !listed.contains(&package["name"].as_str()?),
             target: target["name"].as_str()?.into(),
         };
-        DIRECTORIES.iter().any(|directory| manifest.starts_with(source.join(directory))).then_some(library)
+        let may_be_exported =
+            DIRECTORIES.iter().any(|directory| manifest.starts_with(source.join(directory)));
+        (may_be_exported || !library.is_internal).then_some(library)
     };
     Ok(metadata["packages"].as_array().into_iter().flatten().filter_map(library).collect())
+}
+
+/// The packages in the first column of the page's tables.
+fn listed_packages(page: &str) -> Vec<&str> {
+    let cells = page.lines().filter_map(|line| line.strip_prefix('|')?.split('|').next());
+    cells.flat_map(|cell| cell.split('`')).filter(|name| name.starts_with("tidemark-")).collect()
 }
 
 /// A cargo command for the extracted commit.
@@ -108,3 +116,7 @@ fn stdout(command: &mut Command) -> Result<String, String> {
 fn parse(json: &str) -> Result<Value, String> {
     serde_json::from_str(json).map_err(|why| format!("cargo's output: {why}"))
 }
+
+#[cfg(test)]
+#[path = "record_test.rs"]
+mod tests;

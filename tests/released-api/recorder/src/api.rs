@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 /// One library of the release.
 pub(crate) struct Library {
-    /// The name by which the generated program imports it, or the library that re-exports an internal one.
+    /// The name by which the generated program imports it. An internal library is not imported.
     pub alias: String,
     /// Whether only those items are released that another library re-exports.
     pub is_internal: bool,
