@@ -8,6 +8,7 @@
 
 mod docs;
 pub(crate) mod layers;
+mod long_functions;
 mod machine;
 mod mutants;
 mod server_layers;
@@ -63,6 +64,7 @@ pub(crate) fn run(_args: &[String]) -> Outcome {
     violations.extend(untested_targets::check(&metadata, &files));
     violations.extend(docs::check(&files, &git::files()?, &metadata));
     violations.extend(mutants::check(&files));
+    violations.extend(long_functions::check(&files));
     for file in &files {
         violations.extend(machine::check(file));
         if file.path.starts_with(crate::api::GENERATED) {
