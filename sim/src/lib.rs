@@ -1,20 +1,20 @@
 //! The deterministic simulator: a `Runtime` on madsim with simulated disks, network and clocks, plus the
 //! harness, checkers and reports.
 //!
-//! This crate connects the broker to the simulator, and re-exports the crates in the folders beside `src`.
-//! None of those depends on the server, so a change there rebuilds only this crate.
+//! This crate connects the broker to the simulator, and is the facade of the crates in the folders beside
+//! `src`. None of those depends on the server, so a change there rebuilds only this crate.
 
 mod deprecated;
 pub mod runner;
 pub mod system;
 
 #[doc(hidden)]
-pub use deprecated::*;
+#[deprecated = "renamed to `timeline`"]
+pub use deprecated::timeline as story;
+pub use deprecated::{checkers, disk, harness, net, runtime, scenario, shrink, timeline, trace, workload};
 #[doc(inline)]
-pub use sim_checkers::{checkers, history};
+pub use sim_checkers::history;
 #[doc(inline)]
-pub use sim_harness::{harness, memory, timeline, workload};
+pub use sim_harness::memory;
 #[doc(inline)]
-pub use sim_runtime::{clock, disk, net, random, runtime, trace};
-#[doc(inline)]
-pub use sim_scenario::{scenario, shrink};
+pub use sim_runtime::{clock, random};

@@ -4,5 +4,5 @@ use std::process::ExitCode;
 
 /// The entry point of the binary.
 pub fn main() -> ExitCode {
-    sim_runner::main(crate::system::broker)
+    sim_runner::main(crate::system::run_broker)
 }

@@ -9,19 +9,23 @@ use server::{Broker, Formatting, InitialControllers, StartError, Stopped};
 use sim_harness::harness::{BrokerSpec, Format, Stop};
 use sim_runtime::runtime::{Boxed, SimRuntime};
 use sim_scenario::ports::CONTROLLER_PORT;
-use sim_scenario::scenario::dynamic_quorum::INITIAL_CONTROLLERS;
 use sim_scenario::scenario::security::{NODE, STATIC_PASSWORD, listener_name, scram_between_nodes};
-use sim_scenario::scenario::settings;
 use std::future::Future;
 use std::pin::Pin;
 
 /// Runs a broker process from start to exit, with the same calls that the `tidemark` binary makes.
-#[inline(never)]
 pub fn broker(
     runtime: SimRuntime,
-    spec: BrokerSpec,
+    spec: crate::harness::BrokerSpec,
     stop: Stop,
 ) -> Pin<Box<dyn Future<Output = Result<(), String>> + Send>> {
+    run_broker(runtime, spec.into_inner(), stop)
+}
+
+/// [`broker`] for the inner crates.
+#[doc(hidden)]
+#[inline(never)]
+pub fn run_broker(runtime: SimRuntime, spec: BrokerSpec, stop: Stop) -> Boxed<Result<(), String>> {
     Box::pin(serve(runtime, spec, stop))
 }
 
@@ -38,7 +42,6 @@ pub fn start_broker(
 
 async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<(), String> {
     let mut pairs = spec.configs;
-    pairs.retain(|key, _| !key.starts_with(settings::PREFIX));
     pairs.insert("node.id".into(), spec.id.to_string());
     // DescribeLogDirs would resolve a relative path against the simulator's working directory.
     let log_dir = pairs.get("log.dirs").or(pairs.get("log.dir")).map_or("data", |dir| dir.trim_matches('/'));
@@ -59,8 +62,7 @@ async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<
             pairs.insert("process.roles".into(), "broker".into());
         }
     }
-    let initial =
-        pairs.remove(INITIAL_CONTROLLERS).map(|list| initial_controllers(&list, spec.id)).transpose()?;
+    let initial = spec.initial_controllers.map(|list| initial_controllers(&list, spec.id)).transpose()?;
     pairs.insert("listeners".into(), listeners);
     let scram = scram_between_nodes(&pairs);
     let (settings, _) = BrokerSettings::from_pairs(pairs).map_err(|e| e.to_string())?;

@@ -16,12 +16,10 @@ mod field_list;
 pub mod line;
 mod messages;
 
-#[doc(hidden)]
-pub use crate::deprecated::timeline::*;
 use crate::wire::frames::Frames;
 use line::{HARNESS, Kind, Line, TraceEvent};
 use model::{BrokerId, PartitionKey, TopicId};
-use runtime::Event;
+use runtime::internal::Event;
 use sim_checkers::checkers::Violation;
 use sim_checkers::checkers::transactions::Observed;
 use sim_checkers::history::{Call, Entry, Note, Reply, Step};
@@ -258,15 +256,13 @@ impl Timeline {
                 )
             }
             Event::InSync { partition, epoch, partition_epoch, members } => {
-                let (place, members) = (self.partition_name(*partition), brokers(members));
-                format!(
-                    "ISR of {place} is {members} (leader epoch {epoch}, partition epoch {partition_epoch})"
-                )
+                let (tp, members) = (self.partition_name(*partition), brokers(members));
+                format!("ISR of {tp} is {members} (leader epoch {epoch}, partition epoch {partition_epoch})")
             }
             Event::IsrWritten { partition, epoch, partition_epoch, members } => {
-                let (place, members) = (self.partition_name(*partition), brokers(members));
+                let (tp, members) = (self.partition_name(*partition), brokers(members));
                 format!(
-                    "wrote ISR {members} for {place} (leader epoch {epoch}, partition epoch \
+                    "wrote ISR {members} for {tp} (leader epoch {epoch}, partition epoch \
                  {partition_epoch})"
                 )
             }
@@ -320,6 +316,7 @@ impl Timeline {
             Event::AclsApplied { end } => format!("authorizes with the metadata below {end}"),
             Event::Denied { api } => format!("denied an operation of API {api}"),
             Event::LoginFailed => "rejected a login".to_owned(),
+            Event::ReplayChecked(_) => return None,
             Event::Answered(_) | Event::LoggedIn | Event::Connected | Event::Disconnected => return None,
         })
     }

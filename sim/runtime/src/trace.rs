@@ -1,15 +1,13 @@
 //! The trace: an ordered record of everything in a simulation, and a rolling hash that shows whether two runs
 //! were identical.
 //!
-//! Brokers emit events through `Runtime::observe`, the world adds process starts and exits, and the harness
+//! Brokers emit events through `Runtime::report`, the world adds process starts and exits, and the harness
 //! adds notes (such as the start and end of a fault). Subscribers (checkers, fault triggers, the timeline)
 //! receive every record except response events, as soon as it happens. They run outside the world's lock, so
 //! they may call back into the world, even to kill the process that emitted the event.
 
-#[doc(hidden)]
-pub use crate::deprecated::trace::*;
 use crate::runtime::NodeId;
-use ::runtime::Event;
+use ::runtime::internal::Event;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
@@ -29,7 +27,7 @@ pub struct Record {
 /// The content of a trace record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum RecordKind {
-    /// An event that a process emitted through `Runtime::observe`.
+    /// An event that a process emitted through `Runtime::report`.
     Event(Event),
     /// A process started, exited, was paused or resumed.
     Process(ProcessEvent),

@@ -6,7 +6,6 @@
 // The simulator itself runs outside the simulation, so it uses real threads, files and time.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
-mod deprecated;
 pub mod ports;
 pub mod scenario;
 pub mod shrink;

@@ -7,7 +7,8 @@ use crate::runtime::{MachineObserver, run_seed};
 use crate::scenario::distribution::Distribution;
 use crate::system;
 use ::client::single::{self, Topic};
-use ::runtime::{Event, ReplayCheck, Runtime};
+use ::runtime::Runtime;
+use ::runtime::internal::Event;
 use model::{PartitionIndex, Timestamp, TopicId, Uuid};
 use records::batch::BatchBuilder;
 use std::path::Path;
@@ -20,8 +21,6 @@ const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 struct Counts(Arc<Mutex<(usize, usize)>>);
 
 impl MachineObserver for Counts {
-    fn replay_checked(&mut self, _now: u64, _check: ReplayCheck) {}
-
     fn removed(&mut self, _now: u64, _removal: &Removal<'_>) {}
 
     fn renamed(&mut self, _now: u64, path: &str, _disk: DiskView<'_>) {
@@ -90,7 +89,7 @@ fn recoveries_from_index_marks_violate_no_invariant() {
     for seed in 0..2 {
         let scenario = distribution.sample(seed);
         let (world_seed, params) = (scenario.seed, world_params(&scenario));
-        let run = move |world| harness::run(world, scenario, system::broker, None);
-        assert_eq!(run_seed(world_seed, params, run).unwrap().value.violations, [], "seed {seed}");
+        let run = move |world| harness::run(world, scenario, Arc::new(system::run_broker), None);
+        assert_eq!(run_seed(world_seed, params, run).unwrap().value.0.violations, [], "seed {seed}");
     }
 }

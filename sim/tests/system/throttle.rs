@@ -2,7 +2,8 @@
 
 use super::retention::{Fixture, run};
 use crate::trace::RecordKind;
-use ::runtime::{Event, Runtime};
+use ::runtime::Runtime;
+use ::runtime::internal::Event;
 use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::incremental_alter_configs::{

@@ -7,6 +7,7 @@ use crate::scenario::distribution::Distribution;
 use crate::scenario::variation::{Actions, vary};
 use crate::system;
 use crate::trace::TraceHash;
+use std::sync::Arc;
 
 fn scenario() -> Scenario {
     let text = "name = \"short\"\nclaim = \"\"\nduration_s = 3\n[[faults]]\naction = { power_loss = { down_ms = 10 } }\n\
@@ -16,7 +17,7 @@ fn scenario() -> Scenario {
 
 fn outcome(scenario: &Scenario, main: Main) -> (TraceHash, Outcome) {
     let owned = scenario.clone();
-    let run = move |world| harness::run(world, owned, main, None);
+    let run = move |world| async move { harness::run(world, owned, Arc::new(main), None).await.0 };
     let finished = run_seed(scenario.seed, world_params(scenario), run).unwrap();
     (finished.hash, finished.value)
 }
@@ -24,20 +25,20 @@ fn outcome(scenario: &Scenario, main: Main) -> (TraceHash, Outcome) {
 #[test]
 fn same_scenario_gives_identical_run() {
     let scenario = scenario();
-    let (first, second) = (outcome(&scenario, system::broker), outcome(&scenario, system::broker));
+    let (first, second) = (outcome(&scenario, system::run_broker), outcome(&scenario, system::run_broker));
     assert_eq!((first.0, first.1.history), (second.0, second.1.history));
     assert_eq!(first.1.violations, []);
     assert!(first.1.completions.ok > 100, "{:?}", first.1.completions);
     let mut other = scenario;
     other.seed += 1;
-    assert_ne!(outcome(&other, system::broker).0, first.0);
+    assert_ne!(outcome(&other, system::run_broker).0, first.0);
 }
 
 #[test]
 fn variation_injects_its_fault() {
     let observe = |scenario: Scenario| {
         let (seed, params) = (scenario.seed, world_params(&scenario));
-        let run = move |world| harness::run_counted(world, scenario, system::broker, None);
+        let run = move |world| harness::run(world, scenario, Arc::new(system::run_broker), None);
         run_seed(seed, params, run).unwrap().value.1.observed
     };
     let original = observe(scenario());
@@ -64,9 +65,9 @@ fn liveness_phase_passes_with_a_majority_and_violates_i31_without_one() {
     let text = "name = \"outage\"\nclaim = \"\"\nduration_s = 1\nbrokers = { count = 3 }\n\
                 liveness = { outages = [\"kill\"], controller_percent = 0 }";
     let mut scenario = Distribution::from_toml(text).unwrap().sample(3);
-    assert_eq!(outcome(&scenario, system::broker).1.violations, []);
+    assert_eq!(outcome(&scenario, system::run_broker).1.violations, []);
     // `Scenario::validate` would reject this.
     scenario.liveness.as_mut().unwrap().faulty = vec![1, 2];
-    let violations = outcome(&scenario, system::broker).1.violations;
+    let violations = outcome(&scenario, system::run_broker).1.violations;
     assert_eq!(violations.iter().map(|violation| &*violation.invariant).collect::<Vec<_>>(), ["I31"]);
 }

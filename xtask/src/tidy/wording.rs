@@ -40,7 +40,8 @@ pub(super) fn check(file: &File) -> Vec<Violation> {
     if ![".rs", ".toml", ".md"].iter().any(|suffix| file.path.ends_with(suffix)) {
         return Vec::new();
     }
-    let checks_words = !EXEMPT.iter().any(|path| file.path.ends_with(path));
+    let checks_words =
+        !file.path.contains("/deprecated/") && !EXEMPT.iter().any(|path| file.path.ends_with(path));
     let (mut violations, mut in_diagram) = (Vec::new(), false);
     for (index, line) in file.text.lines().enumerate() {
         if checks_words

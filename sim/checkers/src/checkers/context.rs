@@ -9,7 +9,7 @@ use super::transactions::tracker::Tracker;
 use crate::checkers::Operation;
 use crate::history::Call;
 use model::{BrokerId, Offset, PartitionKey, TopicId};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A topic name and partition index.
@@ -86,8 +86,8 @@ impl Context {
 
     /// Whether a broker has removed its replica of the partition. A recreated replica starts with a low high
     /// watermark.
-    pub fn was_recreated(&self, place: &TopicPartition) -> bool {
-        self.left.contains(place)
+    pub fn was_recreated(&self, tp: &TopicPartition) -> bool {
+        self.left.contains(tp)
     }
 
     /// Marks a topic as reassigned. From now on it counts as replicated, even with one replica.
@@ -119,17 +119,17 @@ impl Context {
 
     /// Whether a partition may have lost records since its topic had the era `era`. In a durable topic, only
     /// an unclean election of that partition counts.
-    pub(super) fn may_have_lost(&self, place: &TopicPartition, era: u32) -> bool {
-        match self.durable(&place.0) {
-            true => self.unclean_eras.get(place).is_some_and(|latest| *latest > era),
-            false => self.era(&place.0) > era,
+    pub(super) fn may_have_lost(&self, tp: &TopicPartition, era: u32) -> bool {
+        match self.durable(&tp.0) {
+            true => self.unclean_eras.get(tp).is_some_and(|latest| *latest > era),
+            false => self.era(&tp.0) > era,
         }
     }
 
     /// Whether a leader may not have known the producer of the batch at `offset`. Producer state is not
     /// replicated, so a follower never learns of a batch that the leader deleted before the fetch.
-    pub(super) fn leader_skipped(&self, place: &TopicPartition, offset: i64) -> bool {
-        self.skipped_by_leader.get(place).is_some_and(|start| offset < start.0)
+    pub(super) fn leader_skipped(&self, tp: &TopicPartition, offset: i64) -> bool {
+        self.skipped_by_leader.get(tp).is_some_and(|start| offset < start.0)
     }
 
     pub(super) fn track_skipped_batches(&mut self, broker: i32, event: &Event) {
@@ -141,8 +141,8 @@ impl Context {
                 if let Some(start) = self.started_over.remove(&(broker, partition))
                     && let Some(topic) = self.topic(partition)
                 {
-                    let place = (topic.to_owned(), partition.index.0);
-                    let highest = self.skipped_by_leader.entry(place).or_default();
+                    let tp = (topic.to_owned(), partition.index.0);
+                    let highest = self.skipped_by_leader.entry(tp).or_default();
                     *highest = start.max(*highest);
                 }
             }
@@ -154,8 +154,8 @@ impl Context {
         if let Some(key) = self.unclean.as_mut().and_then(|unclean| unclean.observe(broker, event))
             && let Some(topic) = self.topic(key)
         {
-            let (place, era) = ((topic.to_owned(), key.index.0), self.era(topic));
-            self.unclean_eras.insert(place, era);
+            let (tp, era) = ((topic.to_owned(), key.index.0), self.era(topic));
+            self.unclean_eras.insert(tp, era);
         }
     }
 
@@ -206,8 +206,8 @@ impl Context {
     }
 
     /// The highest log start offset that the partition may have by now.
-    pub fn may_begin_at(&self, place: &TopicPartition) -> Offset {
-        self.starts.may_begin(place)
+    pub fn may_begin_at(&self, tp: &TopicPartition) -> Offset {
+        self.starts.may_begin(tp)
     }
 
     /// Like [`Context::may_begin_at`], by partition key; `None` until the topic's name is known.

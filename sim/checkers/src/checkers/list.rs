@@ -81,7 +81,7 @@ impl Checkers {
             without_events(sequences::Sequences),
             with_events(broker_fencing::BrokerFencing::new(calm)),
             with_events(recovered::Recovered::default()),
-            without_events(durability::replayed_state::ReplayedState),
+            with_events(durability::replayed_state::ReplayedState),
             with_events(durability::file_removals::FileRemovals::default()),
             with_events(durability::paused_leaders::PausedLeaders::default()),
             with_events(durability::corrupt_journal::CorruptJournal::default()),

@@ -50,13 +50,14 @@ pub use rule::{Rule, RuleCount};
 pub use sim_scenario::Usage;
 pub use support::allowed_starts::Stored;
 
-#[doc(hidden)]
-pub use crate::deprecated::checkers::*;
 use crate::history::{Call, Entry, Note, Reply, Step, Value};
+use crate::oracle::data_dir::power_loss::{FileKind, SurvivingLog};
+use crate::oracle::data_dir::reports::Verdict;
 #[cfg(test)]
 use list::{with_events, without_events};
 use model::{Offset, PartitionKey, TopicId};
-use runtime::{Event, OfflineReason};
+use runtime::OfflineReason;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 
 /// Checks one invariant.
@@ -130,8 +131,21 @@ pub enum Seen<'a> {
         /// Broker ID.
         broker: i32,
         /// The files that differ.
-        rubbish: &'a [InconsistentFile],
+        inconsistent: &'a [InconsistentFile],
     },
+    /// A broker has just removed, renamed or truncated a file of a log.
+    FileRemoved {
+        /// Broker ID.
+        broker: i32,
+        /// A description of the file operation.
+        operation: &'a str,
+        /// The kind of file.
+        kind: FileKind,
+        /// The log that a power loss would now leave.
+        log: &'a SurvivingLog,
+    },
+    /// The files of this broker were compared with an event that it reported.
+    FilesCompared(i32, &'a [Verdict]),
     /// The cluster did not recover in time after all faults had healed.
     Stuck {
         /// A description of the step that did not complete.
@@ -394,7 +408,7 @@ impl Checkers {
         if let Some((_, _, observed)) = transactions::observed(seen) {
             context.transactions.observe(now, observed, &context.starts);
         }
-        let place = |names: &BTreeMap<TopicId, String>, key: &PartitionKey| {
+        let tp = |names: &BTreeMap<TopicId, String>, key: &PartitionKey| {
             names.get(&key.topic).map(|name| (name.clone(), key.index.0))
         };
         match seen {
@@ -419,16 +433,16 @@ impl Checkers {
                 context.exposure.decided(*partition, *partition_epoch);
             }
             Seen::Event { event: Event::Recovered { partition, start, .. }, .. } => {
-                if let Some(place) = place(&context.names, partition) {
-                    context.starts.on_recovered(place, *start);
+                if let Some(tp) = tp(&context.names, partition) {
+                    context.starts.on_recovered(tp, *start);
                 }
             }
             Seen::Event { event: Event::Left { partition }, .. } => {
-                context.left.extend(place(&context.names, partition));
+                context.left.extend(tp(&context.names, partition));
             }
             Seen::Trimmed { partition, start, stored, now_ms, .. } => {
-                if let Some(place) = place(&context.names, partition) {
-                    context.starts.on_start_advanced(place, *start, stored, *now_ms);
+                if let Some(tp) = tp(&context.names, partition) {
+                    context.starts.on_start_advanced(tp, *start, stored, *now_ms);
                 }
             }
             _ => {}

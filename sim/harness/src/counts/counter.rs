@@ -3,7 +3,7 @@
 use super::responses::{Response, Responses};
 use super::{Category, Counts, Effects, names};
 use model::TopicId;
-use runtime::Event;
+use runtime::internal::Event;
 use sim_checkers::checkers::RuleCount;
 use sim_runtime::net::{SocketCall, Transfer};
 use sim_runtime::random::Stream;

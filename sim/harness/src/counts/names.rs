@@ -3,8 +3,13 @@
 use serde::Serialize;
 use serde_json::Value;
 use sim_checkers::checkers::{Checkers, Expected, RuleCount, Usage};
-use sim_scenario::scenario::{Action, ClientKind, EventKind, Fault, Trigger};
+use sim_runtime::disk::DiskOp;
+use sim_scenario::scenario::transactions::TransactionalClient;
+use sim_scenario::scenario::{
+    Action, Audit, ClientKind, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger, administrators,
+};
 use std::collections::BTreeSet;
+use strum::VariantNames;
 
 /// The error of a response in which every error code is 0.
 pub const SUCCESS: &str = "None";
@@ -22,34 +27,33 @@ pub fn event_kinds() -> Vec<String> {
     EventKind::ALL.iter().map(variant).collect()
 }
 
-/// The kinds of clients. Their enums are released, so they get no further variants.
+/// The kinds of clients that a hunt must draw.
 pub fn client_kinds() -> Vec<String> {
-    let plain = "administrators consumer creator deleter hostile lister member mover overseer probe producer \
-                 reader renewer repeater staller straggler tuner witness writer";
-    let auditors = "compaction consumer_member elections fetch_sessions groups lookups mixed_member \
-                    offset_expiry producer_expiry quotas rebalances recreation registry rejections \
-                    restricted_user security_admin share_member share_transactions streams_member topics \
-                    transactions voter_changes";
-    let transactional = "consumer deleter library_consumer plain_producer producer reassigner upgrader";
-    prefixed(&[("", plain), ("auditor.", auditors), ("transactional.", transactional)])
+    let kinds = [
+        ("", ClientKind::VARIANTS),
+        ("auditor.", Audit::VARIANTS),
+        ("transactional.", TransactionalClient::VARIANTS),
+        ("", &[administrators::MACHINE]),
+    ];
+    // The administrators are counted together, no distribution draws a setter, and `cleanup` sends nothing.
+    prefixed(&kinds, &["auditor", "transactional", "administrator", "setter", "auditor.cleanup"])
 }
 
 /// The kinds of faults. `link` stands for the links to all machines or only to the other nodes.
 pub fn fault_kinds() -> Vec<String> {
-    prefixed(&[
-        ("", "kill partition pause power_loss stop wipe"),
-        ("clock.", "drift jump"),
-        ("disk.", "full hung_sync hung_write lies read_errors rots slow sync_errors write_errors"),
-        ("fail.", "name read sync write"),
-        ("link.", "breaks cut cut_inbound cut_outbound delay delay_responses forget loss reset"),
-    ])
+    let kinds = [
+        ("", Action::VARIANTS),
+        ("clock.", ClockFault::VARIANTS),
+        ("disk.", DiskFault::VARIANTS),
+        ("fail.", DiskOp::VARIANTS),
+        ("link.", LinkFault::VARIANTS),
+    ];
+    prefixed(&kinds, &["clock", "disk", "fail", "link", "peers"])
 }
 
-fn prefixed(lists: &[(&str, &str)]) -> Vec<String> {
-    lists
-        .iter()
-        .flat_map(|(prefix, names)| names.split(' ').map(move |name| format!("{prefix}{name}")))
-        .collect()
+fn prefixed(lists: &[(&str, &[&str])], except: &[&str]) -> Vec<String> {
+    let all = lists.iter().flat_map(|(prefix, names)| names.iter().map(move |it| format!("{prefix}{it}")));
+    all.filter(|name| !except.contains(&name.as_str())).collect()
 }
 
 /// The rules of all checkers.

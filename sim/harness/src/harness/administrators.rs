@@ -2,21 +2,21 @@
 //! the checks of racks, UnregisterBroker and conformance after it.
 
 use super::{PhaseFailed, Run};
-use crate::workload::administrators::{self, Targets};
-use crate::workload::{ClientContext, QuietPeriod, conformance};
+use crate::workload::{ClientContext, QuietPeriod, administrators, conformance};
 use sim_checkers::checkers::support::conditions::MS;
 use sim_scenario::scenario::Scenario;
+use sim_scenario::scenario::administrators::MACHINE;
 
 /// The name of the machine on which all administrators run, if the scenario needs it.
 pub(super) fn machine(scenario: &Scenario) -> Option<&'static str> {
-    let settings = scenario.settings();
-    (!settings.administrators.is_empty() || settings.quiet_for_ms > 0).then_some("administrators")
+    let has_administrator = scenario.clients.iter().any(|client| client.admin_task().is_some());
+    (has_administrator || scenario.settings.quiet_for_ms > 0).then_some(MACHINE)
 }
 
 impl Run {
     /// The quiet period of a fault phase that begins at `begin`.
     pub(super) fn quiet_period(&self, begin: u64) -> QuietPeriod {
-        let settings = self.scenario.settings();
+        let settings = self.scenario.settings;
         let at = |ms: u64| begin + ms.min(self.scenario.duration_ms) * MS;
         QuietPeriod {
             from: at(settings.quiet_from_ms),
@@ -25,9 +25,12 @@ impl Run {
     }
 
     pub(super) fn start_administrators(&self, context: &ClientContext, quiet: QuietPeriod) {
-        if let Some(machine) = self.clients.get(self.scenario.clients.len()) {
-            let (targets, context) = (Targets::of(&self.scenario), context.clone());
-            machine.boot(move |runtime| administrators::run(targets, context, runtime, quiet));
+        if let Some(name) = machine(&self.scenario) {
+            let specs = self.scenario.clients.iter().filter(|client| client.admin_task().is_some());
+            let (specs, context) = (specs.cloned().collect(), context.clone());
+            self.world
+                .node(name)
+                .boot(move |runtime| administrators::run_all(specs, context, runtime, quiet));
         }
     }
 
@@ -41,7 +44,7 @@ impl Run {
 
     /// Call it when all brokers are registered.
     pub(super) async fn check_racks(&self) -> Result<(), PhaseFailed> {
-        if self.scenario.settings().racks == 0 {
+        if self.scenario.settings.racks == 0 {
             return Ok(());
         }
         self.as_client("rack-admin".into(), administrators::check_racks)
@@ -55,7 +58,7 @@ impl Run {
         let (voters, ids) = (self.voters(), self.scenario.broker_ids());
         let is_spare = |id: i32| ids.contains(&id) && (voters.len() >= 3 || !voters.contains(&id));
         let spare = self.brokers.iter().rfind(|broker| is_spare(broker.id));
-        let Some(broker) = spare.filter(|_| self.scenario.settings().unregisters_broker) else {
+        let Some(broker) = spare.filter(|_| self.scenario.settings.unregister_broker) else {
             return Ok(());
         };
         let id = broker.id;
@@ -72,7 +75,7 @@ impl Run {
 
     /// Call it after the last read-back. Permanent packet loss would break the models' time limits.
     pub(super) async fn check_conformance(&self) {
-        if self.scenario.settings().checks_conformance && self.scenario.net.link.loss_ppm == 0 {
+        if self.scenario.settings.conformance && self.scenario.net.link.loss_ppm == 0 {
             self.world.note("checking conformance");
             self.as_client("conformance-requests".into(), conformance::check_requests).await;
             // Retention treats a long downtime as a clock jump, which it ignores for an hour.

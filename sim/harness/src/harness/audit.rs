@@ -24,7 +24,7 @@ const MS: u64 = 1_000_000;
 
 impl Run {
     pub(super) async fn audit(&self) {
-        let auditors = self.scenario.clients.iter().zip(&self.clients).filter_map(second_run);
+        let auditors = self.client_machines().filter_map(second_run);
         let auditors: Vec<(ClientSpec, &NodeHandle)> = auditors.collect();
         if auditors.is_empty() || self.scenario.net.link.loss_ppm > 0 {
             return;
@@ -41,7 +41,7 @@ impl Run {
         let context = self.client_context(self.world.now_nanos() + AUDIT_MS * MS);
         for (spec, node) in auditors {
             let context = context.clone();
-            node.boot(move |runtime| workload::run(spec, context, runtime));
+            node.boot(move |runtime| workload::run(spec, context, runtime, Default::default()));
         }
         self.stop_clients(context.until).await;
         // The last requests of auditors that were killed must take effect before the cluster is described.
@@ -52,7 +52,7 @@ impl Run {
     async fn wait_for_cleanup(&self) {
         let began = self.world.now_nanos();
         let now_ms = self.scenario.has_steady_clocks().then(|| self.harness.clock().wall_ms());
-        let (configs, reconfigured) = (&self.scenario.knobs.configs, self.recorder.tuned());
+        let (configs, reconfigured) = (&self.scenario.brokers.configs, self.recorder.reconfigured_topics());
         let topics = self.scenario.topology.topics.iter().filter(|topic| !reconfigured.contains(&topic.name));
         let rules: Vec<(&str, Rules)> = topics
             .map(|topic| (topic.name.as_str(), Rules::of(&topic.configs, configs, INTERVAL_MAX_MS, now_ms)))
@@ -80,7 +80,7 @@ impl Run {
     /// Waits until the preferred replicas lead, and until the members of the fault phase have been removed.
     async fn wait_for_cluster(&self) {
         let began = self.world.now_nanos();
-        let configs = &self.scenario.knobs.configs;
+        let configs = &self.scenario.brokers.configs;
         let interval_s = configs.get("leader.imbalance.check.interval.seconds").and_then(|s| s.parse().ok());
         let is_automatic = interval_s.is_some_and(|s: i64| 1_000 * s <= INTERVAL_MAX_MS)
             && configs.get("auto.leader.rebalance.enable").is_none_or(|enabled| enabled == "true");
@@ -88,7 +88,7 @@ impl Run {
             (self.scenario.audits(Audit::Elections), self.scenario.audits(Audit::Rebalances));
         let context = self.client_context(u64::MAX);
         self.harness.boot(move |runtime| async move {
-            let (world, recorder) = (context.world.clone(), context.hub.clone());
+            let (world, recorder) = (context.world.clone(), context.recorder.clone());
             let mut client = Client::of_harness("auditor", context, runtime);
             loop {
                 let mut undone = None;

@@ -5,7 +5,6 @@ mod corruption;
 use crate::recorder::{MachineInspector, Recorder};
 use model::PartitionKey;
 use model::time::Duration;
-use sim_checkers::checkers::Usage;
 use sim_checkers::history::Note;
 use sim_checkers::oracle::data_dir::{
     Files, LOG_STARTS, is_of, replay, replay_with_topics, scrub_at, stored,
@@ -13,14 +12,10 @@ use sim_checkers::oracle::data_dir::{
 use sim_checkers::oracle::metadata::{DIR as METADATA_DIR, records_at};
 use sim_checkers::oracle::voters::{self, META_PROPERTIES};
 use sim_runtime::disk::Rot;
-use sim_runtime::runtime::{NodeHandle, SimRuntime, World};
-use sim_scenario::ports::PORT;
-use sim_scenario::scenario::BrokerParams;
+use sim_runtime::runtime::{Boxed, NodeHandle, SimRuntime, World};
 use std::collections::BTreeMap;
-use std::future::Future;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Notify, watch};
 
@@ -30,10 +25,6 @@ const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 const RESTART_MS: u64 = 500;
 /// Shutdown timeout, after which the process is killed.
 const STOP_MS: u64 = 30_000;
-
-/// A broker's file descriptor limit, the default on most systems. It is raised if the scenario's budget
-/// exceeds a quarter of it.
-const DESCRIPTORS_MAX: u64 = 1024;
 
 /// The inputs of a broker process.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,6 +37,8 @@ pub struct BrokerSpec {
     pub configs: BTreeMap<String, String>,
     /// How to format an empty data directory before startup; `None` leaves that to the broker.
     pub format: Option<Format>,
+    /// The value of `--initial-controllers`, if the quorum is dynamic.
+    pub initial_controllers: Option<String>,
     /// The file descriptor limit.
     pub descriptors_max: u64,
 }
@@ -60,7 +53,9 @@ pub enum Format {
 }
 
 /// The system under test: the main function of a broker process, which runs until it is stopped or exits.
-pub type Main = fn(SimRuntime, BrokerSpec, Stop) -> Pin<Box<dyn Future<Output = Result<(), String>> + Send>>;
+pub type Main = fn(SimRuntime, BrokerSpec, Stop) -> Boxed<Result<(), String>>;
+/// A [`Main`] that may be a closure.
+pub type SharedMain = Arc<dyn Fn(SimRuntime, BrokerSpec, Stop) -> Boxed<Result<(), String>> + Send + Sync>;
 
 /// Signals a process to shut down cleanly.
 #[derive(Clone)]
@@ -90,11 +85,12 @@ struct Inner {
     world: World,
     recorder: Arc<Recorder>,
     spec: BrokerSpec,
-    main: Main,
+    main: SharedMain,
     state: Mutex<State>,
     changed: Notify,
 }
 
+#[derive(Default)]
 struct State {
     /// Earliest start time, in true nanoseconds; `None` keeps the broker down.
     up_at: Option<u64>,
@@ -108,6 +104,8 @@ struct State {
     disk_lied: bool,
     /// Whether the last process exited with an error.
     needs_operator: bool,
+    /// Whether the disk has the fault `corrupt_journal`.
+    corrupts_journal: bool,
     /// The last corruption of the journal, unless the file was restored.
     corrupt_journal: Option<Rot>,
     stop: Option<watch::Sender<bool>>,
@@ -118,11 +116,9 @@ impl Broker {
     pub fn new(
         world: &World,
         recorder: &Arc<Recorder>,
-        id: i32,
         node: NodeHandle,
-        params: &BrokerParams,
-        budget: &Usage,
-        main: Main,
+        spec: BrokerSpec,
+        main: SharedMain,
     ) -> Broker {
         let (metadata_node, records_node, log_node) = (node.clone(), node.clone(), node.clone());
         let voters_node = node.clone();
@@ -140,28 +136,15 @@ impl Broker {
                 }))
             }),
         };
+        let id = spec.id;
         recorder.name_broker(node.id(), id, inspector);
         recorder.observe_broker(&node, id);
-        let format = params.formatted.then_some(Format::New);
-        let listen = SocketAddr::new(node.ip(), PORT);
-        let descriptors_max = DESCRIPTORS_MAX.max(4 * budget.descriptors);
-        let spec = BrokerSpec { id, listen, configs: params.configs.clone(), format, descriptors_max };
-        let state = State {
-            up_at: None,
-            down_ms: None,
-            heals: Vec::new(),
-            wiped: false,
-            disk_lied: false,
-            needs_operator: false,
-            corrupt_journal: None,
-            stop: None,
-        };
         let inner = Inner {
             world: world.clone(),
             recorder: recorder.clone(),
             spec,
             main,
-            state: Mutex::new(state),
+            state: Mutex::default(),
             changed: Notify::new(),
         };
         let broker = Broker { id, node, inner: Arc::new(inner) };
@@ -338,7 +321,7 @@ impl Broker {
             (std::mem::take(&mut state.heals), state.wiped)
         };
         let Inner { spec, main, recorder, .. } = &*self.inner;
-        let (mut spec, main, broker) = (spec.clone(), *main, self.clone());
+        let (mut spec, main, broker) = (spec.clone(), main.clone(), self.clone());
         if wiped && spec.format.is_some() {
             spec.format = Some(Format::Replacement);
         }

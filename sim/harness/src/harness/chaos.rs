@@ -121,7 +121,8 @@ impl Chaos {
             Action::Partition { partition, .. } => {
                 format!("Partition {{ {} }}", partition.placed(fault.broker, controller))
             }
-            action => format!("{action:?}"),
+            // The note is part of the trace hash, so journal corruption keeps its released text.
+            action => format!("{action:?}").replace("CorruptJournal", "Rots"),
         };
         self.recorder.faults(|faults, now| faults.inject(&fault.name, &fault.action, fault.broker, now));
         self.injected.lock().unwrap_or_else(PoisonError::into_inner).push(fault.name.clone());
@@ -274,15 +275,17 @@ impl Chaos {
     }
 
     fn apply_active_faults(&self, broker: &Broker) {
-        let (mut disk, mut drift_ppm) = (self.disk, 0);
+        let (mut disk, mut drift_ppm, mut corrupts_journal) = (self.disk, 0, false);
         for ActiveFault { action, capacity_bytes, .. } in self.active_at(broker) {
             match action {
+                Action::Disk { fault: DiskFault::CorruptJournal, .. } => corrupts_journal = true,
                 Action::Disk { fault, .. } => apply_disk_fault(&mut disk, fault, capacity_bytes),
                 Action::Clock { fault: ClockFault::Drift(ppm), .. } => drift_ppm += ppm,
                 _ => {}
             }
         }
         broker.node.disk().set_params(disk);
+        broker.set_corrupts_journal(corrupts_journal);
         broker.node.clock().set_drift_ppm(drift_ppm.clamp(-DRIFT_PPM_MAX, DRIFT_PPM_MAX));
         let own = self.link_faults(broker);
         for client in &self.clients {
@@ -412,5 +415,6 @@ fn apply_disk_fault(disk: &mut DiskParams, fault: DiskFault, capacity_bytes: u64
         DiskFault::HungWrite => disk.hung_write = true,
         DiskFault::Lies => disk.lies = true,
         DiskFault::Rots => disk.rots = true,
+        DiskFault::CorruptJournal => unreachable!("the fault changes no disk parameter"),
     }
 }

@@ -11,7 +11,7 @@ use client::group::{Assignor, Change, GroupConfig, Member, Polled, TopicPartitio
 use model::time::Duration;
 use runtime::Runtime;
 use sim_runtime::runtime::{NodeHandle, SimRuntime};
-use sim_scenario::scenario::settings::AdminTask;
+use sim_scenario::scenario::AdminTask;
 use sim_scenario::scenario::{ClientKind, ClientSpec, Scenario};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -30,7 +30,7 @@ const LEAVE_MS: u64 = 2_000;
 pub fn of(scenario: &Scenario) -> Vec<String> {
     let group = |client: &ClientSpec| match &client.kind {
         ClientKind::Member { group, .. } => Some(group_name(*group)),
-        ClientKind::Renewer => Some(client.name.clone()),
+        ClientKind::TopicRecreator => Some(client.name.clone()),
         _ => None,
     };
     let mut groups: Vec<String> = scenario.clients.iter().filter_map(group).collect();
@@ -45,7 +45,7 @@ pub fn deletes_records(scenario: &Scenario) -> bool {
     configs.any(|key| key.starts_with("retention."))
         || scenario.extremes.first_offset > 0
         || scenario.clients.iter().any(|client| client.kind == ClientKind::Deleter)
-        || scenario.settings().administrators.contains_key(&AdminTask::DeleteRecords)
+        || scenario.has_administrator(AdminTask::DeleteRecords)
 }
 
 /// Progress shared between the members of one group.
@@ -209,11 +209,11 @@ fn is_done(ends: &BTreeMap<TopicPartition, i64>, progress: &Mutex<GroupProgress>
     let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
     let GroupProgress { next, starts, done } = &mut *progress;
     let shared = ends.len() < MEMBERS || next.iter().all(|positions| !positions.is_empty());
-    let mut places = ends.iter();
+    let mut tps = ends.iter();
     *done |= shared
-        && places.all(|(place, end)| {
-            let mut readers = next.iter().filter_map(|positions| positions.get(place));
-            readers.next().is_some_and(|next| next >= end || starts.get(place) >= Some(end))
+        && tps.all(|(tp, end)| {
+            let mut readers = next.iter().filter_map(|positions| positions.get(tp));
+            readers.next().is_some_and(|next| next >= end || starts.get(tp) >= Some(end))
                 && readers.next().is_none()
         });
     *done

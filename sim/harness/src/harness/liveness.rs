@@ -49,7 +49,7 @@ impl Run {
         self.world.sleep(Duration::from_millis(phase.after_ms)).await;
         let phase = phase.placed(self.recorder.last_controller());
         let topology = &self.scenario.topology;
-        let configs = self.scenario.knobs.configs.clone();
+        let configs = self.scenario.brokers.configs.clone();
         let (settings, _) =
             BrokerSettings::from_pairs(configs).expect("the brokers started with these configs");
         let demands = self.demands(&phase, &settings);
@@ -107,7 +107,7 @@ impl Run {
             if scope == Scope::DiskFailure { settings.replication.lag_ms_max.saturating_mul(2) } else { 0 };
         let stops = |fault: &Fault| matches!(fault.action, Action::Stop { .. });
         let stop_ms = if self.scenario.faults.iter().any(stops) { STOP_MS } else { 0 };
-        let configured = self.scenario.knobs.configs.get("min.insync.replicas");
+        let configured = self.scenario.brokers.configs.get("min.insync.replicas");
         let (shortest, longest) =
             (settings.groups.session_timeout_ms_min, settings.groups.session_timeout_ms_max);
         Demands {

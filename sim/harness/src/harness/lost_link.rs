@@ -17,8 +17,8 @@ impl Run {
     pub(super) async fn cut_one_voter(&self) {
         let (scenario, mut stream) = (&self.scenario, self.world.stream("lost link"));
         let voters = self.voters();
-        let has_short_sessions = scenario.knobs.configs.contains_key("broker.session.timeout.ms");
-        let is_steady = scenario.net.link.loss_ppm == 0 && scenario.knobs.unreachable.is_empty();
+        let has_short_sessions = scenario.brokers.configs.contains_key("broker.session.timeout.ms");
+        let is_steady = scenario.net.link.loss_ppm == 0 && scenario.brokers.unreachable.is_empty();
         if voters.len() < 3 || has_short_sessions || !is_steady || !stream.chance(CHANCE) {
             return;
         }

@@ -27,16 +27,15 @@ mod share_groups;
 mod transactions;
 mod voters;
 
-pub use crate::recorder::{Completions, Recorder};
-pub use broker::{BrokerSpec, Format, Main, Stop};
+pub use crate::recorder::triggers::Triggers;
+pub use crate::recorder::{Completions, MachineInspector, Recorder};
+pub use broker::{BrokerSpec, Format, Main, SharedMain, Stop};
 pub use sim_checkers::oracle::data_dir as replay;
 pub use sim_scenario::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
 
 use crate::counts::Effects;
-#[doc(hidden)]
-pub use crate::deprecated::harness::*;
-use crate::recorder::triggers::Triggers;
 use crate::timeline::Timeline;
+use crate::workload::administrators::Targets;
 use crate::workload::{self, Batches, CLIENT_GRACE_PERIOD, Client, ClientContext, Created, Session};
 use broker::Broker;
 use chaos::Chaos;
@@ -49,10 +48,8 @@ use sim_checkers::history::Note;
 use sim_checkers::oracle::data_dir;
 use sim_runtime::runtime::{Boxed, NodeHandle, World, WorldParams};
 use sim_runtime::trace::TraceHash;
-use sim_scenario::scenario::security::{listener_name, scram_between_nodes};
-use sim_scenario::scenario::settings::AdminTask;
 use sim_scenario::scenario::transactions::TransactionalClient;
-use sim_scenario::scenario::{ClientKind, ClientSpec, Fault, Scenario};
+use sim_scenario::scenario::{AdminTask, ClientKind, ClientSpec, Fault, Scenario};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -88,20 +85,14 @@ pub fn world_params(scenario: &Scenario) -> WorldParams {
     WorldParams { net: scenario.net, disk: scenario.disk, limit_s: LIMIT_S, ..WorldParams::default() }
 }
 
-/// Runs a scenario in a fresh world.
-pub async fn run(world: World, scenario: Scenario, main: Main, timeline: Option<Timeline>) -> Outcome {
-    run_counted(world, scenario, main, timeline).await.0
-}
-
-/// Like [`run`], and also returns what took effect.
+/// Runs a scenario in a fresh world, and also returns what took effect.
 ///
 /// An `async fn` is compiled in each crate that polls it. The box keeps the harness's code in this crate.
-#[doc(hidden)]
 #[inline(never)]
-pub fn run_counted(
+pub fn run(
     world: World,
     scenario: Scenario,
-    main: Main,
+    main: SharedMain,
     timeline: Option<Timeline>,
 ) -> Boxed<(Outcome, Effects)> {
     Box::pin(run_scenario(world, scenario, main, timeline))
@@ -110,7 +101,7 @@ pub fn run_counted(
 async fn run_scenario(
     world: World,
     scenario: Scenario,
-    main: Main,
+    main: SharedMain,
     timeline: Option<Timeline>,
 ) -> (Outcome, Effects) {
     let (triggers, timed) = Triggers::new(&scenario.faults);
@@ -120,7 +111,7 @@ async fn run_scenario(
         calm: scenario.is_calm(),
         sound: scenario.has_sound_disks(),
     });
-    if scenario.knobs.configs.get("unclean.leader.election.enable").is_some_and(|value| value == "true") {
+    if scenario.brokers.configs.get("unclean.leader.election.enable").is_some_and(|value| value == "true") {
         checkers.allow_unclean_elections();
     }
     *checkers.conditions() = Conditions::of(&scenario);
@@ -162,40 +153,18 @@ struct Run {
 }
 
 impl Run {
-    fn new(world: World, recorder: Arc<Recorder>, scenario: Scenario, main: Main) -> Run {
-        let mut params = scenario.knobs.clone();
-        // Only `tidemark format` can store the nodes' first credential, or the initial voters.
-        params.formatted |= scram_between_nodes(&params.configs).is_some() || scenario.has_dynamic_quorum();
-        let configs = &mut params.configs;
-        for (key, value) in scenario.security_configs() {
-            configs.entry(key).or_insert(value);
-        }
-        configs.insert("tidemark.shards".into(), scenario.knobs.shards.to_string());
+    fn new(world: World, recorder: Arc<Recorder>, scenario: Scenario, main: SharedMain) -> Run {
         let ids = &scenario.topology.brokers;
         let nodes: Vec<NodeHandle> = ids.iter().map(|id| world.node(&format!("b{id}"))).collect();
-        if ids.len() > 1 {
-            configs.extend(voters::quorum_configs(&scenario, &nodes));
-            configs.insert("controller.listener.names".into(), "CONTROLLER".into());
-            configs.insert("tidemark.cluster.id".into(), "c2ltdWxhdGVkY2x1c3RlcQ".into());
-        }
-        let brokers: Vec<Broker> = ids
-            .iter()
-            .zip(nodes)
-            .map(|(id, node)| {
-                node.set_scheduler(scenario.scheduler);
-                let mut params = params.clone();
-                if params.unreachable.contains(id) {
-                    let name = listener_name(&params.configs);
-                    let advertised = format!("{name}://{}:{FORWARDED_PORT}", node.ip());
-                    params.configs.insert("advertised.listeners".into(), advertised);
-                }
-                node_configs::apply_settings(&scenario, *id, &mut params.configs);
-                Broker::new(&world, &recorder, *id, node, &params, &scenario.budget, main)
-            })
-            .collect();
+        let broker = |(id, node): (&i32, &NodeHandle)| {
+            node.set_scheduler(scenario.scheduler);
+            let spec = node_configs::spec(&scenario, &nodes, *id, node.ip());
+            Broker::new(&world, &recorder, node.clone(), spec, main.clone())
+        };
+        let brokers: Vec<Broker> = ids.iter().zip(&nodes).map(broker).collect();
         let addrs =
-            Arc::new(brokers[scenario.settings().dedicated_controllers..].iter().map(Broker::addr).collect());
-        let names = scenario.clients.iter().map(|client| client.name.as_str());
+            Arc::new(brokers[scenario.settings.dedicated_controllers..].iter().map(Broker::addr).collect());
+        let names = scenario.clients.iter().filter(|it| it.admin_task().is_none()).map(|it| it.name.as_str());
         let clients = names.chain(administrators::machine(&scenario)).map(|name| world.node(name)).collect();
         let harness = world.node("harness");
         recorder.name_machines();
@@ -252,6 +221,11 @@ impl Run {
         self.stop_and_scrub().await
     }
 
+    /// Each client that has a machine of its own. The administrators share one.
+    fn client_machines(&self) -> impl Iterator<Item = (&ClientSpec, &NodeHandle)> {
+        self.scenario.clients.iter().filter(|client| client.admin_task().is_none()).zip(&self.clients)
+    }
+
     fn start_brokers(&self) {
         self.brokers.iter().for_each(Broker::start);
     }
@@ -260,10 +234,11 @@ impl Run {
     fn client_context(&self, until: u64) -> ClientContext {
         ClientContext {
             world: self.world.clone(),
-            hub: self.recorder.clone(),
+            recorder: self.recorder.clone(),
             brokers: self.addrs.clone(),
             ids: Arc::new(self.scenario.broker_ids().to_vec()),
             topics: Arc::new(self.scenario.topology.topics.clone()),
+            targets: Arc::new(Targets::of(&self.scenario)),
             batches: self.batches.clone(),
             wiped: Arc::new(self.scenario.wiped()),
             until,
@@ -328,12 +303,12 @@ impl Run {
         let context = self.client_context(end);
         let quiet = self.quiet_period(begin);
         self.start_administrators(&context, quiet);
-        for (spec, node) in self.scenario.clients.iter().zip(&self.clients) {
+        for (spec, node) in self.client_machines() {
             let (spec, context) = match spec.kind {
                 ClientKind::Transactional(_) => (spec.clone(), self.transactional(&context)),
                 _ => (spec.clone(), context.clone()),
             };
-            node.boot(move |runtime| workload::run_with_pause(spec, context, runtime, quiet));
+            node.boot(move |runtime| workload::run(spec, context, runtime, quiet));
         }
         let clients = self.clients.clone();
         let Scenario { disk, net, .. } = &self.scenario;
@@ -382,7 +357,7 @@ impl Run {
 
     /// Runs unclean leader elections, if the scenario has an operator.
     async fn run_unclean_elections(&self) {
-        if self.scenario.knobs.operated {
+        if self.scenario.brokers.operated {
             let context = self.quiesce_context();
             let operator = move |runtime| Client::of_harness("operator", context, runtime);
             self.harness.boot(move |runtime| workload::run_unclean_elections(operator(runtime)));
@@ -420,10 +395,10 @@ impl Run {
         let moves = |client: &ClientSpec| {
             matches!(
                 client.kind,
-                ClientKind::Mover { .. } | ClientKind::Transactional(TransactionalClient::Reassigner)
+                ClientKind::Reassigner { .. } | ClientKind::Transactional(TransactionalClient::Reassigner)
             )
         };
-        let has_administrator = self.scenario.settings().administrators.contains_key(&AdminTask::Reassign);
+        let has_administrator = self.scenario.has_administrator(AdminTask::Reassign);
         if !has_administrator && !self.scenario.clients.iter().any(moves) {
             return Ok(());
         }

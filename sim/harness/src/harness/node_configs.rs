@@ -1,16 +1,60 @@
-//! Turns the settings of a run into the configs of one node.
+//! Turns a scenario into the inputs of each node's process.
 
+use super::{BrokerSpec, Format};
+use model::Uuid;
+use sim_runtime::runtime::NodeHandle;
+use sim_scenario::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
 use sim_scenario::scenario::Scenario;
-use std::collections::BTreeMap;
+use sim_scenario::scenario::security::{listener_name, scram_between_nodes};
+use std::net::{IpAddr, SocketAddr};
 
 const RACK_SELECTOR: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+/// A broker's file descriptor limit, the default on most systems. It is raised if the scenario's budget
+/// exceeds a quarter of it.
+const DESCRIPTORS_MAX: u64 = 1024;
 
-/// Adds the node's role and rack.
-pub(super) fn apply_settings(scenario: &Scenario, node: i32, configs: &mut BTreeMap<String, String>) {
-    if !scenario.broker_ids().contains(&node) {
-        configs.insert("process.roles".into(), "controller".into());
-    } else if let Some(rack) = scenario.settings().rack(node) {
-        configs.insert("broker.rack".into(), rack);
-        configs.insert("replica.selector.class".into(), RACK_SELECTOR.into());
+/// The inputs of node `id`. `nodes` has the machines of all nodes.
+pub(super) fn spec(scenario: &Scenario, nodes: &[NodeHandle], id: i32, ip: IpAddr) -> BrokerSpec {
+    let list = |count: usize, entry: &dyn Fn(i32, String) -> String| {
+        let nodes = scenario.topology.brokers.iter().zip(nodes).take(count);
+        let entries = nodes.map(|(id, node)| entry(*id, format!("{}:{CONTROLLER_PORT}", node.ip())));
+        entries.collect::<Vec<_>>().join(",")
+    };
+    let (params, voters) = (&scenario.brokers, scenario.topology.voters().len());
+    let mut configs = scenario.security_configs();
+    configs.extend(params.configs.clone());
+    let advertised = format!("{}://{ip}:{FORWARDED_PORT}", listener_name(&configs));
+    let mut set = |key: &str, value: &str| configs.insert(key.into(), value.into());
+    set("tidemark.shards", &params.shards.to_string());
+    let is_dynamic = scenario.has_dynamic_quorum();
+    if nodes.len() > 1 {
+        set("controller.listener.names", "CONTROLLER");
+        set("tidemark.cluster.id", "c2ltdWxhdGVkY2x1c3RlcQ");
+        if is_dynamic {
+            let controllers = scenario.dynamic_controllers().len();
+            set("controller.quorum.bootstrap.servers", &list(controllers, &|_, at| at));
+        } else {
+            set("controller.quorum.voters", &list(voters, &|id, at| format!("{id}@{at}")));
+        }
+    }
+    if params.unreachable.contains(&id) {
+        set("advertised.listeners", &advertised);
+    }
+    if !scenario.broker_ids().contains(&id) {
+        set("process.roles", "controller");
+    } else if let Some(rack) = scenario.settings.rack(id) {
+        set("broker.rack", &rack);
+        set("replica.selector.class", RACK_SELECTOR);
+    }
+    // Only `tidemark format` can store the nodes' first credential, or the initial voters.
+    let is_formatted = params.formatted || scram_between_nodes(&params.configs).is_some() || is_dynamic;
+    let initial_voter = |id, at| format!("{id}@{at}:{}", Uuid([id as u8; 16]));
+    BrokerSpec {
+        id,
+        listen: SocketAddr::new(ip, PORT),
+        configs,
+        format: is_formatted.then_some(Format::New),
+        initial_controllers: is_dynamic.then(|| list(voters, &initial_voter)),
+        descriptors_max: DESCRIPTORS_MAX.max(4 * scenario.budget.descriptors),
     }
 }

@@ -28,7 +28,7 @@ const READERS_MAX: usize = 50;
 
 /// Runs read-back `round` on machine `node`. Returns an error if it does not finish before `around.until`.
 pub async fn read_all(node: &NodeHandle, context: &ClientContext, round: u32) -> Result<(), String> {
-    context.hub.note(Note::ReadAll { round });
+    context.recorder.note(Note::ReadAll { round });
     let result = Arc::new(Mutex::new(Err("the reader did not start".to_string())));
     let (into, around_process) = (result.clone(), context.clone());
     node.boot(move |runtime| async move {
@@ -38,7 +38,7 @@ pub async fn read_all(node: &NodeHandle, context: &ClientContext, round: u32) ->
     node.ended().await;
     let read = std::mem::replace(&mut *result.lock().unwrap_or_else(PoisonError::into_inner), Ok(()));
     if read.is_ok() {
-        context.hub.note(Note::ReadDone { round });
+        context.recorder.note(Note::ReadDone { round });
     }
     read
 }
@@ -46,19 +46,19 @@ pub async fn read_all(node: &NodeHandle, context: &ClientContext, round: u32) ->
 async fn read_topics(context: &ClientContext, runtime: &SimRuntime, round: u32) -> Result<(), String> {
     let reader = format!("reader-{round}");
     let mut client = Client::of_harness(&reader, context.clone(), runtime.clone());
-    let (session, places) = once_available(&mut client, round).await?;
+    let (session, tps) = once_available(&mut client, round).await?;
     let session = read_configs(&mut client, session, round).await?;
-    if places.len() <= PARTITIONS_PER_READER {
-        return read_partitions(&mut client, session, places).await;
+    if tps.len() <= PARTITIONS_PER_READER {
+        return read_partitions(&mut client, session, tps).await;
     }
     let mut readers = Vec::new();
-    for (n, places) in assign_to_readers(&session, places).into_iter().enumerate() {
+    for (n, tps) in assign_to_readers(&session, tps).into_iter().enumerate() {
         let (name, context, reader_runtime) =
             (format!("{reader}.{}", n + 1), context.clone(), runtime.clone());
         readers.push(runtime.spawn("reader", async move {
             let mut client = Client::of_harness(&name, context, reader_runtime);
             let session = Session::open(&mut client).await.ok_or("cannot connect to any broker")?;
-            read_partitions(&mut client, session, places).await
+            read_partitions(&mut client, session, tps).await
         }));
     }
     for reader in readers {
@@ -68,14 +68,14 @@ async fn read_topics(context: &ClientContext, runtime: &SimRuntime, round: u32) 
 }
 
 /// Divides the partitions among readers, keeping those with the same leader together.
-fn assign_to_readers(session: &Session, places: Vec<(String, i32)>) -> Vec<Vec<(String, i32)>> {
-    let each = PARTITIONS_PER_READER.max(places.len().div_ceil(READERS_MAX));
-    let mut led: Vec<_> = places
+fn assign_to_readers(session: &Session, tps: Vec<(String, i32)>) -> Vec<Vec<(String, i32)>> {
+    let each = PARTITIONS_PER_READER.max(tps.len().div_ceil(READERS_MAX));
+    let mut led: Vec<_> = tps
         .into_iter()
         .map(|(name, partition)| (session.leader(&name, partition), (name, partition)))
         .collect();
     led.sort();
-    led.chunks(each).map(|led| led.iter().map(|(_, place)| place.clone()).collect()).collect()
+    led.chunks(each).map(|led| led.iter().map(|(_, tp)| tp.clone()).collect()).collect()
 }
 
 /// Waits until all brokers are available and every replica is in sync, then returns the partitions to read.
@@ -102,7 +102,7 @@ async fn once_available(client: &mut Client, round: u32) -> Result<(Session, Vec
                 let topics = topics(&response);
                 if marker.as_ref().is_none_or(|marker| topics.iter().any(|(name, _)| name == marker)) {
                     client.ok(op, Reply::Topics { topics: topics.clone() });
-                    return Ok((session, places(topics)));
+                    return Ok((session, tps(topics)));
                 }
                 client.info(op, "the broker does not know yet what was committed");
             }
@@ -119,7 +119,8 @@ async fn once_available(client: &mut Client, round: u32) -> Result<(Session, Vec
 
 /// Describes the configs of every reconfigured topic, on a broker with up-to-date metadata.
 async fn read_configs(client: &mut Client, mut session: Session, round: u32) -> Result<Session, String> {
-    let topics = client.recorder().tuned().into_iter().filter(|topic| !client.may_vanish(topic));
+    let topics =
+        client.recorder().reconfigured_topics().into_iter().filter(|topic| !client.may_vanish(topic));
     for topic in topics.collect::<Vec<_>>() {
         while !describe_configs(client, &mut session, &topic).await {
             client.rest_ms(100).await;
@@ -133,12 +134,12 @@ async fn read_configs(client: &mut Client, mut session: Session, round: u32) -> 
 async fn read_partitions(
     client: &mut Client,
     mut session: Session,
-    mut places: Vec<(String, i32)>,
+    mut tps: Vec<(String, i32)>,
 ) -> Result<(), String> {
-    while !places.is_empty() {
+    while !tps.is_empty() {
         // Prefer partitions that the connected broker leads, to avoid reconnecting.
-        let at = places.iter().position(|(topic, partition)| session.is_with_leader(topic, *partition));
-        let (topic, partition) = places.remove(at.unwrap_or(0));
+        let at = tps.iter().position(|(topic, partition)| session.is_with_leader(topic, *partition));
+        let (topic, partition) = tps.remove(at.unwrap_or(0));
         session = read_partition(client, session, &topic, partition).await?;
     }
     Ok(())
@@ -173,7 +174,7 @@ fn is_under_replicated(topic: &MetadataResponseTopic) -> bool {
     topic.partitions.iter().any(short)
 }
 
-fn places(topics: Vec<(String, i32)>) -> Vec<(String, i32)> {
+fn tps(topics: Vec<(String, i32)>) -> Vec<(String, i32)> {
     let of =
         |(name, partitions): (String, i32)| (0..partitions).map(move |partition| (name.clone(), partition));
     // The topics with transactions and those of the share group have their own read-back.

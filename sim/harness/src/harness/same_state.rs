@@ -17,7 +17,7 @@ impl Run {
         let scenario = &self.scenario;
         if scenario.net.link.loss_ppm > 0
             || scenario.disk.lies
-            || scenario.knobs.configs.contains_key("offsets.retention.minutes")
+            || scenario.brokers.configs.contains_key("offsets.retention.minutes")
             || self.brokers.len() > BROKERS_MAX
         {
             return None;

@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 impl Run {
     /// Gives the workload's user its ACLs, or the restricted users' topics their first records.
     pub(super) async fn prepare_security(&self) -> Result<(), PhaseFailed> {
-        if !is_secured(&self.scenario.knobs.configs) {
+        if !is_secured(&self.scenario.brokers.configs) {
             return Ok(());
         }
         let (context, audited) = (self.quiesce_context(), self.scenario.audits_security());
@@ -41,7 +41,7 @@ impl Run {
             limit: Duration::from_millis(self.scenario.quiesce_ms),
         };
         let mut running = Vec::new();
-        for (spec, node) in self.scenario.clients.iter().zip(&self.clients) {
+        for (spec, node) in self.client_machines() {
             let ClientKind::Auditor { audit: audit @ (Audit::SecurityAdmin | Audit::RestrictedUser), number } =
                 spec.kind
             else {

@@ -19,7 +19,7 @@ impl Run {
     /// Lets a group with `share.auto.offset.reset=latest` start while its topics are empty. It must then get
     /// every record, also those of added partitions.
     pub(super) async fn start_share_group(&self) -> Result<(), PhaseFailed> {
-        if !self.scenario.audits(Audit::ShareMember) || !self.scenario.settings().share_starts_at_latest {
+        if !self.scenario.audits(Audit::ShareMember) || !self.scenario.settings.share_starts_at_latest() {
             return Ok(());
         }
         let run = |mut client| async move { start(&mut client).await };

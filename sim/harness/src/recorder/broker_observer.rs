@@ -1,10 +1,9 @@
-//! Passes a broker's replay checks to the checkers, the logs that would survive a power loss after each of
-//! its file removals, and the comparisons of its reports with its files.
+//! Passes to the checkers the logs that would survive a power loss after each of a broker's file removals,
+//! and the comparisons of its events with its files.
 
 use super::Recorder;
-use runtime::{Event, ReplayCheck};
-use sim_checkers::checkers::audits::Observation;
-use sim_checkers::checkers::{Audited, Seen};
+use runtime::internal::Event;
+use sim_checkers::checkers::Seen;
 use sim_checkers::oracle::data_dir::power_loss::{self, FileKind};
 use sim_checkers::oracle::data_dir::reports::{Reports, Verdict};
 use sim_runtime::disk::{DiskView, Removal};
@@ -32,24 +31,20 @@ impl Recorder {
 impl BrokerObserver {
     fn report_verdicts(&self, now: u64, verdicts: Vec<Verdict>) {
         if !verdicts.is_empty() {
-            self.report(now, Observation::StoredFiles(self.broker, verdicts));
+            self.report(now, &Seen::FilesCompared(self.broker, &verdicts));
         }
     }
 
-    /// As [`Recorder::audited`], which would lock the world to read the time.
-    fn report(&self, now: u64, what: Observation) {
+    /// As [`Recorder::observe`], which would lock the world to read the time.
+    fn report(&self, now: u64, seen: &Seen<'_>) {
         let Some(recorder) = self.recorder.upgrade() else { return };
         let mut inner = recorder.lock();
-        inner.checkers.observe(now, &Seen::Audited(&Audited { client: "harness", began: now, what }));
+        inner.checkers.observe(now, seen);
         inner.show_violations();
     }
 }
 
 impl MachineObserver for BrokerObserver {
-    fn replay_checked(&mut self, now: u64, check: ReplayCheck) {
-        self.report(now, Observation::Replay(self.broker, check));
-    }
-
     fn renamed(&mut self, now: u64, path: &str, disk: DiskView<'_>) {
         let verdicts = self.reports.renamed(path, disk);
         self.report_verdicts(now, verdicts);
@@ -62,9 +57,9 @@ impl MachineObserver for BrokerObserver {
 
     fn removed(&mut self, now: u64, removal: &Removal<'_>) {
         let Some(kind) = FileKind::of(removal) else { return };
-        for log in power_loss::read(removal) {
-            let operation = format!("{} {}", removal.verb, removal.path.display());
-            self.report(now, Observation::Removal { broker: self.broker, operation, kind, log });
+        for log in &power_loss::read(removal) {
+            let operation = &format!("{} {}", removal.verb, removal.path.display());
+            self.report(now, &Seen::FileRemoved { broker: self.broker, operation, kind, log });
         }
     }
 }

@@ -12,8 +12,7 @@ use sim_checkers::checkers::support::conditions::MS;
 use sim_checkers::checkers::{Audited, Seen};
 use sim_runtime::net::{SocketCall, Transfer};
 use sim_runtime::runtime::{NodeHandle, NodeId};
-use sim_scenario::scenario::settings::{AdminTask, RunSettings};
-use sim_scenario::scenario::{ClientKind, ClientSpec};
+use sim_scenario::scenario::{AdminTask, ClientKind, ClientSpec};
 use std::collections::BTreeMap;
 
 /// Follows the connections of the clients.
@@ -27,14 +26,14 @@ pub(super) struct ClientErrors {
 }
 
 impl Recorder {
-    /// Reports the errors of the harness and of the clients that follow the protocol. `clients` has the
-    /// machines of `specs`, and then that of the administrators.
+    /// Reports the errors of the harness and of the clients that follow the protocol.
     pub(crate) fn watch_errors(&self, specs: &[ClientSpec], clients: &[NodeHandle], harness: &NodeHandle) {
         let is_regular =
             |spec: &ClientSpec| !matches!(spec.kind, ClientKind::Hostile { .. } | ClientKind::Staller { .. });
-        let regular = specs.iter().zip(clients).filter_map(|(spec, node)| is_regular(spec).then_some(node));
-        let others = clients[specs.len()..].iter().chain([harness]);
-        let names = regular.chain(others).map(|node| (node.id(), node.name())).collect();
+        let irregular: Vec<_> =
+            specs.iter().filter(|spec| !is_regular(spec)).map(|spec| &spec.name).collect();
+        let regular = clients.iter().filter(|node| !irregular.contains(&&node.name()));
+        let names = regular.chain([harness]).map(|node| (node.id(), node.name())).collect();
         self.lock().client_errors.names = names;
     }
 }
@@ -66,11 +65,7 @@ impl Inner {
                         let (errors, throttle_ms) = errors(broker, &request, sent.version, frame);
                         let run = self.checkers.conditions();
                         // The auditor of quotas expects its own throttle times.
-                        if throttle_ms > 0
-                            && RunSettings::of(&run.configs)
-                                .administrators
-                                .contains_key(&AdminTask::AlterQuotas)
-                        {
+                        if throttle_ms > 0 && run.administrators.contains(&AdminTask::AlterQuotas) {
                             run.faults.throttled(at_nanos, at_nanos + throttle_ms * MS);
                         }
                         for error in errors {

@@ -19,7 +19,7 @@ use leader_appends::LeaderAppends;
 use model::{Offset, PartitionKey, TopicId, Uuid};
 use quorum_leaders::QuorumLeaders;
 use records::metadata::MetadataRecord;
-use runtime::Event;
+use runtime::internal::Event;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::quorum::voter_files::VoterFiles;
 use sim_checkers::checkers::registry;
@@ -248,7 +248,7 @@ impl Recorder {
     }
 
     /// The topics whose configs a client has changed or tried to change.
-    pub fn tuned(&self) -> Vec<String> {
+    pub fn reconfigured_topics(&self) -> Vec<String> {
         self.lock().reconfigured.iter().cloned().collect()
     }
 
@@ -299,7 +299,7 @@ impl Recorder {
 
     /// Reports a broker's inconsistent files.
     pub fn scrubbed(&self, broker: i32, inconsistent: &[InconsistentFile]) {
-        self.observe(&Seen::Scrubbed { broker, rubbish: inconsistent });
+        self.observe(&Seen::Scrubbed { broker, inconsistent });
     }
 
     /// Reports a sample of a broker's resource usage.

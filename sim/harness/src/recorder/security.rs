@@ -3,7 +3,7 @@
 
 use super::{Inner, MachineInspector, Recorder};
 use model::Offset;
-use runtime::Event;
+use runtime::internal::Event;
 use sim_checkers::checkers::Audited;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::quorum::committed::METADATA;

@@ -44,8 +44,8 @@ impl Triggers {
                     since,
                     during,
                     from_ms,
-                    whoever: any_broker,
-                    teller: source_broker,
+                    any_broker,
+                    emitter: source_broker,
                     kind,
                     nth,
                     ..

@@ -9,8 +9,8 @@ fn fault(name: &str, since: Option<&str>, nth: u32) -> Fault {
         since,
         during: None,
         from_ms: 5,
-        whoever: false,
-        teller: None,
+        any_broker: false,
+        emitter: None,
         kind: EventKind::Synced,
         nth,
         after_us: 0,
@@ -62,7 +62,7 @@ fn during_trigger_counts_events_after_injection() {
 #[test]
 fn any_broker_trigger_targets_emitting_broker() {
     let mut any = fault("a", None, 3);
-    if let Trigger::Event { whoever: any_broker, .. } = &mut any.trigger {
+    if let Trigger::Event { any_broker, .. } = &mut any.trigger {
         *any_broker = true;
     }
     let (mut triggers, _) = Triggers::new(&[any]);
@@ -77,8 +77,8 @@ fn any_broker_trigger_targets_emitting_broker() {
 fn one_event_triggers_all_faults_watching_its_broker() {
     let fault_for = |broker| {
         let mut fault = Fault { broker, ..fault("a", None, 1) };
-        if let Trigger::Event { teller, .. } = &mut fault.trigger {
-            *teller = Some(2);
+        if let Trigger::Event { emitter, .. } = &mut fault.trigger {
+            *emitter = Some(2);
         }
         fault
     };
@@ -91,7 +91,7 @@ fn one_event_triggers_all_faults_watching_its_broker() {
 #[test]
 fn dependent_fault_targets_same_broker() {
     let mut any = fault("a", None, 1);
-    if let Trigger::Event { whoever: any_broker, .. } = &mut any.trigger {
+    if let Trigger::Event { any_broker, .. } = &mut any.trigger {
         *any_broker = true;
     }
     let (mut triggers, _) = Triggers::new(&[any, fault("b", Some("a"), 1)]);

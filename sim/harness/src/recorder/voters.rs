@@ -2,7 +2,7 @@
 //! the voters, whenever that may have changed.
 
 use super::{Inner, MachineInspector, Recorder};
-use runtime::Event;
+use runtime::internal::Event;
 use sim_checkers::checkers::Audited;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::quorum::committed::METADATA;

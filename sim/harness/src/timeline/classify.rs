@@ -2,7 +2,7 @@
 
 use super::line::{Kind, TraceEvent};
 use model::{BrokerId, PartitionKey};
-use runtime::Event;
+use runtime::internal::Event;
 use sim_checkers::history::{Call, Reply};
 
 /// A broker's event. `name` gives a partition's name.

@@ -35,7 +35,7 @@ const FRESH_PPM: u32 = 200_000;
 /// `acks=all`: every ISR member has each acknowledged batch.
 const ACKS: i16 = -1;
 
-/// A repeater's settings.
+/// A duplicate producer's settings.
 struct RepeaterSettings {
     number: u32,
     unanswered: usize,
@@ -47,7 +47,7 @@ struct RepeaterSettings {
     epoch: i16,
 }
 
-struct Repeater {
+struct DuplicateProducer {
     client: Client,
     settings: RepeaterSettings,
     topic: String,
@@ -76,7 +76,7 @@ struct Sent {
 }
 
 pub(super) async fn run(mut client: Client, kind: &ClientKind) {
-    let ClientKind::Repeater {
+    let ClientKind::DuplicateProducer {
         number,
         unanswered,
         late_percent,
@@ -107,7 +107,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     let partition = client.stream.below(partitions.max(1) as u64) as i32;
     let Some(id) = init_producer_id(&mut client).await else { return };
     let (sent, has, pending_duplicates) = (VecDeque::new(), BTreeMap::new(), Vec::new());
-    let mut repeater = Repeater {
+    let mut repeater = DuplicateProducer {
         client,
         settings,
         topic,
@@ -150,7 +150,7 @@ async fn init_producer_id(client: &mut Client) -> Option<ProducerId> {
     None
 }
 
-impl Repeater {
+impl DuplicateProducer {
     /// Opens a session, with the partition's leader if possible.
     async fn session(&mut self) -> Option<Session> {
         let session = Session::open(&mut self.client).await?;
@@ -291,14 +291,14 @@ impl Repeater {
     /// Sends one attempt. The returned task yields whether the batch was written.
     async fn send(&self, session: &mut Session, number: u64) -> Option<SimTask<bool>> {
         let sent = &self.sent[(number - self.first) as usize];
-        let place = TopicPartition {
+        let tp = TopicPartition {
             topic: session.topic(&self.topic)?.clone(),
             partition: PartitionIndex(self.partition),
         };
         let has = self.has.get(&session.addr()).is_some_and(|has| number < *has);
         let (topic, partition, values) = (self.topic.clone(), self.partition, sent.values.clone());
         let op = self.client.invoke(Call::Produce { topic, partition, acks: ACKS, values });
-        let batches = [(place.clone(), sent.batch.clone())];
+        let batches = [(tp.clone(), sent.batch.clone())];
         let request = several::produce(&batches, ACKS, self.settings.timeout_ms as i32);
         let version = session.version::<ProduceRequest>();
         let pending = match session.connection.send(version, &request).await {
@@ -309,11 +309,11 @@ impl Repeater {
             }
         };
         let deadline = self.client.after_ms(self.settings.timeout_ms + 500);
-        let (recorder, name) = (self.client.context.hub.clone(), self.client.name.clone());
+        let (recorder, name) = (self.client.context.recorder.clone(), self.client.name.clone());
         let made = self.made.clone();
         Some(self.client.runtime.spawn("repeater-answer", async move {
             let response = pending.response(deadline).await;
-            let step = outcome(&response, &place, has && made.load(Ordering::Relaxed) - number <= RECOGNIZED);
+            let step = outcome(&response, &tp, has && made.load(Ordering::Relaxed) - number <= RECOGNIZED);
             let written = matches!(step, Step::Ok { .. });
             recorder.finish(&name, op, step);
             written
@@ -322,10 +322,10 @@ impl Repeater {
 }
 
 /// The outcome of an attempt. `has` is whether the broker must recognize the batch.
-fn outcome(reply: &Result<ProduceResponse, CallError>, place: &TopicPartition, has: bool) -> Step {
+fn outcome(reply: &Result<ProduceResponse, CallError>, tp: &TopicPartition, has: bool) -> Step {
     let result = match reply {
         Err(e) => return Step::Info { error: e.to_string() },
-        Ok(response) => several::produced(response, place),
+        Ok(response) => several::produced(response, tp),
     };
     let Some(result) = result else { return Step::Info { error: "nothing about it".into() } };
     let error = || code(result.error_code);

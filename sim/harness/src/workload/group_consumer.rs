@@ -233,9 +233,9 @@ impl MemberProgress {
         match change {
             Change::Assigned(assignment) => self.assigned(client, assignment),
             Change::Revoked(removed) | Change::Lost(removed) => {
-                for place in &removed {
-                    self.next.remove(place);
-                    self.processed.remove(place);
+                for tp in &removed {
+                    self.next.remove(tp);
+                    self.processed.remove(tp);
                 }
             }
         }
@@ -254,7 +254,7 @@ impl MemberProgress {
             client.ok(op, Reply::Done);
             self.next.insert((topic, partition), from);
         }
-        let partitions = kept.into_iter().chain(added.into_iter().map(|(place, _)| place)).collect();
+        let partitions = kept.into_iter().chain(added.into_iter().map(|(tp, _)| tp)).collect();
         let op = client.invoke(Call::JoinGroup { group: self.group.clone(), generation, partitions });
         client.ok(op, Reply::Done);
     }
@@ -268,10 +268,10 @@ impl MemberProgress {
         let runs = by_partition.values().flat_map(|all| all.chunk_by(|a, b| continues(b, a.offset + 1)));
         for polled in runs {
             let (topic, partition) = (polled[0].topic.clone(), polled[0].partition);
-            let place = (topic.clone(), partition);
-            let mut from = self.next.get(&place).copied().expect("the partition is assigned to this member");
+            let tp = (topic.clone(), partition);
+            let mut from = self.next.get(&tp).copied().expect("the partition is assigned to this member");
             if !continues(&polled[0], from) {
-                record_reset(client, &place, from, polled[0].offset);
+                record_reset(client, &tp, from, polled[0].offset);
                 from = polled[0].offset;
             }
             let op = client.invoke(Call::Fetch { topic, partition, from });
@@ -286,8 +286,8 @@ impl MemberProgress {
                     .ok(op, Reply::Fetched { high_watermark: UNKNOWN_HIGH_WATERMARK, log_start: 0, records }),
                 Err(why) => client.ok(op, Reply::Corrupt { from, why }),
             }
-            self.next.insert(place.clone(), last.offset);
-            self.processed.insert(place, last);
+            self.next.insert(tp.clone(), last.offset);
+            self.processed.insert(tp, last);
         }
     }
 

@@ -113,7 +113,7 @@ async fn send(
         ..Record::default()
     };
     let delivery = producer.send(record).await;
-    let (recorder, name) = (client.context.hub.clone(), client.name.clone());
+    let (recorder, name) = (client.context.recorder.clone(), client.name.clone());
     client.runtime.spawn("writer-delivery", async move {
         recorder.finish(&name, op, outcome(delivery.await));
     })

@@ -1,7 +1,7 @@
 //! The workload: real clients on simulated sockets that record their operations in the history.
 //!
 //! Each client has its own machine and random stream, and knows nothing about other clients or faults. Only
-//! the idempotent producers (writers and repeaters) and the transactional ones resend records. The others
+//! the idempotent producers and the transactional ones resend records. The others
 //! record a send that may have been applied as unknown.
 
 mod auditors;
@@ -36,19 +36,18 @@ pub(crate) use auditors::{
     Facts, administrators, cluster_state, conformance, elect_preferred, group_with_members, membership,
     misplaced_leader, read_registry, security, settle_voters, share,
 };
-pub(crate) use batches::Batches;
+pub use batches::Batches;
 pub(crate) use config_admin::describe_configs;
 pub(crate) use group_consumer::{MemberProgress, cluster, config, consumer_config, durable, group_name};
 pub(crate) use lister::topics;
 pub(crate) use offset_monitor::fetch_all_committed;
 pub(crate) use raw_producer::CLIENT_GRACE_PERIOD;
 pub(crate) use reassigner::wait_for_reassignments;
-pub(crate) use session::{Poll, Session};
+pub(crate) use session::Poll;
+pub use session::Session;
 pub(crate) use topic_admin::{Created, create};
 pub(crate) use unclean_elector::run_unclean_elections;
 
-#[doc(hidden)]
-pub use crate::deprecated::workload::*;
 use crate::recorder::Recorder;
 use client::Security;
 use model::time::{Duration, Instant};
@@ -72,13 +71,15 @@ pub struct ClientContext {
     /// The world, for its true clock.
     pub world: World,
     /// The recorder of the history.
-    pub hub: Arc<Recorder>,
+    pub recorder: Arc<Recorder>,
     /// Where the brokers listen.
     pub brokers: Arc<Vec<SocketAddr>>,
     /// The brokers' IDs.
     pub ids: Arc<Vec<i32>>,
     /// Topics that exist from the start.
     pub topics: Arc<Vec<TopicSpec>>,
+    /// What the administrators act on.
+    pub targets: Arc<administrators::Targets>,
     /// The shared cache of decoded batches.
     pub batches: Arc<Batches>,
     /// Brokers whose disks may be empty when they start.
@@ -105,24 +106,14 @@ pub struct Client {
 
 /// The true times between which a client begins no operation. The default is empty.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct QuietPeriod {
+pub struct QuietPeriod {
     pub(crate) from: u64,
     pub(crate) until: u64,
 }
 
-/// Runs a client until its deadline. This is the main function of a client's machine.
-pub async fn run(spec: ClientSpec, context: ClientContext, runtime: SimRuntime) {
-    run_with_pause(spec, context, runtime, QuietPeriod::default()).await
-}
-
-/// Like [`run`], with a quiet period. Boxed so that the clients are compiled only in this crate.
+/// Runs a client until its deadline. Boxed so that the clients are compiled only in this crate.
 #[inline(never)]
-pub(crate) fn run_with_pause(
-    spec: ClientSpec,
-    context: ClientContext,
-    runtime: SimRuntime,
-    quiet: QuietPeriod,
-) -> Boxed<()> {
+pub fn run(spec: ClientSpec, context: ClientContext, runtime: SimRuntime, quiet: QuietPeriod) -> Boxed<()> {
     Box::pin(run_client(spec, context, runtime, quiet))
 }
 
@@ -147,22 +138,25 @@ async fn run_client(spec: ClientSpec, context: ClientContext, runtime: SimRuntim
             raw_consumer::run(client, settings).await;
         }
         ClientKind::Reader { .. } => client_consumer::run(client, &spec.kind).await,
-        ClientKind::Witness { max_bytes, polls } => truncation_detector::run(client, max_bytes, polls).await,
+        ClientKind::TruncationDetector { max_bytes, polls } => {
+            truncation_detector::run(client, max_bytes, polls).await
+        }
         ClientKind::Member { .. } => group_consumer::run(client, &spec.kind).await,
-        ClientKind::Overseer { groups } => offset_monitor::run(client, groups).await,
-        ClientKind::Straggler => zombie_committer::run(client).await,
-        ClientKind::Renewer => topic_recreator::run(client).await,
+        ClientKind::OffsetMonitor { groups } => offset_monitor::run(client, groups).await,
+        ClientKind::ZombieCommitter => zombie_committer::run(client).await,
+        ClientKind::TopicRecreator => topic_recreator::run(client).await,
         ClientKind::Writer { .. } => idempotent_producer::run(client, &spec.kind).await,
-        ClientKind::Repeater { .. } => duplicate_producer::run(client, &spec.kind).await,
+        ClientKind::DuplicateProducer { .. } => duplicate_producer::run(client, &spec.kind).await,
         ClientKind::Auditor { audit, number } => auditors::run(client, audit, number).await,
         ClientKind::Transactional(kind) => transactions::run(client, kind).await,
+        ClientKind::Administrator(task) => administrators::run(client, task).await,
         ClientKind::Lister => lister::run(client).await,
         ClientKind::Deleter => record_deleter::run(client).await,
-        ClientKind::Tuner => config_admin::run(client).await,
+        ClientKind::ConfigAdmin => config_admin::run(client).await,
         ClientKind::Setter { topic, config, value, at_ms } => {
             config_admin::set_once(client, &topic, &config, value, at_ms).await;
         }
-        ClientKind::Mover { cancels_percent } => reassigner::run(client, cancels_percent).await,
+        ClientKind::Reassigner { cancels_percent } => reassigner::run(client, cancels_percent).await,
         ClientKind::Creator { topics, deletes_percent, grows_percent } => {
             topic_admin::run(client, topic_admin::CreatorSettings { topics, deletes_percent, grows_percent })
                 .await;
@@ -268,7 +262,7 @@ impl Client {
     }
 
     fn settings(&self) -> RunSettings {
-        self.recorder().conditions(|run| RunSettings::of(&run.configs))
+        self.recorder().conditions(|run| run.settings)
     }
 
     /// The ID of each node, with the address that its controller listener has if it is a controller.
@@ -312,32 +306,32 @@ impl Client {
 
     /// The recorder of the history.
     pub fn recorder(&self) -> &Recorder {
-        &self.context.hub
+        &self.context.recorder
     }
 
     /// Whether a requested deletion of the topic may still take effect.
     pub fn may_vanish(&self, topic: &str) -> bool {
-        self.context.hub.may_vanish(topic)
+        self.context.recorder.may_vanish(topic)
     }
 
     /// Records the start of an operation and returns its ID.
     pub fn invoke(&self, call: Call) -> u64 {
-        self.context.hub.invoke(&self.name, call)
+        self.context.recorder.invoke(&self.name, call)
     }
 
     /// Records that an operation succeeded.
     pub fn ok(&self, op: u64, reply: Reply) {
-        self.context.hub.finish(&self.name, op, Step::Ok { reply });
+        self.context.recorder.finish(&self.name, op, Step::Ok { reply });
     }
 
     /// Records that an operation definitely had no effect.
     pub fn fail(&self, op: u64, error: impl Into<String>) {
-        self.context.hub.finish(&self.name, op, Step::Fail { error: error.into() });
+        self.context.recorder.finish(&self.name, op, Step::Fail { error: error.into() });
     }
 
     /// Records that an operation's outcome is unknown.
     pub fn info(&self, op: u64, error: impl Into<String>) {
-        self.context.hub.finish(&self.name, op, Step::Info { error: error.into() });
+        self.context.recorder.finish(&self.name, op, Step::Info { error: error.into() });
     }
 }
 

@@ -1,4 +1,4 @@
-//! Values for the request fields that clients leave at their defaults without `simulator.vary.requests`.
+//! Values for the request fields that clients leave at their defaults without the setting `vary_requests`.
 //!
 //! Most must not change the result, so the checkers of the history apply as they are. The fields that a
 //! coordinator stores are derived from the offset, so any client can check them.
@@ -29,7 +29,7 @@ pub(super) struct OptionalFields {
 
 impl OptionalFields {
     pub(super) fn sample(client: &mut Client) -> OptionalFields {
-        if !client.settings().varies_requests {
+        if !client.settings().vary_requests {
             return OptionalFields::default();
         }
         OptionalFields {
@@ -65,7 +65,7 @@ impl OptionalFields {
 
 /// The fetch limits and the isolation level of one incarnation of a group member.
 pub(super) fn member_config(client: &mut Client, config: ConsumerConfig) -> (ConsumerConfig, IsolationLevel) {
-    if !client.settings().varies_requests {
+    if !client.settings().vary_requests {
         return (config, IsolationLevel::default());
     }
     let stream = &mut client.stream;
@@ -82,7 +82,7 @@ pub(super) fn member_config(client: &mut Client, config: ConsumerConfig) -> (Con
 /// Whether a group's commits have a leader epoch and metadata. No library member may be in such a group.
 fn has_commit_fields(client: &Client, group: &str) -> bool {
     [Group::Consumer, Group::Mixed, Group::Streams].iter().any(|it| it.id() == group)
-        && client.settings().varies_requests
+        && client.settings().vary_requests
 }
 
 /// The leader epoch and the metadata of a commit.

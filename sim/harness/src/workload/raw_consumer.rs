@@ -24,11 +24,11 @@ pub(super) async fn run(mut client: Client, settings: ConsumerSettings) {
                 min_bytes: client.stream.between(0, 1) as i32,
                 max_bytes: client.stream.between(1, u64::from(settings.max_bytes.max(1))) as i32,
             };
-            let Some(places) = places(&mut client, &session, settings.partitions) else {
+            let Some(tps) = tps(&mut client, &session, settings.partitions) else {
                 client.rest_ms(20).await;
                 break;
             };
-            if !assignment(&mut client, &mut session, places, &settings, limits).await {
+            if !assignment(&mut client, &mut session, tps, &settings, limits).await {
                 break;
             }
         }
@@ -48,31 +48,31 @@ pub(super) struct ConsumerSettings {
 
 /// Picks up to `max_count` distinct partitions. Returns `None` if there are none or the session does not know
 /// a topic.
-fn places(client: &mut Client, session: &Session, max_count: u32) -> Option<Vec<TopicPartition>> {
-    let mut places: Vec<TopicPartition> = Vec::new();
+fn tps(client: &mut Client, session: &Session, max_count: u32) -> Option<Vec<TopicPartition>> {
+    let mut tps: Vec<TopicPartition> = Vec::new();
     for _ in 0..client.stream.between(1, u64::from(max_count.max(1))) {
         let (name, partition) = client.any_partition_led(session)?;
         let topic = session.topic(&name)?.clone();
-        let place = TopicPartition { topic, partition: PartitionIndex(partition) };
-        if !places.contains(&place) {
-            places.push(place);
+        let tp = TopicPartition { topic, partition: PartitionIndex(partition) };
+        if !tps.contains(&tp) {
+            tps.push(tp);
         }
     }
-    Some(places)
+    Some(tps)
 }
 
 /// Assigns partitions and polls them for a while. Returns false if the session must be reopened.
 async fn assignment(
     client: &mut Client,
     session: &mut Session,
-    places: Vec<TopicPartition>,
+    tps: Vec<TopicPartition>,
     settings: &ConsumerSettings,
     limits: FetchLimits,
 ) -> bool {
     client.next_operation().await;
     let mut wanted = Vec::new();
-    for place in places {
-        let TopicPartition { topic, partition } = &place;
+    for tp in tps {
+        let TopicPartition { topic, partition } = &tp;
         let Some(from) = position(client, session, topic, partition.0, settings.start).await else {
             // The request was rejected or the connection failed, so open a new session.
             client.rest_ms(50).await;
@@ -81,7 +81,7 @@ async fn assignment(
         let (topic, partition, in_epochs) = (topic.name.clone(), partition.0, false);
         let op = client.invoke(Call::Assign { topic, partition, from, in_epochs });
         client.ok(op, Reply::Done);
-        wanted.push((place, Offset(from)));
+        wanted.push((tp, Offset(from)));
     }
     let mut elsewhere = if settings.any_replica { any_replica(client).await } else { None };
     let session = elsewhere.as_mut().unwrap_or(session);

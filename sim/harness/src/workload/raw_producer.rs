@@ -116,7 +116,7 @@ async fn drain(in_flight: VecDeque<SimTask<bool>>) {
 /// A batch in flight, recorded as its own operation.
 struct Sent {
     op: u64,
-    place: TopicPartition,
+    tp: TopicPartition,
     broken: bool,
 }
 
@@ -133,8 +133,8 @@ async fn send(
         let Some((name, partition)) = client.any_partition_led(session) else { break };
         // Topics that exist from the start are never deleted.
         let Some(topic) = session.topic(&name).cloned() else { return Err(()) };
-        let mut place = TopicPartition { topic, partition: PartitionIndex(partition) };
-        if batches.iter().any(|(other, _)| *other == place) {
+        let mut tp = TopicPartition { topic, partition: PartitionIndex(partition) };
+        if batches.iter().any(|(other, _)| *other == tp) {
             continue;
         }
         let count = client.stream.between(1, settings.batch_records);
@@ -144,14 +144,14 @@ async fn send(
         let mut batch = batch(client, settings, &values);
         let broken = client.stream.chance(settings.broken_ppm);
         if broken {
-            (batch, place) = make_invalid(client, batch, place);
+            (batch, tp) = make_invalid(client, batch, tp);
         } else if settings.broken_ppm > 0 {
             batch = odd_batches::repairable(batch);
         }
-        let (topic, partition) = (place.topic.name.clone(), place.partition.0);
+        let (topic, partition) = (tp.topic.name.clone(), tp.partition.0);
         let op = client.invoke(Call::Produce { topic, partition, acks: settings.acks, values });
-        sent.push(Sent { op, place: place.clone(), broken });
-        batches.push((place, batch));
+        sent.push(Sent { op, tp: tp.clone(), broken });
+        batches.push((tp, batch));
     }
     if batches.is_empty() {
         // The connected broker leads no partition, or there are no topics.
@@ -191,26 +191,26 @@ fn wait(
     pending: Pending<SimRuntime, ProduceRequest>,
     deadline: Instant,
 ) -> SimTask<bool> {
-    let (recorder, name) = (client.context.hub.clone(), client.name.clone());
+    let (recorder, name) = (client.context.recorder.clone(), client.name.clone());
     client.runtime.spawn("producer-answer", async move {
         let reply = pending.response(deadline).await;
         let mut usable = !matches!(&reply, Err(CallError::Closed(_) | CallError::TimedOut));
-        for Sent { op, place, .. } in sent {
+        for Sent { op, tp, .. } in sent {
             // After a leader change, end the session. The next one refreshes the metadata.
-            let result = reply.as_ref().ok().and_then(|reply| several::produced(reply, &place));
+            let result = reply.as_ref().ok().and_then(|reply| several::produced(reply, &tp));
             usable &= result.is_none_or(|result| result.error_code != ErrorCode::NotLeaderOrFollower as i16);
-            recorder.finish(&name, op, outcome(&reply, &place));
+            recorder.finish(&name, op, outcome(&reply, &tp));
         }
         usable
     })
 }
 
 /// The outcome of one batch, according to the response.
-fn outcome(reply: &Result<ProduceResponse, CallError>, place: &TopicPartition) -> Step {
+fn outcome(reply: &Result<ProduceResponse, CallError>, tp: &TopicPartition) -> Step {
     let info = |error: String| Step::Info { error };
     match reply {
         Err(e) => info(e.to_string()),
-        Ok(response) => match several::produced(response, place) {
+        Ok(response) => match several::produced(response, tp) {
             None => info("nothing about it".into()),
             Some(result) if result.error_code == 0 => {
                 Step::Ok { reply: Reply::Produced { base: result.base_offset } }
@@ -247,25 +247,25 @@ fn batch(client: &mut Client, settings: &ProducerSettings<'_>, values: &[Value])
 }
 
 /// Makes a batch or its target partition invalid.
-fn make_invalid(client: &mut Client, batch: Bytes, mut place: TopicPartition) -> (Bytes, TopicPartition) {
+fn make_invalid(client: &mut Client, batch: Bytes, mut tp: TopicPartition) -> (Bytes, TopicPartition) {
     let kinds = [Defect::Checksum, Defect::Magic, Defect::Partition, Defect::Count, Defect::Nothing];
     let mut bytes = batch.to_vec();
     match kinds[client.stream.index(kinds.len())] {
         Defect::Count | Defect::Partition | Defect::Nothing
             if let Some(invalid) = odd_batches::invalid(&batch) =>
         {
-            return (invalid, place);
+            return (invalid, tp);
         }
         Defect::Checksum => {
             let at = client.stream.between(HEADER_LEN as u64, bytes.len() as u64 - 1) as usize;
             bytes[at] ^= 1 << client.stream.below(8);
         }
         Defect::Magic => bytes[16] = client.stream.between(3, 127) as u8,
-        Defect::Partition => place.partition.0 += 1000,
+        Defect::Partition => tp.partition.0 += 1000,
         Defect::Count => bytes[60] ^= 1,
         Defect::Nothing => bytes.clear(),
     }
-    (bytes.into(), place)
+    (bytes.into(), tp)
 }
 
 /// How long the harness waits for clients to finish after the fault phase before it kills them.

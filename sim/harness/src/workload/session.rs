@@ -159,7 +159,7 @@ impl Session {
         for topic in &response.topics {
             let (Some(name), 0) = (&topic.name, topic.error_code) else { continue };
             let id = TopicId(topic.topic_id);
-            client.context.hub.learn(id, name);
+            client.context.recorder.learn(id, name);
             self.topics.insert(name.clone(), Topic { name: name.clone(), id });
             let leaders = self.leaders.entry(name.clone()).or_default();
             let lost = self.lost.entry(name.clone()).or_default();
@@ -214,8 +214,8 @@ impl Session {
         from: i64,
         limits: FetchLimits,
     ) -> Poll {
-        let place = TopicPartition { topic: topic.clone(), partition: PartitionIndex(partition) };
-        let polls = self.poll_many(client, &[(place, Offset(from))], limits).await;
+        let tp = TopicPartition { topic: topic.clone(), partition: PartitionIndex(partition) };
+        let polls = self.poll_many(client, &[(tp, Offset(from))], limits).await;
         polls.into_iter().next().expect("there is one result per partition")
     }
 
@@ -226,8 +226,8 @@ impl Session {
         wanted: &[(TopicPartition, Offset)],
         limits: FetchLimits,
     ) -> Vec<Poll> {
-        let invoke = |(place, from): &(TopicPartition, Offset)| {
-            let (topic, partition) = (place.topic.name.clone(), place.partition.0);
+        let invoke = |(tp, from): &(TopicPartition, Offset)| {
+            let (topic, partition) = (tp.topic.name.clone(), tp.partition.0);
             client.invoke(Call::Fetch { topic, partition, from: from.0 })
         };
         let ops: Vec<u64> = wanted.iter().map(invoke).collect();
@@ -238,7 +238,7 @@ impl Session {
         let requested = ops.into_iter().zip(wanted);
         match response {
             Ok(response) if response.error_code == 0 => {
-                requested.map(|(op, (place, from))| polled(client, op, place, from.0, &response)).collect()
+                requested.map(|(op, (tp, from))| polled(client, op, tp, from.0, &response)).collect()
             }
             Ok(response) => {
                 requested.for_each(|(op, _)| client.info(op, code(response.error_code)));
@@ -283,8 +283,8 @@ impl Session {
 }
 
 /// Records the result for one partition of a fetch response.
-fn polled(client: &Client, op: u64, place: &TopicPartition, from: i64, response: &FetchResponse) -> Poll {
-    let Some(data) = several::fetched(response, place) else {
+fn polled(client: &Client, op: u64, tp: &TopicPartition, from: i64, response: &FetchResponse) -> Poll {
+    let Some(data) = several::fetched(response, tp) else {
         client.info(op, "nothing about it");
         return Poll::Refused;
     };

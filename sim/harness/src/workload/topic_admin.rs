@@ -174,11 +174,11 @@ pub async fn create(client: &Client, session: &mut Session, spec: &TopicSpec) ->
     topic.replication_factor = replicas;
     if !placed.is_empty() {
         (topic.num_partitions, topic.replication_factor) = (-1, -1);
-        let place = |(partition_index, brokers): (i32, &Vec<i32>)| CreatableReplicaAssignment {
+        let tp = |(partition_index, brokers): (i32, &Vec<i32>)| CreatableReplicaAssignment {
             partition_index,
             broker_ids: brokers.clone(),
         };
-        topic.assignments = (0..).zip(placed).map(place).collect();
+        topic.assignments = (0..).zip(placed).map(tp).collect();
     }
     let version = session.version::<CreateTopicsRequest>();
     let response = match session.connection.call(version, &request, client.after_ms(CREATE_MS + 500)).await {

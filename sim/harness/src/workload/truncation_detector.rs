@@ -128,17 +128,17 @@ impl TruncationDetector {
         let (Some(from), Some(topic)) = (self.next, session.topic(&self.topic).cloned()) else {
             return false;
         };
-        let place = TopicPartition { topic, partition: PartitionIndex(self.partition) };
+        let tp = TopicPartition { topic, partition: PartitionIndex(self.partition) };
         let max_bytes = max_bytes.max(1) as i32;
         let limits = FetchLimits { max_wait_ms: MAX_WAIT_MS, min_bytes: 1, max_bytes };
-        let mut request = several::fetch(&[(place.clone(), Offset(from))], limits);
+        let mut request = several::fetch(&[(tp.clone(), Offset(from))], limits);
         request.topics[0].partitions[0].current_leader_epoch = self.epoch;
         let (topic, partition) = (self.topic.clone(), self.partition);
         let op = self.client.invoke(Call::Fetch { topic, partition, from });
         let version = session.highest::<FetchRequest>().min(FETCH);
         let deadline = self.client.after_ms(REQUEST_TIMEOUT_MS);
         match session.connection.call(version, &request, deadline).await {
-            Ok(response) => match several::fetched(&response, &place) {
+            Ok(response) => match several::fetched(&response, &tp) {
                 Some(data) => self.polled(op, from, data),
                 None => {
                     self.client.info(op, "nothing about it");

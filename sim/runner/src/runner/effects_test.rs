@@ -70,7 +70,7 @@ fn summary_has_the_rates_of_features_and_faults() {
     for expected in [
         "features, in percent of 1 swarm seeds: base 100.0",
         "features never selected: wipe",
-        "faults fired: all 33 of 34 (97.1 %), with an event trigger 1 of 2 (50.0 %), swarm 33 of 34 (97.1 %)",
+        "faults fired: all 34 of 35 (97.1 %), with an event trigger 1 of 2 (50.0 %), swarm 34 of 35 (97.1 %)",
     ] {
         assert!(lines.iter().any(|line| line == expected), "{lines:?}");
     }

@@ -87,12 +87,14 @@ fn run_with_a_further_violation_does_not_match() {
 fn run_must_meet_every_condition() {
     let mut scenario = scenario();
     scenario.duration_ms = 5000;
-    scenario.knobs.configs.insert("replica.lag.time.max.ms".into(), "900".into());
+    scenario.brokers.configs.insert("replica.lag.time.max.ms".into(), "900".into());
+    scenario.settings.quiet_for_ms = 5;
     for (condition, holds) in [
         ("/duration_ms >= 5000", true),
         ("/duration_ms >= 5001", false),
         ("/knobs/configs/replica.lag.time.max.ms <= 900", true),
         ("/knobs/configs/replica.lag.time.max.ms <= 899", false),
+        ("/knobs/configs/simulator.quiet.for.ms = 5", true),
         ("/knobs/configs/no.such.config <= 900", false),
         ("/name = swarm", false),
         ("faults_fired/kill >= 2", true),

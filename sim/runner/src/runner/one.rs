@@ -8,6 +8,7 @@ use sim_harness::timeline::Timeline;
 use sim_runtime::runtime::run_seed;
 use sim_scenario::scenario::Scenario;
 use sim_scenario::scenario::variation::{self, Observed};
+use std::sync::Arc;
 use std::time::Instant;
 
 /// The result of one seed, as a worker reports it.
@@ -102,7 +103,7 @@ pub fn run(scenario: &Scenario, broker: Main, timeline: Option<Timeline>) -> Cou
     let (name, seed, params) = (scenario.name.clone(), scenario.seed, harness::world_params(scenario));
     let owned = scenario.clone();
     let (run, cpu_nanos) = with_cpu_nanos(|| {
-        run_seed(seed, params, move |world| harness::run_counted(world, owned, broker, timeline))
+        run_seed(seed, params, move |world| harness::run(world, owned, Arc::new(broker), timeline))
     });
     match run {
         Ok(finished) => {

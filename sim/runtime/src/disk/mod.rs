@@ -4,9 +4,6 @@
 //! them. Every directory has the same for its names. An fsync makes changes durable. After a power loss, the
 //! seed decides which of the others survive, per sector and per name. A kill loses nothing.
 
-#[doc(hidden)]
-pub use crate::deprecated::disk::*;
-
 mod adapter;
 mod call;
 mod control;

@@ -2,16 +2,12 @@
 
 use super::*;
 use crate::runtime::{MachineObserver, WorldParams, run_seed};
-use ::runtime::{Disk, File, ReplayCheck, Runtime};
+use ::runtime::{Disk, File, Runtime};
 use std::sync::mpsc::{Sender, channel};
 
 struct Images(Sender<String>);
 
 impl MachineObserver for Images {
-    fn replay_checked(&mut self, _: u64, check: ReplayCheck) {
-        panic!("no broker runs: {check:?}");
-    }
-
     fn removed(&mut self, _: u64, removal: &Removal<'_>) {
         let files = removal.surviving_files("", |_| true);
         let files: Vec<_> = files.iter().map(|(name, bytes)| format!("{name}:{}", bytes.len())).collect();

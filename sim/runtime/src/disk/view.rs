@@ -5,7 +5,7 @@ use super::file::FileNode;
 use super::removal::join;
 use super::tree::Tree;
 use crate::runtime::{NodeId, State};
-use ::runtime::Event;
+use ::runtime::internal::Event;
 use bytes::Bytes;
 use std::path::Path;
 

@@ -5,9 +5,6 @@
 //! sends a reset, and one that lost power sends nothing. Loss and partitions delay data but never leave a gap
 //! in a stream.
 
-#[doc(hidden)]
-pub use crate::deprecated::net::*;
-
 mod connection;
 mod connections;
 mod control;

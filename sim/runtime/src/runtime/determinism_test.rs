@@ -3,7 +3,8 @@
 use super::*;
 use crate::net::{LinkParams, NetParams};
 use crate::trace::TraceHash;
-use ::runtime::{Disk, Event, File, Listener, OpenMode, Runtime, Stream};
+use ::runtime::internal::Event;
+use ::runtime::{Disk, File, Listener, OpenMode, Runtime, Stream};
 use bytes::Bytes;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId};
@@ -18,7 +19,7 @@ const PORT: u16 = 9092;
 
 /// Runs an echo server that logs each connection to disk, and repeatedly calls every other node.
 async fn chatter(rt: SimRuntime, peers: Vec<SocketAddr>) {
-    rt.observe(Event::Started { broker: BrokerId(rt.node().0 as i32), epoch: BrokerEpoch(0) });
+    rt.report(Event::Started { broker: BrokerId(rt.node().0 as i32), epoch: BrokerEpoch(0) });
     let mut listener = rt.listen(SocketAddr::new([0, 0, 0, 0].into(), PORT)).await.unwrap();
     for peer in peers {
         let own = rt.clone();
@@ -57,14 +58,14 @@ async fn chatter(rt: SimRuntime, peers: Vec<SocketAddr>) {
 
 async fn call(rt: &SimRuntime, peer: SocketAddr) -> io::Result<()> {
     let mut stream = rt.connect(peer).await?;
-    rt.observe(Event::Connected);
+    rt.report(Event::Connected);
     for _ in 0..rt.draw() % 20 {
         let hello = rt.draw().to_le_bytes();
         stream.write_all(&hello).await?;
         let mut echo = [0; 8];
         stream.read_exact(&mut echo).await?;
         assert_eq!(echo, hello);
-        rt.observe(Event::Disconnected);
+        rt.report(Event::Disconnected);
     }
     Ok(())
 }
@@ -165,7 +166,7 @@ fn state_outside_seed_changes_hash() {
             let node = world.node("b1");
             let seen = LEAK.fetch_add(1, Ordering::Relaxed);
             node.boot(move |rt| async move {
-                rt.observe(Event::Started { broker: BrokerId(seen), epoch: BrokerEpoch(0) })
+                rt.report(Event::Started { broker: BrokerId(seen), epoch: BrokerEpoch(0) })
             });
             node.ended().await;
         })

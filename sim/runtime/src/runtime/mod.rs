@@ -1,8 +1,5 @@
 //! The simulated world: one clock, one network, a disk per machine, and processes that start and die.
 
-#[doc(hidden)]
-pub use crate::deprecated::runtime::*;
-
 mod event_queue;
 mod observer;
 mod process;

@@ -8,7 +8,8 @@ use crate::disk::SimDisk;
 use crate::net::{Dial, SimListener, SimStream};
 use crate::random::Stream;
 use crate::trace::RecordKind;
-use ::runtime::{Aborted, Event, ReplayCheck, Runtime, RuntimeMetrics, Task};
+use ::runtime::internal::Event;
+use ::runtime::{Aborted, Runtime, RuntimeMetrics, Task};
 use madsim::task::JoinHandle;
 use model::time::Instant;
 use std::future::Future;
@@ -159,7 +160,11 @@ impl Runtime for SimRuntime {
         &self.inner.disk
     }
 
-    fn observe(&self, event: Event) {
+    fn observe(&self, event: ::runtime::Event) {
+        self.report(event.into());
+    }
+
+    fn report(&self, event: Event) {
         let mut state = self.inner.process.shared.lock();
         if state.is_alive(self.inner.process.node, self.inner.process.incarnation) {
             state.disk_observe_event(self.inner.process.node, &event);
@@ -169,20 +174,6 @@ impl Runtime for SimRuntime {
 
     fn checks_replay(&self) -> bool {
         self.inner.process.shared.lock().machine(self.node()).observer.is_some()
-    }
-
-    fn report(&self, event: runtime::internal::Event) {
-        let check: ReplayCheck = match event {
-            runtime::internal::Event::ReplayChecked(check) => *check,
-            event => return event.into_released().into_iter().for_each(|event| self.observe(event)),
-        };
-        let mut state = self.inner.process.shared.lock();
-        let now = state.queue.now();
-        if state.is_alive(self.node(), self.incarnation())
-            && let Some(observer) = &mut state.machine_mut(self.node()).observer
-        {
-            observer.replay_checked(now, check);
-        }
     }
 
     /// No metrics are aggregated, because subscribers see each event individually.

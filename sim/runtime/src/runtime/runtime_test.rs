@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::trace::{ProcessEvent, RecordKind};
-use ::runtime::{Disk, Event, File, OpenMode, Runtime, Task, conformance};
+use ::runtime::internal::Event;
+use ::runtime::{Disk, File, OpenMode, Runtime, Task, conformance};
 use bytes::Bytes;
 use model::time::{Duration, Instant};
 use model::{BrokerEpoch, BrokerId};
@@ -54,10 +55,10 @@ struct ActOnDrop(Option<SimRuntime>);
 impl Drop for ActOnDrop {
     fn drop(&mut self) {
         let rt = self.0.take().expect("dropped once");
-        rt.observe(Event::Connected);
+        rt.report(Event::Connected);
         let own = rt.clone();
         rt.spawn_detached("ghost", async move {
-            own.observe(Event::Disconnected);
+            own.report(Event::Disconnected);
             let file = own.disk().open(Path::new("ghost"), OpenMode::CreateNew).await;
             drop(file);
         });
@@ -101,9 +102,9 @@ fn subscriber_may_kill_emitting_process() {
         });
         node.boot(|rt| async move {
             let file = rt.disk().open(Path::new("f"), OpenMode::CreateNew).await.unwrap();
-            rt.observe(Event::Started { broker: BrokerId(1), epoch: BrokerEpoch(1) });
+            rt.report(Event::Started { broker: BrokerId(1), epoch: BrokerEpoch(1) });
             // The process is now dead. The code runs until its next await, but has no effect.
-            rt.observe(Event::Started { broker: BrokerId(1), epoch: BrokerEpoch(1) });
+            rt.report(Event::Started { broker: BrokerId(1), epoch: BrokerEpoch(1) });
             file.write_at(0, vec![Bytes::from_static(b"x")]).await.unwrap();
             unreachable!("a dead process resumed after an await");
         });
@@ -132,7 +133,7 @@ fn harness_task_spawned_on_event_runs_while_process_is_paused() {
             });
         });
         node.boot(|rt| async move {
-            rt.observe(Event::Started { broker: BrokerId(1), epoch: BrokerEpoch(1) });
+            rt.report(Event::Started { broker: BrokerId(1), epoch: BrokerEpoch(1) });
             std::future::pending().await
         });
         world.sleep(Duration::from_secs(1)).await;

@@ -9,7 +9,7 @@ use crate::clock::Clock;
 use crate::disk::DiskState;
 use crate::net::{Fabric, NetDue};
 use crate::trace::{ProcessEvent, Record, RecordKind, TraceHasher};
-use ::runtime::Event;
+use ::runtime::internal::Event;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
 use std::ops::{Deref, DerefMut};
@@ -83,11 +83,14 @@ impl State {
     }
 
     /// Adds a record to the hash and queues it for the subscribers. `Answered` events are only hashed,
-    /// because they outnumber all others and only feed counters.
+    /// because they outnumber all others and only feed counters. Replay checks are only queued, so that
+    /// turning them on does not change the hash.
     pub(crate) fn record(&mut self, node: NodeId, what: RecordKind) {
         let incarnation = if node == NodeId::WORLD { 0 } else { self.machine(node).incarnation };
         let record = Record { at_nanos: self.queue.now(), node, incarnation, what };
-        self.hasher.add(&record);
+        if !matches!(record.what, RecordKind::Event(Event::ReplayChecked(_))) {
+            self.hasher.add(&record);
+        }
         if !matches!(record.what, RecordKind::Event(Event::Answered(_))) {
             self.records.push_back(record);
         }

@@ -17,8 +17,9 @@ pub const RECREATED: &str = "recreated";
 const AUDITORS_FROM: u32 = 10_000;
 
 /// The feature that an auditor exercises.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::VariantNames)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Audit {
     /// Compares ListOffsets and OffsetForLeaderEpoch responses with the records in the log.
     Lookups,
@@ -181,14 +182,14 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
     let configs = configs.iter().map(|(key, range)| (key.to_string(), *range));
     for (key, range) in configs.chain(Group::of(audit).into_iter().flat_map(Group::broker_configs)) {
         let value = range.sample_log(stream).to_string();
-        scenario.knobs.configs.entry(key).or_insert(value);
+        scenario.brokers.configs.entry(key).or_insert(value);
     }
     // Otherwise two brokers wait for a third for longer than most scenarios last.
     if audit == Audit::Registry && scenario.broker_ids().len() == 2 {
-        scenario.knobs.configs.entry("offsets.topic.replication.factor".into()).or_insert("2".into());
+        scenario.brokers.configs.entry("offsets.topic.replication.factor".into()).or_insert("2".into());
     }
     if matches!(audit, Audit::Rebalances | Audit::OffsetExpiry | Audit::Groups | Audit::Transactions) {
-        scenario.knobs.configs.entry("offsets.topic.num.partitions".into()).or_insert("3".into());
+        scenario.brokers.configs.entry("offsets.topic.num.partitions".into()).or_insert("3".into());
     }
 }
 

@@ -5,15 +5,17 @@
 //! range `[low, high]` or a single value. Where both small and large values matter, it is sampled
 //! log-uniformly. Each part samples from its own named stream.
 
+use super::administrators::{AdminTask, PER_MINUTE};
 use super::audits::Audits;
 use super::environment::Rough;
 use super::extremes::{Extremes, ExtremesDistribution};
 use super::fault_distribution::{FaultDistribution, TargetSampler};
 use super::liveness::LivenessDistribution;
+use super::old_keys::{self, OldKeys};
 use super::quiet_period::QuietPeriod;
 use super::schedulers::Schedulers;
 use super::security::SecurityDistribution;
-use super::settings::{self, RunSettings};
+use super::settings::{RunSettings, check_range};
 use super::stalls::Stalls;
 use super::transactions::TransactionsDistribution;
 use super::{BrokerParams, Scenario, TopicSpec, Topology};
@@ -42,11 +44,9 @@ pub struct Distribution {
     pub heavy: bool,
     /// Its share of a hunt's processor time, relative to a scenario without this key.
     #[serde(default = "hunt_weight")]
-    #[doc(hidden)]
     pub hunt_weight: NonZeroU32,
     /// Whether a hunt leaves it out, because the swarm covers it. It still runs by name and with `all`.
     #[serde(default)]
-    #[doc(hidden)]
     pub covered_by_swarm: bool,
     /// Length of the fault phase.
     #[serde(default = "range::<20, 60>")]
@@ -60,6 +60,11 @@ pub struct Distribution {
     brokers: Brokers,
     #[serde(default)]
     load: Load,
+    /// The operations per minute of each administrator.
+    #[serde(default)]
+    administrators: BTreeMap<AdminTask, u64>,
+    #[serde(default)]
+    settings: RunSettings,
     stalls: Option<Stalls>,
     quiet: Option<QuietPeriod>,
     transactions: Option<TransactionsDistribution>,
@@ -206,14 +211,14 @@ impl Distribution {
             fault.validate().map_err(|why| format!("fault {n}: {why}"))?;
         }
         distribution.scheduler.iter().try_for_each(Schedulers::validate)?;
-        RunSettings::parse(&distribution.brokers.configs)?;
+        OldKeys::take(&mut distribution.brokers.configs.clone(), distribution.settings)?;
         Ok(distribution)
     }
 
     /// The broker configs that no broker knows. They have no effect, so they are probably misspelled.
     pub fn unknown_configs(&self) -> impl Iterator<Item = &str> {
         let is_unknown = |name: &&str| {
-            !name.starts_with(settings::PREFIX) && matches!(lookup(Scope::Broker, name), Lookup::Unknown)
+            !name.starts_with(old_keys::PREFIX) && matches!(lookup(Scope::Broker, name), Lookup::Unknown)
         };
         self.brokers.configs.keys().map(String::as_str).filter(is_unknown)
     }
@@ -230,7 +235,9 @@ impl Distribution {
         let key = self.former_name.as_ref().unwrap_or(&self.name);
         let stream = |part: &str| Stream::new(seed, &format!("scenario/{key}/{part}"));
         let count = self.brokers.count.sample(&mut stream("brokers")).max(1);
-        let controllers = RunSettings::parse(&self.brokers.configs)?.dedicated_controllers;
+        let mut configs = self.brokers.configs(&stream);
+        let old_keys = OldKeys::take(&mut configs, self.settings)?;
+        let controllers = old_keys.settings.dedicated_controllers;
         let voters = self.brokers.voters.or((controllers > 0).then_some(controllers));
         let brokers: Vec<i32> = (1..=count as i32 + controllers as i32).collect();
         let duration_ms = 1000 * self.duration_s.sample(&mut stream("duration"));
@@ -238,13 +245,8 @@ impl Distribution {
         for (n, fault) in self.faults.iter().enumerate() {
             let voters = voters.unwrap_or(brokers.len()).clamp(1, brokers.len());
             let targets = TargetSampler::new(&brokers, voters, stream(&format!("fault/{n}/brokers")));
-            fault.sample(
-                &mut stream(&format!("fault/{n}")),
-                &format!("f{n}"),
-                targets,
-                duration_ms,
-                &mut faults,
-            );
+            let name = format!("f{n}");
+            fault.sample(&mut stream(&format!("fault/{n}")), &name, targets, duration_ms, &mut faults);
         }
         let mut stream_of_shards = stream("shards");
         let formatted = brokers.len() > 1 && stream("formatted").chance(50 * PERCENT);
@@ -254,13 +256,14 @@ impl Distribution {
             name: self.name.clone(),
             seed,
             topology: Topology { brokers, voters, topics: self.topics.sample(&mut stream("topics")) },
-            knobs: BrokerParams {
+            brokers: BrokerParams {
                 shards: self.brokers.shards.sample(&mut stream_of_shards) as u32,
-                configs: self.brokers.configs(&stream),
+                configs,
                 formatted,
                 unreachable,
                 operated: self.brokers.operated,
             },
+            settings: old_keys.settings,
             net: self.rough.net(&mut stream("net")),
             disk: self.rough.disk(&mut stream("disk")),
             clients: self.load.sample(&stream).into_iter().chain(stalls).collect(),
@@ -280,6 +283,11 @@ impl Distribution {
         self.security.iter().for_each(|security| security.add_to(&mut scenario, &mut stream("security")));
         self.audits.add_to(&mut scenario, &stream);
         self.extremes.add_to(&mut scenario, &stream);
+        for (task, &per_minute) in &self.administrators {
+            check_range(task.as_ref(), per_minute, PER_MINUTE)?;
+            scenario.clients.push(task.client(per_minute));
+        }
+        old_keys.add_to(&mut scenario);
         scenario.liveness =
             self.liveness.as_ref().and_then(|phase| phase.sample(&mut stream("liveness"), &scenario));
         scenario.scheduler =

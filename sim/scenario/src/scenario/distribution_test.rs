@@ -79,7 +79,7 @@ fn adding_repeaters_does_not_change_other_clients() {
     };
     let mut more = clients("repeaters = 2");
     let count = more.len();
-    more.retain(|client| !matches!(client.kind, ClientKind::Repeater { .. }));
+    more.retain(|client| !matches!(client.kind, ClientKind::DuplicateProducer { .. }));
     assert_eq!(more.len(), count - 2);
     assert_eq!(more, clients(""));
 }

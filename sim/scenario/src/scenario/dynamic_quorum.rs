@@ -7,8 +7,6 @@
 
 use super::{Audit, Scenario};
 
-/// A key in a broker's configs that is not a config, but the value of `--initial-controllers`.
-pub const INITIAL_CONTROLLERS: &str = "initial-controllers";
 /// The config with which controllers add themselves to the voters. The harness gives it only to them.
 #[doc(hidden)]
 pub const AUTO_JOIN: &str = "controller.quorum.auto.join.enable";

@@ -27,7 +27,7 @@ pub(super) fn of(scenario: &Scenario) -> Vec<(EventKind, f64)> {
         _ => matches!(kind, ClientKind::Member { .. }),
     });
     let removals = rate_of(|kind| {
-        matches!(kind, ClientKind::Mover { .. } | ClientKind::Creator { deletes_percent: 1.., .. })
+        matches!(kind, ClientKind::Reassigner { .. } | ClientKind::Creator { deletes_percent: 1.., .. })
     });
     let deletions = rate_of(|kind| matches!(kind, ClientKind::Deleter)).min(batches);
 
@@ -44,12 +44,17 @@ pub(super) fn of(scenario: &Scenario) -> Vec<(EventKind, f64)> {
         rolls(|topic| ["retention.bytes", "retention.ms"].iter().any(|it| topic.configs.contains_key(*it)));
     let compactions =
         rolls(|topic| topic.configs.get("cleanup.policy").is_some_and(|it| it.contains("compact")));
-    let every = |config| number(&scenario.knobs.configs, config).map_or(0.0, |ms| 1000.0 / ms);
+    let every = |config| number(&scenario.brokers.configs, config).map_or(0.0, |ms| 1000.0 / ms);
     let appends = |client: &&ClientSpec| {
-        use ClientKind::{Auditor, Member, Mover, Renewer, Transactional, Tuner};
+        use ClientKind::{Auditor, ConfigAdmin, Member, Reassigner, TopicRecreator, Transactional};
         matches!(
             client.kind,
-            Auditor { .. } | Member { .. } | Mover { .. } | Renewer | Transactional(_) | Tuner
+            Auditor { .. }
+                | Member { .. }
+                | Reassigner { .. }
+                | TopicRecreator
+                | Transactional(_)
+                | ConfigAdmin
         )
     };
     let others = OTHER_APPEND_RATE * scenario.clients.iter().filter(appends).count() as f64;
@@ -82,7 +87,7 @@ fn rate(client: &ClientSpec) -> f64 {
 fn batch_bytes(kind: &ClientKind) -> Option<f64> {
     let (records, value_bytes) = match *kind {
         ClientKind::Producer { batch_records, value_bytes, .. }
-        | ClientKind::Repeater { batch_records, value_bytes, .. } => (batch_records, value_bytes),
+        | ClientKind::DuplicateProducer { batch_records, value_bytes, .. } => (batch_records, value_bytes),
         ClientKind::Writer { value_bytes, .. } => (1, value_bytes),
         _ => return None,
     };

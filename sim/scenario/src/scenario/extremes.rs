@@ -47,7 +47,9 @@ impl ExtremesDistribution {
             scenario.extremes.downtime_h = range.sample_log(&mut stream("extremes/downtime"));
         }
         for client in &mut scenario.clients {
-            let ClientKind::Repeater { first_sequence, epoch, .. } = &mut client.kind else { continue };
+            let ClientKind::DuplicateProducer { first_sequence, epoch, .. } = &mut client.kind else {
+                continue;
+            };
             let own = &mut stream(&format!("extremes/{}", client.name));
             if own.chance(self.large_sequences_percent * PERCENT) {
                 *first_sequence = i32::MAX as u32 - Range(0, 1_000).sample_log(own) as u32;

@@ -49,12 +49,12 @@ pub enum Trigger {
         from_ms: u64,
         /// If set, events from all brokers count and the fault targets the one that emits the n-th. Used to
         /// target a role.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        whoever: bool,
+        #[serde(rename = "whoever", default, skip_serializing_if = "std::ops::Not::not")]
+        any_broker: bool,
         /// The broker whose events count, if it is not the target. Lets one event trigger faults on several
         /// brokers.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        teller: Option<i32>,
+        #[serde(rename = "teller", default, skip_serializing_if = "Option::is_none")]
+        emitter: Option<i32>,
         /// The kind of event to count.
         kind: EventKind,
         /// The number of the triggering event, starting at 1.
@@ -65,7 +65,7 @@ pub enum Trigger {
 }
 
 /// Kinds of events to wait for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::VariantArray)]
 #[serde(rename_all = "snake_case")]
 pub enum EventKind {
     /// A process started serving clients.
@@ -118,36 +118,11 @@ pub enum EventKind {
 
 impl EventKind {
     /// Every kind.
-    #[doc(hidden)]
-    pub const ALL: [EventKind; 23] = [
-        EventKind::Started,
-        EventKind::Recovered,
-        EventKind::Appended,
-        EventKind::Synced,
-        EventKind::HighWatermark,
-        EventKind::Rolled,
-        EventKind::Acknowledged,
-        EventKind::Served,
-        EventKind::Fenced,
-        EventKind::Left,
-        EventKind::BecameLeader,
-        EventKind::BecameFollower,
-        EventKind::Voted,
-        EventKind::Resigned,
-        EventKind::IsrWritten,
-        EventKind::Truncated,
-        EventKind::SnapshotTaken,
-        EventKind::SnapshotInstalled,
-        EventKind::Trimmed,
-        EventKind::Cleaned,
-        EventKind::TransactionAppended,
-        EventKind::OffsetsAppended,
-        EventKind::CommitAppended,
-    ];
+    pub const ALL: &[EventKind] = <EventKind as strum::VariantArray>::VARIANTS;
 
     /// The kind of an event; `None` if it cannot trigger faults.
-    pub fn of(event: &runtime::Event) -> Option<EventKind> {
-        use runtime::Event;
+    pub fn of(event: &runtime::internal::Event) -> Option<EventKind> {
+        use runtime::internal::Event;
         Some(match event {
             Event::Started { .. } => EventKind::Started,
             Event::Recovered { .. } => EventKind::Recovered,
@@ -175,8 +150,9 @@ impl EventKind {
 }
 
 /// What a fault does.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, strum::VariantNames)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[strum(serialize_all = "snake_case")]
 pub enum Action {
     /// Kills the process and restarts it later. The page cache survives.
     Kill {
@@ -248,8 +224,9 @@ pub enum Action {
 }
 
 /// A clock fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::VariantNames)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[strum(serialize_all = "snake_case")]
 pub enum ClockFault {
     /// The wall clock jumps forward or back by this many milliseconds, and returns when the fault heals.
     Jump(i64),
@@ -258,8 +235,9 @@ pub enum ClockFault {
 }
 
 /// A disk fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::VariantNames)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[strum(serialize_all = "snake_case")]
 pub enum DiskFault {
     /// Fsyncs fail with this probability, in parts per million. The data that they covered may be lost.
     SyncErrors(u32),
@@ -280,11 +258,21 @@ pub enum DiskFault {
     /// Each kill of the process flips a bit in a record written since the last recovery point. Every topic
     /// must have another replica.
     Rots,
+    /// Each power loss flips a bit in a journal frame whose records no segment has.
+    CorruptJournal,
+}
+
+impl DiskFault {
+    /// Whether the disk may lose or change fsynced data.
+    pub fn corrupts(self) -> bool {
+        matches!(self, DiskFault::Lies | DiskFault::Rots | DiskFault::CorruptJournal)
+    }
 }
 
 /// A network fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::VariantNames)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[strum(serialize_all = "snake_case")]
 pub enum LinkFault {
     /// Both directions are blocked.
     Cut,

@@ -121,6 +121,8 @@ enum ActionDistribution {
     Lie { for_ms: Range },
     /// Each kill of the process corrupts one bit of a record written since the last recovery point.
     Rot { for_ms: Range },
+    /// Each power loss corrupts one bit of a journal frame.
+    CorruptJournal { for_ms: Range },
     /// Fails the next disk operation `op` on a path that contains `path_contains`.
     Fail { op: DiskOp, path_contains: String, for_ms: Range },
     /// Like `fail`, with one of `ops` and one of `paths`.
@@ -223,8 +225,8 @@ impl FaultDistribution {
             let mut trigger = if waits { self.event_trigger(stream, from_ms) } else { Trigger::At(from_ms) };
             let action = self.action.sample(stream, &targets, broker);
             if self.everywhere {
-                if let Trigger::Event { teller, .. } = &mut trigger {
-                    *teller = Some(broker);
+                if let Trigger::Event { emitter, .. } = &mut trigger {
+                    *emitter = Some(broker);
                 }
                 let fault_on = |broker: &i32| Fault {
                     name: format!("{name}.b{broker}"),
@@ -311,8 +313,8 @@ impl FaultDistribution {
             since: None,
             during: None,
             from_ms,
-            whoever: self.any_broker,
-            teller: None,
+            any_broker: self.any_broker,
+            emitter: None,
             kind: stream.pick(&self.events).copied().unwrap_or(EventKind::Started),
             nth: self.nth.sample_log(stream).max(1) as u32,
             after_us: self.after_us.sample_log(stream),
@@ -360,6 +362,7 @@ impl ActionDistribution {
             ActionDistribution::HungWrite { for_ms } => disk(DiskFault::HungWrite, log(for_ms)),
             ActionDistribution::Lie { for_ms } => disk(DiskFault::Lies, log(for_ms)),
             ActionDistribution::Rot { for_ms } => disk(DiskFault::Rots, log(for_ms)),
+            ActionDistribution::CorruptJournal { for_ms } => disk(DiskFault::CorruptJournal, log(for_ms)),
             ActionDistribution::Fail { op, path_contains, for_ms } => {
                 let next = NextFailure { op: *op, path_contains: path_contains.clone() };
                 Action::Fail { next, for_ms: log(for_ms) }

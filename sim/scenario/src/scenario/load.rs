@@ -139,7 +139,7 @@ impl Load {
                 let mut own = stream(&format!("client/{name}"));
                 let kind = match prefix {
                     "m" => self.member((n as u32 - 1) % groups + 1, &mut own),
-                    "o" => ClientKind::Overseer { groups },
+                    "o" => ClientKind::OffsetMonitor { groups },
                     _ => self.kind(prefix, n as u32, broken, &mut own),
                 };
                 let gap_us = match prefix {
@@ -187,7 +187,7 @@ impl Load {
                     [own.index(6)],
                 delivery_ms: self.delivery_timeout_ms.sample_log(own),
             },
-            "a" => ClientKind::Repeater {
+            "a" => ClientKind::DuplicateProducer {
                 number: REPEATERS_FROM + number,
                 unanswered: one_of(own, &[1, 5, 12, 30]) as u32,
                 late_percent: Range(5, 50).sample(own) as u32,
@@ -203,7 +203,7 @@ impl Load {
                 max_wait_ms: one_of(own, &[0, 10, 500]) as u32,
                 poll_records: Range(1, 500).sample_log(own) as u32,
             },
-            "e" => ClientKind::Witness {
+            "e" => ClientKind::TruncationDetector {
                 max_bytes: Range(1, 1 << 16).sample_log(own) as u32,
                 polls: Range(1, 50).sample_log(own) as u32,
             },
@@ -215,12 +215,12 @@ impl Load {
                 partitions: one_of(own, &[1, 1, 3]) as u32,
                 any_replica: own.chance(self.any_replica_percent * PERCENT),
             },
-            "s" => ClientKind::Straggler,
-            "k" => ClientKind::Renewer,
+            "s" => ClientKind::ZombieCommitter,
+            "k" => ClientKind::TopicRecreator,
             "l" => ClientKind::Lister,
-            "g" => ClientKind::Tuner,
+            "g" => ClientKind::ConfigAdmin,
             "d" => ClientKind::Deleter,
-            "v" => ClientKind::Mover { cancels_percent: Range(0, 30).sample(own) as u32 },
+            "v" => ClientKind::Reassigner { cancels_percent: Range(0, 30).sample(own) as u32 },
             "n" => ClientKind::Creator {
                 topics: self.creator_topics.sample(own) as u32,
                 deletes_percent: self.creator_deletes_percent,

@@ -8,6 +8,7 @@
 //! seeded by `seed` and the name of its user (a client, a link, a disk). And faults are triggered by a time
 //! or an event, never by their position in a list.
 
+pub mod administrators;
 mod audits;
 pub mod distribution;
 #[doc(hidden)]
@@ -20,6 +21,7 @@ mod fault_distribution;
 mod heartbeat_groups;
 pub mod liveness;
 pub(crate) mod load;
+pub mod old_keys;
 pub mod partition;
 mod partition_shapes;
 mod quiet_period;
@@ -37,6 +39,7 @@ pub mod transactions;
 pub mod variation;
 pub mod workload;
 
+pub use administrators::AdminTask;
 pub use audits::Audit;
 #[doc(hidden)]
 pub use audits::RECREATED;
@@ -48,10 +51,9 @@ pub use transactions::Transactions;
 pub use workload::{ClientKind, ClientSpec, Codec, Hostility, Stall, StartAt};
 
 use crate::Usage;
-#[doc(hidden)]
-pub use crate::deprecated::scenario::*;
 use liveness::{LivenessPhase, Outage};
 use serde::{Deserialize, Serialize};
+use settings::RunSettings;
 use sim_runtime::disk::DiskParams;
 use sim_runtime::net::NetParams;
 use sim_runtime::runtime::Scheduler;
@@ -68,7 +70,11 @@ pub struct Scenario {
     /// Brokers and topics.
     pub topology: Topology,
     /// How the brokers are configured and scheduled.
-    pub knobs: BrokerParams,
+    #[serde(rename = "knobs")]
+    pub brokers: BrokerParams,
+    /// What the harness and the clients do beyond their defaults.
+    #[serde(default, skip_serializing_if = "RunSettings::is_default")]
+    pub settings: RunSettings,
     /// The network parameters without faults.
     pub net: NetParams,
     /// The parameters of every disk without faults.
@@ -149,14 +155,13 @@ impl Scenario {
         let healthy = read_error_ppm.max(write_error_ppm).max(sync_error_ppm) == 0 && !lies && !rots;
         healthy
             && self.faults.iter().all(|fault| match fault.action {
-                Action::Disk { fault: disk, .. } => !matches!(
-                    disk,
-                    DiskFault::SyncErrors(_)
-                        | DiskFault::WriteErrors(_)
-                        | DiskFault::ReadErrors(_)
-                        | DiskFault::Lies
-                        | DiskFault::Rots
-                ),
+                Action::Disk { fault: disk, .. } => {
+                    !disk.corrupts()
+                        && !matches!(
+                            disk,
+                            DiskFault::SyncErrors(_) | DiskFault::WriteErrors(_) | DiskFault::ReadErrors(_)
+                        )
+                }
                 Action::Fail { .. } => false,
                 _ => true,
             })
@@ -167,7 +172,7 @@ impl Scenario {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Topology {
-    /// The nodes' ids. All of them are brokers, unless `simulator.dedicated.controllers` is set.
+    /// The nodes' ids. All of them are brokers, unless the run has dedicated controllers.
     pub brokers: Vec<i32>,
     /// Number of leading nodes that are also controllers and vote in the metadata quorum; by default, all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -229,7 +234,7 @@ fn is_one(replicas: &i16) -> bool {
 pub struct BrokerParams {
     /// Shards of each broker: how many tasks own its partitions.
     pub shards: u32,
-    /// Broker configs, with Kafka's keys. Keys that begin with `simulator.` are settings of the run.
+    /// Broker configs, with Kafka's keys.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub configs: BTreeMap<String, String>,
     /// Whether data directories are formatted before the first start, as by `tidemark format`. If not, each
@@ -262,6 +267,7 @@ impl Scenario {
     /// Parses and validates a scenario.
     pub fn from_json(text: &str) -> Result<Scenario, String> {
         let scenario: Scenario = serde_json::from_str(text).map_err(|e| e.to_string())?;
+        let scenario = scenario.without_old_keys()?;
         scenario.validate()?;
         Ok(scenario)
     }
@@ -272,9 +278,7 @@ impl Scenario {
         let mut fault = Some(fault);
         // Bound the walk by the number of faults. Faults in a dependency cycle never trigger.
         for _ in 0..self.faults.len() {
-            let Some(Fault { trigger: Trigger::Event { since, during, whoever: any_broker, .. }, .. }) =
-                fault
-            else {
+            let Some(Fault { trigger: Trigger::Event { since, during, any_broker, .. }, .. }) = fault else {
                 break;
             };
             if *any_broker {
@@ -292,6 +296,7 @@ impl Scenario {
             return Err("the scenario has no brokers".into());
         }
         self.validate_settings()?;
+        self.validate_administrators()?;
         let mut names: Vec<&str> = self.clients.iter().map(|c| c.name.as_str()).collect();
         names.extend(self.faults.iter().map(|f| f.name.as_str()));
         names.extend(self.topology.topics.iter().map(|t| t.name.as_str()));

@@ -5,7 +5,6 @@
 //! those files, and the same clients continue.
 
 use super::distribution::{PERCENT, Range, some_of};
-use super::settings::{QUIET_FOR_MS, QUIET_FROM_MS};
 use super::{Action, Fault, Scenario, Trigger};
 use serde::Deserialize;
 use sim_runtime::random::Stream;
@@ -25,9 +24,7 @@ impl QuietPeriod {
         let from_ms = stream.between(scenario.duration_ms / 5, scenario.duration_ms * 3 / 5);
         let for_ms = self.for_ms.sample(stream);
         scenario.duration_ms += for_ms;
-        for (key, ms) in [(QUIET_FROM_MS, from_ms), (QUIET_FOR_MS, for_ms)] {
-            scenario.knobs.configs.insert(key.into(), ms.to_string());
-        }
+        (scenario.settings.quiet_from_ms, scenario.settings.quiet_for_ms) = (from_ms, for_ms);
         if !stream.chance(self.restart_percent * PERCENT) {
             return;
         }

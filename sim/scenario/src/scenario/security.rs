@@ -61,7 +61,7 @@ impl SecurityDistribution {
             (ALLOW_IF_NO_ACL, "true", stream.chance(self.allow_if_no_acl_percent * PERCENT)),
         ];
         for (key, value, _) in sampled.into_iter().filter(|(.., is_set)| *is_set) {
-            scenario.knobs.configs.entry(key.into()).or_insert(value.into());
+            scenario.brokers.configs.entry(key.into()).or_insert(value.into());
         }
     }
 }
@@ -94,7 +94,7 @@ impl Scenario {
     }
 
     pub(super) fn validate_security(&self) -> Result<(), String> {
-        match self.knobs.configs.get(MECHANISM) {
+        match self.brokers.configs.get(MECHANISM) {
             Some(name) if !MECHANISMS.contains(&name.as_str()) => {
                 Err(format!("{MECHANISM} must be one of {}", MECHANISMS.join(", ")))
             }
@@ -108,7 +108,7 @@ impl Scenario {
     /// The broker configs that secure every listener; none if the scenario is not secured.
     #[doc(hidden)]
     pub fn security_configs(&self) -> Configs {
-        let Some(mechanism) = self.knobs.configs.get(MECHANISM) else { return Configs::new() };
+        let Some(mechanism) = self.brokers.configs.get(MECHANISM) else { return Configs::new() };
         let mut super_users = format!("User:{NODE};User:{ADMIN}");
         if self.audits_security() {
             super_users += &format!(";User:{WORKLOAD}");

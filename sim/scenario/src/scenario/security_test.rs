@@ -13,7 +13,7 @@ fn security_table_changes_only_the_security_configs() {
         let mut secured = sample("[security]\nshort_sessions_percent = 100", seed).unwrap();
         assert!(secured.security_configs().contains_key("authorizer.class.name"));
         for key in [MECHANISM, SESSION_MS] {
-            assert!(secured.knobs.configs.remove(key).is_some(), "{key}");
+            assert!(secured.brokers.configs.remove(key).is_some(), "{key}");
         }
         assert_eq!(secured.security_configs(), Configs::new());
         assert_eq!(secured, sample("", seed).unwrap());

@@ -1,78 +1,40 @@
-//! The settings of a run for which [`Scenario`] has no field.
+//! The settings of a run: the `[settings]` table of a scenario file.
 //!
-//! They are stored in `knobs.configs` under keys that begin with [`PREFIX`], so the swarm samples them and
-//! the shrinker removes or lowers them like broker configs. No broker gets them. Without its key a setting
-//! has no effect, and a lower number gives a simpler run.
+//! A new setting needs only a field, because the swarm, the shrinker and the facade find the fields through
+//! serde. Its default must have no effect, and a lower number must give a simpler run.
 
 use super::Scenario;
-use std::collections::BTreeMap;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use std::ops::RangeInclusive;
-
-/// The start of every key.
-pub const PREFIX: &str = "simulator.";
-pub(super) const QUIET_FROM_MS: &str = "simulator.quiet.from.ms";
-pub(super) const QUIET_FOR_MS: &str = "simulator.quiet.for.ms";
 
 const NODES_MAX: u64 = 1_000;
 const HOUR_MS: u64 = 3_600_000;
-const PER_MINUTE_MAX: u64 = 60_000;
 
-/// A kind of request that an administrator sends for the topics and groups of the other clients.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum AdminTask {
-    AddPartitions,
-    DeleteRecords,
-    Reassign,
-    AlterConfigs,
-    ElectLeaders,
-    DeleteOffsets,
-    Describe,
-    AlterQuotas,
-    CommitOffsets,
-    ShareReads,
-}
-
-impl AdminTask {
-    const ALL: [AdminTask; 10] = [
-        AdminTask::AddPartitions,
-        AdminTask::DeleteRecords,
-        AdminTask::Reassign,
-        AdminTask::AlterConfigs,
-        AdminTask::ElectLeaders,
-        AdminTask::DeleteOffsets,
-        AdminTask::Describe,
-        AdminTask::AlterQuotas,
-        AdminTask::CommitOffsets,
-        AdminTask::ShareReads,
-    ];
-
-    /// The task's key without the prefix, which is also the name of its client.
-    pub fn name(self) -> &'static str {
-        match self {
-            AdminTask::AddPartitions => "admin.add.partitions",
-            AdminTask::DeleteRecords => "admin.delete.records",
-            AdminTask::Reassign => "admin.reassign",
-            AdminTask::AlterConfigs => "admin.alter.configs",
-            AdminTask::ElectLeaders => "admin.elect.leaders",
-            AdminTask::DeleteOffsets => "admin.delete.offsets",
-            AdminTask::Describe => "admin.describe",
-            AdminTask::AlterQuotas => "admin.alter.quotas",
-            AdminTask::CommitOffsets => "admin.commit.offsets",
-            AdminTask::ShareReads => "admin.share.reads",
-        }
-    }
+/// Where the share group starts to read.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OffsetReset {
+    #[default]
+    Earliest,
+    Latest,
 }
 
 /// What the dead letters of the share group contain.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum DeadLetters {
+    /// The group has no dead-letter topic.
+    #[default]
+    None,
     Headers,
     /// Also the key and the value of the record.
     Copies,
 }
 
-/// The parsed settings. docs/simulator/settings.md lists their keys.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+/// What the harness and the clients do beyond their defaults.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct RunSettings {
     /// The number of leading nodes that are controllers and not brokers.
     pub dedicated_controllers: usize,
@@ -82,78 +44,55 @@ pub struct RunSettings {
     pub quiet_from_ms: u64,
     /// The length of that period.
     pub quiet_for_ms: u64,
-    /// The mean number of operations per minute of each administrator.
-    pub administrators: BTreeMap<AdminTask, u64>,
-    /// Whether the share group has `share.auto.offset.reset=latest` instead of `earliest`.
-    pub share_starts_at_latest: bool,
-    /// `None` if the share group has no dead-letter topic.
-    pub share_dead_letters: Option<DeadLetters>,
+    pub share_auto_offset_reset: OffsetReset,
+    pub share_dead_letters: DeadLetters,
     /// Whether the harness unregisters a stopped broker and starts it again.
-    pub unregisters_broker: bool,
+    pub unregister_broker: bool,
     /// Whether the operators of a dynamic quorum unregister controllers.
-    pub unregisters_controllers: bool,
+    pub unregister_controllers: bool,
     /// Whether the harness compares the cluster with exact models at the end.
-    pub checks_conformance: bool,
+    pub conformance: bool,
     /// Whether clients draw the optional fields of their requests.
-    pub varies_requests: bool,
-    /// Whether the fault `rots` corrupts the journal instead of a segment.
-    pub corrupts_journal: bool,
+    pub vary_requests: bool,
+}
+
+pub(super) fn check_range(name: &str, number: u64, range: RangeInclusive<u64>) -> Result<(), String> {
+    let error = || format!("{name}: expected a number from {} to {}", range.start(), range.end());
+    range.contains(&number).then_some(()).ok_or_else(error)
 }
 
 impl RunSettings {
-    /// Parses the keys that begin with [`PREFIX`], and ignores the others.
-    pub fn parse(configs: &BTreeMap<String, String>) -> Result<RunSettings, String> {
-        let mut settings = RunSettings::default();
-        for (key, value) in configs.iter().filter(|(key, _)| key.starts_with(PREFIX)) {
-            settings.set(key, value).map_err(|why| format!("{key}={value}: {why}"))?;
-        }
-        Ok(settings)
+    pub(super) fn is_default(&self) -> bool {
+        *self == RunSettings::default()
     }
 
-    /// The settings in the configs of a valid scenario.
-    pub fn of(configs: &BTreeMap<String, String>) -> RunSettings {
-        RunSettings::parse(configs).expect("the scenario has been validated")
+    /// Every setting, by name.
+    pub(crate) fn fields(&self) -> Map<String, Value> {
+        serde_json::to_value(self).and_then(serde_json::from_value).expect("the settings are a struct")
     }
 
-    fn set(&mut self, key: &str, value: &str) -> Result<(), String> {
-        let number = |range: RangeInclusive<u64>| {
-            let valid = value.parse().ok().filter(|number| range.contains(number));
-            valid.ok_or_else(|| format!("expected a number from {} to {}", range.start(), range.end()))
-        };
-        let switch = |off: &str, on: &str| {
-            (value == off || value == on)
-                .then_some(value == on)
-                .ok_or_else(|| format!("expected {off} or {on}"))
-        };
-        match key {
-            "simulator.dedicated.controllers" => self.dedicated_controllers = number(0..=NODES_MAX)? as usize,
-            "simulator.racks" => self.racks = number(0..=NODES_MAX)? as u32,
-            QUIET_FROM_MS => self.quiet_from_ms = number(0..=HOUR_MS)?,
-            QUIET_FOR_MS => self.quiet_for_ms = number(0..=HOUR_MS)?,
-            "simulator.share.auto.offset.reset" => {
-                self.share_starts_at_latest = switch("earliest", "latest")?
-            }
-            "simulator.share.dead.letters" => {
-                self.share_dead_letters = match value {
-                    "none" => None,
-                    "headers" => Some(DeadLetters::Headers),
-                    "copies" => Some(DeadLetters::Copies),
-                    _ => return Err("expected none, headers or copies".into()),
-                }
-            }
-            "simulator.unregister.broker" => self.unregisters_broker = switch("false", "true")?,
-            "simulator.unregister.controllers" => self.unregisters_controllers = switch("false", "true")?,
-            "simulator.conformance" => self.checks_conformance = switch("false", "true")?,
-            "simulator.rot.files" => self.corrupts_journal = switch("segments", "journal")?,
-            "simulator.vary.requests" => self.varies_requests = switch("false", "true")?,
-            _ => {
-                let task =
-                    AdminTask::ALL.into_iter().find(|task| key.strip_prefix(PREFIX) == Some(task.name()));
-                let task = task.ok_or("the simulator has no such setting")?;
-                self.administrators.insert(task, number(1..=PER_MINUTE_MAX)?);
-            }
-        }
-        Ok(())
+    /// The settings that differ from their defaults, by name.
+    pub fn changed(&self) -> impl Iterator<Item = (String, Value)> {
+        let defaults = RunSettings::default().fields();
+        self.fields().into_iter().filter(move |(name, value)| defaults[name] != *value)
+    }
+
+    /// A copy with another value for one setting.
+    pub(crate) fn with(&self, name: &str, value: Value) -> Result<RunSettings, String> {
+        let mut fields = self.fields();
+        *fields.get_mut(name).ok_or("the simulator has no such setting")? = value;
+        serde_json::from_value(fields.into()).map_err(|error| error.to_string())
+    }
+
+    pub(super) fn validate(&self) -> Result<(), String> {
+        check_range("dedicated_controllers", self.dedicated_controllers as u64, 0..=NODES_MAX)?;
+        check_range("racks", self.racks.into(), 0..=NODES_MAX)?;
+        check_range("quiet_from_ms", self.quiet_from_ms, 0..=HOUR_MS)?;
+        check_range("quiet_for_ms", self.quiet_for_ms, 0..=HOUR_MS)
+    }
+
+    pub fn share_starts_at_latest(&self) -> bool {
+        self.share_auto_offset_reset == OffsetReset::Latest
     }
 
     /// A broker's `broker.rack`, if the run has racks.
@@ -163,20 +102,14 @@ impl RunSettings {
 }
 
 impl Scenario {
-    /// The settings that are stored among the broker configs.
-    #[doc(hidden)]
-    pub fn settings(&self) -> RunSettings {
-        RunSettings::of(&self.knobs.configs)
-    }
-
     /// The nodes that have the broker role.
-    #[doc(hidden)]
     pub fn broker_ids(&self) -> &[i32] {
-        &self.topology.brokers[self.settings().dedicated_controllers..]
+        &self.topology.brokers[self.settings.dedicated_controllers..]
     }
 
     pub(super) fn validate_settings(&self) -> Result<(), String> {
-        let controllers = RunSettings::parse(&self.knobs.configs)?.dedicated_controllers;
+        self.settings.validate()?;
+        let controllers = self.settings.dedicated_controllers;
         if controllers > self.topology.voters().len() {
             return Err("every dedicated controller must be a voter".into());
         }

@@ -11,14 +11,13 @@ fn sample(keys: &str) -> Result<Scenario, String> {
 #[test]
 fn scenario_without_keys_has_the_defaults() {
     let scenario = sample("brokers.count = 3").unwrap();
-    assert_eq!(scenario.settings(), RunSettings::default());
-    assert_eq!((scenario.broker_ids(), scenario.settings().rack(1)), (&[1, 2, 3][..], None));
+    assert_eq!(scenario.settings, RunSettings::default());
+    assert_eq!((scenario.broker_ids(), scenario.settings.rack(1)), (&[1, 2, 3][..], None));
 }
 
 #[test]
 fn dedicated_controllers_are_further_nodes_and_the_only_voters() {
-    let scenario =
-        sample("brokers = { count = 2, configs.'simulator.dedicated.controllers' = '3' }").unwrap();
+    let scenario = sample("brokers.count = 2\nsettings.dedicated_controllers = 3").unwrap();
     assert_eq!((scenario.topology.voters(), scenario.broker_ids()), (&[1, 2, 3][..], &[4, 5][..]));
     assert_eq!(Scenario::from_json(&scenario.to_json()), Ok(scenario));
 }
@@ -28,19 +27,21 @@ fn invalid_setting_is_rejected() {
     for (config, why) in [
         ("'simulator.rack' = '2'", "simulator.rack=2: the simulator has no such setting"),
         ("'simulator.admin.describe' = '0'", "from 1 to"),
-        ("'simulator.unregister.broker' = 'yes'", "expected false or true"),
+        ("'simulator.unregister.broker' = 'yes'", "expected a boolean"),
         ("'simulator.dedicated.controllers' = '1'", "needs two brokers"),
         ("'simulator.dedicated.controllers' = '3'\nbrokers.voters = 1", "must be a voter"),
     ] {
         let error = sample(&format!("brokers.configs.{config}")).unwrap_err();
         assert!(error.contains(why), "{error}");
     }
+    assert!(sample("administrators.describe = 0").unwrap_err().contains("from 1 to"));
+    assert!(sample("settings.racks = 1001").unwrap_err().contains("from 0 to 1000"));
 }
 
 #[test]
 fn quiet_period_has_its_restart_and_is_followed_by_writes() {
     let scenario = sample("duration_s = 10\nquiet = { for_ms = 8000, restart_percent = 100 }").unwrap();
-    let RunSettings { quiet_from_ms: from, quiet_for_ms, .. } = scenario.settings();
+    let RunSettings { quiet_from_ms: from, quiet_for_ms, .. } = scenario.settings;
     assert_eq!((quiet_for_ms, scenario.duration_ms), (8_000, 18_000));
     assert!(from + quiet_for_ms < scenario.duration_ms);
     let late = from + 4_000..from + 8_000;

@@ -146,7 +146,13 @@ impl Swarm {
         file.insert("claim".into(), "No mix of features violates an invariant.".into());
         for name in features {
             let mut fragment = self.features[*name].set.clone();
-            sample_configs(&mut fragment, &mut Stream::new(seed, &format!("swarm/{name}/configs")))?;
+            let stream = &mut Stream::new(seed, &format!("swarm/{name}/configs"));
+            sample_configs(&mut fragment, stream)?;
+            for key in ["administrators", "settings"] {
+                if let Some(Value::Table(table)) = fragment.get_mut(key) {
+                    sample_lists(table, stream, Value::Integer)?;
+                }
+            }
             merge(&mut file, fragment);
         }
         if let Some(Value::Array(faults)) = file.get_mut("faults") {
@@ -163,7 +169,7 @@ impl Swarm {
 fn allow_for_snapshot_downloads(mut scenario: Scenario) -> Scenario {
     /// Time for ten downloads of 20 kB at one byte per round trip of 0.6 ms.
     const AT_ONE_BYTE_S: u64 = 120;
-    let bytes = scenario.knobs.configs.get("controller.quorum.fetch.snapshot.max.bytes");
+    let bytes = scenario.brokers.configs.get("controller.quorum.fetch.snapshot.max.bytes");
     let extra_s = bytes.and_then(|bytes| AT_ONE_BYTE_S.checked_div(bytes.parse().ok()?));
     scenario.quiesce_ms += 1000 * extra_s.unwrap_or(0);
     scenario
@@ -179,26 +185,28 @@ fn merge(into: &mut Table, fragment: Table) {
     }
 }
 
-/// Replaces each list in a `configs` table by a sample: log-uniform for `[low, high]`, otherwise one item.
+/// Samples the lists in each `configs` table. A config is a string, also if it is numeric.
 fn sample_configs(table: &mut Table, stream: &mut Stream) -> Result<(), String> {
+    table.iter_mut().try_for_each(|(key, value)| match value {
+        Value::Table(inner) if key == "configs" => sample_lists(inner, stream, |it| it.to_string().into()),
+        Value::Table(inner) => sample_configs(inner, stream),
+        _ => Ok(()),
+    })
+}
+
+/// Replaces each list by a sample: log-uniform for `[low, high]`, otherwise one item.
+fn sample_lists(table: &mut Table, stream: &mut Stream, number: fn(i64) -> Value) -> Result<(), String> {
     for (key, value) in table {
-        let Value::Table(inner) = value else { continue };
-        if key != "configs" {
-            sample_configs(inner, stream)?;
-            continue;
-        }
-        for (config, value) in inner {
-            let Value::Array(items) = value else { continue };
-            *value = match items[..] {
-                [Value::Integer(low @ 0..), Value::Integer(high)] if low <= high => {
-                    Range(low as u64, high as u64).sample_log(stream).to_string().into()
-                }
-                _ if !items.is_empty() && items.iter().all(Value::is_str) => {
-                    items[stream.index(items.len())].clone()
-                }
-                _ => return Err(format!("{config} must be a string, a list of strings or [low, high]")),
-            };
-        }
+        let Value::Array(items) = value else { continue };
+        *value = match items[..] {
+            [Value::Integer(low @ 0..), Value::Integer(high)] if low <= high => {
+                number(Range(low as u64, high as u64).sample_log(stream) as i64)
+            }
+            [Value::String(_) | Value::Boolean(_), ..] if items.iter().all(|it| it.same_type(&items[0])) => {
+                items[stream.index(items.len())].clone()
+            }
+            _ => return Err(format!("{key} must be a single value, a list of choices or [low, high]")),
+        };
     }
     Ok(())
 }

@@ -101,10 +101,10 @@ impl Plan<'_> {
                 }
                 (*ms, *ms)
             }
-            Trigger::Event { from_ms, teller, .. } if has_fixed_target || teller.is_some() => {
+            Trigger::Event { from_ms, emitter, .. } if has_fixed_target || emitter.is_some() => {
                 (*from_ms, *from_ms)
             }
-            Trigger::Event { since, during, from_ms, whoever: any_broker, kind, nth, .. } => {
+            Trigger::Event { since, during, from_ms, any_broker, kind, nth, .. } => {
                 let parent = match since.as_ref().or(during.as_ref()) {
                     Some(name) => Some(self.faults.iter().find(|planned| planned.name == *name)?),
                     None => None,

@@ -25,9 +25,7 @@ fn fault_waits_for_a_recovery_only_if_a_broker_restarts() {
         );
     }
     for trigger in triggers(&[RESET_AT_RECOVERY, "{ action.kill.down_ms = 9, count = 1, from_ms = 700 }"]) {
-        let Trigger::Event { kind, from_ms, whoever: any_broker, .. } = trigger else {
-            panic!("{trigger:?}")
-        };
+        let Trigger::Event { kind, from_ms, any_broker, .. } = trigger else { panic!("{trigger:?}") };
         assert_eq!((kind, from_ms, any_broker), (EventKind::Recovered, 700, true));
     }
 }
@@ -38,7 +36,7 @@ fn chained_fault_does_not_wait_for_a_restart_after_the_fault_phase() {
         format!("{{ action.kill.down_ms = 30000, count = 1, from_ms = 0, then = [{RESET_AT_RECOVERY}] }}");
     for trigger in triggers(&[&kill]) {
         assert!(
-            matches!(trigger, Trigger::Event { since: None, during: Some(_), whoever: true, .. }),
+            matches!(trigger, Trigger::Event { since: None, during: Some(_), any_broker: true, .. }),
             "{trigger:?}"
         );
     }

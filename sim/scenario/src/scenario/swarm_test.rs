@@ -32,8 +32,8 @@ proptest! {
         let has = |name| features.contains(&name);
         prop_assert!(!has("five") || (has("cluster") && !has("crash")));
         prop_assert_eq!(scenario.topology.brokers.len(), if has("five") { 5 } else if has("cluster") { 3 } else { 1 });
-        prop_assert!((10..=20).contains(&scenario.knobs.configs["num.partitions"].parse::<u32>().unwrap()));
-        prop_assert_eq!(scenario.knobs.configs.contains_key("broker.rack"), has("cluster"));
+        prop_assert!((10..=20).contains(&scenario.brokers.configs["num.partitions"].parse::<u32>().unwrap()));
+        prop_assert_eq!(scenario.brokers.configs.contains_key("broker.rack"), has("cluster"));
         let kills = scenario.faults.iter().any(|fault| fault.action == crate::scenario::Action::Kill { down_ms: 7 });
         prop_assert_eq!(kills, has("crash"));
         prop_assert_eq!(scenario, swarm.sample(seed).unwrap());
@@ -76,7 +76,7 @@ fn invalid_feature_is_rejected_by_name() {
         ("needs = ['other']", "unknown feature other"),
         ("needs = ['f']", "cycle"),
         ("set.load.typo = 1", "unknown field `typo`"),
-        ("set.brokers.configs.a = [2, 1]", "a must be a string"),
+        ("set.brokers.configs.a = [2, 1]", "a must be a single value"),
         ("set.brokers.configs.'log.roll.msec' = '1'", "no config log.roll.msec"),
     ] {
         let error = parse(&format!("[feature.f]\npercent = 1\n{keys}")).unwrap_err();

@@ -36,8 +36,9 @@ pub struct Transactions {
 }
 
 /// What a client of the transactional topics does.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, strum::VariantNames)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[strum(serialize_all = "snake_case")]
 pub enum TransactionalClient {
     /// Runs transactions.
     Producer(TransactionalProducer),
@@ -188,7 +189,7 @@ impl TransactionsDistribution {
         }
         for (key, range) in configs {
             let value = range.sample_log(own).to_string();
-            scenario.knobs.configs.entry(key.to_string()).or_insert(value);
+            scenario.brokers.configs.entry(key.to_string()).or_insert(value);
         }
         let mut clients = self.producers(topics[0].partitions, ids_expire, stream);
         let own = &mut stream("transactions/clients");

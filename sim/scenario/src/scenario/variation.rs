@@ -115,13 +115,13 @@ pub fn vary(
         true => 0,
         false => at.after_us + Range(16, 50_000).sample_log(stream),
     };
-    let teller = Some(broker);
+    let emitter = Some(broker);
     let trigger = Trigger::Event {
         since: None,
         during: None,
         from_ms: at_ms,
-        whoever: false,
-        teller,
+        any_broker: false,
+        emitter,
         kind,
         nth,
         after_us,

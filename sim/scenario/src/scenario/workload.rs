@@ -1,7 +1,7 @@
 //! Specifications of the clients in a scenario.
 
-use super::Audit;
 use super::transactions::TransactionalClient;
+use super::{AdminTask, Audit};
 use serde::{Deserialize, Serialize};
 
 /// One client.
@@ -31,8 +31,9 @@ fn one() -> u32 {
 }
 
 /// What a client does.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, strum::VariantNames)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[strum(serialize_all = "snake_case")]
 pub enum ClientKind {
     /// Sends batches to random partitions. Never sends a value twice.
     Producer {
@@ -76,8 +77,9 @@ pub enum ClientKind {
     },
     /// An idempotent producer for one partition that resends some batches after many later ones have been
     /// written.
-    #[serde(alias = "duplicate_producer")]
-    Repeater {
+    #[serde(rename = "repeater", alias = "duplicate_producer")]
+    #[strum(serialize = "repeater")]
+    DuplicateProducer {
         /// The producer number in its record values.
         number: u32,
         /// Maximum number of batches in flight, not counting late duplicates.
@@ -109,8 +111,9 @@ pub enum ClientKind {
         poll_records: u32,
     },
     /// Reads a partition with leader epoch validation, and must detect the truncation of records it has read.
-    #[serde(alias = "truncation_detector")]
-    Witness {
+    #[serde(rename = "witness", alias = "truncation_detector")]
+    #[strum(serialize = "witness")]
+    TruncationDetector {
         /// `max.bytes` of a poll.
         max_bytes: u32,
         /// Maximum number of polls before it refreshes the leader from another broker.
@@ -136,17 +139,20 @@ pub enum ClientKind {
         life_ms: u64,
     },
     /// Fetches groups' committed offsets without being a member.
-    #[serde(alias = "offset_monitor")]
-    Overseer {
+    #[serde(rename = "overseer", alias = "offset_monitor")]
+    #[strum(serialize = "overseer")]
+    OffsetMonitor {
         /// Number of groups.
         groups: u32,
     },
     /// Joins groups of its own, leaves them, and commits afterwards.
-    #[serde(alias = "zombie_committer")]
-    Straggler,
+    #[serde(rename = "straggler", alias = "zombie_committer")]
+    #[strum(serialize = "straggler")]
+    ZombieCommitter,
     /// Commits offsets for topics that it deletes and recreates, in a group named after the client.
-    #[serde(alias = "topic_recreator")]
-    Renewer,
+    #[serde(rename = "renewer", alias = "topic_recreator")]
+    #[strum(serialize = "renewer")]
+    TopicRecreator,
     /// Reads some partitions for a while, then others.
     Consumer {
         /// Its starting position in a newly assigned partition.
@@ -166,14 +172,16 @@ pub enum ClientKind {
     /// Sends ListOffsets and Metadata requests.
     Lister,
     /// Reassigns partitions.
-    #[serde(alias = "reassigner")]
-    Mover {
+    #[serde(rename = "mover", alias = "reassigner")]
+    #[strum(serialize = "mover")]
+    Reassigner {
         /// Percentage of operations that cancel a reassignment.
         cancels_percent: u32,
     },
     /// Changes topics' configs.
-    #[serde(alias = "config_admin")]
-    Tuner,
+    #[serde(rename = "tuner", alias = "config_admin")]
+    #[strum(serialize = "tuner")]
+    ConfigAdmin,
     /// Changes one config of a topic, once.
     Setter {
         /// The topic.
@@ -233,6 +241,8 @@ pub enum ClientKind {
     },
     /// Uses the topics with transactions.
     Transactional(TransactionalClient),
+    /// Sends one kind of admin request for the topics and groups of the other clients.
+    Administrator(AdminTask),
 }
 
 /// How a connection stalls.

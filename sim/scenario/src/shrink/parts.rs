@@ -69,7 +69,7 @@ pub fn of(scenario: &Scenario, kind: Kind) -> Vec<Part> {
             let of_topics = topics.flat_map(|topic| {
                 topic.configs.keys().map(|key| Part::TopicConfig(topic.name.clone(), key.clone()))
             });
-            of_topics.chain(scenario.knobs.configs.keys().cloned().map(Part::Config)).collect()
+            of_topics.chain(scenario.brokers.configs.keys().cloned().map(Part::Config)).collect()
         }
     }
 }
@@ -97,7 +97,7 @@ pub fn keep(scenario: &Scenario, kind: Kind, kept: &[Part]) -> Scenario {
                 let name = topic.name.clone();
                 topic.configs.retain(|key, _| keeps(Part::TopicConfig(name.clone(), key.clone())));
             }
-            left.knobs.configs.retain(|key, _| keeps(Part::Config(key.clone())));
+            left.brokers.configs.retain(|key, _| keeps(Part::Config(key.clone())));
         }
     }
     left

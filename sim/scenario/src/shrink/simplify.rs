@@ -6,6 +6,7 @@
 
 use crate::scenario::liveness::Outage;
 use crate::scenario::partition::BlockedLink;
+use crate::scenario::settings::RunSettings;
 use crate::scenario::transactions::{LATEST_VERSION, TransactionalClient};
 use crate::scenario::{Action, ClientKind, Codec, Scenario, Trigger};
 use sim_runtime::disk::DiskParams;
@@ -18,13 +19,14 @@ const VALUE_BYTES_MIN: u32 = 10;
 /// All scenarios that differ from this one in one simpler value, each with that value's name.
 pub fn simpler(scenario: &Scenario) -> Vec<(String, Scenario)> {
     let mut edits = Edits { scenario, found: Vec::new() };
+    edits.settings();
     edits.replace("net", |s| &mut s.net, [NetParams::default()]);
     edits.replace("scheduler", |s| &mut s.scheduler, [None]);
     edits.liveness();
     edits.transactions();
     edits.replace("disk", |s| &mut s.disk, [DiskParams::default()]);
-    edits.lower("shards", |s| &mut s.knobs.shards, 1);
-    edits.replace("formatted", |s| &mut s.knobs.formatted, [false]);
+    edits.lower("shards", |s| &mut s.brokers.shards, 1);
+    edits.replace("formatted", |s| &mut s.brokers.formatted, [false]);
     edits.replace("first_offset", |s| &mut s.extremes.first_offset, [0]);
     edits.lower("downtime_h", |s| &mut s.extremes.downtime_h, 0);
     edits.lower("duration_ms", |s| &mut s.duration_ms, 1);
@@ -32,8 +34,8 @@ pub fn simpler(scenario: &Scenario) -> Vec<(String, Scenario)> {
         edits.lower("partitions", move |s| &mut s.topology.topics[index].partitions, 1);
         edits.configs(&topic.configs, move |s| &mut s.topology.topics[index].configs);
     }
-    edits.configs(&scenario.knobs.configs, |s| &mut s.knobs.configs);
-    edits.replace("unreachable", |s| &mut s.knobs.unreachable, [Vec::new()]);
+    edits.configs(&scenario.brokers.configs, |s| &mut s.brokers.configs);
+    edits.replace("unreachable", |s| &mut s.brokers.unreachable, [Vec::new()]);
     for index in 0..scenario.clients.len() {
         edits.client(index);
     }
@@ -120,6 +122,16 @@ impl Edits<'_> {
         self.replace("links", place, halves.chain((0..links.len()).map(without)));
     }
 
+    /// Resets each setting to its default, and halves each number.
+    fn settings(&mut self) {
+        let (settings, defaults) = (self.scenario.settings, RunSettings::default().fields());
+        for (name, value) in settings.changed() {
+            let values = [Some(defaults[&name].clone()), value.as_u64().map(|number| (number / 2).into())];
+            let simpler = values.into_iter().filter_map(|value| settings.with(&name, value?).ok());
+            self.replace(&name, |s| &mut s.settings, simpler);
+        }
+    }
+
     fn liveness(&mut self) {
         let Some(phase) = &self.scenario.liveness else { return };
         macro_rules! of {
@@ -164,19 +176,19 @@ impl Edits<'_> {
                 self.lower("value_bytes", of!(Writer, value_bytes), VALUE_BYTES_MIN);
                 self.replace("codec", of!(Writer, codec), [Codec::None]);
             }
-            ClientKind::Repeater { .. } => {
-                self.lower("unanswered", of!(Repeater, unanswered), 1);
-                self.replace("first_sequence", of!(Repeater, first_sequence), [0]);
-                self.replace("epoch", of!(Repeater, epoch), [0]);
-                self.lower("late_percent", of!(Repeater, late_percent), 1);
-                self.lower("batch_records", of!(Repeater, batch_records), 1);
-                self.lower("value_bytes", of!(Repeater, value_bytes), VALUE_BYTES_MIN);
+            ClientKind::DuplicateProducer { .. } => {
+                self.lower("unanswered", of!(DuplicateProducer, unanswered), 1);
+                self.replace("first_sequence", of!(DuplicateProducer, first_sequence), [0]);
+                self.replace("epoch", of!(DuplicateProducer, epoch), [0]);
+                self.lower("late_percent", of!(DuplicateProducer, late_percent), 1);
+                self.lower("batch_records", of!(DuplicateProducer, batch_records), 1);
+                self.lower("value_bytes", of!(DuplicateProducer, value_bytes), VALUE_BYTES_MIN);
             }
             ClientKind::Reader { .. } => {
                 self.lower("partitions of a reader", of!(Reader, partitions), 1);
                 self.lower("poll_records", of!(Reader, poll_records), 1);
             }
-            ClientKind::Witness { .. } => self.lower("polls", of!(Witness, polls), 1),
+            ClientKind::TruncationDetector { .. } => self.lower("polls", of!(TruncationDetector, polls), 1),
             ClientKind::Consumer { .. } => {
                 self.lower("polls", of!(Consumer, polls), 1);
                 self.lower("partitions of a consumer", of!(Consumer, partitions), 1);
@@ -198,21 +210,24 @@ impl Edits<'_> {
                 self.lower("poll_records", of!(Member, poll_records), 1);
                 self.replace("commit_polls", of!(Member, commit_polls), [1]);
             }
-            ClientKind::Mover { .. } => self.lower("cancels_percent", of!(Mover, cancels_percent), 0),
+            ClientKind::Reassigner { .. } => {
+                self.lower("cancels_percent", of!(Reassigner, cancels_percent), 0)
+            }
             ClientKind::Staller { .. } => {
                 self.lower("connections", of!(Staller, connections), 1);
                 self.replace("reconnects", of!(Staller, reconnects), [false]);
             }
             ClientKind::Transactional(TransactionalClient::Producer(_)) => self.transactional_producer(index),
-            ClientKind::Overseer { .. }
+            ClientKind::OffsetMonitor { .. }
             | ClientKind::Transactional(_)
+            | ClientKind::Administrator(_)
             | ClientKind::Probe { .. }
             | ClientKind::Auditor { .. }
-            | ClientKind::Straggler
-            | ClientKind::Renewer
+            | ClientKind::ZombieCommitter
+            | ClientKind::TopicRecreator
             | ClientKind::Setter { .. }
             | ClientKind::Lister
-            | ClientKind::Tuner
+            | ClientKind::ConfigAdmin
             | ClientKind::Deleter => {}
         }
     }

@@ -42,6 +42,6 @@ fn repeated_simplification_terminates() {
             _ => true,
         };
         assert!(scenario.clients.iter().all(plain));
-        assert_eq!((scenario.net, scenario.knobs.shards), (NetParams::default(), 1));
+        assert_eq!((scenario.net, scenario.brokers.shards), (NetParams::default(), 1));
     }
 }

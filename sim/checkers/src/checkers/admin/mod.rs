@@ -1,4 +1,4 @@
-//! The checkers of what the [administrators](sim_scenario::scenario::settings::AdminTask) observe.
+//! The checkers of what the [administrators](sim_scenario::scenario::AdminTask) observe.
 
 pub mod admin_responses;
 pub mod conformance;

@@ -6,8 +6,7 @@ use crate::checkers::support::history_builder::HistoryBuilder;
 use sim_scenario::scenario::Group;
 
 fn after(observed: Observed) -> HistoryBuilder {
-    let builder =
-        HistoryBuilder::topic(true).under(|run| _ = run.configs.insert("simulator.racks".into(), "2".into()));
+    let builder = HistoryBuilder::topic(true).under(|run| run.settings.racks = 2);
     builder.power_lost().audited(1, Observation::Admin(observed))
 }
 

@@ -2,7 +2,6 @@
 
 use super::{Observed, observed};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
-use sim_scenario::scenario::settings::RunSettings;
 use std::collections::BTreeSet;
 
 const LISTED: Rule = Rule::new("listed", "Metadata and DescribeCluster give each broker's `broker.rack`.");
@@ -32,9 +31,8 @@ impl Checker for Racks {
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
-        let configs = &context.conditions.configs;
-        let rack_of =
-            |broker: &i32| RunSettings::of(configs).rack(*broker).or(configs.get("broker.rack").cloned());
+        let run = &context.conditions;
+        let rack_of = |broker: &i32| run.settings.rack(*broker).or(run.configs.get("broker.rack").cloned());
         match observed(seen) {
             Some(Observed::Rack(broker, rack)) => {
                 report.evaluated(LISTED);

@@ -34,7 +34,7 @@ pub struct SessionFetch {
 /// One partition of a session, as the client knows it after a response.
 #[derive(Clone, Debug, Default)]
 pub struct SessionPartition {
-    pub place: TopicPartition,
+    pub tp: TopicPartition,
     /// The fetch offset of the request, and the next one.
     pub from: i64,
     pub next: i64,
@@ -84,7 +84,7 @@ impl Checker for FetchSessions {
             report.evaluated(STALE_EPOCH);
         }
         for known in fetch.partitions.iter().filter(|known| !known.failed) {
-            let SessionPartition { place: (topic, partition), from, log_start, high_watermark, .. } = known;
+            let SessionPartition { tp: (topic, partition), from, log_start, high_watermark, .. } = known;
             if known.listed.is_some() {
                 report.evaluated(ALL_CHANGES);
             }

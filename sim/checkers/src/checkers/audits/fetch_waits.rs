@@ -10,7 +10,7 @@ use crate::checkers::context::Context;
 use crate::checkers::support::conditions::{MS, SLACK_MS};
 use crate::checkers::{Checker, Report, Rule, Seen};
 use model::{Offset, PartitionKey};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 
 const MIN_BYTES: Rule = Rule::new("min_bytes", "A fetch waits for its minimum bytes.");
@@ -84,8 +84,7 @@ fn check(
     let SessionFetch { max_wait_ms, min_bytes, bytes, .. } = *fetch;
     let has_all = fetch.partitions.iter().all(|known| !known.failed && known.next >= known.high_watermark);
     let is_undisturbed = conditions.undisturbed_since(began);
-    let has_moved =
-        |known: &SessionPartition| context.leader_changed(&known.place.0, Some(known.place.1), began);
+    let has_moved = |known: &SessionPartition| context.leader_changed(&known.tp.0, Some(known.tp.1), began);
     if has_all
         && (is_undisturbed || !conditions.drifted_since(began) && !fetch.partitions.iter().any(has_moved))
     {

@@ -20,7 +20,7 @@ const MONOTONIC: Rule = Rule::new("monotonic", "The latest offset never decrease
 /// One lookup, with the requests before and after it.
 #[derive(Clone, Debug)]
 pub struct Lookup {
-    pub place: TopicPartition,
+    pub tp: TopicPartition,
     /// The leader epoch of all the requests.
     pub epoch: i32,
     /// The earliest and the latest offset before the lookup.
@@ -76,7 +76,7 @@ impl Checker for Lookups {
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { client, what: Observation::Lookup(lookup), .. }) = seen else { return };
-        let Lookup { place: place @ (topic, partition), epoch, latest, .. } = lookup;
+        let Lookup { tp: tp @ (topic, partition), epoch, latest, .. } = lookup;
         report.evaluated(OFFSETS);
         report.evaluated(match lookup.result {
             LookupResult::EpochEnd { .. } => EPOCH_END,
@@ -86,9 +86,9 @@ impl Checker for Lookups {
             report.violation(format!("{topic}-{partition}: in leader epoch {epoch}, {client} {why}"));
         }
         // KIP-207: a new leader withholds the latest offset until it has reached its predecessor's.
-        let previous = self.previous.insert((client.to_string(), place.clone()), (*epoch, *latest));
+        let previous = self.previous.insert((client.to_string(), tp.clone()), (*epoch, *latest));
         let comparable =
-            previous.filter(|(old_epoch, _)| old_epoch <= epoch && !context.may_have_lost(place, 0));
+            previous.filter(|(old_epoch, _)| old_epoch <= epoch && !context.may_have_lost(tp, 0));
         let Some((old_epoch, old)) = comparable else { return };
         report.evaluated(MONOTONIC);
         if old > *latest {
@@ -115,7 +115,7 @@ fn check_offsets(lookup: &Lookup) -> Option<String> {
 
 /// Describes a contradiction between the result of the lookup and the log.
 fn check_result(lookup: &Lookup) -> Option<String> {
-    let is_compacted = lookup.place.0.starts_with(COMPACTED);
+    let is_compacted = lookup.tp.0.starts_with(COMPACTED);
     let mut older = lookup.records.iter().filter(|record| record.offset < lookup.latest);
     let mut searched = older.clone().filter(|_| !is_compacted);
     let wrong = match lookup.result {

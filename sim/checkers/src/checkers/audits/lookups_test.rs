@@ -11,9 +11,9 @@ const fn at(offset: i64, timestamp: i64, epoch: i32) -> Located {
 }
 
 fn lookup(result: LookupResult) -> Lookup {
-    let (place, records) = (("t".to_string(), 0), LOG.to_vec());
+    let (tp, records) = (("t".to_string(), 0), LOG.to_vec());
     Lookup {
-        place,
+        tp,
         epoch: 2,
         earliest: 10,
         latest: 14,

@@ -14,7 +14,6 @@ pub mod quotas;
 pub mod responses;
 pub(crate) mod same_state;
 
-use crate::oracle::data_dir::power_loss::{FileKind, SurvivingLog};
 use model::{Offset, PartitionKey};
 
 /// An observation of an auditor or of the harness. All times are true nanoseconds.
@@ -90,12 +89,6 @@ pub enum Observation {
     ClassicGroup(super::groups::Observed),
     /// The schema registry has responded.
     Registry(super::registry::Observed),
-    /// This broker has compared a live state with a replay.
-    Replay(i32, runtime::ReplayCheck),
-    /// A power loss would leave this log, just after the file operation that the text describes.
-    Removal { broker: i32, operation: String, kind: FileKind, log: SurvivingLog },
-    /// The files of this broker were compared with its report.
-    StoredFiles(i32, Vec<crate::oracle::data_dir::reports::Verdict>),
     /// The harness has corrupted the journal of a stopped broker. Before that, the log ended at `end`.
     JournalCorrupted { broker: i32, partition: PartitionKey, end: Offset },
     /// The harness or an operator has observed the voters of a dynamic quorum.

@@ -154,10 +154,10 @@ impl AckedDurable {
 
     fn check_records(&self, reading: &ReadBack, context: &Context, report: &mut Report) {
         let empty = BTreeMap::new();
-        for (place, acked) in &self.acked {
-            let (topic, partition) = place;
-            let found = reading.found.get(place).unwrap_or(&empty);
-            let max_log_start = context.may_begin_at(place).0;
+        for (tp, acked) in &self.acked {
+            let (topic, partition) = tp;
+            let found = reading.found.get(tp).unwrap_or(&empty);
+            let max_log_start = context.may_begin_at(tp).0;
             let may_be_deleted =
                 |offset: Option<i64>| offset.map_or(max_log_start > 0, |offset| offset < max_log_start);
             let current_era = context.era(topic);

@@ -77,10 +77,10 @@ impl AckedOffset {
             self.locations.insert(value, (partition, offset, source, era));
             return;
         };
-        let may_repeat = |(place, number): (&TopicPartition, &usize)| {
+        let may_repeat = |(tp, number): (&TopicPartition, &usize)| {
             *number == partition
-                && (context.unclean.is_some() && context.may_have_lost(place, era_before.min(era))
-                    || context.leader_skipped(place, offset.min(offset_before)))
+                && (context.unclean.is_some() && context.may_have_lost(tp, era_before.min(era))
+                    || context.leader_skipped(tp, offset.min(offset_before)))
         };
         if partition_before == partition && offset != offset_before && self.partitions.iter().any(may_repeat)
         {

@@ -9,7 +9,8 @@ use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{Offset, PartitionKey};
-use runtime::{Acks, Event};
+use runtime::Acks;
+use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const FSYNCED: Rule = Rule::new(

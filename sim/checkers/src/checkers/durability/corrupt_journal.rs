@@ -6,7 +6,7 @@ use crate::checkers::audits::Observation;
 use crate::checkers::context::Context;
 use crate::checkers::{Audited, Checker, Report, Rule, Seen};
 use model::{Offset, PartitionKey};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 
 const DETECTED: Rule = Rule::new(

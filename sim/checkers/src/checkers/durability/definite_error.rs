@@ -9,7 +9,7 @@ use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::dense::ByValue;
 use crate::checkers::{Checker, Operation, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Reply, Value};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 
 const NO_EFFECT: Rule = Rule::new(

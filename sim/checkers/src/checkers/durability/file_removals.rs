@@ -6,14 +6,13 @@
 //! records become a violation when the broker goes on without that report. Other checkers decide whether the
 //! reported change was allowed.
 
-use crate::checkers::audits::Observation;
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
-use crate::checkers::{Audited, Checker, Report, Rule, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use crate::oracle::data_dir::power_loss::{FileKind, SurvivingLog};
 use model::{Offset, PartitionKey};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 
 const SEGMENTS: Rule = Rule::new(
@@ -76,9 +75,7 @@ impl Checker for FileRemovals {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Event { broker, event } => self.event(*broker, event, report),
-            Seen::Audited(Audited {
-                what: Observation::Removal { broker, operation, kind, log }, ..
-            }) => {
+            Seen::FileRemoved { broker, operation, kind, log } => {
                 let Some(replica) = self.replicas.get_mut(&(*broker, log.partition)) else { return };
                 let (name, seconds) = (context.name(log.partition), context.now as f64 / 1e9);
                 let describe = |result: String| {

@@ -17,7 +17,7 @@ fn removal(log: SurvivingLog) -> HistoryBuilder {
     let operation = "removed a file".to_owned();
     HistoryBuilder::with(Checkers::only(FileRemovals::default()))
         .event(Event::Synced { partition: log.partition, end: model::DurableEnd(Offset(10)) })
-        .audited(0, Observation::Removal { broker: 1, operation, kind: FileKind::Segment, log })
+        .seen(&Seen::FileRemoved { broker: 1, operation: &operation, kind: FileKind::Segment, log: &log })
 }
 
 #[test]

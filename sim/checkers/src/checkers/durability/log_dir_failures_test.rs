@@ -3,7 +3,8 @@
 
 use crate::checkers::Seen;
 use crate::checkers::support::history_builder::HistoryBuilder;
-use runtime::{Event, OfflineReason};
+use runtime::OfflineReason;
+use runtime::internal::Event;
 
 #[test]
 fn log_dir_failure_on_healthy_disk_is_reported() {

@@ -12,7 +12,8 @@ use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Audited, Checker, Context, Report, Rule, Seen};
 use crate::history::Note;
 use model::{LeaderEpoch, Offset, PartitionKey};
-use runtime::{Acks, Event};
+use runtime::Acks;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 use std::ops::Range;
 

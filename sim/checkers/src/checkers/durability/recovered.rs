@@ -11,7 +11,7 @@ use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Batch, Checker, Report, Rule, Seen, Sequenced};
 use crate::history::Note;
 use model::{LogEnd, Offset, PartitionKey};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const OFFSETS: Rule = Rule::new(
@@ -103,7 +103,7 @@ impl Checker for Recovered {
                     self.repaired.insert((*broker, *partition));
                 }
             }
-            Seen::Scrubbed { broker, rubbish: inconsistent } => {
+            Seen::Scrubbed { broker, inconsistent } => {
                 report.evaluated(DERIVED_FILES);
                 for InconsistentFile { path, why } in *inconsistent {
                     report.violation(format!("broker {broker}: {path}: {why}"));

@@ -45,6 +45,6 @@ fn inconsistent_file_is_reported() {
     let inconsistent =
         [InconsistentFile { path: "t-0/00000000000000000000.index".into(), why: "points nowhere".into() }];
     HistoryBuilder::topic(true)
-        .seen(&Seen::Scrubbed { broker: 1, rubbish: &inconsistent })
+        .seen(&Seen::Scrubbed { broker: 1, inconsistent: &inconsistent })
         .assert_violations(&["recovered"]);
 }

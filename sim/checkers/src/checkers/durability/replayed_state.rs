@@ -2,9 +2,9 @@
 //!
 //! The broker makes the comparisons, because only it has the live state. No fault suspends them.
 
-use crate::checkers::audits::Observation;
 use crate::checkers::context::Context;
-use crate::checkers::{Audited, Checker, Report, Rule, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
+use runtime::internal::Event;
 use runtime::{ReplaySource, StateOwner};
 
 const CONTROLLER_LOG: Rule =
@@ -64,7 +64,7 @@ impl Checker for ReplayedState {
     }
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
-        let Seen::Audited(Audited { what: Observation::Replay(broker, check), .. }) = seen else { return };
+        let Seen::Event { broker, event: Event::ReplayChecked(check) } = seen else { return };
         let rule = match (check.owner, check.source) {
             (StateOwner::Controller, ReplaySource::Log) => CONTROLLER_LOG,
             (StateOwner::Controller, ReplaySource::Compacted) => CONTROLLER_SNAPSHOT,

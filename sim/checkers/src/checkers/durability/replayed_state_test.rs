@@ -11,6 +11,7 @@ fn only_a_difference_is_reported() {
         let check =
             ReplayCheck { owner: StateOwner::Groups, partition: T0, source: ReplaySource::Log, result };
         let history = HistoryBuilder::with(Checkers::only(ReplayedState)).power_lost();
-        history.audited(0, Observation::Replay(1, check)).assert_violations(fires);
+        let event = &Event::ReplayChecked(Box::new(check));
+        history.seen(&Seen::Event { broker: 1, event }).assert_violations(fires);
     }
 }

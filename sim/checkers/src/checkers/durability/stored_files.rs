@@ -3,9 +3,8 @@
 //! `oracle::data_dir::reports` makes the comparisons. A disk is exempt once it has ignored an fsync, and a
 //! log while one of its files has a write whose fsync failed.
 
-use crate::checkers::audits::Observation;
 use crate::checkers::context::Context;
-use crate::checkers::{Audited, Checker, Report, Rule, Seen};
+use crate::checkers::{Checker, Report, Rule, Seen};
 
 pub(crate) const RECORDS: Rule = Rule::new(
     "records",
@@ -73,7 +72,7 @@ impl Checker for StoredFiles {
     }
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
-        let Seen::Audited(Audited { what: Observation::StoredFiles(broker, verdicts), .. }) = seen else {
+        let Seen::FilesCompared(broker, verdicts) = *seen else {
             return;
         };
         for (rule, violation) in verdicts {

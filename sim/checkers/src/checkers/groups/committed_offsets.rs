@@ -112,8 +112,8 @@ impl Checker for CommittedOffsets {
                     let fetch = OffsetFetch { group, client, is_member, is_current, generation, started };
                     if let Outcome::Ok(Reply::Offsets { offsets }) = outcome {
                         for (topic, partition, offset) in offsets {
-                            let place = (topic.clone(), *partition);
-                            self.check_fetch(&fetch, place, *offset, context, report);
+                            let tp = (topic.clone(), *partition);
+                            self.check_fetch(&fetch, tp, *offset, context, report);
                         }
                     }
                 }
@@ -188,21 +188,21 @@ impl CommittedOffsets {
     fn check_fetch(
         &self,
         fetch: &OffsetFetch<'_>,
-        place: TopicPartition,
+        tp: TopicPartition,
         offset: i64,
         context: &Context,
         report: &mut Report,
     ) {
         let deletions = self.deletions.get(fetch.group).into_iter().flatten();
-        let deletions = deletions.filter(|(only, _)| only.as_ref().is_none_or(|only| *only == place));
-        let commits = self.commits.get(&(fetch.group.to_string(), place.clone())).into_iter().flatten();
+        let deletions = deletions.filter(|(only, _)| only.as_ref().is_none_or(|only| *only == tp));
+        let commits = self.commits.get(&(fetch.group.to_string(), tp.clone())).into_iter().flatten();
         let mut commits = commits.chain(deletions.map(|(_, deletion)| deletion));
         // The commits that the response must reflect.
         let visible: Vec<&Commit> = commits.clone().filter(|commit| self.precedes(commit, fetch)).collect();
-        let log_start = context.may_begin_at(&place).0;
+        let log_start = context.may_begin_at(&tp).0;
         let may_have_written = |commit: &Commit| {
             let is_position = commit.acknowledged.is_none() && commit.offset >= 0 && offset >= 0;
-            let may_have_moved = place.0.starts_with(COMPACTED) && commit.offset < offset
+            let may_have_moved = tp.0.starts_with(COMPACTED) && commit.offset < offset
                 || commit.offset < log_start && offset <= log_start;
             commit.offset == offset || is_position && may_have_moved
         };
@@ -219,7 +219,7 @@ impl CommittedOffsets {
                 let generation = latest.generation.map(|it| format!(" in generation {}", it.number));
                 format!("{} by {}{}", latest.offset, latest.client, generation.unwrap_or_default())
             });
-            let (topic, partition) = place;
+            let (topic, partition) = tp;
             report.violation(format!(
                 "{}: {} fetched committed offset {offset} for {topic}-{partition}, but the latest \
                  commit was {latest}",

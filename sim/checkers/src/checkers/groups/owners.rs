@@ -59,8 +59,8 @@ impl Checker for Owners {
                 (Call::JoinGroup { group, generation, partitions }, Outcome::Ok(_)) => {
                     let generation = self.incarnations.of_member(group, &operation.client, *generation);
                     let Some(generation) = generation else { return };
-                    for place in partitions {
-                        self.assign(group, generation, place, &operation.client, report);
+                    for tp in partitions {
+                        self.assign(group, generation, tp, &operation.client, report);
                     }
                 }
                 (Call::LeaveGroup { group, generation }, Outcome::Ok(_)) => {
@@ -88,12 +88,12 @@ impl Owners {
         &mut self,
         group: &str,
         generation: Generation,
-        place: &TopicPartition,
+        tp: &TopicPartition,
         to: &str,
         report: &mut Report,
     ) {
-        let (topic, partition) = place;
-        let key = (group.to_string(), generation, place.clone());
+        let (topic, partition) = tp;
+        let key = (group.to_string(), generation, tp.clone());
         let owner = self.assignments.entry(key).or_insert_with(|| to.to_string());
         report.evaluated(ONE_OWNER);
         if owner != to {
@@ -104,7 +104,7 @@ impl Owners {
             ));
         }
         let latest =
-            self.latest.entry((group.to_string(), place.clone())).or_insert((generation, String::new()));
+            self.latest.entry((group.to_string(), tp.clone())).or_insert((generation, String::new()));
         if generation >= latest.0 {
             *latest = (generation, to.to_string());
         }

@@ -58,25 +58,25 @@ impl Checker for SkippedRecords {
         match (&operation.call, reply) {
             (Call::FetchOffsets { group, generation: 0.. }, Reply::Offsets { offsets }) => {
                 for (topic, partition, offset) in offsets.iter().filter(|it| !it.0.starts_with(COMPACTED)) {
-                    let place = (topic.clone(), *partition);
-                    let read = self.read.entry((group.clone(), place.clone())).or_default();
+                    let tp = (topic.clone(), *partition);
+                    let read = self.read.entry((group.clone(), tp.clone())).or_default();
                     report.evaluated(RESUME);
-                    if *offset > context.may_begin_at(&place).0.max(*read) {
+                    if *offset > context.may_begin_at(&tp).0.max(*read) {
                         report.violation(format!(
                             "{group}: {} resumed {topic}-{partition} at offset {offset}, but the group \
                              has read only up to {read}",
                             operation.client
                         ));
                     }
-                    self.reads_for.insert((operation.client.clone(), place), group.clone());
+                    self.reads_for.insert((operation.client.clone(), tp), group.clone());
                 }
             }
             (Call::Fetch { topic, partition, from }, Reply::Fetched { records, .. }) => {
-                let place = (topic.clone(), *partition);
-                let key = (operation.client.clone(), place.clone());
+                let tp = (topic.clone(), *partition);
+                let key = (operation.client.clone(), tp.clone());
                 let Some(group) = self.reads_for.get(&key) else { return };
                 let next = records.last().map_or(*from, |(offset, _)| offset + 1);
-                let read = self.read.entry((group.clone(), place)).or_default();
+                let read = self.read.entry((group.clone(), tp)).or_default();
                 // `polls` checks that the fetch leaves no gap.
                 *read = (*read).max(next);
             }

@@ -10,7 +10,7 @@ use super::Finding;
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use model::{BrokerId, PartitionKey};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 
 const RESIGNATION: Rule = Rule::new("resignation", "A quorum leader that no majority reaches resigns.");

@@ -55,19 +55,19 @@ impl Checker for InRange {
             Seen::Done(operation, outcome) => {
                 let Call::Fetch { topic, partition, from } = &operation.call else { return };
                 let was_within = self.within.remove(&operation.id);
-                let place = (topic.clone(), *partition);
+                let tp = (topic.clone(), *partition);
                 match outcome {
                     Outcome::Ok(Reply::Fetched { high_watermark, records, .. }) => {
                         let read = records.last().map_or(0, |(offset, _)| offset + 1);
                         let found = (operation.era, read.max(*high_watermark));
-                        let known = self.committed.entry(place).or_default();
+                        let known = self.committed.entry(tp).or_default();
                         *known = found.max(*known);
                     }
                     Outcome::Fail(why) | Outcome::Info(why)
                         if was_within
                             && why.starts_with(&format!("{:?}", ErrorCode::OffsetOutOfRange))
                             && operation.era == context.era(topic)
-                            && *from >= context.may_begin_at(&place).0
+                            && *from >= context.may_begin_at(&tp).0
                             && !self.deleted.contains(topic) =>
                     {
                         report.violation(format!(

@@ -9,7 +9,7 @@ use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::{Call, Note};
 use model::{BrokerId, Offset, PartitionEpoch, PartitionKey};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const COMMITTED: Rule = Rule::new("committed", "A log start offset passes only committed records.");

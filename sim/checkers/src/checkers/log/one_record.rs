@@ -52,9 +52,9 @@ impl Checker for OneRecord {
             }
             Seen::Done(operation, Outcome::Ok(reply)) => match (&operation.call, reply) {
                 (Call::Produce { topic, partition, values, .. }, Reply::Produced { base }) if *base >= 0 => {
-                    let place = (topic.clone(), *partition);
+                    let tp = (topic.clone(), *partition);
                     let acked = (*base..).zip(values.iter().copied());
-                    self.check_records(place, acked, "acknowledged", operation, context, report);
+                    self.check_records(tp, acked, "acknowledged", operation, context, report);
                 }
                 (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
                     report.evaluated_if(!records.is_empty(), SENT);
@@ -66,8 +66,8 @@ impl Checker for OneRecord {
                             ));
                         }
                     }
-                    let place = (topic.clone(), *partition);
-                    self.check_records(place, records.iter().copied(), "read", operation, context, report);
+                    let tp = (topic.clone(), *partition);
+                    self.check_records(tp, records.iter().copied(), "read", operation, context, report);
                 }
                 _ => {}
             },
@@ -79,14 +79,14 @@ impl Checker for OneRecord {
 impl OneRecord {
     fn check_records(
         &mut self,
-        place: TopicPartition,
+        tp: TopicPartition,
         records: impl Iterator<Item = (i64, Value)>,
         source: &str,
         operation: &Operation,
         context: &Context,
         report: &mut Report,
     ) {
-        let (topic, partition) = place.clone();
+        let (topic, partition) = tp.clone();
         // In a page-cache topic, an operation that spans a power loss may reflect either era, so ignore it.
         if !context.binding(operation, &topic) {
             return;
@@ -95,7 +95,7 @@ impl OneRecord {
         // A deposed, partitioned leader may serve records that the other replicas have lost. The read-back is
         // exempt, as it runs when all brokers are reachable.
         let may_be_stale = context.replicated(&topic) && !operation.client.starts_with("reader-");
-        let all = self.known.entry(place).or_default();
+        let all = self.known.entry(tp).or_default();
         for (offset, value) in records {
             let Some(known) = all.get_mut(offset as u64) else {
                 all.insert(offset as u64, Known { value, era, earlier: None });

@@ -3,7 +3,8 @@
 use super::OneRecord;
 use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, in_sync};
-use runtime::{Event, OfflineReason};
+use runtime::OfflineReason;
+use runtime::internal::Event;
 
 #[test]
 fn offset_acked_for_two_records_is_reported() {

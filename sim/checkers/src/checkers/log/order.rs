@@ -48,10 +48,10 @@ impl Checker for Order {
             return;
         };
         let era = context.era(topic);
-        let place = (topic.clone(), *partition);
-        let sends = self.sends.entry((first.client, place.clone())).or_default();
+        let tp = (topic.clone(), *partition);
+        let sends = self.sends.entry((first.client, tp.clone())).or_default();
         // A leader that has skipped this batch or a later one cannot recognize a retry.
-        if sends.range(first.counter..).any(|(_, sent)| context.leader_skipped(&place, sent.base)) {
+        if sends.range(first.counter..).any(|(_, sent)| context.leader_skipped(&tp, sent.base)) {
             return;
         }
         let before = sends.range(..first.counter).next_back();

@@ -51,10 +51,9 @@ impl Checker for Sequences {
         let Seen::Replayed { broker, logs, .. } = seen else { return };
         for (key, log) in *logs {
             let mut latest: BTreeMap<ProducerId, Sequenced> = BTreeMap::new();
-            let place = context.topic(*key).map(|topic| (topic.to_owned(), key.index.0));
-            let was_skipped = |batch: &Sequenced| {
-                place.as_ref().is_some_and(|place| context.leader_skipped(place, batch.base.0))
-            };
+            let tp = context.topic(*key).map(|topic| (topic.to_owned(), key.index.0));
+            let was_skipped =
+                |batch: &Sequenced| tp.as_ref().is_some_and(|tp| context.leader_skipped(tp, batch.base.0));
             for batch in &log.sequenced {
                 let before = latest.insert(batch.producer, *batch).filter(|it| !was_skipped(it));
                 report.evaluated_if(before.is_some(), ASCENDING);

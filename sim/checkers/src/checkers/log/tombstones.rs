@@ -109,9 +109,9 @@ impl Checker for Tombstones {
 }
 
 impl Tombstones {
-    fn acked(&mut self, place: TopicPartition, value: Value, offset: Option<i64>, era: u32) {
+    fn acked(&mut self, tp: TopicPartition, value: Value, offset: Option<i64>, era: u32) {
         let Some(tombstone) = value.tombstone() else { return };
-        let key = self.keys.entry((place, tombstone)).or_default();
+        let key = self.keys.entry((tp, tombstone)).or_default();
         key.era.get_or_insert(era);
         match value == tombstone {
             true => key.deleted = Some(offset),
@@ -121,17 +121,17 @@ impl Tombstones {
 
     fn check(&self, reading: &ReadBack, began: u64, context: &Context, report: &mut Report) {
         let found: BTreeSet<(&TopicPartition, Value)> =
-            reading.found.iter().flat_map(|(place, all)| all.values().map(move |it| (place, *it))).collect();
-        for ((place, tombstone), key) in &self.keys {
-            let (topic, partition) = place;
+            reading.found.iter().flat_map(|(tp, all)| all.values().map(move |it| (tp, *it))).collect();
+        for ((tp, tombstone), key) in &self.keys {
+            let (topic, partition) = tp;
             let retention = self.retention.get(topic).copied().unwrap_or(u64::MAX);
             let has_expired = |since: u64| context.now - since >= retention;
-            let is_kept = |offset: Option<i64>| offset.unwrap_or(0) >= context.may_begin_at(place).0;
-            if key.era.is_none_or(|era| context.may_have_lost(place, era)) {
+            let is_kept = |offset: Option<i64>| offset.unwrap_or(0) >= context.may_begin_at(tp).0;
+            if key.era.is_none_or(|era| context.may_have_lost(tp, era)) {
                 continue;
             }
             report.evaluated(if key.deleted.is_some() { DELETED_KEY } else { LIVE_KEY });
-            if found.contains(&(place, *tombstone)) {
+            if found.contains(&(tp, *tombstone)) {
                 continue;
             }
             let may_have_expired = key.sent_at.is_some_and(has_expired);
@@ -142,12 +142,12 @@ impl Tombstones {
                 // A read-back that takes longer than `delete.retention.ms` may see the value and miss the
                 // tombstone.
                 (Some((value, Some(at))), Some(Some(deleted)))
-                    if found.contains(&(place, value)) && at < deleted && !has_expired(began) =>
+                    if found.contains(&(tp, value)) && at < deleted && !has_expired(began) =>
                 {
                     format!("its value is still at offset {at}, but its tombstone at {deleted} was removed")
                 }
                 (Some((value, at)), _)
-                    if !found.contains(&(place, value)) && !may_have_expired && is_kept(at) =>
+                    if !found.contains(&(tp, value)) && !may_have_expired && is_kept(at) =>
                 {
                     format!("its value at {at:?} was removed without a tombstone")
                 }

@@ -71,18 +71,18 @@ impl Checker for TruncationDetection {
 }
 
 impl TruncationDetection {
-    fn read(&mut self, client: &str, place: TopicPartition, records: &[Record]) {
+    fn read(&mut self, client: &str, tp: TopicPartition, records: &[Record]) {
         if client.starts_with("reader-") {
-            if self.boundaries.contains_key(&place) {
-                self.found.entry(place).or_default().extend(records.iter().copied());
+            if self.boundaries.contains_key(&tp) {
+                self.found.entry(tp).or_default().extend(records.iter().copied());
             }
             return;
         }
         let (Some(after), Some(end)) = (records.first(), records.last()) else { return };
-        let Some(last) = self.last.get_mut(&(client.to_string(), place.clone())) else { return };
+        let Some(last) = self.last.get_mut(&(client.to_string(), tp.clone())) else { return };
         if let Some(before) = last.replace(*end) {
             let boundary = PollBoundary { client: client.to_string(), before, after: *after };
-            self.boundaries.entry(place).or_default().push(boundary);
+            self.boundaries.entry(tp).or_default().push(boundary);
         }
     }
 

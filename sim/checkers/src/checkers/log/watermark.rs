@@ -11,7 +11,7 @@ use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Note, Reply};
 use model::{Offset, PartitionKey};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const SERVED: Rule = Rule::new("served", "No record at or above the high watermark is served.");
@@ -67,13 +67,12 @@ impl Checker for Watermark {
                 }
                 // A recreated replica starts with a low high watermark and returns it to clients that still
                 // fetch from it.
-                let place = (topic.clone(), *partition);
-                if !context.binding(operation, topic) || context.moved(topic) || context.was_recreated(&place)
-                {
+                let tp = (topic.clone(), *partition);
+                if !context.binding(operation, topic) || context.moved(topic) || context.was_recreated(&tp) {
                     return;
                 }
                 let era = context.era(topic);
-                let key = (operation.client.clone(), place);
+                let key = (operation.client.clone(), tp);
                 if context.replicated(topic) && !self.assigned.contains(&key) {
                     return;
                 }

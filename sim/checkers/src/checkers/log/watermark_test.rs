@@ -6,7 +6,7 @@ use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_waterma
 use crate::checkers::{Checkers, Seen};
 use crate::history::{Call, Note, Reply, Step};
 use model::Offset;
-use runtime::Event;
+use runtime::internal::Event;
 
 #[test]
 fn record_beyond_high_watermark_is_reported() {

@@ -12,7 +12,8 @@ use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::BrokerEpoch;
-use runtime::{Event, FencingReason};
+use runtime::FencingReason;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 
 const NOT_RUNNING: Rule = Rule::new(

@@ -5,7 +5,8 @@ use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::history::Note;
 use model::{BrokerEpoch, BrokerId};
-use runtime::{Event, FencingReason};
+use runtime::FencingReason;
+use runtime::internal::Event;
 
 fn serves_as(builder: HistoryBuilder, epoch: i64) -> HistoryBuilder {
     let event = Event::Started { broker: BrokerId(1), epoch: BrokerEpoch(epoch) };

@@ -3,7 +3,7 @@
 use crate::checkers::Seen;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0};
 use model::{BrokerId, LeaderEpoch};
-use runtime::Event;
+use runtime::internal::Event;
 
 /// Broker 1 casts each (epoch, candidate) vote, with a power loss before each.
 #[track_caller]

@@ -11,7 +11,7 @@ use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{LeaderEpoch, Offset};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 
 const INCREASING: Rule = Rule::new("increasing", "A node's quorum epoch never decreases.");

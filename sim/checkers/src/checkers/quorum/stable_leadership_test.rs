@@ -4,7 +4,7 @@ use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::history::Note;
 use model::{BrokerId, LeaderEpoch};
-use runtime::Event;
+use runtime::internal::Event;
 
 fn each() -> [Event; 4] {
     let (partition, epoch) = (METADATA, LeaderEpoch(7));

@@ -16,7 +16,7 @@ use super::voter_files::{Replica, VoterFiles, Voters, is_majority, list};
 use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use model::{LeaderEpoch, Offset};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const ONE_CHANGE: Rule =

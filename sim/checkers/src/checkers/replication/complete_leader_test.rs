@@ -4,7 +4,7 @@ use super::CompleteLeader;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0, in_sync};
 use crate::checkers::{Checkers, Seen};
 use model::{LeaderEpoch, LogEnd, Offset};
-use runtime::Event;
+use runtime::internal::Event;
 
 struct Fixture(HistoryBuilder);
 

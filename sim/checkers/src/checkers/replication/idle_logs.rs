@@ -11,7 +11,7 @@ use crate::checkers::support::conditions::{MS, SLACK_MS};
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::{Call, Note};
 use model::{LeaderEpoch, Offset, PartitionKey};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const COMMITTED: Rule =

@@ -6,7 +6,7 @@ use crate::checkers::support::leaders::SHARE_STATE_TOPIC;
 use crate::checkers::{Checkers, Seen};
 use crate::history::{Call, Note};
 use model::{LeaderEpoch, LogEnd, Offset};
-use runtime::Event;
+use runtime::internal::Event;
 
 /// Broker 1 leads, with a log that ends at 5, and commits up to `to`.
 fn commits(to: i64) -> HistoryBuilder {

@@ -18,7 +18,7 @@ use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{BrokerId, LeaderEpoch, Offset, PartitionEpoch, PartitionKey};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const MEMBERS: Rule =

@@ -7,7 +7,7 @@
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use model::{LeaderEpoch, PartitionKey, TopicId, Uuid};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 
 const UNIQUE: Rule = Rule::new("unique", "An epoch has at most one leader.");

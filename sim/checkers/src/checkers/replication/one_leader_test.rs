@@ -4,7 +4,7 @@ use super::OneLeader;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0};
 use crate::checkers::{Checkers, Seen};
 use model::{LeaderEpoch, PartitionIndex, PartitionKey, TopicId, Uuid};
-use runtime::Event;
+use runtime::internal::Event;
 
 const QUORUM: PartitionKey = PartitionKey { topic: TopicId(Uuid::METADATA_TOPIC), index: PartitionIndex(0) };
 

@@ -10,7 +10,7 @@ use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{LeaderEpoch, Offset, PartitionKey};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 
 const OWN_EPOCH: Rule = Rule::new(

@@ -14,7 +14,7 @@ use records::metadata::{
     AccessControlEntryRecord, DelegationTokenRecord, MetadataRecord, RemoveAccessControlEntryRecord,
     RemoveUserScramCredentialRecord, UserScramCredentialRecord,
 };
-use runtime::Event;
+use runtime::internal::Event;
 
 pub(super) const READ: Access =
     Access { operation: AclOperation::Read, resource_type: ResourceType::Topic, name: "t" };

@@ -10,7 +10,7 @@ use crate::checkers::Seen;
 use crate::checkers::quorum::committed::METADATA;
 use crate::history::Note;
 use model::Offset;
-use runtime::Event;
+use runtime::internal::Event;
 
 /// The end time of something that has not ended.
 const OPEN: u64 = u64::MAX;

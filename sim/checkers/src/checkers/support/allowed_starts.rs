@@ -47,8 +47,8 @@ impl AllowedStarts {
     }
 
     /// The highest allowed log start offset of a partition.
-    pub(crate) fn may_begin(&self, place: &TopicPartition) -> Offset {
-        self.allowed.get(place).copied().unwrap_or(Offset::ZERO)
+    pub(crate) fn may_begin(&self, tp: &TopicPartition) -> Offset {
+        self.allowed.get(tp).copied().unwrap_or(Offset::ZERO)
     }
 
     /// Processes a client's request.
@@ -77,9 +77,9 @@ impl AllowedStarts {
     }
 
     /// Processes a recovered log start offset. The broker may have persisted it and died before reporting it.
-    pub(crate) fn on_recovered(&mut self, place: TopicPartition, start: Offset) {
-        if self.retention.contains_key(&place.0) || place.0 == SHARE_STATE_TOPIC {
-            self.raise(place, start);
+    pub(crate) fn on_recovered(&mut self, tp: TopicPartition, start: Offset) {
+        if self.retention.contains_key(&tp.0) || tp.0 == SHARE_STATE_TOPIC {
+            self.raise(tp, start);
         }
     }
 
@@ -87,21 +87,21 @@ impl AllowedStarts {
     /// retention allows the advance.
     pub(crate) fn on_start_advanced(
         &mut self,
-        place: TopicPartition,
+        tp: TopicPartition,
         start: Offset,
         stored: &[Stored],
         now_ms: i64,
     ) {
-        let retention = self.retention.get(&place.0);
-        if place.0 == SHARE_STATE_TOPIC
+        let retention = self.retention.get(&tp.0);
+        if tp.0 == SHARE_STATE_TOPIC
             || retention.is_some_and(|retention| retention.allows_deleting_below(start, stored, now_ms))
         {
-            self.raise(place, start);
+            self.raise(tp, start);
         }
     }
 
-    fn raise(&mut self, place: TopicPartition, to: Offset) {
-        let allowed = self.allowed.entry(place).or_insert(to);
+    fn raise(&mut self, tp: TopicPartition, to: Offset) {
+        let allowed = self.allowed.entry(tp).or_insert(to);
         *allowed = to.max(*allowed);
     }
 }

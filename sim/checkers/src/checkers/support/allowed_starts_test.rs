@@ -6,7 +6,7 @@ fn stored() -> Vec<Stored> {
     (0..10).map(|n| Stored { base: Offset(n * 10), len: 100, latest_ms: n }).collect()
 }
 
-fn place() -> TopicPartition {
+fn tp() -> TopicPartition {
     ("t".to_string(), 0)
 }
 
@@ -27,8 +27,8 @@ fn starts(retention_bytes: Option<u64>, retention_ms: Option<u64>) -> AllowedSta
 }
 
 fn may_begin(mut starts: AllowedStarts, start: i64, now_ms: i64) -> i64 {
-    starts.on_start_advanced(place(), Offset(start), &stored(), now_ms);
-    starts.may_begin(&place()).0
+    starts.on_start_advanced(tp(), Offset(start), &stored(), now_ms);
+    starts.may_begin(&tp()).0
 }
 
 #[test]
@@ -52,9 +52,9 @@ fn batches_within_size_limit_may_still_expire() {
 #[test]
 fn without_retention_only_delete_records_raises_bound() {
     let mut starts = starts(None, None);
-    starts.on_start_advanced(place(), Offset(10), &stored(), i64::MAX / 2);
-    starts.on_recovered(place(), Offset(10));
-    assert_eq!(starts.may_begin(&place()), Offset::ZERO);
+    starts.on_start_advanced(tp(), Offset(10), &stored(), i64::MAX / 2);
+    starts.on_recovered(tp(), Offset(10));
+    assert_eq!(starts.may_begin(&tp()), Offset::ZERO);
     starts.invoked(&Call::DeleteRecords { topic: "t".into(), partition: 0, to: 25 });
-    assert_eq!(starts.may_begin(&place()), Offset(25));
+    assert_eq!(starts.may_begin(&tp()), Offset(25));
 }

@@ -9,9 +9,10 @@ use super::snapshot_downloads::SnapshotDownloads;
 use crate::checkers::Seen;
 use crate::checkers::quorum::committed::METADATA;
 use crate::history::Note;
-use runtime::Event;
+use runtime::internal::Event;
 use sim_runtime::runtime::Scheduler;
-use sim_scenario::scenario::{ClientKind, Scenario};
+use sim_scenario::scenario::settings::RunSettings;
+use sim_scenario::scenario::{AdminTask, ClientKind, ClientSpec, Scenario};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Nanoseconds per millisecond.
@@ -41,6 +42,8 @@ pub struct Conditions {
     pub dynamic_controllers: Vec<i32>,
     /// The brokers' static configs.
     pub configs: BTreeMap<String, String>,
+    pub settings: RunSettings,
+    pub administrators: BTreeSet<AdminTask>,
     pub faults: Faults,
     /// The epoch in which each broker has last started.
     pub broker_epochs: BTreeMap<i32, i64>,
@@ -72,7 +75,9 @@ impl Conditions {
             faults,
             tracks_security: scenario.audits_security(),
             dynamic_controllers: scenario.dynamic_controllers(),
-            configs: scenario.knobs.configs.clone(),
+            configs: scenario.brokers.configs.clone(),
+            settings: scenario.settings,
+            administrators: scenario.clients.iter().filter_map(ClientSpec::admin_task).collect(),
             ..Conditions::default()
         }
         .with_fetch_limits(scenario.net.link.latency.min_us)

@@ -29,20 +29,20 @@ pub(crate) struct ByValue<T> {
 
 impl<T> Dense<T> {
     pub(crate) fn get(&self, number: u64) -> Option<&T> {
-        let (page, place) = place(number);
+        let (page, slot) = locate(number);
         let page = if page < NEAR_PAGES { self.near.get(page as usize) } else { self.far.get(&page) };
-        page?.get(place)?.as_ref()
+        page?.get(slot)?.as_ref()
     }
 
     pub(crate) fn get_mut(&mut self, number: u64) -> Option<&mut T> {
-        let (page, place) = place(number);
+        let (page, slot) = locate(number);
         let page = if page < NEAR_PAGES { self.near.get_mut(page as usize) } else { self.far.get_mut(&page) };
-        page?.get_mut(place)?.as_mut()
+        page?.get_mut(slot)?.as_mut()
     }
 
     /// Inserts or replaces the entry.
     pub(crate) fn insert(&mut self, number: u64, item: T) {
-        let (page, place) = place(number);
+        let (page, slot) = locate(number);
         let page = if page >= NEAR_PAGES {
             self.far.entry(page).or_default()
         } else {
@@ -54,12 +54,12 @@ impl<T> Dense<T> {
         if page.is_empty() {
             page.resize_with(PAGE as usize, || None);
         }
-        page[place] = Some(item);
+        page[slot] = Some(item);
     }
 }
 
 /// The page number and the index within that page.
-fn place(number: u64) -> (u64, usize) {
+fn locate(number: u64) -> (u64, usize) {
     (number / PAGE, (number % PAGE) as usize)
 }
 

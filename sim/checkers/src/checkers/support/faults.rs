@@ -167,7 +167,9 @@ fn classify(action: &Action) -> (FaultKind, u64) {
         Action::Clock { fault: ClockFault::Drift(_), .. } => (FaultKind::ClockDrift, 0),
         Action::Fail { .. } => (FaultKind::DiskError, 0),
         Action::Disk { fault, .. } => match fault {
-            DiskFault::Lies | DiskFault::Rots => (FaultKind::DataLoss, UNTIL_RECOVERED),
+            DiskFault::Lies | DiskFault::Rots | DiskFault::CorruptJournal => {
+                (FaultKind::DataLoss, UNTIL_RECOVERED)
+            }
             DiskFault::Slow(times) => (FaultKind::Delay, u64::from(*times) * DISK_OPERATION_MS_MAX),
             DiskFault::HungSync | DiskFault::HungWrite => (FaultKind::Delay, 0),
             DiskFault::SyncErrors(_)

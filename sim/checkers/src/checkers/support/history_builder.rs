@@ -10,7 +10,8 @@ use model::{
     BrokerId, DurableEnd, LeaderEpoch, LogEnd, Offset, PartitionEpoch, PartitionIndex, PartitionKey, TopicId,
     Uuid,
 };
-use runtime::{Acks, Event};
+use runtime::Acks;
+use runtime::internal::Event;
 
 /// The ID of topic `t`, which `HistoryBuilder` creates.
 pub const TOPIC: TopicId = TopicId(Uuid([7; 16]));

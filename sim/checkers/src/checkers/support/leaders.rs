@@ -5,7 +5,7 @@
 use crate::checkers::Seen;
 use crate::history::Note;
 use model::{LeaderEpoch, PartitionIndex, PartitionKey, TopicId};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 
 /// The internal topics whose leaders are the group coordinators and the share coordinators.

@@ -6,7 +6,7 @@
 use super::faults::{FaultKind, Faults};
 use crate::checkers::quorum::committed::METADATA;
 use model::Offset;
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 use std::ops::Range;
 

@@ -49,7 +49,7 @@ impl Checker for AckedCommits {
         }
         match observed {
             Observed::Log(log) => {
-                let (topic, partition) = &log.place;
+                let (topic, partition) = &log.tp;
                 report.evaluated(RECORDS_KEPT);
                 if let Some(first) = tracker.missing.first() {
                     report.violation(format!(
@@ -59,15 +59,15 @@ impl Checker for AckedCommits {
                     ));
                 }
             }
-            Observed::Read(read) if read.from < read.next && !read.place.0.starts_with(COMPACTED) => {
-                let (topic, partition) = &read.place;
+            Observed::Read(read) if read.from < read.next && !read.tp.0.starts_with(COMPACTED) => {
+                let (topic, partition) = &read.tp;
                 report.evaluated(PLAIN_RECORDS);
                 let is_plain = |value| tracker.records.get(value).is_some_and(|it| it.transaction.is_none());
                 let is_returned = |offset: i64| {
                     let at = read.records.binary_search_by_key(&offset, |(offset, ..)| *offset);
                     at.is_ok_and(|at| read.records[at].2 != ReadAs::Aborted)
                 };
-                let known = tracker.offsets.get(&read.place).into_iter();
+                let known = tracker.offsets.get(&read.tp).into_iter();
                 let mut known = known.flat_map(|offsets| offsets.range(read.from..read.next));
                 if let Some((offset, value)) =
                     known.find(|(at, value)| !is_returned(**at) && is_plain(*value))

@@ -1,7 +1,7 @@
 //! Tests of the `acked_commits` checker.
 
 use super::super::Unsequenced::{Abort, Commit};
-use super::super::builder::{data, marker, place, run, value};
+use super::super::builder::{data, marker, run, tp, value};
 use super::*;
 
 #[test]
@@ -51,7 +51,7 @@ fn record_outside_a_transaction_is_never_skipped() {
     let written = || {
         let values = vec![value(1, 0)];
         run()
-            .saw(Observed::Sent { transaction: None, place: place("t"), values: values.clone() })
+            .saw(Observed::Sent { transaction: None, tp: tp("t"), values: values.clone() })
             .saw(Observed::Written { values, base: Some(0) })
     };
     written().fetched("t", 1, &[(1, 0)]).assert_violations(&[]);

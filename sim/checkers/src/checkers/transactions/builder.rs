@@ -10,7 +10,7 @@ use crate::history::Value;
 use model::{PartitionIndex, PartitionKey, TopicId, Uuid};
 
 /// Partition 0 of a topic.
-pub(super) fn place(topic: &str) -> TopicPartition {
+pub(super) fn tp(topic: &str) -> TopicPartition {
     (topic.into(), 0)
 }
 
@@ -46,7 +46,7 @@ pub(super) fn marker(n: u32, base: i64, commit: bool) -> Batch {
 pub(super) fn read(topic: &str, next: i64, records: &[(u32, i64)]) -> Read {
     let records =
         records.iter().map(|(n, offset)| (*offset, value(*n, *offset), ReadAs::Committed)).collect();
-    Read { place: place(topic), read_committed: true, from: 0, next, ends: None, records }
+    Read { tp: tp(topic), read_committed: true, from: 0, next, ends: None, records }
 }
 
 /// A run without observations.
@@ -67,7 +67,7 @@ impl HistoryBuilder {
     /// Transaction `n` writes one record, which is acknowledged at `offset`.
     pub(super) fn wrote(self, n: u32, topic: &str, offset: i64) -> HistoryBuilder {
         let values = vec![value(n, offset)];
-        self.saw(Observed::Sent { transaction: Some(name(n)), place: place(topic), values: values.clone() })
+        self.saw(Observed::Sent { transaction: Some(name(n)), tp: tp(topic), values: values.clone() })
             .saw(Observed::Written { values, base: Some(offset) })
     }
 
@@ -86,10 +86,7 @@ impl HistoryBuilder {
     pub(super) fn processed(self, n: u32, inputs: &[(u32, i64)]) -> HistoryBuilder {
         let next = inputs.last().map_or(0, |(_, offset)| offset + 1);
         let inputs = inputs.iter().map(|(writer, offset)| value(*writer, *offset)).collect();
-        self.saw(Observed::Processed(
-            name(n),
-            Processed { group: "g".into(), place: place("t"), inputs, next },
-        ))
+        self.saw(Observed::Processed(name(n), Processed { group: "g".into(), tp: tp("t"), inputs, next }))
     }
 
     /// The current coordinator of group `g` returns a stable offset.
@@ -107,6 +104,6 @@ impl HistoryBuilder {
     }
 
     pub(super) fn has_log(self, topic: &str, batches: &[Batch]) -> HistoryBuilder {
-        self.saw(Observed::Log(Log { place: place(topic), batches: batches.to_vec() }))
+        self.saw(Observed::Log(Log { tp: tp(topic), batches: batches.to_vec() }))
     }
 }

@@ -44,13 +44,13 @@ impl Checker for CommittedReads {
         }
         match observed {
             Observed::Read(Read {
-                place, read_committed: true, from, next, ends: Some((stable, _)), ..
+                tp, read_committed: true, from, next, ends: Some((stable, _)), ..
             }) => {
                 report.evaluated(BELOW_STABLE);
                 if next <= from.max(stable) {
                     return;
                 }
-                let (topic, partition) = place;
+                let (topic, partition) = tp;
                 report.violation(format!(
                     "{topic}-{partition}: {client} got batches up to {next} at last stable offset {stable}"
                 ));

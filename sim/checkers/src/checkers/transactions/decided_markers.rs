@@ -7,7 +7,7 @@
 use super::{BatchKind, Log, Observed, ProducerEpoch, STATE_TOPIC, StateRecord, observed};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use model::{LeaderEpoch, PartitionKey};
-use runtime::Event;
+use runtime::internal::Event;
 use sim_scenario::scenario::transactions::KEPT;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -106,7 +106,7 @@ impl DecidedMarkers {
         }
     }
 
-    fn check(&self, Log { place: (topic, index), batches }: &Log, context: &Context, report: &mut Report) {
+    fn check(&self, Log { tp: (topic, index), batches }: &Log, context: &Context, report: &mut Report) {
         let Some(key) = self.key(topic, *index, context) else { return };
         for marker in batches.iter().filter(|batch| matches!(batch.kind, BatchKind::Marker { .. })) {
             let (Some(appended), Some(decided)) =

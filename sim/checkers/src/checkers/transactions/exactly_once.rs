@@ -49,7 +49,7 @@ impl Checker for ExactlyOnce {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((_, _, observed)) = observed(seen) else { return };
         match observed {
-            Observed::Log(log) => _ = self.inputs.insert(log.place.clone(), log.committed()),
+            Observed::Log(log) => _ = self.inputs.insert(log.tp.clone(), log.committed()),
             Observed::OffsetFetched { group, offset, is_current: true, .. } => {
                 self.offsets.insert(group.clone(), *offset);
             }
@@ -68,9 +68,9 @@ impl Checker for ExactlyOnce {
 impl ExactlyOnce {
     /// Describes the first input that a group has processed too often or not at all.
     fn check(&self, group: &str, end: i64, context: &Context, report: &mut Report) -> Option<String> {
-        let (mut attempts, mut place) = (BTreeMap::<Value, Attempts>::new(), None);
+        let (mut attempts, mut tp) = (BTreeMap::<Value, Attempts>::new(), None);
         for (name, transaction, input) in context.transactions.of_group(group) {
-            place = Some(&input.place);
+            tp = Some(&input.tp);
             for value in &input.inputs {
                 let attempts = attempts.entry(*value).or_default();
                 attempts.is_exempt |= !transaction.is_unaffected() || transaction.has_late_offsets;
@@ -81,8 +81,8 @@ impl ExactlyOnce {
                 }
             }
         }
-        let (topic, partition) = place?;
-        self.inputs.get(place?)?.iter().find_map(|(offset, value)| {
+        let (topic, partition) = tp?;
+        self.inputs.get(tp?)?.iter().find_map(|(offset, value)| {
             let Attempts { committed, unknown, is_exempt } = attempts.remove(value).unwrap_or_default();
             if !is_exempt {
                 report.evaluated(ONCE);

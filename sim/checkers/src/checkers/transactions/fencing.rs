@@ -83,13 +83,13 @@ impl Checker for Fencing {
                 }
             }
             // A replica may have forgotten the producers of deleted records.
-            Observed::Log(log) if context.may_begin_at(&log.place).0 == 0 => check_epochs(log, report),
+            Observed::Log(log) if context.may_begin_at(&log.tp).0 == 0 => check_epochs(log, report),
             _ => {}
         }
     }
 }
 
-fn check_epochs(Log { place: (topic, partition), batches }: &Log, report: &mut Report) {
+fn check_epochs(Log { tp: (topic, partition), batches }: &Log, report: &mut Report) {
     report.evaluated(LOG_EPOCHS);
     let mut epochs = BTreeMap::new();
     for batch in batches {

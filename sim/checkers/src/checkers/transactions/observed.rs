@@ -38,7 +38,7 @@ pub enum Observed {
     /// A transaction is about to send its first request. Transactions of the old protocol share a `producer`.
     Began { transaction: Name, id: String, producer: ProducerEpoch },
     /// Records are about to be sent, in a transaction or outside any.
-    Sent { transaction: Option<Name>, place: TopicPartition, values: Vec<Value> },
+    Sent { transaction: Option<Name>, tp: TopicPartition, values: Vec<Value> },
     /// Records were acknowledged. A duplicate may be acknowledged without an offset.
     Written { values: Vec<Value>, base: Option<i64> },
     /// A transaction has read input. A later report includes the earlier input.
@@ -57,7 +57,7 @@ pub enum Observed {
     InitResponded { id: String, names_epoch: bool },
     /// A broker returned a fatal error, although the producer had followed the protocol. PRODUCER_FENCED also
     /// stands for INVALID_PRODUCER_EPOCH.
-    Rejected { producer: ProducerEpoch, api: ApiKey, code: ErrorCode, place: Option<TopicPartition> },
+    Rejected { producer: ProducerEpoch, api: ApiKey, code: ErrorCode, tp: Option<TopicPartition> },
     /// The producer learned that its commit has failed, and that the transaction is not committed.
     NotCommitted(Name, String),
     /// The read-back has read a partition of `__transaction_state`.
@@ -96,7 +96,7 @@ pub struct StateRecord {
 pub struct Processed {
     /// The group, which reads only this partition.
     pub group: String,
-    pub place: TopicPartition,
+    pub tp: TopicPartition,
     pub inputs: Vec<Value>,
     /// The offset that the transaction commits.
     pub next: i64,
@@ -105,7 +105,7 @@ pub struct Processed {
 /// The result of a fetch.
 #[derive(Clone, Debug, Hash)]
 pub struct Read {
-    pub place: TopicPartition,
+    pub tp: TopicPartition,
     pub read_committed: bool,
     pub from: i64,
     /// The consumer's position afterwards.
@@ -129,7 +129,7 @@ pub enum ReadAs {
 /// All batches of a partition.
 #[derive(Clone, Debug, Hash)]
 pub struct Log {
-    pub place: TopicPartition,
+    pub tp: TopicPartition,
     pub batches: Vec<Batch>,
 }
 
@@ -167,11 +167,11 @@ impl Observed {
     /// The partition or group that the observation is about.
     pub fn subject(&self) -> Option<String> {
         match self {
-            Observed::Sent { place, .. }
-            | Observed::Read(Read { place, .. })
-            | Observed::StableOffset(place, _)
-            | Observed::Corrupt(place, _)
-            | Observed::Log(Log { place, .. }) => Some(format!("{}-{}", place.0, place.1)),
+            Observed::Sent { tp, .. }
+            | Observed::Read(Read { tp, .. })
+            | Observed::StableOffset(tp, _)
+            | Observed::Corrupt(tp, _)
+            | Observed::Log(Log { tp, .. }) => Some(format!("{}-{}", tp.0, tp.1)),
             Observed::Processed(_, Processed { group, .. }) | Observed::OffsetFetched { group, .. } => {
                 Some(group.clone())
             }

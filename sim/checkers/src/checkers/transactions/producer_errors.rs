@@ -13,7 +13,7 @@ use crate::checkers::support::conditions::MS;
 use crate::checkers::{Checker, Context, Report, Rule, Seen, TopicPartition};
 use model::PartitionKey;
 use protocol::{ApiKey, ErrorCode};
-use runtime::Event;
+use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const FAILED_COMMIT: Rule = Rule::new("failed_commit", "A commit that definitely failed is not committed.");
@@ -119,15 +119,14 @@ impl Checker for ProducerErrors {
                     inits.overlap_ended = context.now;
                 }
             }
-            Observed::Rejected { producer, api, code, place } => {
-                let why = match (code, place) {
-                    (ErrorCode::OutOfOrderSequenceNumber, Some(place)) => {
+            Observed::Rejected { producer, api, code, tp } => {
+                let why = match (code, tp) {
+                    (ErrorCode::OutOfOrderSequenceNumber, Some(tp)) => {
                         let began = self.epochs[producer].began[1];
-                        let mut leaders = context.leaderships(&place.0, Some(place.1));
+                        let mut leaders = context.leaderships(&tp.0, Some(tp.1));
                         let is_replaced = leaders.any(|it| it.had_replaced_leader(began));
-                        (!is_replaced && !self.may_lack_sequences(place, context)).then(|| {
-                            format!("the batch has the next sequence number of {}-{}", place.0, place.1)
-                        })
+                        (!is_replaced && !self.may_lack_sequences(tp, context))
+                            .then(|| format!("the batch has the next sequence number of {}-{}", tp.0, tp.1))
                     }
                     _ => {
                         report.evaluated(FENCING_CAUSE);
@@ -183,9 +182,9 @@ impl ProducerErrors {
     }
 
     /// Whether the leader's producer state may come from a log whose first batches were deleted.
-    fn may_lack_sequences(&self, place: &TopicPartition, context: &Context) -> bool {
-        let is_place = |key: &PartitionKey| context.topic(*key) == Some(&place.0) && key.index.0 == place.1;
-        context.may_begin_at(place).0 > 0 && self.moved().chain(&self.rebuilt).any(is_place)
+    fn may_lack_sequences(&self, tp: &TopicPartition, context: &Context) -> bool {
+        let is_tp = |key: &PartitionKey| context.topic(*key) == Some(&tp.0) && key.index.0 == tp.1;
+        context.may_begin_at(tp).0 > 0 && self.moved().chain(&self.rebuilt).any(is_tp)
     }
 
     /// Whether a correct broker may consider the epoch, or its transaction, ended.

@@ -1,7 +1,7 @@
 //! Tests of the `producer_errors` checker.
 
 use super::super::Unsequenced;
-use super::super::builder::{epoch, name, place, run};
+use super::super::builder::{epoch, name, run, tp};
 use super::*;
 use crate::checkers::Audited;
 use crate::checkers::audits::Observation;
@@ -21,7 +21,7 @@ fn initialized(before: HistoryBuilder, timeout_ms: u64) -> HistoryBuilder {
 }
 
 fn rejected(code: ErrorCode) -> Observed {
-    Observed::Rejected { producer: epoch(0), api: ApiKey::Produce, code, place: Some(place("t")) }
+    Observed::Rejected { producer: epoch(0), api: ApiKey::Produce, code, tp: Some(tp("t")) }
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn restarted_coordinator_may_fence_a_retried_init_producer_id() {
         producer: epoch(0),
         api: ApiKey::InitProducerId,
         code: ErrorCode::ProducerFenced,
-        place: None,
+        tp: None,
     };
     let healthy = || initialized(run().elected(STATE_TOPIC, 1, 1), 60_000);
     healthy().saw(fenced()).assert_violations(&["producer_errors"]);
@@ -86,7 +86,7 @@ fn expiry_starts_at_the_timeout_that_created_the_epoch() {
             .under(|it| _ = it.configs.insert("transactional.id.expiration.ms".into(), "9000".into()))
             .later(idle_s)
             .saw(Observed::Granted { id: "id".into(), producer: epoch(1), fences: false })
-            .saw(Observed::Rejected { producer: epoch(1), api: ApiKey::Produce, code, place: None })
+            .saw(Observed::Rejected { producer: epoch(1), api: ApiKey::Produce, code, tp: None })
             .assert_violations(expected);
     }
 }

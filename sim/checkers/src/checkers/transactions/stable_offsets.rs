@@ -57,28 +57,28 @@ impl Checker for StableOffsets {
             Observed::Written { values, base: Some(base) } => {
                 let record = &tracker.records[&values[0]];
                 if let Some(name) = record.transaction {
-                    self.written.entry(name).or_default().push((record.place.clone(), *base));
+                    self.written.entry(name).or_default().push((record.tp.clone(), *base));
                 }
             }
-            Observed::StableOffset(place, stable) => self.raise(place, *stable),
-            Observed::Read(Read { place, ends: Some((stable, high_watermark)), .. }) => {
-                self.raise(place, *stable);
+            Observed::StableOffset(tp, stable) => self.raise(tp, *stable),
+            Observed::Read(Read { tp, ends: Some((stable, high_watermark)), .. }) => {
+                self.raise(tp, *stable);
                 report.evaluated(BELOW_HIGH_WATERMARK);
                 if stable > high_watermark {
                     report.violation(format!(
                         "{}-{}: {client} got last stable offset {stable} at high watermark {high_watermark}",
-                        place.0, place.1
+                        tp.0, tp.1
                     ));
                 } else if stable < high_watermark {
-                    let highest = self.held.entry(place.clone()).or_default().entry(*stable).or_default();
+                    let highest = self.held.entry(tp.clone()).or_default().entry(*stable).or_default();
                     *highest = (*highest).max(*high_watermark);
                 }
             }
             Observed::Requested(name, Unsequenced::Commit) => {
-                for (place, offset) in self.written.remove(name).unwrap_or_default() {
-                    let stable = self.highest.get(&place).copied().unwrap_or(0);
-                    if stable > offset && offset >= context.may_begin_at(&place).0 {
-                        let (topic, partition) = place;
+                for (tp, offset) in self.written.remove(name).unwrap_or_default() {
+                    let stable = self.highest.get(&tp).copied().unwrap_or(0);
+                    if stable > offset && offset >= context.may_begin_at(&tp).0 {
+                        let (topic, partition) = tp;
                         let what = format!(
                             "{topic}-{partition}: the last stable offset was {stable} while {name} was open \
                              at offset {offset}"
@@ -102,13 +102,13 @@ impl Checker for StableOffsets {
 }
 
 impl StableOffsets {
-    fn raise(&mut self, place: &TopicPartition, stable: i64) {
-        let highest = self.highest.entry(place.clone()).or_default();
+    fn raise(&mut self, tp: &TopicPartition, stable: i64) {
+        let highest = self.highest.entry(tp.clone()).or_default();
         *highest = stable.max(*highest);
     }
 
     fn check_log(&mut self, log: &Log, context: &Context, report: &mut Report) {
-        let ((topic, partition), spans) = (&log.place, log.spans());
+        let ((topic, partition), spans) = (&log.tp, log.spans());
         report.evaluated(ALL_END);
         if let Some(Span { first, .. }) = spans.iter().find(|span| span.marker.is_none()) {
             report.violation(format!(
@@ -123,8 +123,8 @@ impl StableOffsets {
                  {marker}, is of a later epoch"
             ));
         }
-        let held = self.held.remove(&log.place).unwrap_or_default();
-        if topic.starts_with(COMPACTED) || context.may_begin_at(&log.place).0 > 0 {
+        let held = self.held.remove(&log.tp).unwrap_or_default();
+        if topic.starts_with(COMPACTED) || context.may_begin_at(&log.tp).0 > 0 {
             return;
         }
         let ends: BTreeMap<i64, i64> = spans

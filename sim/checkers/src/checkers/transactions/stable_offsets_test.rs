@@ -1,6 +1,6 @@
 //! Tests of the `stable_offsets` checker.
 
-use super::super::builder::{data, marker, place, read, run};
+use super::super::builder::{data, marker, read, run, tp};
 use super::*;
 
 fn ends(stable: i64, high_watermark: i64) -> Observed {
@@ -9,7 +9,7 @@ fn ends(stable: i64, high_watermark: i64) -> Observed {
 
 #[test]
 fn last_stable_offset_stays_below_an_open_transaction() {
-    let listed = |stable| run().began(1, 0).wrote(1, "t", 3).saw(Observed::StableOffset(place("t"), stable));
+    let listed = |stable| run().began(1, 0).wrote(1, "t", 3).saw(Observed::StableOffset(tp("t"), stable));
     listed(3).committed(1).assert_violations(&[]);
     listed(4).committed(1).assert_violations(&["stable_offsets"]);
     // The transaction may have timed out.

@@ -56,7 +56,7 @@ pub(super) struct Evidence {
 #[derive(Debug)]
 pub(super) struct Record {
     pub(super) transaction: Option<Name>,
-    pub(super) place: TopicPartition,
+    pub(super) tp: TopicPartition,
     /// The first offset at which it was acknowledged or read.
     pub(super) offset: Option<i64>,
     acknowledged: bool,
@@ -127,17 +127,17 @@ impl Tracker {
         self.missing.clear();
         match observed {
             Observed::Began { transaction, id, producer } => self.begin(*transaction, id, *producer),
-            Observed::Sent { transaction, place, values } => {
+            Observed::Sent { transaction, tp, values } => {
                 let (transaction, offset) = (*transaction, None);
-                let record = || Record { transaction, place: place.clone(), offset, acknowledged: false };
+                let record = || Record { transaction, tp: tp.clone(), offset, acknowledged: false };
                 self.records.extend(values.iter().map(|value| (*value, record())));
             }
             Observed::Written { values, base } => {
                 for (n, value) in (0..).zip(values) {
                     let record = self.records.get_mut(value).expect("a client reports what it sends");
                     record.acknowledged = true;
-                    let place = record.place.clone();
-                    base.iter().for_each(|base| self.locate(&place, base + n, *value));
+                    let tp = record.tp.clone();
+                    base.iter().for_each(|base| self.locate(&tp, base + n, *value));
                 }
             }
             Observed::Processed(name, input) => self.transaction_mut(*name).input = Some(input.clone()),
@@ -159,7 +159,7 @@ impl Tracker {
             {
                 self.ended(*name, true, now, || format!("group {group} has its offset {offset}"));
             }
-            Observed::Log(log) => self.log(now, log, starts.may_begin(&log.place).0),
+            Observed::Log(log) => self.log(now, log, starts.may_begin(&log.tp).0),
             _ => {}
         }
     }
@@ -198,20 +198,20 @@ impl Tracker {
         self.transactions.insert(name, transaction);
     }
 
-    fn locate(&mut self, place: &TopicPartition, offset: i64, value: Value) {
+    fn locate(&mut self, tp: &TopicPartition, offset: i64, value: Value) {
         if let Some(record) = self.records.get_mut(&value) {
             record.offset.get_or_insert(offset);
         }
-        match self.offsets.get_mut(place) {
+        match self.offsets.get_mut(tp) {
             Some(offsets) => _ = offsets.entry(offset).or_insert(value),
-            None => _ = self.offsets.insert(place.clone(), BTreeMap::from([(offset, value)])),
+            None => _ = self.offsets.insert(tp.clone(), BTreeMap::from([(offset, value)])),
         }
     }
 
-    fn read(&mut self, now: u64, Read { place, read_committed, from, next, records, .. }: &Read) {
-        let (topic, partition) = place;
+    fn read(&mut self, now: u64, Read { tp, read_committed, from, next, records, .. }: &Read) {
+        let (topic, partition) = tp;
         for (offset, value, how) in records {
-            self.locate(place, *offset, *value);
+            self.locate(tp, *offset, *value);
             if *how != ReadAs::Uncommitted {
                 let commit = *how == ReadAs::Committed;
                 let how = if commit { "committed" } else { "aborted" };
@@ -223,7 +223,7 @@ impl Tracker {
             return;
         }
         let was_read = |offset: &i64| records.binary_search_by_key(offset, |(offset, ..)| *offset).is_ok();
-        let known = self.offsets.get(place).into_iter().flat_map(|offsets| offsets.range(from..next));
+        let known = self.offsets.get(tp).into_iter().flat_map(|offsets| offsets.range(from..next));
         let skipped: Vec<(i64, Value)> =
             known.filter(|(offset, _)| !was_read(offset)).map(|(offset, value)| (*offset, *value)).collect();
         for (offset, value) in skipped {
@@ -234,10 +234,10 @@ impl Tracker {
 
     /// Processes a whole log, in which records below `start_max` may have been deleted.
     fn log(&mut self, now: u64, log: &Log, start_max: i64) {
-        let (topic, partition) = &log.place;
+        let (topic, partition) = &log.tp;
         let mut present = BTreeSet::new();
         for (offset, value) in log.batches.iter().flat_map(|batch| &batch.records) {
-            self.locate(&log.place, *offset, *value);
+            self.locate(&log.tp, *offset, *value);
             present.insert(*value);
         }
         for Span { records, marker, .. } in log.spans() {
@@ -257,7 +257,7 @@ impl Tracker {
         };
         let absent = self.records.iter().filter(|(value, record)| {
             record.acknowledged
-                && record.place == log.place
+                && record.tp == log.tp
                 && !present.contains(value)
                 && !may_be_removed(**value, record.offset)
         });

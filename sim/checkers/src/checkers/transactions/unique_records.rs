@@ -31,10 +31,10 @@ impl Checker for UniqueRecords {
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((client, _, observed)) = observed(seen) else { return };
-        let mut check = |place: &TopicPartition, offset: i64, value: Value| {
+        let mut check = |tp: &TopicPartition, offset: i64, value: Value| {
             report.evaluated(ONE_OFFSET);
-            if let Some(why) = inconsistency(place, offset, value, context) {
-                let (topic, partition) = place;
+            if let Some(why) = inconsistency(tp, offset, value, context) {
+                let (topic, partition) = tp;
                 report.violation(format!(
                     "{topic}-{partition}: {client} saw {value} at offset {offset}, {why}"
                 ));
@@ -42,15 +42,15 @@ impl Checker for UniqueRecords {
         };
         match observed {
             Observed::Written { values, base: Some(base) } => {
-                let place = &context.transactions.records[&values[0]].place;
-                (*base..).zip(values).for_each(|(offset, value)| check(place, offset, *value));
+                let tp = &context.transactions.records[&values[0]].tp;
+                (*base..).zip(values).for_each(|(offset, value)| check(tp, offset, *value));
             }
             Observed::Read(read) => {
-                read.records.iter().for_each(|(offset, value, _)| check(&read.place, *offset, *value));
+                read.records.iter().for_each(|(offset, value, _)| check(&read.tp, *offset, *value));
             }
             Observed::Log(log) => {
                 let records = log.batches.iter().flat_map(|batch| &batch.records);
-                records.for_each(|(offset, value)| check(&log.place, *offset, *value));
+                records.for_each(|(offset, value)| check(&log.tp, *offset, *value));
             }
             Observed::Corrupt((topic, partition), why) => {
                 report.violation(format!("{topic}-{partition}: {client} got corrupt records: {why}"));
@@ -60,16 +60,16 @@ impl Checker for UniqueRecords {
     }
 }
 
-fn inconsistency(place: &TopicPartition, offset: i64, value: Value, context: &Context) -> Option<String> {
+fn inconsistency(tp: &TopicPartition, offset: i64, value: Value, context: &Context) -> Option<String> {
     let tracker = &context.transactions;
-    let Some(record) = tracker.records.get(&value).filter(|record| record.place == *place) else {
+    let Some(record) = tracker.records.get(&value).filter(|record| record.tp == *tp) else {
         return Some("but no producer sent it there".into());
     };
-    let (other, first) = (tracker.offsets[place][&offset], record.offset?);
+    let (other, first) = (tracker.offsets[tp][&offset], record.offset?);
     if other != value {
         return Some(format!("which held {other} before"));
     }
-    (first != offset && first.min(offset) >= context.may_begin_at(place).0)
+    (first != offset && first.min(offset) >= context.may_begin_at(tp).0)
         .then(|| format!("and it is also at offset {first}"))
 }
 

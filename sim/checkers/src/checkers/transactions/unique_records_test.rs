@@ -1,6 +1,6 @@
 //! Tests of the `unique_records` checker.
 
-use super::super::builder::{place, read, run, value};
+use super::super::builder::{read, run, tp, value};
 use super::super::{Read, ReadAs};
 use super::*;
 use crate::checkers::support::history_builder::HistoryBuilder;
@@ -27,7 +27,7 @@ fn record_has_one_offset_and_an_offset_one_record() {
 fn record_was_sent_to_its_partition() {
     written().saw(found("t", 2, value(1, 2))).assert_violations(&["unique_records"]);
     written().saw(found("u", 1, value(1, 1))).assert_violations(&["unique_records"]);
-    written().saw(Observed::Corrupt(place("t"), "a gap".into())).assert_violations(&["unique_records"]);
+    written().saw(Observed::Corrupt(tp("t"), "a gap".into())).assert_violations(&["unique_records"]);
 }
 
 #[test]

@@ -17,7 +17,7 @@ use crate::oracle::{compaction, metadata, transactions};
 use bytes::Bytes;
 use model::PartitionKey;
 use records::batch::{BatchHeader, split};
-use runtime::Event;
+use runtime::internal::Event;
 use sim_runtime::disk::DiskView;
 use std::collections::BTreeMap;
 

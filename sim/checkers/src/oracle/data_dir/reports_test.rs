@@ -3,7 +3,7 @@
 use super::*;
 use model::{LeaderEpoch, LogEnd, Offset, Timestamp};
 use records::batch::BatchBuilder;
-use runtime::{Disk, File, OpenMode, ReplayCheck, Runtime};
+use runtime::{Disk, File, OpenMode, Runtime};
 use sim_runtime::disk::Removal;
 use sim_runtime::runtime::{MachineObserver, WorldParams, run_seed};
 use std::path::Path;
@@ -12,8 +12,6 @@ use std::sync::mpsc::{Sender, channel};
 struct Violated(Reports, Sender<Vec<Rule>>);
 
 impl MachineObserver for Violated {
-    fn replay_checked(&mut self, _: u64, _: ReplayCheck) {}
-
     fn removed(&mut self, _: u64, _: &Removal<'_>) {}
 
     fn reported(&mut self, _: u64, event: &Event, disk: DiskView<'_>) {
@@ -40,10 +38,10 @@ fn records_and_truncations_need_an_fsync() {
             file.sync().await.unwrap();
             for dir in [dir, Path::new("")] {
                 disk.sync_dir(dir).await.unwrap();
-                rt.observe(recovered.clone());
+                rt.report(recovered.clone());
             }
             file.set_len(0).await.unwrap();
-            rt.observe(Event::Truncated { partition, end: LogEnd(start) });
+            rt.report(Event::Truncated { partition, end: LogEnd(start) });
         });
         node.ended().await;
     });

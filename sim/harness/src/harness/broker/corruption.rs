@@ -1,12 +1,11 @@
-//! What the fault `rot` does to the disk of a stopped broker: it flips a bit in a segment after a kill or, if
-//! the scenario says so, in the journal after a power loss.
+//! Corrupts the disk of a stopped broker: the fault `rot` flips a bit in a segment after a kill, and
+//! `corrupt_journal` flips one in the journal after a power loss.
 
 use super::Broker;
 use model::time::Duration;
 use sim_checkers::checkers::Audited;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::oracle::data_dir::{journal_frames, replay, unproven};
-use sim_scenario::scenario::settings::RunSettings;
 use std::path::Path;
 
 /// Time after which the operator restores a corrupt journal that a log still needs.
@@ -15,20 +14,20 @@ const RESTORE_AFTER: Duration = Duration::from_secs(8);
 const REPLACE_AFTER: Duration = Duration::from_secs(30);
 
 impl Broker {
-    /// The settings of the run, while the disk has the fault `rots`.
-    fn corrupting(&self) -> Option<RunSettings> {
-        self.node.disk().params().rots.then(|| RunSettings::of(&self.inner.spec.configs))
+    /// Sets whether a power loss corrupts the journal.
+    pub(crate) fn set_corrupts_journal(&self, corrupts: bool) {
+        self.lock().corrupts_journal = corrupts;
     }
 
     pub(super) fn corrupt_segment(&self) {
-        if self.corrupting().is_some_and(|it| !it.corrupts_journal) {
+        if self.node.disk().params().rots {
             self.node.disk().rot(&unproven(&self.files()));
         }
     }
 
     /// Corrupts a frame that a log needs, unless the journal is still corrupt.
     pub(super) fn corrupt_journal(&self) {
-        if !self.corrupting().is_some_and(|it| it.corrupts_journal) {
+        if !self.lock().corrupts_journal {
             return;
         }
         let files = self.files();

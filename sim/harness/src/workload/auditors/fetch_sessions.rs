@@ -24,7 +24,7 @@ const PARTITIONS_MAX: usize = 4;
 
 /// A partition of the session.
 struct Tracked {
-    place: TopicPartition,
+    tp: TopicPartition,
     epoch: i32,
     /// Whether the next request must name the partition.
     changed: bool,
@@ -70,11 +70,11 @@ impl FetchSession {
             self.add(client, session).await?;
         } else if self.partitions.len() > 1 && client.stream.chance(100_000) {
             let at = client.stream.index(self.partitions.len());
-            self.forgotten.push(self.partitions.remove(at).place);
+            self.forgotten.push(self.partitions.remove(at).tp);
         }
         let at = client.stream.index(self.partitions.len());
-        let Tracked { place, epoch, view, .. } = &mut self.partitions[at];
-        let led = PartitionInEpoch { topic: &place.topic, partition: place.partition.0, epoch: *epoch };
+        let Tracked { tp, epoch, view, .. } = &mut self.partitions[at];
+        let led = PartitionInEpoch { topic: &tp.topic, partition: tp.partition.0, epoch: *epoch };
         if client.stream.chance(500_000) {
             let earliest = list_offset(client, session, led, EARLIEST).await;
             let latest = list_offset(client, session, led, LATEST).await;
@@ -92,30 +92,30 @@ impl FetchSession {
     async fn add(&mut self, client: &mut Client, session: &mut Session) -> Option<()> {
         let metadata = session.refresh(client).await.ok()?;
         let (name, partition) = client.any_partition_led(session)?;
-        let place =
+        let tp =
             TopicPartition { topic: session.topic(&name)?.clone(), partition: PartitionIndex(partition) };
-        if self.partitions.iter().any(|tracked| tracked.place == place) {
+        if self.partitions.iter().any(|tracked| tracked.tp == tp) {
             return Some(());
         }
         let epoch = leader_epoch(&metadata, &name, partition)?;
-        let led = PartitionInEpoch { topic: &place.topic, partition, epoch };
+        let led = PartitionInEpoch { topic: &tp.topic, partition, epoch };
         let earliest = list_offset(client, session, led, EARLIEST).await?.offset;
         let latest = list_offset(client, session, led, LATEST).await?.offset;
         let from = earliest.max(latest - client.stream.below(50) as i64);
         let op = client.invoke(Call::Assign { topic: name.clone(), partition, from, in_epochs: false });
         client.ok(op, Reply::Done);
-        let view = SessionPartition { place: (name, partition), from, next: from, ..Default::default() };
-        self.partitions.push(Tracked { place, epoch, changed: true, view });
+        let view = SessionPartition { tp: (name, partition), from, next: from, ..Default::default() };
+        self.partitions.push(Tracked { tp, epoch, changed: true, view });
         Some(())
     }
 
     fn request(&mut self, limits: FetchLimits) -> FetchRequest {
         let mut request = several::fetch(&[], limits);
         (request.session_id, request.session_epoch) = (self.id, self.epoch);
-        for Tracked { place, epoch, view, .. } in
+        for Tracked { tp, epoch, view, .. } in
             self.partitions.iter().filter(|tracked| tracked.changed || self.id == 0)
         {
-            let mut topic = several::fetch(&[(place.clone(), Offset(view.from))], limits).topics.remove(0);
+            let mut topic = several::fetch(&[(tp.clone(), Offset(view.from))], limits).topics.remove(0);
             topic.partitions[0].current_leader_epoch = *epoch;
             request.topics.push(topic);
         }
@@ -137,17 +137,13 @@ impl FetchSession {
         };
         let (request, began) = (self.request(limits), client.true_now());
         if limits.min_bytes == 1 {
-            let awaited = |Tracked { place, view, .. }: &Tracked| {
-                (PartitionKey { topic: place.topic.id, index: place.partition }, Offset(view.from))
+            let awaited = |Tracked { tp, view, .. }: &Tracked| {
+                (PartitionKey { topic: tp.topic.id, index: tp.partition }, Offset(view.from))
             };
             client.observed(began, Observation::FetchSent(self.partitions.iter().map(awaited).collect()));
         }
         let invoke = |Tracked { view, .. }: &Tracked| {
-            client.invoke(Call::Fetch {
-                topic: view.place.0.clone(),
-                partition: view.place.1,
-                from: view.from,
-            })
+            client.invoke(Call::Fetch { topic: view.tp.0.clone(), partition: view.tp.1, from: view.from })
         };
         let ops: Vec<u64> = self.partitions.iter().map(invoke).collect();
         let version = session.version::<FetchRequest>().max(FETCH_EPOCHS_FROM);
@@ -189,7 +185,7 @@ impl Tracked {
     /// Records the partition's part of a response, and adds the partition to `fetch`.
     fn apply(&mut self, client: &Client, op: u64, response: &FetchResponse, fetch: &mut SessionFetch) {
         let view = &mut self.view;
-        let data = several::fetched(response, &self.place);
+        let data = several::fetched(response, &self.tp);
         fetch.unrequested -= usize::from(data.is_some());
         match data {
             None => client.info(op, "unchanged"),

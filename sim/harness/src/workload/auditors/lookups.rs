@@ -61,7 +61,7 @@ async fn audit_partition(client: &mut Client, name: &str, partition: i32) -> Opt
         let records = located(data, from)?;
         timestamps = records.iter().map(|record| record.timestamp).collect();
         let lookup = Lookup {
-            place: (name.to_string(), partition),
+            tp: (name.to_string(), partition),
             epoch,
             earliest,
             latest,

@@ -89,8 +89,8 @@ impl Round<'_> {
             self.value.counter += 2;
             let (len, now) = (self.bytes_per_s as usize, client.runtime.wall_ms());
             let batch = batch_of(BatchBuilder::produced(), &self.topic, *self.value, len, now);
-            let (bytes, place) = (batch.len(), (&self.topic, self.partition));
-            let (offset, throttle_ms) = produce(client, &mut self.session, place, *self.value, batch).await?;
+            let (bytes, tp) = (batch.len(), (&self.topic, self.partition));
+            let (offset, throttle_ms) = produce(client, &mut self.session, tp, *self.value, batch).await?;
             self.offset = offset;
             (bytes, throttle_ms)
         } else {

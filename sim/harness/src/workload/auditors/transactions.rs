@@ -43,7 +43,7 @@ struct Audit<'a> {
     client: &'a mut Client,
     round: Round,
     router: Router,
-    place: TopicPartition,
+    tp: TopicPartition,
     topic: Topic,
     group: String,
     identity: Identity,
@@ -74,7 +74,7 @@ pub(super) async fn run(mut client: Client, number: u32) {
             router,
             group: format!("{name}-{number}"),
             identity: Identity { id: format!("{name}-{number}-{n}"), producer },
-            place: (name, 0),
+            tp: (name, 0),
             sequence: 0,
             next: Value { client: number, counter: 100 * n },
             client: &mut client,
@@ -194,12 +194,9 @@ impl Audit<'_> {
         self.client.rest_ms(METADATA_MS).await;
         let topic = Session::open(self.client).await?.topic(name)?.clone();
         self.init(LONG_MS).await?;
-        let (place, coordinator) = ((name.to_owned(), 0), self.coordinator());
+        let (tp, coordinator) = ((name.to_owned(), 0), self.coordinator());
         if !self.router.new_protocol {
-            self.router
-                .send(self.client, &coordinator, None, self.identity.add_partition(&place))
-                .await
-                .ok()?;
+            self.router.send(self.client, &coordinator, None, self.identity.add_partition(&tp)).await.ok()?;
             self.router
                 .send(self.client, &coordinator, None, self.identity.add_offsets(&self.group))
                 .await
@@ -208,7 +205,7 @@ impl Audit<'_> {
         let batch = batch_of(self.client, self.identity.batch(0), &[self.next]);
         self.next.counter += 1;
         let produce = self.identity.produce(&topic, 0, batch);
-        self.router.send(self.client, &Target::Leader(place), None, produce).await.ok()?;
+        self.router.send(self.client, &Target::Leader(tp), None, produce).await.ok()?;
         let commit = self.identity.commit_offset(&self.group, (&topic, 0), 1, String::new());
         let target = Target::GroupCoordinator(self.group.clone());
         self.router.send(self.client, &target, None, commit).await.ok().map(|_| ())
@@ -299,7 +296,7 @@ impl Audit<'_> {
     /// Writes two batches that are in flight together. Returns the first offset and the values.
     async fn write(&mut self) -> Option<(i64, Vec<Value>)> {
         if !self.router.new_protocol {
-            self.expect_success(self.coordinator(), &[self.identity.add_partition(&self.place)]).await?;
+            self.expect_success(self.coordinator(), &[self.identity.add_partition(&self.tp)]).await?;
         }
         let (mut requests, mut values) = (Vec::new(), Vec::new());
         for _ in 0..2 {
@@ -309,7 +306,7 @@ impl Audit<'_> {
             self.sequence += 1;
             self.next.counter += 1;
         }
-        let responses = self.expect_success(Target::Leader(self.place.clone()), &requests).await?;
+        let responses = self.expect_success(Target::Leader(self.tp.clone()), &requests).await?;
         Some((single::produced(&responses[0])?.base_offset, values))
     }
 
@@ -334,7 +331,7 @@ impl Audit<'_> {
 
     /// The last stable offset, or else the high watermark.
     async fn latest(&mut self, read_committed: bool) -> Option<i64> {
-        let session = self.router.session(self.client, &Target::Leader(self.place.clone())).await?;
+        let session = self.router.session(self.client, &Target::Leader(self.tp.clone())).await?;
         consumer::list_offset(self.client, session, (&self.topic, 0), LATEST, read_committed).await
     }
 
@@ -342,7 +339,7 @@ impl Audit<'_> {
     async fn search_committed(&mut self, timestamp: i64) -> Option<i64> {
         let mut request = single::list_offsets(&self.topic, PartitionIndex(0), timestamp);
         request.isolation_level = 1;
-        let target = Target::Leader(self.place.clone());
+        let target = Target::Leader(self.tp.clone());
         let response = self.router.call(self.client, &target, MAX_TIMESTAMP_FROM, &request).await?;
         single::listed(&response).filter(|listed| listed.error_code == 0).map(|listed| listed.offset)
     }
@@ -360,7 +357,7 @@ impl Audit<'_> {
 
     /// The committed values from an offset on. The first fetch waits for up to `wait_ms`.
     async fn read_committed(&mut self, mut from: i64, wait_ms: u64) -> Option<Vec<Value>> {
-        let session = self.router.session(self.client, &Target::Leader(self.place.clone())).await?;
+        let session = self.router.session(self.client, &Target::Leader(self.tp.clone())).await?;
         let mut limits = FetchLimits { max_wait_ms: wait_ms as i32, min_bytes: 1, max_bytes: 1 << 20 };
         let mut values = Vec::new();
         loop {
@@ -387,7 +384,7 @@ impl Audit<'_> {
     /// The first offset of the producer's open transaction, if the leader knows the producer.
     async fn described_first_offset(&mut self) -> Option<Option<i64>> {
         let topics = vec![TopicRequest { name: self.topic.name.clone(), partition_indexes: vec![0] }];
-        let (target, request) = (Target::Leader(self.place.clone()), DescribeProducersRequest { topics });
+        let (target, request) = (Target::Leader(self.tp.clone()), DescribeProducersRequest { topics });
         let response = self.router.call(self.client, &target, 0, &request).await?;
         let partition = response.topics.first()?.partitions.first().filter(|found| found.error_code == 0)?;
         let own =

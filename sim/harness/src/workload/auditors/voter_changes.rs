@@ -46,10 +46,10 @@ pub(super) async fn run(mut client: Client, number: u32) {
     while !client.over() {
         client.next_operation().await;
         let Some((mut session, quorum)) = describe(&mut client).await else { continue };
-        if client.settings().varies_requests && client.stream.chance(300_000) {
+        if client.settings().vary_requests && client.stream.chance(300_000) {
             update(&mut client, &quorum).await;
         }
-        if client.settings().unregisters_controllers {
+        if client.settings().unregister_controllers {
             registrations::change(&mut client, &mut session, quorum.leader).await;
         }
         // Controllers join only once per fetch timeout, so frequent removals would leave one voter.
@@ -76,7 +76,7 @@ pub(super) async fn run(mut client: Client, number: u32) {
 pub(crate) async fn settle_voters(mut client: Client, makes_changes: bool) -> Result<Vec<i32>, String> {
     let auto_joins = has_auto_join(&client);
     let (mut must_add, mut must_remove) = (makes_changes && !auto_joins, makes_changes);
-    let mut must_unregister = client.settings().unregisters_controllers;
+    let mut must_unregister = client.settings().unregister_controllers;
     let mut waits_for = "a description of the quorum".to_owned();
     while !client.over() {
         client.rest_ms(RETRY_MS).await;

@@ -68,7 +68,7 @@ impl Majority {
     fn min_insync(&self, name: &str) -> Option<usize> {
         let spec = self.client.context.topics.iter().find(|topic| topic.name == name)?;
         let own = spec.configs.get("min.insync.replicas").and_then(|min| min.parse().ok());
-        let is_unchanged = !self.client.recorder().tuned().contains(&spec.name);
+        let is_unchanged = !self.client.recorder().reconfigured_topics().contains(&spec.name);
         is_unchanged.then(|| own.unwrap_or(self.demands.default_min_insync))
     }
 

@@ -89,12 +89,12 @@ pub(in crate::workload) async fn list_offset(
 pub(super) async fn fetch(
     client: &Client,
     session: &mut Session,
-    place: (&Topic, i32),
+    tp: (&Topic, i32),
     from: i64,
     read_committed: bool,
     limits: FetchLimits,
 ) -> Result<Fetched, ErrorCode> {
-    let fetched = fetch_unreported(client, session, place, from, read_committed, limits).await?;
+    let fetched = fetch_unreported(client, session, tp, from, read_committed, limits).await?;
     client.report(Observed::Read(fetched.read.clone()));
     Ok(fetched)
 }
@@ -118,16 +118,16 @@ pub(in crate::workload) async fn fetch_unreported(
     if data.error_code != 0 {
         return Err(ErrorCode::from_code(data.error_code));
     }
-    let place = (topic.name.clone(), partition);
+    let tp = (topic.name.clone(), partition);
     let batches = decode(data.records.clone().into_bytes(), from, topic.name.starts_with(COMPACTED));
     let batches = batches.map_err(|why| {
-        client.report(Observed::Corrupt(place.clone(), why));
+        client.report(Observed::Corrupt(tp.clone(), why));
         ErrorCode::CorruptMessage
     })?;
     let aborted = read_committed.then(|| data.aborted_transactions.clone().unwrap_or_default());
     let (stable, high_watermark) = (data.last_stable_offset, data.high_watermark);
     let read = Read {
-        place,
+        tp,
         read_committed,
         from,
         next: batches.last().map_or(from, |batch| batch.next),

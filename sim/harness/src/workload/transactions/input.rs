@@ -101,12 +101,11 @@ impl Pipeline {
         count: usize,
         max_wait_ms: i32,
     ) -> Option<Processed> {
-        let place = (KEPT.to_string(), self.input.partition);
-        let (target, topic) = (Target::Leader(place.clone()), router.topic(KEPT).clone());
+        let tp = (KEPT.to_string(), self.input.partition);
+        let (target, topic) = (Target::Leader(tp.clone()), router.topic(KEPT).clone());
         let limits = FetchLimits { max_wait_ms, min_bytes: 1, max_bytes: 2_048 };
         let session = router.session(client, &target).await?;
-        let Ok(fetched) = consumer::fetch(client, session, (&topic, place.1), from, true, limits).await
-        else {
+        let Ok(fetched) = consumer::fetch(client, session, (&topic, tp.1), from, true, limits).await else {
             router.forget(&target);
             client.rest_ms(100).await;
             return None;
@@ -115,7 +114,7 @@ impl Pipeline {
         let records: Vec<_> = committed.take(count).collect();
         let next = records.last().map_or(fetched.read.next, |(last, ..)| last + 1);
         let inputs = records.iter().map(|(_, value, _)| *value).collect();
-        Some(Processed { group: self.input.group.clone(), place, inputs, next })
+        Some(Processed { group: self.input.group.clone(), tp, inputs, next })
     }
 
     /// The position, if this producer owns the partition.

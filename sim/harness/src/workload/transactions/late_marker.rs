@@ -21,11 +21,11 @@ const TRANSACTION_VERSION_FROM: i16 = 2;
 pub(super) async fn repeat(
     client: &mut Client,
     router: &mut Router,
-    place: TopicPartition,
+    tp: TopicPartition,
     producer: ProducerEpoch,
     commit: bool,
 ) -> Option<()> {
-    let (name, partition_indexes, leader) = (place.0.clone(), vec![place.1], Target::Leader(place));
+    let (name, partition_indexes, leader) = (tp.0.clone(), vec![tp.1], Target::Leader(tp));
     let topics = vec![TopicRequest { name: name.clone(), partition_indexes: partition_indexes.clone() }];
     let described = router.call(client, &leader, 0, &DescribeProducersRequest { topics }).await?;
     let producers = &described.topics.first()?.partitions.first()?.active_producers;

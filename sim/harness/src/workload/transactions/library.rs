@@ -114,8 +114,8 @@ impl Application {
             let gap_ms = [0, 0, 5][client.stream.index(3)];
             client.rest_ms(gap_ms).await;
         }
-        if let Some((Processed { group, place, next, .. }, (member, generation))) = input.clone() {
-            let offsets = Offsets::from([(place, Progress { offset: next, leader_epoch: -1 })]);
+        if let Some((Processed { group, tp, next, .. }, (member, generation))) = input.clone() {
+            let offsets = Offsets::from([(tp, Progress { offset: next, leader_epoch: -1 })]);
             let group = GroupMetadata { group, generation, member, instance: None };
             producer.send_offsets(&offsets, &group, client.after_ms(CALL_MS)).await?;
         }
@@ -147,13 +147,13 @@ impl Application {
         producer: &mut TransactionalProducer,
         name: Name,
     ) -> Result<(Value, Delivery), TransactionError> {
-        let place = client.any_partition().expect("the scenario has transactional topics");
+        let tp = client.any_partition().expect("the scenario has transactional topics");
         let value = Value { client: self.spec.number, counter: self.values };
         self.values += 1;
-        client.report(Observed::Sent { transaction: Some(name), place: place.clone(), values: vec![value] });
+        client.report(Observed::Sent { transaction: Some(name), tp: tp.clone(), values: vec![value] });
         let record = Record {
-            topic: place.0,
-            partition: Some(place.1),
+            topic: tp.0,
+            partition: Some(tp.1),
             key: Some(key_of(value).into()),
             value: Some(client.padded(value).into()),
             ..Record::default()
@@ -181,10 +181,10 @@ async fn commit(
 
 /// Reads one partition without retention from its first record on.
 pub(super) async fn consume(mut client: Client) {
-    let place = loop {
-        let place = client.any_partition().expect("the scenario has transactional topics");
-        if place.0 != RETAINED {
-            break place;
+    let tp = loop {
+        let tp = client.any_partition().expect("the scenario has transactional topics");
+        if tp.0 != RETAINED {
+            break tp;
         }
     };
     let config = ConsumerConfig {
@@ -197,7 +197,7 @@ pub(super) async fn consume(mut client: Client) {
     let mut consumer =
         Consumer::secured(client.runtime.clone(), cluster(&client), security, config, isolation);
     let mut from = 0;
-    consumer.assign(&place.0, place.1, Start::At(from));
+    consumer.assign(&tp.0, tp.1, Start::At(from));
     while !client.over() {
         client.next_operation().await;
         let polled = match consumer.poll(client.after_ms(POLL_MS)).await {
@@ -205,10 +205,10 @@ pub(super) async fn consume(mut client: Client) {
             Err(error)
                 if matches!(error.trouble, ConsumeErrorKind::NoTopic | ConsumeErrorKind::Refused(_)) =>
             {
-                consumer.assign(&place.0, place.1, Start::At(from));
+                consumer.assign(&tp.0, tp.1, Start::At(from));
                 continue;
             }
-            Err(error) => return client.report(Observed::Corrupt(place, error.to_string())),
+            Err(error) => return client.report(Observed::Corrupt(tp, error.to_string())),
         };
         let mut records = Vec::new();
         let mut next = from;
@@ -216,16 +216,15 @@ pub(super) async fn consume(mut client: Client) {
             let value = match Value::from_record(None, record.value.as_deref()) {
                 Ok(value) if record.offset >= next => value,
                 Ok(value) => {
-                    return client
-                        .report(Observed::Corrupt(place, format!("{value} precedes offset {next}")));
+                    return client.report(Observed::Corrupt(tp, format!("{value} precedes offset {next}")));
                 }
-                Err(why) => return client.report(Observed::Corrupt(place, why.to_string())),
+                Err(why) => return client.report(Observed::Corrupt(tp, why.to_string())),
             };
             records.push((record.offset, value, ReadAs::Committed));
             next = record.offset + 1;
         }
         if next > from {
-            let read = Read { place: place.clone(), read_committed: true, from, next, ends: None, records };
+            let read = Read { tp: tp.clone(), read_committed: true, from, next, ends: None, records };
             client.report(Observed::Read(read));
             from = next;
         }

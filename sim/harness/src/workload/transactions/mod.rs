@@ -91,23 +91,22 @@ async fn write_plain_records(mut client: Client, number: u32) {
     let Some(mut router) = Router::open(&mut client, 0).await else { return };
     for counter in 0.. {
         client.next_operation().await;
-        let Some(place) = client.any_partition().filter(|_| !client.over()) else { return };
-        write_plain_record(&mut client, &mut router, place, Value { client: number, counter }).await;
+        let Some(tp) = client.any_partition().filter(|_| !client.over()) else { return };
+        write_plain_record(&mut client, &mut router, tp, Value { client: number, counter }).await;
     }
 }
 
 pub(super) async fn write_plain_record(
     client: &mut Client,
     router: &mut Router,
-    place: (String, i32),
+    tp: (String, i32),
     value: Value,
 ) {
     let values = vec![value];
     let batch = batch_of(client, BatchBuilder::produced(), &values);
-    let request =
-        single::produce(router.topic(&place.0), PartitionIndex(place.1), -1, REQUEST_MS as i32, batch);
-    client.report(Observed::Sent { transaction: None, place: place.clone(), values: values.clone() });
-    let target = Target::Leader(place);
+    let request = single::produce(router.topic(&tp.0), PartitionIndex(tp.1), -1, REQUEST_MS as i32, batch);
+    client.report(Observed::Sent { transaction: None, tp: tp.clone(), values: values.clone() });
+    let target = Target::Leader(tp);
     let response = router.call::<ProduceRequest>(client, &target, 0, &request).await;
     match response.as_ref().and_then(single::produced).filter(|produced| produced.error_code == 0) {
         Some(produced) => client.report(Observed::Written { values, base: Some(produced.base_offset) }),

@@ -83,7 +83,7 @@ fn report_failure(
     router: &Router,
     producer: ProducerEpoch,
     api: ApiKey,
-    place: Option<TopicPartition>,
+    tp: Option<TopicPartition>,
     failure: Failure,
 ) {
     use ErrorCode::*;
@@ -93,7 +93,7 @@ fn report_failure(
         Failure::Rejected(code @ (InvalidTxnState | TransactionAbortable)) if router.new_protocol => code,
         _ => return,
     };
-    client.report(Observed::Rejected { producer, api, code, place });
+    client.report(Observed::Rejected { producer, api, code, tp });
 }
 
 pub(super) async fn run(mut client: Client, spec: TransactionalProducer) {
@@ -283,22 +283,20 @@ impl Producer {
         mut count: usize,
     ) -> Result<(), Failure> {
         while count > 0 {
-            let place = client.any_partition().expect("the scenario has transactional topics");
+            let tp = client.any_partition().expect("the scenario has transactional topics");
             let records = client.stream.between(1, count.min(4) as u64) as usize;
             count -= records;
-            if !self.router.new_protocol
-                && !transaction.added.contains(&place)
-                && !transaction.omits_add(client)
+            if !self.router.new_protocol && !transaction.added.contains(&tp) && !transaction.omits_add(client)
             {
-                let request = transaction.identity.add_partition(&place);
+                let request = transaction.identity.add_partition(&tp);
                 match self.router.send(client, &self.coordinator, None, request).await {
-                    Ok(_) => _ = transaction.added.insert(place.clone()),
+                    Ok(_) => _ = transaction.added.insert(tp.clone()),
                     // The leader must reject the write too.
                     Err(Failure::Fenced) if client.percent(50) => {}
                     Err(failure) => return Err(failure),
                 }
             }
-            self.produce(client, transaction, place, records).await?;
+            self.produce(client, transaction, tp, records).await?;
         }
         Ok(())
     }
@@ -308,7 +306,7 @@ impl Producer {
         &mut self,
         client: &mut Client,
         Transaction { name, identity, has_failed, .. }: &Transaction,
-        place: TopicPartition,
+        tp: TopicPartition,
         count: usize,
     ) -> Result<(), Failure> {
         let counters = self.values..self.values + count as u64;
@@ -316,19 +314,15 @@ impl Producer {
         let values: Vec<Value> =
             counters.map(|counter| Value { client: self.spec.number, counter }).collect();
         let batch_records = client.stream.between(1, count as u64) as usize;
-        let sequence = self.sequences.entry(place.clone()).or_default();
+        let sequence = self.sequences.entry(tp.clone()).or_default();
         let mut requests = Vec::new();
         for values in values.chunks(batch_records) {
             let batch = batch_of(client, identity.batch(*sequence), values);
             *sequence += values.len() as i32;
-            requests.push(identity.produce(self.router.topic(&place.0), place.1, batch));
+            requests.push(identity.produce(self.router.topic(&tp.0), tp.1, batch));
         }
-        client.report(Observed::Sent {
-            transaction: Some(*name),
-            place: place.clone(),
-            values: values.clone(),
-        });
-        let (began, leader) = (client.true_now(), Target::Leader(place.clone()));
+        client.report(Observed::Sent { transaction: Some(*name), tp: tp.clone(), values: values.clone() });
+        let (began, leader) = (client.true_now(), Target::Leader(tp.clone()));
         // In the old protocol, a leader that does not know the producer accepts any sequence number.
         if self.router.new_protocol && requests.len() > 1 && client.percent(OVERTAKE_PERCENT) {
             let second = &requests[1..2];
@@ -343,7 +337,7 @@ impl Producer {
                 &self.router,
                 identity.producer,
                 ApiKey::Produce,
-                Some(place.clone()),
+                Some(tp.clone()),
                 *failure,
             );
         }
@@ -354,10 +348,10 @@ impl Producer {
             client.report(Observed::Written { values: values.to_vec(), base });
         }
         client.report_since(began, Observed::Accepted { transaction: *name, api: "Produce" });
-        if let Some(commit) = self.markers.get(&place).copied()
+        if let Some(commit) = self.markers.get(&tp).copied()
             && client.percent(LATE_MARKER_PERCENT)
         {
-            late_marker::repeat(client, &mut self.router, place, identity.producer, commit).await;
+            late_marker::repeat(client, &mut self.router, tp, identity.producer, commit).await;
         }
         Ok(())
     }
@@ -366,7 +360,7 @@ impl Producer {
         &mut self,
         client: &mut Client,
         transaction @ Transaction { name, identity, .. }: &Transaction,
-        Processed { group, place, next, .. }: &Processed,
+        Processed { group, tp, next, .. }: &Processed,
     ) -> Result<(), Failure> {
         if !self.router.new_protocol && !transaction.omits_add(client) {
             match self.router.send(client, &self.coordinator, None, identity.add_offsets(group)).await {
@@ -376,7 +370,7 @@ impl Producer {
                 Err(failure) => return Err(failure),
             }
         }
-        let input = (self.router.topic(&place.0), place.1);
+        let input = (self.router.topic(&tp.0), tp.1);
         let mut request = identity.commit_offset(group, input, *next, name.0.to_string());
         let pipeline = self.pipeline.as_ref().expect("the transaction has an input");
         (request.member_id, request.generation_id_or_member_epoch) = pipeline.member();
@@ -412,7 +406,7 @@ impl Producer {
             let written = std::mem::take(&mut self.sequences);
             self.adopt(client, began, producer, false);
             if producer.id == identity.producer.id && !has_failed {
-                self.markers = written.into_keys().map(|place| (place, commit)).collect();
+                self.markers = written.into_keys().map(|tp| (tp, commit)).collect();
             }
         }
         Ok(())

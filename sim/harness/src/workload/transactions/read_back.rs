@@ -53,11 +53,11 @@ async fn read_all(client: &mut Client, inputs: &[Input]) -> Result<(), String> {
     }
     until_done!(client, state_log::read(client));
     for spec in context.topics.iter() {
-        for place in (0..spec.partitions).map(|partition| (router.topic(&spec.name), partition)) {
-            let (start, end, batches) = until_done!(client, read_log(client, place));
-            client.report(Observed::Log(Log { place: (spec.name.clone(), place.1), batches }));
+        for tp in (0..spec.partitions).map(|partition| (router.topic(&spec.name), partition)) {
+            let (start, end, batches) = until_done!(client, read_log(client, tp));
+            client.report(Observed::Log(Log { tp: (spec.name.clone(), tp.1), batches }));
             for &broker in context.brokers.iter() {
-                until_done!(client, read_replica(client, broker, place, start, end));
+                until_done!(client, read_replica(client, broker, tp, start, end));
             }
         }
     }
@@ -81,17 +81,16 @@ async fn has_no_transactions(client: &mut Client, addr: SocketAddr) -> Result<()
 }
 
 /// Reads a log from its leader. Returns its start offset, its end offset and its batches.
-async fn read_log(client: &mut Client, place: (&Topic, i32)) -> Result<(i64, i64, Vec<Batch>), String> {
-    let (name, partition) = (&place.0.name, place.1);
+async fn read_log(client: &mut Client, tp: (&Topic, i32)) -> Result<(i64, i64, Vec<Batch>), String> {
+    let (name, partition) = (&tp.0.name, tp.1);
     let failed = || format!("the leader of {name}-{partition} cannot be read");
     let session = Session::open(client).await.ok_or_else(failed)?;
     let mut session = session.with_leader(client, name, partition).await.ok_or_else(failed)?;
-    let end = consumer::list_offset(client, &mut session, place, LATEST, false).await.ok_or_else(failed)?;
-    let start =
-        consumer::list_offset(client, &mut session, place, EARLIEST, false).await.ok_or_else(failed)?;
+    let end = consumer::list_offset(client, &mut session, tp, LATEST, false).await.ok_or_else(failed)?;
+    let start = consumer::list_offset(client, &mut session, tp, EARLIEST, false).await.ok_or_else(failed)?;
     let mut previous = None;
     loop {
-        let (end, batches) = read_range(client, &mut session, place, start, end, false)
+        let (end, batches) = read_range(client, &mut session, tp, start, end, false)
             .await
             .map_err(|why| format!("the leader of {name}-{partition} {why}"))?;
         // Between two fetches, compaction may remove the marker of records that the first one returned. It
@@ -108,11 +107,11 @@ async fn read_log(client: &mut Client, place: (&Topic, i32)) -> Result<(i64, i64
 async fn read_replica(
     client: &mut Client,
     addr: SocketAddr,
-    place: (&Topic, i32),
+    tp: (&Topic, i32),
     start: i64,
     end: i64,
 ) -> Result<(), String> {
-    let (name, partition) = (&place.0.name, place.1);
+    let (name, partition) = (&tp.0.name, tp.1);
     let at =
         client.context.brokers.iter().position(|other| *other == addr).expect("the address is a broker's");
     let broker = client.context.ids[at];
@@ -124,10 +123,10 @@ async fn read_replica(
     if !partitions.any(|it| it.partition_index == partition && it.replica_nodes.contains(&broker)) {
         return Ok(());
     }
-    let mut read = read_range(client, &mut session, place, start, end, true).await;
+    let mut read = read_range(client, &mut session, tp, start, end, true).await;
     // Retention may have deleted more on this replica than on the leader.
     if read.is_err() && name == RETAINED {
-        read = read_range(client, &mut session, place, end, end, true).await;
+        read = read_range(client, &mut session, tp, end, end, true).await;
     }
     read.map(|_| ()).map_err(|why| failed(&why))
 }
@@ -137,14 +136,14 @@ async fn read_replica(
 async fn read_range(
     client: &Client,
     session: &mut Session,
-    place: (&Topic, i32),
+    tp: (&Topic, i32),
     mut from: i64,
     end: i64,
     read_committed: bool,
 ) -> Result<(i64, Vec<Batch>), String> {
     let mut batches = Vec::new();
     loop {
-        let fetched = consumer::fetch(client, session, place, from, read_committed, LIMITS).await;
+        let fetched = consumer::fetch(client, session, tp, from, read_committed, LIMITS).await;
         let fetched = fetched.map_err(|error: ErrorCode| format!("returns {}", code(error as i16)))?;
         let (stable, high_watermark, next) = (fetched.stable, fetched.high_watermark, fetched.read.next);
         if stable < high_watermark.max(end) {

@@ -30,7 +30,7 @@ fn variation_has_a_fault_at_the_rare_event() {
     let trigger = &varied.faults.last().unwrap().trigger;
     assert!(matches!(
         trigger,
-        Trigger::Event { kind: EventKind::Truncated, from_ms: 700, nth: 2, teller: Some(1), .. }
+        Trigger::Event { kind: EventKind::Truncated, from_ms: 700, nth: 2, emitter: Some(1), .. }
     ));
 }
 

@@ -21,7 +21,7 @@ pub(crate) use racks::check_racks;
 pub(crate) use targets::Targets;
 
 use super::{Client, Session};
-use crate::workload::{ClientContext, QuietPeriod, reassigner, record_deleter};
+use crate::workload::{self, ClientContext, QuietPeriod, reassigner, record_deleter};
 use appends::Appender;
 use offset_writer::OffsetWriter;
 use runtime::Runtime;
@@ -30,11 +30,11 @@ use sim_checkers::checkers::admin::Observed;
 use sim_checkers::checkers::admin::admin_responses::OPERATIONS;
 use sim_checkers::checkers::audits::Observation;
 use sim_runtime::runtime::SimRuntime;
-use sim_scenario::scenario::settings::AdminTask;
+use sim_scenario::scenario::security::ADMIN;
+use sim_scenario::scenario::{AdminTask, ClientSpec};
 use std::fmt::Debug;
 use std::sync::Arc;
 
-const MINUTE_US: u64 = 60_000_000;
 /// Percentage of reassignment requests that cancel one.
 const CANCELS_PERCENT: u32 = 15;
 /// The producer numbers of the records in added partitions, in a quiet period and in the check of racks.
@@ -42,19 +42,18 @@ const ADDED_PRODUCER: u32 = 9_000;
 const QUIET_PRODUCER: u32 = 9_001;
 const RACKS_PRODUCER: u32 = 9_002;
 
-/// Runs each of the scenario's administrators in a task of its own.
-pub(crate) async fn run(targets: Targets, context: ClientContext, runtime: SimRuntime, quiet: QuietPeriod) {
-    let client = |name| Client::of_harness(name, context.clone(), runtime.clone());
-    let roller = client("admin.roll.segments");
-    let mut tasks = Vec::new();
-    for (task, per_minute) in roller.settings().administrators {
-        // A group can be deleted only while its members are away.
-        let quiet = if task == AdminTask::DeleteOffsets { QuietPeriod::default() } else { quiet };
-        let client = Client { gap_us: MINUTE_US / per_minute, quiet, ..client(task.name()) };
-        tasks.push(runtime.spawn("administrator", repeat(client, task, targets.clone())));
-    }
+/// The main function of the administrators' machine, which also rolls the segments in a quiet period.
+pub(crate) async fn run_all(
+    specs: Vec<ClientSpec>,
+    context: ClientContext,
+    runtime: SimRuntime,
+    quiet: QuietPeriod,
+) {
+    let clients = specs.into_iter().map(|spec| workload::run(spec, context.clone(), runtime.clone(), quiet));
+    let tasks: Vec<_> = clients.map(|client| runtime.spawn("administrator", client)).collect();
     if quiet.from < quiet.until {
-        appends::roll_segments(roller, &targets, quiet).await;
+        let roller = Client::of_harness("admin.roll.segments", context.clone(), runtime);
+        appends::roll_segments(roller, &context.targets, quiet).await;
     }
     for task in tasks {
         // A task is aborted only when this machine is going down.
@@ -62,7 +61,11 @@ pub(crate) async fn run(targets: Targets, context: ClientContext, runtime: SimRu
     }
 }
 
-async fn repeat(mut client: Client, task: AdminTask, targets: Targets) {
+pub(crate) async fn run(client: Client, task: AdminTask) {
+    // A group can be deleted only while its members are away.
+    let quiet = if task == AdminTask::DeleteOffsets { QuietPeriod::default() } else { client.quiet };
+    let mut client = Client { user: ADMIN, quiet, ..client };
+    let targets = client.context.targets.clone();
     if task == AdminTask::CommitOffsets {
         return OffsetWriter::run(client, &targets).await;
     }

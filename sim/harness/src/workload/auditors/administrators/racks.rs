@@ -54,8 +54,9 @@ async fn serving_broker(client: &Client, session: &mut Session, request: FetchRe
 /// Creates and grows a topic in a healthy cluster, and reads a record in each rack that has a replica of it.
 /// The error says which step did not complete.
 pub(crate) async fn check_racks(mut client: Client) -> Result<(), String> {
-    let partitions =
-        place(&mut client).await.ok_or(format!("{TOPIC} cannot be created, or does not grow"))?;
+    let partitions = create_placed_topic(&mut client)
+        .await
+        .ok_or(format!("{TOPIC} cannot be created, or does not grow"))?;
     for it in &partitions {
         let (partition, replicas) = ((TOPIC.into(), it.partition_index), it.replica_nodes.clone());
         client.report_admin(Observed::Placed { partition, replicas, brokers: client.context.ids.to_vec() });
@@ -79,7 +80,7 @@ pub(crate) async fn check_racks(mut client: Client) -> Result<(), String> {
 }
 
 /// Lets the controller place partitions with CreateTopics and with CreatePartitions.
-async fn place(client: &mut Client) -> Option<Vec<MetadataResponsePartition>> {
+async fn create_placed_topic(client: &mut Client) -> Option<Vec<MetadataResponsePartition>> {
     let (initial, added) = (client.stream.between(1, 4) as i32, client.stream.between(1, 3) as i32);
     let replicas = client.brokers().min(client.stream.between(2, 3) as usize) as i16;
     topic_admin::ensure_created(client, &TopicSpec { replicas, ..TopicSpec::plain(TOPIC, initial, true) })

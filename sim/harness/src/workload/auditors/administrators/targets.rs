@@ -3,7 +3,7 @@
 use crate::workload::group_name;
 use protocol::messages::metadata::{MetadataResponse, MetadataResponseTopic};
 use sim_checkers::history::COMPACTED;
-use sim_scenario::scenario::settings::AdminTask;
+use sim_scenario::scenario::AdminTask;
 use sim_scenario::scenario::transactions::{KEPT, RETAINED};
 use sim_scenario::scenario::{ClientKind, ClientSpec, Group, Scenario, TopicSpec};
 
@@ -11,8 +11,8 @@ use sim_scenario::scenario::{ClientKind, ClientSpec, Group, Scenario, TopicSpec}
 const INTERNAL_REPLICAS: usize = 3;
 
 /// What the administrators act on. The auditors with a model are left out, because it predicts their topics.
-#[derive(Clone)]
-pub(crate) struct Targets {
+#[derive(Default)]
+pub struct Targets {
     /// The topics of the producers, consumers, groups, transactions and restricted users.
     pub(super) topics: Vec<TopicSpec>,
     /// The restricted users fetch these from offset 0.
@@ -28,9 +28,11 @@ pub(super) fn is_internal(topic: &str) -> bool {
 }
 
 fn moves_records(kind: &ClientKind) -> bool {
-    use ClientKind::{Consumer, Member, Producer, Reader, Repeater, Transactional, Witness, Writer};
-    matches!(kind, Producer { .. } | Writer { .. } | Repeater { .. } | Transactional(_))
-        || matches!(kind, Consumer { .. } | Reader { .. } | Witness { .. } | Member { .. })
+    use ClientKind::{
+        Consumer, DuplicateProducer, Member, Producer, Reader, Transactional, TruncationDetector, Writer,
+    };
+    matches!(kind, Producer { .. } | Writer { .. } | DuplicateProducer { .. } | Transactional(_))
+        || matches!(kind, Consumer { .. } | Reader { .. } | TruncationDetector { .. } | Member { .. })
 }
 
 impl Targets {

@@ -10,7 +10,7 @@ use runtime::Runtime;
 use sim_checkers::checkers::admin::admin_responses::MEMBERS;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::membership::{Observed, Partitions};
-use sim_scenario::scenario::settings::AdminTask;
+use sim_scenario::scenario::AdminTask;
 
 /// Interval between the heartbeats of a member.
 const INTERVAL_MS: u64 = 200;
@@ -49,7 +49,7 @@ pub(crate) async fn converge(
         await_removals(client, &mut members).await?;
     }
     settle(client, group, &mut members).await?;
-    if client.settings().administrators.contains_key(&AdminTask::Describe) {
+    if client.recorder().conditions(|run| run.administrators.contains(&AdminTask::Describe)) {
         compare_description(client, group, &members).await;
     }
     if makes_changes {

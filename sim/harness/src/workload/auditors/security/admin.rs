@@ -23,7 +23,7 @@ pub(in crate::workload::auditors) async fn run(mut client: Client) {
     client.user = ADMIN;
     let mut users = client.restricted_users();
     // The other clients log in with PLAIN as a super user, so no change may affect them.
-    if client.settings().varies_requests {
+    if client.settings().vary_requests {
         users.push((WORKLOAD.into(), "*".into()));
     }
     while let Some(mut session) = Session::open(&mut client).await {
@@ -121,7 +121,7 @@ async fn change_token(client: &mut Client, session: &mut Session) -> Option<()> 
     if percent(&mut client.stream, 40) {
         // The checkers take the new expiry time from the metadata log.
         let renew_period_ms = client.stream.between(500, 20_000) as i64;
-        if client.settings().varies_requests && percent(&mut client.stream, 40) {
+        if client.settings().vary_requests && percent(&mut client.stream, 40) {
             let request = ExpireDelegationTokenRequest { hmac, expiry_time_period_ms: renew_period_ms };
             return call(client, session, 0, &request).await.map(drop);
         }

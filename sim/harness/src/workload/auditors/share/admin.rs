@@ -22,7 +22,7 @@ const LAG_FROM: i16 = 1;
 
 /// Sets the group's `share.auto.offset.reset`, its isolation level and its dead-letter topic.
 pub(crate) async fn configure(client: &mut Client, read_committed: bool) -> Result<(), String> {
-    let reset = if client.settings().share_starts_at_latest { "latest" } else { "earliest" };
+    let reset = if client.settings().share_starts_at_latest() { "latest" } else { "earliest" };
     while let Some(mut session) = Session::open(client).await {
         if set_configs(client, &mut session, GROUP.id(), reset, read_committed).await.is_some()
             && dead_letters::configure(client, &mut session).await.is_some()

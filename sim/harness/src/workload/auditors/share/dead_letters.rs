@@ -22,7 +22,10 @@ const TOPIC_CONFIGS: [(&str, &str); 5] = [
 
 /// Gives the group its dead-letter topic, if the run has one. Returns `None` on any error.
 pub(super) async fn configure(client: &mut Client, session: &mut Session) -> Option<()> {
-    let Some(mode) = client.settings().share_dead_letters else { return Some(()) };
+    let mode = client.settings().share_dead_letters;
+    if mode == DeadLetters::None {
+        return Some(());
+    }
     let update =
         FeatureUpdateKey { feature: "share.version".into(), max_version_level: 2, ..Default::default() };
     let request = UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() };

@@ -9,6 +9,7 @@ use crate::workload::topic_admin;
 use sim_checkers::checkers::membership::Partition;
 use sim_checkers::checkers::share::Observed;
 use sim_scenario::scenario::TopicSpec;
+use sim_scenario::scenario::settings::DeadLetters;
 use std::collections::BTreeMap;
 
 const BACKOFF_MS: u64 = 200;
@@ -104,7 +105,10 @@ async fn accept_all(client: &mut Client, name: &str, logs: &Logs) -> Result<(), 
 }
 
 async fn report_dead_letters(client: &mut Client) -> Result<(), String> {
-    let Some(mode) = client.settings().share_dead_letters else { return Ok(()) };
+    let mode = client.settings().share_dead_letters;
+    if mode == DeadLetters::None {
+        return Ok(());
+    }
     let letters = loop {
         match dead_letters::read(client, mode).await {
             Some(letters) => break letters,
@@ -129,7 +133,7 @@ async fn reset(client: &mut Client, logs: &Logs) -> Result<(), String> {
         back_off(client, "its start offsets cannot be deleted").await?;
     }
     for (partition, log) in logs.iter().filter(|((topic, _), _)| *topic == deleted) {
-        let start = if client.settings().share_starts_at_latest { log.end } else { 0 };
+        let start = if client.settings().share_starts_at_latest() { log.end } else { 0 };
         report(client, client.true_now(), Observed::Reset(partition.clone(), start));
     }
     Ok(())
