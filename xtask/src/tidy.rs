@@ -7,6 +7,7 @@
 //! search. tidy checks that those lints are not disabled.
 
 mod docs;
+mod frozen_types;
 pub(crate) mod layers;
 mod long_functions;
 mod machine;
@@ -65,6 +66,7 @@ pub(crate) fn run(_args: &[String]) -> Outcome {
     violations.extend(docs::check(&files, &git::files()?, &metadata));
     violations.extend(mutants::check(&files));
     violations.extend(long_functions::check(&files));
+    violations.extend(frozen_types::check(&files));
     for file in &files {
         violations.extend(machine::check(file));
         if file.path.starts_with(crate::api::GENERATED) {
