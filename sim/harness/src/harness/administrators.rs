@@ -1,11 +1,12 @@
 //! The harness's steps for the settings of a run: administrators and a quiet period in the fault phase, and
-//! the checks of racks, UnregisterBroker and conformance after it.
+//! unclean elections and the checks of reassignments, racks, UnregisterBroker and conformance after it.
 
-use super::{PhaseFailed, Run};
-use crate::workload::{ClientContext, QuietPeriod, administrators, conformance};
-use sim_checkers::checkers::support::conditions::MS;
-use sim_scenario::scenario::Scenario;
+use super::{Phase, PhaseFailed, PhaseResult, Round, Run};
+use crate::workload::{self, ClientContext, QuietPeriod, administrators, conformance};
+use model::time::{Duration, Instant};
 use sim_scenario::scenario::administrators::MACHINE;
+use sim_scenario::scenario::transactions::TransactionalClient;
+use sim_scenario::scenario::{AdminTask, ClientKind, ClientSpec, Scenario};
 
 /// The name of the machine on which all administrators run, if the scenario needs it.
 pub(super) fn machine(scenario: &Scenario) -> Option<&'static str> {
@@ -13,11 +14,36 @@ pub(super) fn machine(scenario: &Scenario) -> Option<&'static str> {
     (has_administrator || scenario.settings.quiet_for_ms > 0).then_some(MACHINE)
 }
 
+pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
+    match phase {
+        Phase::AfterHealing => {
+            run.wait_for_throttled_requests().await;
+            if run.scenario.brokers.operated {
+                run.as_client("operator", workload::run_unclean_elections).await;
+            }
+        }
+        Phase::Check(Round::Healing) => {
+            run.wait_for_reassignments().await?;
+            if run.scenario.settings.racks > 0 {
+                run.as_client("rack-admin", administrators::check_racks)
+                    .await
+                    .map_err(|why| run.stuck(why))?;
+            }
+        }
+        Phase::Check(Round::CleanRestart) => {
+            run.unregister_broker().await?;
+            run.check_conformance().await;
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
 impl Run {
     /// The quiet period of a fault phase that begins at `begin`.
-    pub(super) fn quiet_period(&self, begin: u64) -> QuietPeriod {
+    pub(super) fn quiet_period(&self, begin: Instant) -> QuietPeriod {
         let settings = self.scenario.settings;
-        let at = |ms: u64| begin + ms.min(self.scenario.duration_ms) * MS;
+        let at = |ms: u64| (begin + Duration::from_millis(ms.min(self.scenario.duration_ms))).0;
         QuietPeriod {
             from: at(settings.quiet_from_ms),
             until: at(settings.quiet_from_ms + settings.quiet_for_ms),
@@ -35,26 +61,32 @@ impl Run {
     }
 
     /// A broker reads a throttled connection again even if its client has stopped meanwhile.
-    pub(super) async fn wait_for_throttled_requests(&self) {
+    async fn wait_for_throttled_requests(&self) {
         let until = || self.recorder.conditions(|run| run.faults.throttled_until());
         while self.world.now_nanos() < until() {
             self.world.sleep_until(until()).await;
         }
     }
 
-    /// Call it when all brokers are registered.
-    pub(super) async fn check_racks(&self) -> Result<(), PhaseFailed> {
-        if self.scenario.settings.racks == 0 {
+    /// Waits until all reassignments have completed.
+    async fn wait_for_reassignments(&self) -> PhaseResult {
+        let moves = |client: &ClientSpec| {
+            matches!(
+                client.kind,
+                ClientKind::Reassigner { .. } | ClientKind::Transactional(TransactionalClient::Reassigner)
+            )
+        };
+        if !self.scenario.has_administrator(AdminTask::Reassign) && !self.scenario.clients.iter().any(moves) {
             return Ok(());
         }
-        self.as_client("rack-admin".into(), administrators::check_racks)
-            .await
-            .map_err(|why| self.step_failed(&why))
+        let recorder = self.recorder.clone();
+        let wait = |client| async move { workload::wait_for_reassignments(client, &recorder).await };
+        self.as_client("mover", wait).await.then_some(()).ok_or(PhaseFailed)
     }
 
     /// Stops and unregisters a broker that the quorum can do without. It must then be able to register again,
     /// and no record may be lost.
-    pub(super) async fn unregister_broker(&self) -> Result<(), PhaseFailed> {
+    async fn unregister_broker(&self) -> PhaseResult {
         let (voters, ids) = (self.voters(), self.scenario.broker_ids());
         let is_spare = |id: i32| ids.contains(&id) && (voters.len() >= 3 || !voters.contains(&id));
         let spare = self.brokers.iter().rfind(|broker| is_spare(broker.id));
@@ -64,28 +96,23 @@ impl Run {
         let id = broker.id;
         self.world.note(format!("unregistering broker {id}"));
         if !broker.stopped().await {
-            return Err(self.step_failed(&format!("broker {id} did not shut down")));
+            return Err(self.stuck(format!("broker {id} did not shut down")));
         }
         let unregistered =
-            self.as_client("broker-admin".into(), move |client| administrators::unregister(client, id));
-        unregistered.await.ok_or_else(|| self.step_failed(&format!("broker {id} stays registered")))?;
+            self.as_client("broker-admin", move |client| administrators::unregister(client, id));
+        unregistered.await.ok_or_else(|| self.stuck(format!("broker {id} stays registered")))?;
         broker.start();
-        self.read_records(4).await
+        self.read_records(Round::Registration).await
     }
 
-    /// Call it after the last read-back. Permanent packet loss would break the models' time limits.
-    pub(super) async fn check_conformance(&self) {
+    /// Permanent packet loss would break the models' time limits.
+    async fn check_conformance(&self) {
         if self.scenario.settings.conformance && self.scenario.net.link.loss_ppm == 0 {
             self.world.note("checking conformance");
-            self.as_client("conformance-requests".into(), conformance::check_requests).await;
+            self.as_client("conformance-requests", conformance::check_requests).await;
             // Retention treats a long downtime as a clock jump, which it ignores for an hour.
             let is_steady = self.scenario.has_steady_clocks() && self.scenario.extremes.downtime_h == 0;
-            self.as_client("conformance".into(), move |client| conformance::run(client, is_steady)).await;
+            self.as_client("conformance", move |client| conformance::run(client, is_steady)).await;
         }
-    }
-
-    fn step_failed(&self, why: &str) -> PhaseFailed {
-        self.recorder.stuck(why);
-        PhaseFailed
     }
 }

@@ -3,7 +3,7 @@
 //! The harness waits for the cluster's periodic work, and runs the scenario's auditors once more. A scenario
 //! without auditors, or with permanent packet loss, has no such phase.
 
-use super::Run;
+use super::{NEVER, Phase, PhaseResult, Run};
 use crate::workload::{self, Client};
 use model::time::Duration;
 use sim_checkers::checkers::audits::{Audited, Observation};
@@ -13,17 +13,23 @@ use sim_runtime::runtime::NodeHandle;
 use sim_scenario::scenario::{Audit, ClientKind, ClientSpec};
 
 /// How long the auditors start new requests.
-const AUDIT_MS: u64 = 12_000;
+const AUDIT: Duration = Duration::from_secs(12);
 /// Time limit for periodic work.
-const WAIT_MS: u64 = 60_000;
+const WAIT: Duration = Duration::from_secs(60);
 /// The longest interval of periodic work that the harness waits for.
 const INTERVAL_MAX_MS: i64 = 15_000;
 /// Interval between the harness's checks.
 const CHECK_EVERY: Duration = Duration::from_secs(2);
-const MS: u64 = 1_000_000;
+
+pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
+    if phase == Phase::Idle {
+        run.audit().await;
+    }
+    Ok(())
+}
 
 impl Run {
-    pub(super) async fn audit(&self) {
+    async fn audit(&self) {
         let auditors = self.client_machines().filter_map(second_run);
         let auditors: Vec<(ClientSpec, &NodeHandle)> = auditors.collect();
         if auditors.is_empty() || self.scenario.net.link.loss_ppm > 0 {
@@ -38,19 +44,19 @@ impl Run {
         }
         self.wait_for_cluster().await;
         self.recorder.recovered();
-        let context = self.client_context(self.world.now_nanos() + AUDIT_MS * MS);
+        let until = self.now() + AUDIT;
         for (spec, node) in auditors {
-            let context = context.clone();
+            let context = self.client_context(until);
             node.boot(move |runtime| workload::run(spec, context, runtime, Default::default()));
         }
-        self.stop_clients(context.until).await;
+        self.stop_clients(until).await;
         // The last requests of auditors that were killed must take effect before the cluster is described.
         self.world.sleep(CHECK_EVERY).await;
     }
 
     /// Waits until retention and compaction have no work left on any broker.
     async fn wait_for_cleanup(&self) {
-        let began = self.world.now_nanos();
+        let began = self.now();
         let now_ms = self.scenario.has_steady_clocks().then(|| self.harness.clock().wall_ms());
         let (configs, reconfigured) = (&self.scenario.brokers.configs, self.recorder.reconfigured_topics());
         let topics = self.scenario.topology.topics.iter().filter(|topic| !reconfigured.contains(&topic.name));
@@ -67,26 +73,26 @@ impl Run {
                 })
             };
             while let Some(what) = undone() {
-                if self.world.now_nanos() > began + WAIT_MS * MS {
+                if self.now() > began + WAIT {
                     let what = Observation::Overdue(what);
-                    return self.recorder.audited(&Audited { client: "harness", began, what });
+                    return self.observe(began, what);
                 }
                 self.world.sleep(CHECK_EVERY).await;
             }
-            self.recorder.audited(&Audited { client: "harness", began, what: Observation::WorkDone });
+            self.observe(began, Observation::WorkDone);
         }
     }
 
     /// Waits until the preferred replicas lead, and until the members of the fault phase have been removed.
     async fn wait_for_cluster(&self) {
-        let began = self.world.now_nanos();
+        let began = self.now();
         let configs = &self.scenario.brokers.configs;
         let interval_s = configs.get("leader.imbalance.check.interval.seconds").and_then(|s| s.parse().ok());
         let is_automatic = interval_s.is_some_and(|s: i64| 1_000 * s <= INTERVAL_MAX_MS)
             && configs.get("auto.leader.rebalance.enable").is_none_or(|enabled| enabled == "true");
         let (elects, has_groups) =
             (self.scenario.audits(Audit::Elections), self.scenario.audits(Audit::Rebalances));
-        let context = self.client_context(u64::MAX);
+        let context = self.client_context(NEVER);
         self.harness.boot(move |runtime| async move {
             let (world, recorder) = (context.world.clone(), context.recorder.clone());
             let mut client = Client::of_harness("auditor", context, runtime);
@@ -102,10 +108,10 @@ impl Run {
                     undone = workload::group_with_members(&mut client).await;
                 }
                 let Some(what) = undone else { return };
-                if world.now_nanos() > began + WAIT_MS * MS {
+                if world.now_nanos() > (began + WAIT).0 {
                     return recorder.audited(&Audited {
                         client: "harness",
-                        began,
+                        began: began.0,
                         what: Observation::Overdue(what),
                     });
                 }

@@ -1,7 +1,7 @@
 //! Applies a scenario's [`Extremes`](sim_scenario::scenario::Extremes): logs that start at a large offset,
 //! and a long downtime.
 
-use super::{Broker, PhaseFailed, Run};
+use super::{Broker, Phase, PhaseResult, Round, Run};
 use model::time::Duration;
 use sim_checkers::history::{Call, Reply, Step};
 use sim_checkers::oracle::data_dir::Files;
@@ -15,10 +15,14 @@ const CHECKPOINTS: [&str; 3] =
     ["recovery-point-offset-checkpoint", "log-start-offset-checkpoint", "replication-offset-checkpoint"];
 const HOUR_MS: i64 = 3_600_000;
 
+pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
+    if phase == Phase::Prepare { run.move_logs().await } else { Ok(()) }
+}
+
 impl Run {
     /// Stops the cluster and moves the empty logs of the scenario's topics to its first offset. The disks
     /// then look as if all earlier records had been deleted, and the history says so too.
-    pub(super) async fn move_logs(&self) -> Result<(), PhaseFailed> {
+    async fn move_logs(&self) -> PhaseResult {
         let (first, topics) = (self.scenario.extremes.first_offset as i64, &self.scenario.topology.topics);
         if first == 0 {
             return Ok(());
@@ -26,11 +30,10 @@ impl Run {
         let logs = |broker: &Broker| log_dirs(&broker.files(), topics).len();
         let replicas: usize =
             topics.iter().map(|topic| topic.partitions as usize * topic.replicas as usize).sum();
-        let deadline = self.quiesce_context().until;
+        let deadline = self.now() + self.limit();
         while self.brokers.iter().map(logs).sum::<usize>() < replicas {
-            if self.world.now_nanos() > deadline {
-                self.recorder.stuck("the replicas of new topics were not created");
-                return Err(PhaseFailed);
+            if self.now() > deadline {
+                return Err(self.stuck("the replicas of new topics were not created"));
             }
             self.world.sleep(POLL).await;
         }
@@ -49,7 +52,7 @@ impl Run {
             }
         }
         self.start_brokers();
-        self.read_all(0).await
+        self.play(&[Phase::ReadBack(Round::Setup)]).await
     }
 
     /// Cuts the power of all brokers, and advances all wall clocks by the scenario's downtime.

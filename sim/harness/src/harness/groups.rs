@@ -3,6 +3,7 @@
 //! leaving the group. Then all of the group's offsets are fetched; those of deleted topics must have been
 //! removed.
 
+use super::{Phase, PhaseResult, Round, Run};
 use crate::workload::{
     Client, ClientContext, MemberProgress, Session, cluster, config, consumer_config, durable,
     fetch_all_committed, group_name,
@@ -10,7 +11,7 @@ use crate::workload::{
 use client::group::{Assignor, Change, GroupConfig, Member, Polled, TopicPartition};
 use model::time::Duration;
 use runtime::Runtime;
-use sim_runtime::runtime::{NodeHandle, SimRuntime};
+use sim_runtime::runtime::SimRuntime;
 use sim_scenario::scenario::AdminTask;
 use sim_scenario::scenario::{ClientKind, ClientSpec, Scenario};
 use std::collections::BTreeMap;
@@ -27,7 +28,7 @@ const POLL_MS: u64 = 200;
 const LEAVE_MS: u64 = 2_000;
 
 /// The groups that a scenario's clients are members of, or commit for.
-pub fn of(scenario: &Scenario) -> Vec<String> {
+fn of(scenario: &Scenario) -> Vec<String> {
     let group = |client: &ClientSpec| match &client.kind {
         ClientKind::Member { group, .. } => Some(group_name(*group)),
         ClientKind::TopicRecreator => Some(client.name.clone()),
@@ -40,7 +41,7 @@ pub fn of(scenario: &Scenario) -> Vec<String> {
 }
 
 /// Whether the logs that groups read may start above offset 0.
-pub fn deletes_records(scenario: &Scenario) -> bool {
+fn deletes_records(scenario: &Scenario) -> bool {
     let mut configs = scenario.topology.topics.iter().flat_map(|topic| topic.configs.keys());
     configs.any(|key| key.starts_with("retention."))
         || scenario.extremes.first_offset > 0
@@ -60,18 +61,10 @@ struct GroupProgress {
     done: bool,
 }
 
-/// Runs the check for each group on machine `node`, after read-back `round`. Returns an error if a group does
-/// not finish before `around.until`.
-pub async fn settle(
-    node: &NodeHandle,
-    context: &ClientContext,
-    groups: Vec<String>,
-    round: u32,
-    deletes_records: bool,
-) -> Result<(), String> {
-    let result = Arc::new(Mutex::new(Ok(())));
-    let (into, context) = (result.clone(), context.clone());
-    node.boot(move |runtime| async move {
+pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
+    let Phase::ReadBack(round) = phase else { return Ok(()) };
+    let (groups, deletes_records) = (of(&run.scenario), deletes_records(&run.scenario));
+    let settled = run.as_process(move |context, runtime| async move {
         let settle = |group: String| {
             let (context, own) = (context.clone(), runtime.clone());
             runtime.spawn("settling", async move {
@@ -79,22 +72,19 @@ pub async fn settle(
                 settled.map_err(|why| format!("{group}: {why}"))
             })
         };
-        let settling: Vec<_> = groups.into_iter().map(settle).collect();
-        for group in settling {
-            if let Ok(Err(why)) = group.await {
-                *into.lock().unwrap_or_else(PoisonError::into_inner) = Err(why);
-            }
+        for group in groups.into_iter().map(settle).collect::<Vec<_>>() {
+            group.await.expect("the task is never aborted")?;
         }
+        Ok(())
     });
-    node.ended().await;
-    result.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    settled.await.map_err(|why: String| run.read_back_failed(round, &why))
 }
 
 async fn settle_one(
     context: &ClientContext,
     runtime: &SimRuntime,
     group: &str,
-    round: u32,
+    round: Round,
     deletes_records: bool,
 ) -> Result<(), String> {
     let named = |n: usize| {

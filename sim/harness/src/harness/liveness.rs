@@ -6,9 +6,9 @@
 //!   → the healthy brokers make progress → cut-off brokers acknowledge nothing → outage ends
 //! ```
 
-use super::Run;
 use super::broker::Broker;
 use super::chaos::Chaos;
+use super::{NEVER, Run};
 use crate::workload::Client;
 use crate::workload::majority::{self, Demands, Scope};
 use model::config::BrokerSettings;
@@ -76,7 +76,7 @@ impl Run {
     /// Demands progress during the outage. The caller then heals it.
     pub(super) async fn check_liveness(&self, outage: ActiveOutage) {
         let ActiveOutage { demands, supervisor, resignations } = outage;
-        let context = self.client_context(u64::MAX);
+        let context = self.client_context(NEVER);
         let client = move |runtime| Client::of_harness("majority", context, runtime);
         self.harness.boot(move |runtime| majority::run(client(runtime), demands));
         self.harness.ended().await;

@@ -1,9 +1,9 @@
 //! Cuts the link between one voter and the leader of the metadata quorum while the cluster is healthy and
 //! idle. The other voters still follow the leader, so they must not help to replace it (KIP-996).
 
-use super::Run;
+use super::{Phase, PhaseResult, Round, Run};
 use model::time::Duration;
-use sim_checkers::checkers::audits::{Audited, Observation};
+use sim_checkers::checkers::audits::Observation;
 use sim_runtime::net::Traffic;
 
 /// The share of the runs that have this step, in parts per million.
@@ -13,8 +13,15 @@ const SETTLING: Duration = Duration::from_secs(3);
 /// Time for the voter to reach its fetch timeout and to ask for votes.
 const CUT: Duration = Duration::from_secs(4);
 
+pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
+    if phase == Phase::Check(Round::CleanRestart) {
+        run.cut_one_voter().await;
+    }
+    Ok(())
+}
+
 impl Run {
-    pub(super) async fn cut_one_voter(&self) {
+    async fn cut_one_voter(&self) {
         let (scenario, mut stream) = (&self.scenario, self.world.stream("lost link"));
         let voters = self.voters();
         let has_short_sessions = scenario.brokers.configs.contains_key("broker.session.timeout.ms");
@@ -33,8 +40,8 @@ impl Run {
             self.brokers.iter().find(|broker| broker.id == id).expect("a voter is a broker").node.id()
         };
         self.world.note(format!("cutting the link from b{voter} to the quorum leader b{leader}"));
-        let began = self.world.now_nanos();
-        let observe = |what| self.recorder.audited(&Audited { client: "harness", began, what });
+        let began = self.now();
+        let observe = |what| self.observe(began, what);
         observe(Observation::LinkCut(Some(voter)));
         self.world.net().block_traffic(node(voter), node(leader), Traffic::All);
         self.world.sleep(CUT).await;

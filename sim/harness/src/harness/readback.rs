@@ -5,17 +5,17 @@
 //! would exceed the time limit, so parallel readers (`reader-1.1` and so on) share the work, each using as
 //! few leaders as possible.
 
+use super::{Phase, PhaseFailed, PhaseResult, Round, Run};
 use crate::workload::share::DEAD_LETTER_TOPIC;
 use crate::workload::{Client, ClientContext, Created, Poll, Session, create, describe_configs, topics};
 use client::single::FetchLimits;
 use protocol::messages::metadata::{MetadataResponse, MetadataResponsePartition, MetadataResponseTopic};
 use runtime::Runtime;
 use sim_checkers::history::{Call, Note, Reply};
-use sim_runtime::runtime::{NodeHandle, SimRuntime};
+use sim_runtime::runtime::SimRuntime;
 use sim_scenario::scenario::RECREATED;
 use sim_scenario::scenario::transactions::KEPT;
 use sim_scenario::scenario::{Group, TopicSpec};
-use std::sync::{Arc, Mutex, PoisonError};
 
 const EARLIEST: i64 = -2;
 const LATEST: i64 = -1;
@@ -26,24 +26,26 @@ const PARTITIONS_PER_READER: usize = 200;
 /// Maximum number of parallel readers.
 const READERS_MAX: usize = 50;
 
-/// Runs read-back `round` on machine `node`. Returns an error if it does not finish before `around.until`.
-pub async fn read_all(node: &NodeHandle, context: &ClientContext, round: u32) -> Result<(), String> {
-    context.recorder.note(Note::ReadAll { round });
-    let result = Arc::new(Mutex::new(Err("the reader did not start".to_string())));
-    let (into, around_process) = (result.clone(), context.clone());
-    node.boot(move |runtime| async move {
-        let read = read_topics(&around_process, &runtime, round).await;
-        *into.lock().unwrap_or_else(PoisonError::into_inner) = read;
-    });
-    node.ended().await;
-    let read = std::mem::replace(&mut *result.lock().unwrap_or_else(PoisonError::into_inner), Ok(()));
-    if read.is_ok() {
-        context.recorder.note(Note::ReadDone { round });
-    }
-    read
+pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
+    if let Phase::ReadBack(round) = phase { run.read_records(round).await } else { Ok(()) }
 }
 
-async fn read_topics(context: &ClientContext, runtime: &SimRuntime, round: u32) -> Result<(), String> {
+impl Run {
+    pub(super) async fn read_records(&self, round: Round) -> PhaseResult {
+        self.world.note(format!("starting read-back {round}"));
+        self.recorder.note(Note::ReadAll { round: round as u32 });
+        let read = self.as_process(move |context, runtime| read_topics(context, runtime, round));
+        read.await.map_err(|why| self.read_back_failed(round, &why))?;
+        self.recorder.note(Note::ReadDone { round: round as u32 });
+        Ok(())
+    }
+
+    pub(super) fn read_back_failed(&self, round: Round, why: &str) -> PhaseFailed {
+        self.stuck(format!("read-back {round} did not finish within {} s: {why}", self.limit().as_secs()))
+    }
+}
+
+async fn read_topics(context: ClientContext, runtime: SimRuntime, round: Round) -> Result<(), String> {
     let reader = format!("reader-{round}");
     let mut client = Client::of_harness(&reader, context.clone(), runtime.clone());
     let (session, tps) = once_available(&mut client, round).await?;
@@ -79,7 +81,7 @@ fn assign_to_readers(session: &Session, tps: Vec<(String, i32)>) -> Vec<Vec<(Str
 }
 
 /// Waits until all brokers are available and every replica is in sync, then returns the partitions to read.
-async fn once_available(client: &mut Client, round: u32) -> Result<(Session, Vec<(String, i32)>), String> {
+async fn once_available(client: &mut Client, round: Round) -> Result<(Session, Vec<(String, i32)>), String> {
     let marker = marker(client, round).await?;
     let mut session = Session::open(client).await.ok_or("cannot connect to any broker")?;
     loop {
@@ -118,7 +120,7 @@ async fn once_available(client: &mut Client, round: u32) -> Result<(Session, Vec
 }
 
 /// Describes the configs of every reconfigured topic, on a broker with up-to-date metadata.
-async fn read_configs(client: &mut Client, mut session: Session, round: u32) -> Result<Session, String> {
+async fn read_configs(client: &mut Client, mut session: Session, round: Round) -> Result<Session, String> {
     let topics =
         client.recorder().reconfigured_topics().into_iter().filter(|topic| !client.may_vanish(topic));
     for topic in topics.collect::<Vec<_>>() {
@@ -145,13 +147,13 @@ async fn read_partitions(
     Ok(())
 }
 
-pub(super) fn marker_name(round: u32) -> String {
+pub(super) fn marker_name(round: Round) -> String {
     format!("read-{round}")
 }
 
 /// Creates a marker topic. A broker that lists it has applied all earlier acknowledged metadata. Returns
 /// `None` with a single broker.
-async fn marker(client: &mut Client, round: u32) -> Result<Option<String>, String> {
+async fn marker(client: &mut Client, round: Round) -> Result<Option<String>, String> {
     if client.brokers() == 1 {
         return Ok(None);
     }

@@ -1,49 +1,34 @@
 //! The harness's checks of the share group: it must consume all records after the faults, and again after a
 //! power loss on all machines.
 
-use super::{PhaseFailed, Run};
+use super::{Phase, PhaseResult, Round, Run};
 use crate::workload::share::{configure, drain, leave_in_flight, start};
 use sim_scenario::scenario::Audit;
 
-impl Run {
-    /// Sets the group's configs. Call it first, so that a broker that knows the topics has the configs too.
-    pub(super) async fn configure_share_group(&self) -> Result<(), PhaseFailed> {
-        if !self.scenario.audits(Audit::ShareMember) {
-            return Ok(());
+pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
+    let result = match phase {
+        _ if !run.scenario.audits(Audit::ShareMember) => Ok(()),
+        // A broker that knows the topics then has the group's configs too.
+        Phase::Start => {
+            let read_committed = run.scenario.audits(Audit::ShareTransactions);
+            let main = move |mut client| async move { configure(&mut client, read_committed).await };
+            run.as_client("share-admin", main).await
         }
-        let read_committed = self.scenario.audits(Audit::ShareTransactions);
-        let run = move |mut client| async move { configure(&mut client, read_committed).await };
-        self.as_client("share-admin".into(), run).await.map_err(|why| self.share_group_failed(&why))
-    }
-
-    /// Lets a group with `share.auto.offset.reset=latest` start while its topics are empty. It must then get
-    /// every record, also those of added partitions.
-    pub(super) async fn start_share_group(&self) -> Result<(), PhaseFailed> {
-        if !self.scenario.audits(Audit::ShareMember) || !self.scenario.settings.share_starts_at_latest() {
-            return Ok(());
+        // The topics are empty, so the group must get every record, also those of added partitions.
+        Phase::BeforeFaults if run.scenario.settings.share_starts_at_latest() => {
+            run.as_client("share-starter", |mut client| async move { start(&mut client).await }).await
         }
-        let run = |mut client| async move { start(&mut client).await };
-        self.as_client("share-starter".into(), run).await.map_err(|why| self.share_group_failed(&why))
-    }
-
-    /// Only the first round resets start offsets.
-    pub(super) async fn drain_share_group(&self, round: u32) -> Result<(), PhaseFailed> {
-        if !self.scenario.audits(Audit::ShareMember) {
-            return Ok(());
+        Phase::Check(round @ Round::Healing) | Phase::ReadBack(round @ Round::PowerLoss) => {
+            let resets_offsets = round == Round::Healing;
+            let main = move |mut client| async move { drain(&mut client, resets_offsets).await };
+            run.as_client(&format!("share-reader{round}"), main).await
         }
-        let run = move |mut client| async move { drain(&mut client, round == 1).await };
-        self.as_client(format!("share-reader{round}"), run).await.map_err(|why| self.share_group_failed(&why))
-    }
-
-    pub(super) async fn leave_records_in_flight(&self) {
-        if self.scenario.audits(Audit::ShareMember) {
-            let run = |mut client| async move { leave_in_flight(&mut client).await };
-            self.as_client("share-worker".into(), run).await;
+        Phase::BeforePowerLoss => {
+            let main = |mut client| async move { leave_in_flight(&mut client).await };
+            run.as_client("share-worker", main).await;
+            Ok(())
         }
-    }
-
-    fn share_group_failed(&self, why: &str) -> PhaseFailed {
-        self.recorder.stuck(&format!("the share group makes no progress: {why}"));
-        PhaseFailed
-    }
+        _ => Ok(()),
+    };
+    result.map_err(|why| run.stuck(format!("the share group makes no progress: {why}")))
 }

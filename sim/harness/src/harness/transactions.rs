@@ -1,18 +1,28 @@
 //! The harness's steps in a scenario with transactions: the setup, the read-back, and a commit just before
 //! the power of all brokers is cut.
 
-use super::{PhaseFailed, Run};
+use super::{Phase, PhaseFailed, PhaseResult, Round, Run};
 use crate::workload::{Client, ClientContext, transactions};
 use records::batch::{self, CRC_COVERS_FROM};
 use sim_checkers::oracle::data_dir::Files;
 use sim_scenario::scenario::Transactions;
 use std::collections::{BTreeMap, BTreeSet};
-use std::future::Future;
 use std::sync::Arc;
-use tokio::sync::oneshot;
 
 /// The position of the producer epoch in a value of `__transaction_state`, after the version and the ID.
 const EPOCH_AT: usize = 10;
+
+pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
+    let Some(settings) = &run.scenario.transactions else { return Ok(()) };
+    match phase {
+        Phase::Prepare => run.prepare_transactions(settings).await?,
+        Phase::ReadBack(round) => run.read_transactions(round).await?,
+        // Leaves one transaction open, and another committed whose markers may not be written yet.
+        Phase::BeforePowerLoss => _ = run.run_client("txn-last", transactions::leave_unfinished).await,
+        _ => {}
+    }
+    Ok(())
+}
 
 impl Run {
     /// A copy of the context with the transactional topics.
@@ -21,16 +31,15 @@ impl Run {
     }
 
     /// Sets `transaction.version` and the first producer epoch.
-    pub(super) async fn prepare_transactions(&self) -> Result<(), PhaseFailed> {
-        let Some(Transactions { version, first_epoch, .. }) = self.scenario.transactions else {
-            return Ok(());
-        };
+    async fn prepare_transactions(&self, settings: &Transactions) -> PhaseResult {
+        let Transactions { version, first_epoch, .. } = *settings;
         let producers = self.scenario.transactional_producers().filter(|_| first_epoch > 0);
         let ids: BTreeSet<String> = producers.map(|producer| producer.id.clone()).collect();
         let prepare = move |client| transactions::prepare(client, version, ids.into_iter().collect());
-        if self.run_client("txn-admin", prepare).await != Some(true) {
-            self.recorder.stuck("transaction.version could not be set, or a transactional ID not registered");
-            return Err(PhaseFailed);
+        if !self.run_client("txn-admin", prepare).await {
+            return Err(
+                self.stuck("transaction.version could not be set, or a transactional ID not registered")
+            );
         }
         if first_epoch == 0 {
             return Ok(());
@@ -43,27 +52,14 @@ impl Run {
             broker.node.disk().load(&disk);
         }
         self.start_brokers();
-        self.read_records(0).await
+        self.read_records(Round::Setup).await
     }
 
-    pub(super) async fn read_transactions(&self, round: u32) -> Result<(), PhaseFailed> {
-        if self.scenario.transactions.is_none() {
-            return Ok(());
-        }
+    async fn read_transactions(&self, round: Round) -> PhaseResult {
         let inputs = self.scenario.transactional_producers().filter_map(|producer| producer.input.clone());
         let inputs: BTreeMap<_, _> = inputs.map(|input| (input.group.clone(), input)).collect();
         let read = move |client| transactions::read_back(client, inputs.into_values().collect());
-        match self.run_client(&format!("txn-reader-{round}"), read).await {
-            Some(true) => Ok(()),
-            _ => Err(PhaseFailed),
-        }
-    }
-
-    /// Returns with one transaction open, and another committed whose markers may not be written yet.
-    pub(super) async fn leave_transactions_unfinished(&self) {
-        if self.scenario.transactions.is_some() {
-            self.run_client("txn-last", transactions::leave_unfinished).await;
-        }
+        self.run_client(&format!("txn-reader-{round}"), read).await.then_some(()).ok_or(PhaseFailed)
     }
 
     /// Runs a client of the transactional topics on the harness's machine.
@@ -71,14 +67,12 @@ impl Run {
         &self,
         name: &str,
         run: impl FnOnce(Client) -> F + Send + 'static,
-    ) -> Option<T> {
-        let (name, context) = (name.to_string(), self.transactional(&self.quiesce_context()));
-        let (sender, result) = oneshot::channel();
-        self.harness.boot(move |runtime| async move {
-            let _ = sender.send(run(Client::of_harness(&name, context, runtime)).await);
-        });
-        self.harness.ended().await;
-        result.await.ok()
+    ) -> T {
+        let (name, topics) = (name.to_owned(), Arc::new(self.scenario.transactional_topics()));
+        let main = move |context, runtime| {
+            run(Client::of_harness(&name, ClientContext { topics, ..context }, runtime))
+        };
+        self.as_process(main).await
     }
 }
 

@@ -5,6 +5,7 @@
 //! leader change that can explain an exception.
 
 use super::faults::{FaultKind, Faults};
+use super::round::Round;
 use super::snapshot_downloads::SnapshotDownloads;
 use crate::checkers::Seen;
 use crate::checkers::quorum::committed::METADATA;
@@ -136,7 +137,7 @@ impl Conditions {
                 ..
             } if epoch.0 > 0 => self.leader_changed_at = now,
             // The fault phase and its clients have ended.
-            Seen::Note(Note::ReadAll { round: 1 }) => {
+            Seen::Note(Note::ReadAll { round }) if *round == Round::Healing as u32 => {
                 [OVERLOAD, SCHEDULER, SLOW_REPLICATION]
                     .into_iter()
                     .for_each(|name| self.faults.heal(name, now));

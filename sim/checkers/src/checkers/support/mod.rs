@@ -9,5 +9,6 @@ pub(crate) mod history_builder;
 pub(crate) mod leaders;
 pub(crate) mod page_cache_loss;
 pub(crate) mod read_back;
+pub mod round;
 pub(crate) mod snapshot_downloads;
 pub(crate) mod unclean_elections;
