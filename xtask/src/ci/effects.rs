@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 /// Each line is `KIND NAME SCENARIO`: an effect, and a scenario that reaches it with every seed.
 const REQUIRED: &str = "scenarios/required-effects.txt";
 const HEADER: &str = "# The effects that CI requires, each with a scenario that reaches it with every seed.
-# `cargo xtask simulate effects` prints these lines. See docs/simulator/counts.md.
+# `cargo xtask simulate effects` prints these lines. See docs/simulator/hunt.md.
 ";
 /// The number of seeds that a scenario needs in order to be listed.
 const SEEDS_MIN: usize = 20;

@@ -7,7 +7,7 @@ const HEADER: &str = "# Invariants
 
 `cargo xtask docs` generates this page from the rules of the [simulator's](overview.md) checkers. Each checker is a file
 below `sim/checkers/src/checkers`, whose header gives its method and its exemptions. The numbering has gaps.
-[Guarantees](guarantees.md) maps the manual's promises to these invariants.
+The [overview](overview.md#what-a-run-checks) maps the guarantees in the manual to these invariants.
 
 | id | checker | rule | what must hold |
 |---|---|---|---|

@@ -1,4 +1,4 @@
-//! The checkers of ACLs, logins and changes to both. `docs/simulator/security.md` describes them.
+//! The checkers of ACLs, logins and changes to both.
 
 pub(crate) mod authentication;
 pub(crate) mod authorization;
