@@ -7,8 +7,8 @@
 
 #[cfg(not(madsim))]
 compile_error!(
-    "the simulator needs `--cfg madsim`: .cargo/config.toml sets it, and an environment RUSTFLAGS (even an empty \
-     one) replaces that. Unset RUSTFLAGS, or build through `cargo xtask`, which appends the flag."
+    "the simulator needs `--cfg madsim`: put `rustflags = [\"--cfg\", \"madsim\"]` under `[build]` in \
+     .cargo/config.toml. An environment RUSTFLAGS, even an empty one, replaces that and needs the flag too."
 );
 
 pub mod clock;

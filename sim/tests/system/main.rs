@@ -41,6 +41,7 @@ mod retention;
 mod scrub;
 mod sequence_gaps;
 mod share_added_partitions;
+mod simulation;
 mod throttle;
 mod tiered_topics;
 mod unregistered;

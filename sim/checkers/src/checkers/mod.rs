@@ -320,6 +320,11 @@ impl Checkers {
         self.context.unclean = Some(Default::default());
     }
 
+    /// Records the failure of another program's client or check.
+    pub fn user_violation(&mut self, time: u64, name: &str, what: String) {
+        self.report.violations.push(Violation { invariant: "user".into(), checker: name.into(), time, what });
+    }
+
     /// The violations found so far.
     pub fn violations(&self) -> &[Violation] {
         self.report.violations()

@@ -57,6 +57,7 @@ impl Run {
             scenario.auditor_topics(),
             scenario.transactional_topics(),
             scenario.secured_topics(),
+            self.extension.topics.clone(),
         ]
         .concat();
         let created = self.as_client("admin", |mut client| async move {
@@ -92,7 +93,8 @@ impl Run {
             };
             node.boot(move |runtime| workload::run(spec, context, runtime, quiet));
         }
-        let clients = self.clients.clone();
+        let mut clients = self.clients.clone();
+        clients.extend(self.extension.clients.iter().map(|client| self.machine_of(client)));
         let Scenario { disk, net, .. } = &self.scenario;
         let chaos = Chaos::new(&self.world, &self.recorder, &self.brokers, clients, *disk, net.link);
         let injector = chaos.clone();

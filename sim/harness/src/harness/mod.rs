@@ -5,6 +5,7 @@ mod audit;
 mod broker;
 mod chaos;
 mod cluster;
+pub mod extension;
 mod extremes;
 mod groups;
 mod heartbeat_groups;
@@ -31,6 +32,7 @@ use crate::timeline::Timeline;
 use crate::workload::administrators::Targets;
 use crate::workload::{Batches, Client, ClientContext, Facts};
 use broker::Broker;
+use extension::Extension;
 use model::time::{Duration, Instant};
 use model::{TopicId, Uuid};
 use phases::{PHASES, Phase, PhaseFailed, PhaseResult};
@@ -69,21 +71,33 @@ pub fn world_params(scenario: &Scenario) -> WorldParams {
 }
 
 /// Runs a scenario in a fresh world, and also returns what took effect.
-///
-/// An `async fn` is compiled in each crate that polls it. The box keeps the harness's code in this crate.
-#[inline(never)]
 pub fn run(
     world: World,
     scenario: Scenario,
     main: SharedMain,
     timeline: Option<Timeline>,
 ) -> Boxed<(Outcome, Effects)> {
-    Box::pin(run_scenario(world, scenario, main, timeline))
+    run_extended(world, scenario, Extension::default(), main, timeline)
+}
+
+/// Like [`run`], with the clients and checks of another program.
+///
+/// An `async fn` is compiled in each crate that polls it. The box keeps the harness's code in this crate.
+#[inline(never)]
+pub fn run_extended(
+    world: World,
+    scenario: Scenario,
+    extension: Extension,
+    main: SharedMain,
+    timeline: Option<Timeline>,
+) -> Boxed<(Outcome, Effects)> {
+    Box::pin(run_scenario(world, scenario, extension, main, timeline))
 }
 
 async fn run_scenario(
     world: World,
     scenario: Scenario,
+    extension: Extension,
     main: SharedMain,
     timeline: Option<Timeline>,
 ) -> (Outcome, Effects) {
@@ -98,9 +112,10 @@ async fn run_scenario(
         checkers.allow_unclean_elections();
     }
     *checkers.conditions() = Conditions::of(&scenario);
+    checkers.conditions().user_topics.extend(extension.topics.iter().map(|topic| topic.name.clone()));
     let recorder = Recorder::new(&world, checkers, triggers, timeline);
     recorder.learn(TopicId(Uuid::METADATA_TOPIC), "__cluster_metadata");
-    let run = Run::new(world, recorder, scenario, main, timed);
+    let run = Run { extension, ..Run::new(world, recorder, scenario, main, timed) };
     run.recorder.watch_errors(&run.scenario.clients, &run.clients, &run.harness);
     if run.play(PHASES).await.is_err() {
         run.world.note("the run ended early");
@@ -130,6 +145,7 @@ struct Run {
     harness: NodeHandle,
     batches: Arc<Batches>,
     kept: Kept,
+    extension: Extension,
 }
 
 /// What the features keep from one phase to a later one.
@@ -165,8 +181,8 @@ impl Run {
         let clients = names.chain(administrators::machine(&scenario)).map(|name| world.node(name)).collect();
         let harness = world.node("harness");
         recorder.name_machines();
-        let (batches, kept) = Default::default();
-        Run { world, recorder, scenario, timed, brokers, addrs, clients, harness, batches, kept }
+        let (batches, kept, extension) = Default::default();
+        Run { world, recorder, scenario, timed, brokers, addrs, clients, harness, batches, kept, extension }
     }
 
     /// Each client that has a machine of its own. The administrators share one.

@@ -68,6 +68,7 @@ const FEATURES: &[Hook] = &[
     // It compares the committed offsets before the groups change them.
     |run, phase| Box::pin(same_state::hook(run, phase)),
     |run, phase| Box::pin(groups::hook(run, phase)),
+    |run, phase| Box::pin(extension::hook(run, phase)),
 ];
 
 type Hook = for<'a> fn(&'a Run, Phase) -> Pin<Box<dyn Future<Output = PhaseResult> + Send + 'a>>;

@@ -101,9 +101,10 @@ async fn once_available(client: &mut Client, round: Round) -> Result<(Session, V
                 client.info(op, why);
             }
             Ok(response) if response.topics.iter().all(|t| t.error_code == 0) => {
-                let topics = topics(&response);
+                let mut topics = topics(&response);
                 if marker.as_ref().is_none_or(|marker| topics.iter().any(|(name, _)| name == marker)) {
                     client.ok(op, Reply::Topics { topics: topics.clone() });
+                    client.recorder().conditions(|run| topics.retain(|it| !run.user_topics.contains(&it.0)));
                     return Ok((session, tps(topics)));
                 }
                 client.info(op, "the broker does not know yet what was committed");

@@ -399,6 +399,13 @@ impl Recorder {
         self.lock().hasher.value()
     }
 
+    pub(crate) fn user_violation(&self, name: &str, what: String) {
+        let now = self.world.now_nanos();
+        let mut inner = self.lock();
+        inner.checkers.user_violation(now, name, what);
+        inner.show_violations();
+    }
+
     fn observe(&self, seen: &Seen<'_>) {
         self.report_packet_loss();
         let now = self.world.now_nanos();

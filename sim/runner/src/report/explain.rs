@@ -121,6 +121,9 @@ const EXACT_SENTENCES: &[(&str, &str, &str)] = &[
 /// The sentence for a violation.
 pub(super) fn sentence(violation: &Violation) -> String {
     let (Violation { invariant, what, .. }, checker) = (violation, violation.checker_name());
+    if invariant == "user" {
+        return format!("Your client or check {} failed.", violation.checker);
+    }
     if let Some((.., sentence)) =
         EXACT_SENTENCES.iter().find(|(name, part, _)| *name == checker && what.contains(part))
     {

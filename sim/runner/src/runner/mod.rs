@@ -25,6 +25,9 @@ mod traces;
 mod worker;
 
 pub use command::main;
+pub use one::{SeedResult, printable, run_extended};
+pub use regressions::read as read_scenario;
+pub use report::render_report;
 
 use sim_scenario::scenario::distribution::Distribution;
 use std::path::{Path, PathBuf};

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use sim_checkers::checkers::{Usage, Violation};
 use sim_harness::counts::{Counts, Effects};
+use sim_harness::harness::extension::Extension;
 use sim_harness::harness::{self, Completions, Main};
 use sim_harness::timeline::Timeline;
 use sim_runtime::runtime::run_seed;
@@ -100,10 +101,22 @@ impl CountedResult {
 
 /// Runs a scenario. A panic becomes a violation if panics unwind; otherwise it aborts the process.
 pub fn run(scenario: &Scenario, broker: Main, timeline: Option<Timeline>) -> CountedResult {
+    run_extended(scenario, broker, Box::new(Extension::default), timeline)
+}
+
+/// Runs a scenario with the clients and checks that `extension` creates inside the run.
+pub fn run_extended(
+    scenario: &Scenario,
+    broker: Main,
+    extension: Box<dyn FnOnce() -> Extension + Send>,
+    timeline: Option<Timeline>,
+) -> CountedResult {
     let (name, seed, params) = (scenario.name.clone(), scenario.seed, harness::world_params(scenario));
     let owned = scenario.clone();
     let (run, cpu_nanos) = with_cpu_nanos(|| {
-        run_seed(seed, params, move |world| harness::run(world, owned, Arc::new(broker), timeline))
+        run_seed(seed, params, move |world| {
+            harness::run_extended(world, owned, extension(), Arc::new(broker), timeline)
+        })
     });
     match run {
         Ok(finished) => {

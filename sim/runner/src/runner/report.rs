@@ -1,9 +1,11 @@
 //! The `report`, `trace` and `diff` commands. The doc comments of their options are the text of `--help`.
 
+use super::one::SeedResult;
 use super::traces::{self, Lines};
 use super::{regressions, source};
 use crate::report::{Recording, diff, html};
 use clap::Args;
+use sim_harness::timeline::Timeline;
 use sim_harness::timeline::line::Line;
 use sim_scenario::scenario::Scenario;
 use std::fs::File;
@@ -93,6 +95,19 @@ pub(super) fn write_report(Output { name, seed, out }: &Output) -> Result<(), St
     create(out)?.write_all(page.as_bytes()).map_err(|e| format!("{}: {e}", out.display()))?;
     println!("report: {}", out.display());
     Ok(())
+}
+
+/// The result and the HTML report of a run in this process.
+pub fn render_report(
+    scenario: &Scenario,
+    replay: &str,
+    run: &dyn Fn(Timeline) -> SeedResult,
+) -> Result<(SeedResult, String), String> {
+    let (sender, lines) = std::sync::mpsc::channel();
+    let result = run(Timeline::of_lines(move |line| drop(sender.send(line))));
+    let first = Line::Scenario(serde_json::from_str(&scenario.to_json()).map_err(|e| e.to_string())?);
+    let lines = [first].into_iter().chain(lines.try_iter()).chain([traces::last_line(result.clone())]);
+    Ok((result, html::render(&Recording::read(lines.map(Ok))?, Some(replay))))
 }
 
 /// Saves a trace.

@@ -33,9 +33,14 @@ pub(super) fn serve(broker: Main) -> Result<(), String> {
         }
     };
     let result = one::run(&Scenario::from_json(&text)?, broker, Some(Timeline::of_lines(write))).result;
-    let one::SeedResult { hash, sim_nanos, cpu_nanos, ok, fail, info, .. } = result;
-    write(Line::End(Summary { hash, sim_nanos, cpu_nanos, ok, fail, info }));
+    write(last_line(result));
     Ok(())
+}
+
+pub(super) fn last_line(result: one::SeedResult) -> Line {
+    let one::SeedResult { hash, sim_nanos, cpu_nanos, ok, fail, info, violations, .. } = result;
+    let panic = violations.into_iter().find(|violation| violation.invariant == "panic");
+    panic.map_or(Line::End(Summary { hash, sim_nanos, cpu_nanos, ok, fail, info }), Line::Violation)
 }
 
 /// Reads a saved trace.

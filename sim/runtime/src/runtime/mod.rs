@@ -15,7 +15,7 @@ pub use observer::MachineObserver;
 pub use process::Boxed;
 pub use process::{SimRuntime, SimTask};
 pub use scheduler::Scheduler;
-pub use seed::{Finished, SeedFailure, run_seed};
+pub use seed::{Finished, SeedFailure, message_of, run_seed};
 pub use world::{ClockControl, NodeHandle, NodeId, World, WorldParams};
 
 pub(crate) use event_queue::{EventQueue, Key};

@@ -62,7 +62,8 @@ where
         .map_err(|panic| SeedFailure { seed, message: message_of(&*panic) })
 }
 
-fn message_of(panic: &(dyn Any + Send)) -> String {
+/// The message of a caught panic.
+pub fn message_of(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
     text.or_else(|| panic.downcast_ref::<String>().cloned())
         .unwrap_or_else(|| "panic without a message".to_owned())

@@ -41,6 +41,8 @@ pub struct Conditions {
     pub tracks_security: bool,
     /// The nodes that can become voters; none if the quorum is static.
     pub dynamic_controllers: Vec<i32>,
+    /// The topics of another program's clients, whose records the history lacks.
+    pub user_topics: BTreeSet<String>,
     /// The brokers' static configs.
     pub configs: BTreeMap<String, String>,
     pub settings: RunSettings,
