@@ -505,3 +505,17 @@ fn append_avoids_file_whose_fsync_may_have_failed() {
         assert_eq!(fresh(&disk).end().0, end.0, "{goes_on:?}: synced records were lost");
     }
 }
+
+/// The leader's first record is so far ahead that the follower has no segment at its log start offset.
+#[test]
+fn truncation_below_the_first_segment_resets_the_log() {
+    let disk = MemoryDisk::default();
+    let mut log = fresh(&disk);
+    finish(log.append(&[batch(3 << 30, 0, 1, b"far")])).unwrap();
+    assert_eq!(finish(log.end_after_truncation(Offset(5))), Offset(5));
+    assert_eq!(finish(log.truncate(Offset(5))), Ok(LogEnd(Offset(5))));
+    append(&mut log, 1, 1, b"near");
+    sync(&disk, &mut log);
+    disk.power_loss(0);
+    assert_eq!(read(&fresh(&disk), 5, usize::MAX, true), batch(5, 1, 1, b"near").head);
+}

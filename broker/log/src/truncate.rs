@@ -66,7 +66,7 @@ impl<D: Disk> Log<D> {
             Some((segment, _)) => (segment, SearchStart::InFile(segment.offset_entries)),
             None => (self.active.on_file(), self.active.indexes.offsets.start_for(below)),
         };
-        let mut end = segment.base;
+        let mut end = segment.base.min(to);
         let Ok(start) = view.find(segment.base, start, below).await else { return end };
         let Ok(file) = view.open_by_name(segment.base).await else { return end };
         let mut scanner =
@@ -84,7 +84,7 @@ impl<D: Disk> Log<D> {
     ///
     /// If the log already ends at or below `to`, this only removes epochs without records that start at or
     /// above `to` (KAFKA-10706). If the log start offset is inside a removed batch, it moves back to the end
-    /// of the now empty log.
+    /// of the now empty log. As in Kafka, a truncation below the first segment resets the log to `to`.
     pub async fn truncate(&mut self, to: Offset) -> Result<LogEnd, TruncateError> {
         if let Some(failure) = self.durability.failure() {
             return Err(TruncateError::Disk(failure.clone()));
@@ -92,6 +92,11 @@ impl<D: Disk> Log<D> {
         assert!(to >= self.start, "truncated to {to}, below the start {}", self.start);
         assert!(!self.removing, "truncated during a segment removal");
         self.compaction.truncated(to);
+        if to < self.first_base().min(self.end.0) {
+            // The first batch has followed a gap too wide for an index, so no segment remains.
+            let reset = self.reset_to(to).await.map_err(non_retriable);
+            reset.inspect_err(|error| self.durability.set_failed(error))?;
+        }
         if to < self.end.0 {
             self.empty_buffer().await?;
             self.durability.snapshot.discard();
