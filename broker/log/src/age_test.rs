@@ -1,10 +1,10 @@
 //! Retention on logs whose batch headers hide newer records, and segments that age without timestamps.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::recovery_tests::{TestLog, open, point, sync};
 use crate::scan::tests::{append, with_payload, zstd};
 use crate::{AppendBatch, LogConfig, Retention};
+use memory_disk::{MemoryDisk, finish};
 use model::LeaderEpoch;
 use records::batch::{BatchBuilder, BatchHeader};
 

@@ -1,7 +1,7 @@
 //! Appends after large offset gaps, such as compaction leaves.
 
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::{AppendBatch, Log, LogConfig, Recovery};
+use memory_disk::{MemoryDisk, finish};
 use model::{LeaderEpoch, LogEnd, Offset, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader};
 use std::path::PathBuf;

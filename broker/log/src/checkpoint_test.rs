@@ -1,7 +1,7 @@
 //! Tests of the checkpoint format and of atomic replacement.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish, run};
+use memory_disk::{MemoryDisk, finish, run};
 
 fn offsets(entries: &[(&str, i32, i64)]) -> OffsetCheckpoint {
     let entry = |(topic, index, offset): &(&str, i32, i64)| {

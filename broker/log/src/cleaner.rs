@@ -92,6 +92,3 @@ pub(crate) mod fixture;
 #[cfg(test)]
 #[path = "cleaner/golden_test.rs"]
 mod golden;
-#[cfg(test)]
-#[path = "cleaner/cleaner_prop.rs"]
-mod properties;

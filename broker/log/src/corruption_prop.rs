@@ -2,8 +2,8 @@
 
 use super::tests::{end, killed};
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::recovery_tests::{append, batch, check_records, open, point};
+use memory_disk::{MemoryDisk, finish};
 use model::Offset;
 use proptest::prelude::*;
 use proptest::sample::Index;

@@ -1,9 +1,9 @@
 //! Tests that a corrupt log stays unchanged until it is restored or an operator removes the marker.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::recovery_tests::{append, batch, check_records, config, open, point, sync};
 use crate::{Log, Recovery};
+use memory_disk::{MemoryDisk, finish};
 use model::{LeaderEpoch, LogEnd, Offset, Timestamp};
 use records::batch::BatchBuilder;
 use runtime::DiskErrorKind;

@@ -1,7 +1,7 @@
 //! Tests of the leader epoch cache against the cases of KIP-101, and of its file format.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish};
+use memory_disk::{MemoryDisk, finish};
 use proptest::prelude::*;
 
 fn epochs(entries: &[(i32, i64)]) -> LeaderEpochCache {

@@ -2,8 +2,8 @@
 //!
 //! Apache Kafka 4.1 read these files with `DumpLogSegments`, and rebuilt the same indexes from the `.log`.
 
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::*;
+use memory_disk::{MemoryDisk, finish};
 use model::{LeaderEpoch, Offset, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader};
 use std::path::PathBuf;

@@ -1,8 +1,8 @@
 //! Tests of on-disk states that Apache Kafka produces and Tidemark does not.
 
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::recovery_tests::{append, config, open, point};
 use crate::{Log, LogConfig, Recovery};
+use memory_disk::{MemoryDisk, finish};
 use model::{LogEnd, Offset};
 use std::path::PathBuf;
 

@@ -96,17 +96,8 @@ mod golden;
 #[path = "log_test.rs"]
 mod log_tests;
 #[cfg(test)]
-#[path = "memory_disk_fixture_test.rs"]
-mod memory_disk;
-#[cfg(test)]
-#[path = "model_prop.rs"]
-mod model_properties;
-#[cfg(test)]
 #[path = "recovery_test.rs"]
 mod recovery_tests;
-#[cfg(test)]
-#[path = "executor_fixture_test.rs"]
-mod test_executor;
 
 #[cfg(test)]
 #[path = "kafka_compat_test.rs"]

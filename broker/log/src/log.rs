@@ -146,7 +146,8 @@ impl<D: Disk> Log<D> {
     }
 
     /// The base offsets of all segments, in order.
-    pub(crate) fn segment_bases(&self) -> impl Iterator<Item = Offset> {
+    #[doc(hidden)]
+    pub fn segment_bases(&self) -> impl Iterator<Item = Offset> {
         self.sealed.iter().map(|segment| segment.base).chain([self.active.base])
     }
 

@@ -1,9 +1,9 @@
 //! Tests of advancing the log start offset, with crashes at each disk operation and with concurrent readers.
 
-use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::recovery_tests::{TestLog, append, batch, check_records, config, open, point, sync};
 use crate::{Log, ReadError, Recovery};
 use bytes::Bytes;
+use memory_disk::{MemoryDisk, finish, run};
 use model::{LeaderEpoch, Offset};
 use std::path::PathBuf;
 

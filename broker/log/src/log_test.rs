@@ -1,8 +1,8 @@
 //! Unit tests of appends, syncs, reads, truncation and recovery.
 
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::*;
 use bytes::Bytes;
+use memory_disk::{MemoryDisk, finish};
 use model::{DurableEnd, LeaderEpoch, LogEnd, Offset, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader, Compression, HEADER_LEN};
 use std::path::PathBuf;

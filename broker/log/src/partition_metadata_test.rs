@@ -1,7 +1,7 @@
 //! Tests of the `partition.metadata` format.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish};
+use memory_disk::{MemoryDisk, finish};
 
 #[test]
 fn file_matches_kafka_format() {

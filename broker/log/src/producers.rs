@@ -258,8 +258,5 @@ pub(crate) fn decode_snapshot(bytes: &[u8], end: Offset) -> Option<Producers> {
 }
 
 #[cfg(test)]
-#[path = "producers_prop.rs"]
-mod properties;
-#[cfg(test)]
 #[path = "producers_test.rs"]
 mod tests;

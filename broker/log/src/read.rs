@@ -555,5 +555,5 @@ impl<'a, F: File> Window<'a, F> {
 }
 
 #[cfg(test)]
-#[path = "read_prop.rs"]
-mod properties;
+#[path = "read_test.rs"]
+mod tests;

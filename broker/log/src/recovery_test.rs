@@ -1,8 +1,8 @@
 //! Tests that interrupt recovery at each disk operation, with many power loss outcomes.
 
-use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::producers::BatchMetadata;
 use crate::{AppendBatch, Log, LogConfig, OpenError, Recovery};
+use memory_disk::{MemoryDisk, finish, run};
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader, split};
 use runtime::{Disk, DiskErrorKind};

@@ -421,5 +421,5 @@ async fn copy<D: Disk>(
 }
 
 #[cfg(test)]
-#[path = "repair_prop.rs"]
-mod properties;
+#[path = "repair_test.rs"]
+mod tests;

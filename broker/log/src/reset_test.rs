@@ -1,9 +1,9 @@
 //! Tests that interrupt a reset at each disk operation with kills and power losses. Either the old log or the
 //! empty one must remain, and later appends must survive.
 
-use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::recovery_tests::{TestLog, append, batch, check_records, config, open, point, sync};
 use crate::{Log, ReadError, Recovery};
+use memory_disk::{MemoryDisk, finish, run};
 use model::{LeaderEpoch, Offset};
 use runtime::DiskErrorKind;
 use std::path::PathBuf;

@@ -3,9 +3,9 @@
 
 use super::*;
 use crate::index::IndexEntry;
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::recovery_tests::{TestLog, append, batch, open, point, sync};
 use crate::{AppendBatch, LogConfig};
+use memory_disk::{MemoryDisk, finish};
 use model::LeaderEpoch;
 use records::batch::{BatchBuilder, BatchHeader};
 use std::path::PathBuf;

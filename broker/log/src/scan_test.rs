@@ -1,9 +1,9 @@
 //! Searches by timestamp through batches that are large when decompressed.
 
 use crate::AppendBatch;
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::recovery_tests::{TestLog, open, point};
 use bytes::Bytes;
+use memory_disk::{MemoryDisk, finish};
 use model::{LeaderEpoch, Offset, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader, Compression, HEADER_LEN, LENGTH_PREFIX_LEN};
 use records::compression::DecodeLimits;

@@ -1,9 +1,9 @@
 //! Tests of the steps of a scrub.
 
 use super::ScrubPosition;
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::transactions_fixture::{Step, append};
 use crate::{Log, LogConfig, ReadError, Recovery};
+use memory_disk::{MemoryDisk, finish};
 use model::Offset;
 
 const SECOND: &str = "t-0/00000000000000000003.log";

@@ -2,7 +2,7 @@
 //! complete and must stay durable.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish, run};
+use memory_disk::{MemoryDisk, finish, run};
 use model::{LeaderEpoch, Offset, Timestamp, Uuid};
 use records::metadata::{MetadataRecord, TopicRecord};
 use records::snapshot::metadata;

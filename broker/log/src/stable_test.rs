@@ -1,10 +1,10 @@
 //! The last stable offset through restarts, truncation and deletion.
 
 use crate::Recovery;
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::recovery_tests::{TestLog, open, point, sync};
 use crate::transactions_fixture::Step::{Abort, Commit, Write};
 use crate::transactions_fixture::append;
+use memory_disk::{MemoryDisk, finish};
 use model::{Offset, Timestamp};
 
 /// The example in the header of `stable.rs`.

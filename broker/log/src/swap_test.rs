@@ -1,8 +1,8 @@
 //! Tests of recovery from a segment swap that Tidemark or Kafka did not finish.
 
 use crate::cleaner::fixture::clean;
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::{AppendBatch, Log, LogConfig, Recovery};
+use memory_disk::{MemoryDisk, finish};
 use model::{LeaderEpoch, Offset, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader, records, split};
 use std::path::PathBuf;

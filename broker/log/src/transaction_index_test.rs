@@ -1,11 +1,11 @@
 //! Aborted transactions through restarts, crashes and truncation.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::recovery_tests::{TestLog, open, point, sync};
 use crate::transactions_fixture::Step::{self, Abort, Commit, Write};
 use crate::transactions_fixture::{append, listed};
 use crate::{OpenError, Recovery};
+use memory_disk::{MemoryDisk, finish, run};
 use records::batch::split;
 
 /// Producer 1 aborts 0..=3 and commits 5..=6; producer 2 aborts 1..=4 and 7..=8.

@@ -1,12 +1,12 @@
-//! Transactional batches for tests, and a model of what a `read_committed` consumer gets from them.
+//! Transactional batches for tests, and what a `read_committed` consumer gets from them.
 
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::{AppendBatch, Log};
 use bytes::Bytes;
+use memory_disk::{MemoryDisk, finish};
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader, split};
 use records::control::TransactionMarker;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// One batch of a producer.
 #[derive(Clone, Copy)]
@@ -18,12 +18,7 @@ pub(crate) enum Step {
 }
 
 /// A marker at an offset.
-pub(crate) fn marker(
-    at: Offset,
-    leader_epoch: LeaderEpoch,
-    (id, epoch): (i64, i16),
-    committed: bool,
-) -> Bytes {
+fn marker(at: Offset, leader_epoch: LeaderEpoch, (id, epoch): (i64, i16), committed: bool) -> Bytes {
     let marker = TransactionMarker {
         producer_id: ProducerId(id),
         producer_epoch: epoch,
@@ -58,42 +53,6 @@ pub(crate) fn append(log: &mut Log<MemoryDisk>, steps: &[Step]) {
 pub(crate) fn listed(log: &Log<MemoryDisk>, from: i64, below: i64) -> Vec<(i64, i64)> {
     let aborted = log.aborted_transactions();
     aborted.overlapping(Offset(from), Offset(below)).map(|entry| (entry.producer.0, entry.first.0)).collect()
-}
-
-/// One transaction in a list of batches.
-pub(crate) struct Transaction {
-    /// The base offsets of its data batches.
-    pub(crate) batches: Vec<Offset>,
-    /// The offset of its marker, and whether that commits it.
-    pub(crate) end: Option<(Offset, bool)>,
-}
-
-/// Finds the transactions in consecutive batches.
-pub(crate) fn transactions<'a>(batches: impl Iterator<Item = &'a Bytes>) -> Vec<Transaction> {
-    let (mut all, mut open) = (Vec::new(), BTreeMap::<ProducerId, Vec<Offset>>::new());
-    for batch in batches {
-        let header = BatchHeader::parse(batch).unwrap();
-        if let Some(marker) = TransactionMarker::read(&header, batch) {
-            let end = Some((header.base_offset, marker.committed));
-            all.extend(open.remove(&header.producer_id).map(|batches| Transaction { batches, end }));
-        } else if header.is_transactional() && !header.is_control() {
-            open.entry(header.producer_id).or_default().push(header.base_offset);
-        }
-    }
-    all.extend(open.into_values().map(|batches| Transaction { batches, end: None }));
-    all
-}
-
-/// The first offset of the oldest transaction without a marker below `high_watermark`, or that offset.
-pub(crate) fn last_stable(transactions: &[Transaction], high_watermark: Offset) -> Offset {
-    let is_unstable = |of: &&Transaction| of.end.is_none_or(|(marker, _)| marker >= high_watermark);
-    transactions.iter().filter(is_unstable).map(|of| of.batches[0]).fold(high_watermark, Offset::min)
-}
-
-/// The base offsets of the batches of aborted transactions.
-pub(crate) fn aborted_batches(transactions: &[Transaction]) -> BTreeSet<Offset> {
-    let aborted = transactions.iter().filter(|of| matches!(of.end, Some((_, false))));
-    aborted.flat_map(|of| of.batches.iter().copied()).collect()
 }
 
 /// Reads the whole log in fetches of `fetch_bytes` as the Java consumer does. Returns the base offset of each

@@ -1,7 +1,7 @@
 //! Tests of the log end offset after a truncation.
 
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::{AppendBatch, Log, LogConfig, Recovery};
+use memory_disk::{MemoryDisk, finish};
 use model::{LeaderEpoch, Offset, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader};
 use std::path::PathBuf;

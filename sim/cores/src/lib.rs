@@ -2,6 +2,7 @@
 //!
 //! There is no network, disk or executor: a machine calls its core directly, and the log is a vector.
 //! Reloads, compaction, the loss of uncommitted records and skipped time are operations like the requests.
+//! Only the machines of `tests/log-model` run real logs, on a disk in memory.
 
 #[macro_use]
 mod check;
@@ -11,6 +12,7 @@ mod driver;
 mod controller;
 mod groups;
 mod log;
+mod log_directory;
 mod producers;
 mod raft;
 mod registry;
@@ -67,6 +69,9 @@ cores! {
     "controller": controller::Node, 12_000;
     "raft": raft::Cluster, 60_000;
     "replica": replica::Cluster, 250_000;
+    "log": log_model::Model<log_model::Segments>, 3_000;
+    "log_cleaner": log_model::Model<log_model::Cleaner>, 2_500;
+    "log_journal": log_model::Model<log_model::Journal>, 3_000;
 }
 
 /// The result of one seed.

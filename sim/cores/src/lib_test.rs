@@ -24,6 +24,7 @@ fn the_audit_passes_after_every_operation() {
         let operations = match core.name {
             "raft" | "replica" => 250_000,
             "group_requests" => 30_000,
+            "log" | "log_cleaner" | "log_journal" => 12_000,
             "classic_groups" | "controller" | "transactions" | "share_partition" => 20_000,
             "offsets" | "share_state" | "producers" => 8_000,
             _ => 4_000,

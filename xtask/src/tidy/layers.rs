@@ -45,7 +45,11 @@ const LAYERS: &[Layer] = &[
     Layer::pure("tidemark-schema", &[]),
     Layer::pure("tidemark-formats", &["tidemark-model", "tidemark-schema"]),
     Layer::shell("tidemark-tls", &["tidemark-model", "tidemark-runtime", "tidemark-sync"]),
-    Layer::shell("tidemark-log", &["tidemark-model", "tidemark-records", "tidemark-runtime"]),
+    Layer::adapter("tidemark-memory-disk", &["tidemark-runtime"]),
+    Layer::shell(
+        "tidemark-log",
+        &["tidemark-memory-disk", "tidemark-model", "tidemark-records", "tidemark-runtime"],
+    ),
     Layer::pure("tidemark-raft", &["tidemark-model", "tidemark-records"]),
     Layer::pure("tidemark-replica", &["tidemark-model"]),
     Layer::pure("tidemark-controller", &["tidemark-model", "tidemark-records"]),
@@ -150,11 +154,16 @@ const LAYERS: &[Layer] = &[
         ],
     ),
     Layer::adapter(
+        "tidemark-log-model",
+        &["tidemark-log", "tidemark-memory-disk", "tidemark-model", "tidemark-records", "tidemark-runtime"],
+    ),
+    Layer::adapter(
         "tidemark-sim-cores",
         &[
             "tidemark-controller",
             "tidemark-coordinator",
             "tidemark-log",
+            "tidemark-log-model",
             "tidemark-model",
             "tidemark-raft",
             "tidemark-records",

@@ -1,8 +1,8 @@
 //! Tests of which segments are cleaned, and when.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::{AppendBatch, LogConfig, Recovery};
+use memory_disk::{MemoryDisk, finish};
 use model::LeaderEpoch;
 use records::batch::BatchBuilder;
 use std::path::PathBuf;

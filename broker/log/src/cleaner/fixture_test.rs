@@ -1,8 +1,8 @@
 //! A test fixture that runs a complete cleaning of an in-memory log.
 
 use super::{Cleaned, CleanerError, CleanerParams, DedupeBuffer, Host};
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::{Log, Replacement};
+use memory_disk::{MemoryDisk, finish};
 use model::Timestamp;
 
 /// A `Host` that swaps segments immediately, and repeats a rename that found no space.

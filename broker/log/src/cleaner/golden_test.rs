@@ -2,9 +2,9 @@
 //! identical, except for some empty batches that Kafka omits.
 
 use super::fixture::clean;
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::{AppendBatch, Log, LogConfig, Recovery};
 use bytes::Bytes;
+use memory_disk::{MemoryDisk, finish};
 use model::{LeaderEpoch, Offset};
 use records::batch::{BatchHeader, split};
 use std::path::PathBuf;

@@ -1,11 +1,11 @@
 //! Compaction of logs with transactions, over several cleanings.
 
 use crate::cleaner::fixture::clean;
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::recovery_tests::{TestLog, config, open, point, sync};
 use crate::transactions_fixture::Step::{self, Abort, Commit, Write};
 use crate::transactions_fixture::{append, consume, listed};
 use crate::{LogConfig, Recovery};
+use memory_disk::{MemoryDisk, finish};
 use model::Offset;
 use records::batch::{BatchHeader, split};
 

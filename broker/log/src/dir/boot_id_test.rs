@@ -1,7 +1,7 @@
 //! Tests of reading and writing `.tidemark-boot`.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish};
+use memory_disk::{MemoryDisk, finish};
 
 fn boot(found: Option<i64>) -> BootFile {
     let (found, recovered) = (found.map(BrokerEpoch), found.is_some());

@@ -1,7 +1,7 @@
 //! Tests that the clean shutdown file is valid for exactly one start.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish, run};
+use memory_disk::{MemoryDisk, finish, run};
 
 async fn consume(disk: &MemoryDisk) -> Result<Option<CleanShutdown>, CheckpointError> {
     let found = read(disk).await?;

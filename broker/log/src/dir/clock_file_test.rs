@@ -1,7 +1,7 @@
 //! Tests of reading and writing `.tidemark-clock`.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish};
+use memory_disk::{MemoryDisk, finish};
 
 #[test]
 fn last_written_time_survives_power_loss() {

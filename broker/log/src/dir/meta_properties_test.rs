@@ -1,7 +1,7 @@
 //! `meta.properties` as Kafka writes and reads it.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish};
+use memory_disk::{MemoryDisk, finish};
 
 #[test]
 fn reads_file_written_by_kafka() {

@@ -1,7 +1,7 @@
 //! Tests of the data directory's lock, checkpoints and shutdown state.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish};
+use memory_disk::{MemoryDisk, finish};
 use model::{BrokerId, ClusterId, PartitionIndex};
 use runtime::OpenMode;
 

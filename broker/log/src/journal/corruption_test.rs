@@ -4,8 +4,8 @@ use super::format::BLOCK;
 use super::manifest::{self, Manifest};
 use super::removal::ACCEPT_LOSS_FILE;
 use super::tests::{append, batch, commit, joined, journal_files, lose_segment};
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::{JournalReplay, JournalWriter, Log, LogConfig, Recovery, RestoreError, inspect_journal};
+use memory_disk::{MemoryDisk, finish};
 use proptest::prelude::*;
 
 const FRAME: usize = BLOCK as usize;

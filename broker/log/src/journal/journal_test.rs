@@ -2,8 +2,8 @@
 
 use super::format::BLOCK;
 use super::tickets::TICKET_BYTES_MAX;
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::{AppendBatch, Directory, JournalReplay, JournalWriter, Log, LogConfig, PartitionName, Recovery};
+use memory_disk::{MemoryDisk, finish};
 use model::{BrokerEpoch, LeaderEpoch, Offset, PartitionIndex, Timestamp, Uuid};
 use records::batch::{BatchBuilder, BatchHeader};
 use std::path::PathBuf;

@@ -52,8 +52,5 @@ pub use writer::{JournalPin, JournalWriter};
 #[path = "corruption_test.rs"]
 mod corruption_tests;
 #[cfg(test)]
-#[path = "crash_prop.rs"]
-mod crash_properties;
-#[cfg(test)]
 #[path = "journal_test.rs"]
 pub(crate) mod tests;

@@ -63,7 +63,7 @@ fn a_changed_byte_in_an_index_or_a_snapshot_is_found_and_repaired() {
         };
         let path = format!("t-0/{}{file}", "0".repeat(19));
         change(&disk, &path, |content| content[byte] ^= 1);
-        let found = crate::memory_disk::finish(salvage(&disk, &name())).unwrap();
+        let found = memory_disk::finish(salvage(&disk, &name())).unwrap();
         assert_eq!((found.findings[0].path.to_str().unwrap(), found.is_corrupt()), (&*path, true));
         assert_eq!(worst(&check(&disk, &name())), Some(Severity::Note), "{file}");
     }

@@ -1,10 +1,10 @@
 //! A data directory with one log, for the tests of verification and salvage.
 
 use super::{DataDir, LogCheck, Severity};
-use crate::memory_disk::{MemoryDisk, finish};
 use crate::transactions_fixture::{Step, append};
 use crate::{AppendBatch, Directory, Log, LogConfig, PartitionName};
 use bytes::Bytes;
+use memory_disk::{MemoryDisk, finish};
 use model::{BrokerEpoch, LeaderEpoch, Offset, PartitionIndex, Timestamp, Uuid};
 use records::batch::{BatchBuilder, BatchHeader, split};
 use std::ops::Range;

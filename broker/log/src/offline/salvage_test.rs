@@ -2,10 +2,10 @@
 
 use super::super::fixture::*;
 use super::super::{DataDir, METADATA_TOPIC, Outcome, Severity};
-use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::transactions_fixture::Step::{self, Abort, Commit, Write};
 use crate::transactions_fixture::consume;
 use crate::{JournalWriter, PartitionName, journal};
+use memory_disk::{MemoryDisk, finish, run};
 use model::{Offset, PartitionIndex, Uuid};
 use std::ops::Range;
 

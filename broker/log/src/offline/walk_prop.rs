@@ -2,8 +2,8 @@
 
 use super::super::fixture::{batch, segment};
 use super::{Item, Surroundings, Walk};
-use crate::memory_disk::{MemoryDisk, finish};
 use bytes::Bytes;
+use memory_disk::{MemoryDisk, finish};
 use model::Offset;
 use proptest::prelude::*;
 use records::batch::CRC_COVERS_FROM;

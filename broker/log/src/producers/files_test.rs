@@ -1,10 +1,10 @@
 //! Tests of producer snapshots, with kills and power losses at each disk operation of a roll, truncation or
 //! close.
 
-use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::producers::encoding::{decode, encode};
 use crate::recovery_tests::{TestLog, append, batch, check_producers, check_records, open, point, sync};
 use crate::{AppendBatch, AppendError, Log, OpenError, Recovery};
+use memory_disk::{MemoryDisk, finish, run};
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader};
 use std::path::PathBuf;

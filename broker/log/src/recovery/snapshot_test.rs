@@ -1,8 +1,8 @@
 //! Tests that a recovery starts near the recovery point, and only from index entries that are durable.
 
-use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::recovery_tests::{TestLog, append, batch, check, config, point, sync};
 use crate::{AppendBatch, Log, LogConfig, Recovery};
+use memory_disk::{MemoryDisk, finish, run};
 use model::{LeaderEpoch, Offset, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader};
 use std::path::PathBuf;

@@ -54,6 +54,8 @@ pub(crate) enum Sent {
 pub(crate) enum Step {
     /// The leader validates the batches of these producers, and then appends them together.
     Append(Vec<(i64, Sent)>),
+    /// A follower appends a batch without validation.
+    Replicate(i64, Sent),
     Expire {
         after_s: i64,
     },
@@ -222,6 +224,7 @@ impl Machine for Partition {
         let mixed = prop_oneof![4 => batch.clone(), 1 => marker.clone(), 1 => retry.clone()];
         let one = |sent: BoxedStrategy<Sent>| (PRODUCERS, sent).prop_map(|it| Step::Append(vec![it]));
         kinds![
+            2 => (PRODUCERS, batch.clone()).prop_map(|(id, sent)| Step::Replicate(id, sent)),
             30 => one(batch),
             8 => one(retry),
             8 => one(marker),
@@ -247,6 +250,12 @@ impl Machine for Partition {
     fn apply(&mut self, step: Step) -> Checked {
         match step {
             Step::Append(all) => self.append(all)?,
+            Step::Replicate(id, sent) => {
+                let batch = self.build(ProducerId(id), sent).required()?;
+                self.state.apply(&batch.header, &batch.bytes);
+                apply_to(&mut self.expected, &batch);
+                self.log.push(batch);
+            }
             Step::Expire { after_s } => {
                 self.now.0 += after_s * 1000;
                 let (before, period) = (self.expected.len(), self.setup.expiration_s * 1000);

@@ -1,10 +1,8 @@
-//! Tests the repair of a log with one defect, also with a power loss at any disk operation.
+//! Tests the repair of a log with one defect.
 
 use super::*;
-use crate::memory_disk::{MemoryDisk, finish, run};
 use crate::recovery_tests::{append, batch, check_records, open, point};
-use proptest::prelude::*;
-use proptest::sample::Index;
+use memory_disk::{MemoryDisk, finish};
 
 /// Number of batches in a full segment. Each has one record.
 const FULL: i64 = 3;
@@ -39,45 +37,6 @@ fn repaired_end(disk: &MemoryDisk, prefix: &ValidPrefix, count: i64) -> i64 {
 fn contents(disk: &MemoryDisk, suffixes: &[&str]) -> Vec<Vec<u8>> {
     let paths = disk.paths().into_iter().filter(|path| suffixes.iter().any(|it| path.ends_with(it)));
     paths.map(|path| disk.content(path).unwrap()).collect()
-}
-
-proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
-
-    /// The base offset and the leader epoch are excluded, because the checksum does not cover them.
-    #[test]
-    fn repair_keeps_the_batches_before_a_changed_byte_and_deletes_none_after_it(
-        victim in 0..10i64,
-        following in 0..8i64,
-        at in any::<Index>(),
-        flipped in 1..=255u8,
-        is_located in any::<bool>(),
-        crash in prop::option::of((0..40u64, any::<u64>())),
-    ) {
-        let (count, len) = (victim + 1 + following, batch(0).head.len());
-        let disk = written(count);
-        let covered: Vec<usize> = (8..12).chain(16..len).collect();
-        let mut content = disk.content(segment(victim)).unwrap();
-        content[(victim % FULL) as usize * len + at.get(&covered)] ^= flipped;
-        disk.put(segment(victim), &content);
-        let (paths, before) = (disk.paths(), contents(&disk, &[".log"]).concat());
-
-        let damage = if is_located { Damage::Segment(Offset(victim)) } else { Damage::AnyFile };
-        let mut prefix = find(&disk, damage, count);
-        prop_assert_eq!((disk.paths(), prefix.rest_bytes()), (paths, (count - victim) as u64 * len as u64));
-        if let Some((operations, seed)) = crash {
-            disk.stop_after(Some(operations));
-            let _ = run(prefix.set_rest_aside(&disk, Path::new(DIR)));
-            disk.stop_after(None);
-            disk.power_loss(seed);
-            prefix = find(&disk, damage, count);
-        }
-        prop_assert_eq!(repaired_end(&disk, &prefix, count), victim);
-        let kept = contents(&disk, &[".log", ".corrupt"]);
-        for batch in before.chunks(len) {
-            prop_assert!(kept.iter().any(|file| file.chunks(len).any(|it| it == batch)));
-        }
-    }
 }
 
 #[test]

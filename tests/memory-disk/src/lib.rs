@@ -6,9 +6,12 @@
 //! the lost data.
 #![allow(clippy::disallowed_types, reason = "the state that all handles of a disk share")]
 
-pub(crate) use crate::test_executor::{finish, run};
-use bytes::{Bytes, BytesMut};
-use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
+mod executor;
+mod operations;
+
+use bytes::Bytes;
+pub use executor::{finish, run};
+use runtime::{DiskError, DiskErrorKind};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -17,10 +20,10 @@ use std::task::Poll;
 const SECTOR: usize = 512;
 
 /// A deterministic random number generator for faults.
-pub(crate) struct FaultRng(pub(crate) u64);
+struct FaultRng(u64);
 
 impl FaultRng {
-    pub(crate) fn below(&mut self, bound: u64) -> u64 {
+    fn below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
         z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -68,6 +71,11 @@ struct State {
     space: Option<u64>,
     /// Number of files that may still be created.
     names: Option<u64>,
+    /// Each open file has a clone.
+    handles: Arc<()>,
+    fails_next: bool,
+    lacks_sync_all: bool,
+    failed_syncs: u64,
     fail_syncs: u64,
     fail_writes: u64,
     fail_removals: u64,
@@ -79,18 +87,22 @@ struct State {
     now_ms: i64,
 }
 
+/// A disk. Its clones share the files.
 #[derive(Clone, Default)]
-pub(crate) struct MemoryDisk {
+pub struct MemoryDisk {
     state: Arc<Mutex<State>>,
 }
 
+/// An open file.
 #[derive(Clone)]
-pub(crate) struct MemoryFile {
+pub struct MemoryFile {
     disk: MemoryDisk,
     inode: u64,
+    _handle: Arc<()>,
 }
 
-pub(crate) struct MemoryLock(MemoryDisk, PathBuf);
+/// A lock, which is released on drop.
+pub struct MemoryLock(MemoryDisk, PathBuf);
 
 impl Drop for MemoryLock {
     fn drop(&mut self) {
@@ -161,7 +173,8 @@ impl State {
     }
 
     fn sync(&mut self, inode: u64) -> bool {
-        let fails = self.fail_syncs > 0;
+        let fails = std::mem::take(&mut self.fails_next) || self.fail_syncs > 0;
+        self.failed_syncs += u64::from(fails);
         self.fail_syncs = self.fail_syncs.saturating_sub(1);
         let inode = self.inodes.get_mut(&inode).expect("an inode");
         let dirty = std::mem::take(&mut inode.dirty);
@@ -216,30 +229,27 @@ impl MemoryDisk {
 
     /// Counts an operation, and blocks once the `stop_after` limit is reached.
     async fn step(&self) {
-        let stopped = {
+        std::future::poll_fn(|_| {
             let mut state = self.state();
-            state.operations += 1;
-            match &mut state.stop_after {
-                Some(0) => true,
-                Some(left) => {
-                    *left -= 1;
-                    false
-                }
-                None => false,
+            if state.stop_after == Some(0) {
+                return Poll::Pending;
             }
-        };
-        if stopped {
-            std::future::poll_fn(|_| match self.state().stop_after {
-                Some(0) => Poll::Pending,
-                _ => Poll::Ready(()),
-            })
-            .await;
-        }
+            state.stop_after = state.stop_after.map(|left| left - 1);
+            state.operations += 1;
+            Poll::Ready(())
+        })
+        .await;
+    }
+
+    async fn fallible_step(&self, op: &'static str, path: &Path) -> Result<(), DiskError> {
+        self.step().await;
+        let fails = std::mem::take(&mut self.state().fails_next);
+        if fails { Err(error(DiskErrorKind::Io, op, path)) } else { Ok(()) }
     }
 
     /// Simulates a power loss. The seed selects which unsynced changes survive: none for seed 0, all for seed
     /// 1.
-    pub(crate) fn power_loss(&self, seed: u64) {
+    pub fn power_loss(&self, seed: u64) {
         let mut state = self.state();
         let state = &mut *state;
         let mut rng = FaultRng(seed);
@@ -252,7 +262,7 @@ impl MemoryDisk {
                     _ => apply_on_power_loss(&mut inode.durable, change, &mut rng),
                 }
             }
-            inode.visible = inode.durable.clone();
+            inode.visible.clone_from(&inode.durable);
         }
         for change in std::mem::take(&mut state.dirty_names) {
             if seed == 1 || (seed > 1 && rng.below(2) == 0) {
@@ -277,63 +287,96 @@ impl MemoryDisk {
 
     /// Blocks every operation after the next `operations`. `None` removes the limit, and blocked operations
     /// resume when polled.
-    pub(crate) fn stop_after(&self, operations: Option<u64>) {
+    pub fn stop_after(&self, operations: Option<u64>) {
         self.state().stop_after = operations;
     }
 
     /// Limits the bytes by which files may grow. `None` removes the limit. At zero, file creation fails too.
-    pub(crate) fn set_space(&self, bytes: Option<u64>) {
+    pub fn set_space(&self, bytes: Option<u64>) {
         self.state().space = bytes;
     }
 
     /// Limits the number of files that may be created. `None` removes the limit.
-    pub(crate) fn set_files_left(&self, left: Option<u64>) {
+    pub fn set_files_left(&self, left: Option<u64>) {
         self.state().names = left;
     }
 
     /// Sets the clock for file modification times.
-    pub(crate) fn set_now_ms(&self, now_ms: i64) {
+    pub fn set_now_ms(&self, now_ms: i64) {
         self.state().now_ms = now_ms;
     }
 
+    /// Sets whether `sync_all` is supported, which is the default.
+    pub fn set_sync_all(&self, is_supported: bool) {
+        self.state().lacks_sync_all = !is_supported;
+    }
+
+    /// Sets whether the next operation fails with an I/O error.
+    pub fn fail_next(&self, fails: bool) {
+        self.state().fails_next = fails;
+    }
+
+    /// The number of handles of open files.
+    pub fn open_files(&self) -> usize {
+        Arc::strong_count(&self.state().handles) - 1
+    }
+
+    /// The number of operations so far.
+    pub fn operations(&self) -> u64 {
+        self.state().operations
+    }
+
+    /// The number of files whose fsync has failed so far.
+    pub fn failed_syncs(&self) -> u64 {
+        self.state().failed_syncs
+    }
+
+    /// Inverts the `bits` of one byte of a file. Open handles see the change.
+    pub fn flip(&self, path: impl AsRef<Path>, position: usize, bits: u8) {
+        let mut state = self.state();
+        let inode = state.file(path.as_ref()).expect("a file");
+        let Inode { visible, durable, .. } = state.inodes.get_mut(&inode).expect("an inode");
+        [visible, durable].into_iter().filter_map(|data| data.get_mut(position)).for_each(|it| *it ^= bits);
+    }
+
     /// Fails the next syncs.
-    pub(crate) fn fail_syncs(&self, count: u64) {
+    pub fn fail_syncs(&self, count: u64) {
         self.state().fail_syncs = count;
     }
 
     /// Fails the next writes with an I/O error.
-    pub(crate) fn fail_writes(&self, count: u64) {
+    pub fn fail_writes(&self, count: u64) {
         self.state().fail_writes = count;
     }
 
     /// Fails the next removals of files.
-    pub(crate) fn fail_removals(&self, count: u64) {
+    pub fn fail_removals(&self, count: u64) {
         self.state().fail_removals = count;
     }
 
     /// Fails the next renames for lack of space.
-    pub(crate) fn fail_renames(&self, count: u64) {
+    pub fn fail_renames(&self, count: u64) {
         self.state().fail_renames = count;
     }
 
     /// The number of `sync` and `sync_many` calls so far.
-    pub(crate) fn sync_calls(&self) -> u64 {
+    pub fn sync_calls(&self) -> u64 {
         self.state().sync_calls
     }
 
     /// Bytes read so far.
-    pub(crate) fn bytes_read(&self) -> u64 {
+    pub fn bytes_read(&self) -> u64 {
         self.state().bytes_read
     }
 
     /// The readable content of a file.
-    pub(crate) fn content(&self, path: impl AsRef<Path>) -> Option<Vec<u8>> {
+    pub fn content(&self, path: impl AsRef<Path>) -> Option<Vec<u8>> {
         let state = self.state();
         state.file(path.as_ref()).map(|inode| state.inodes[&inode].visible.clone())
     }
 
     /// Durably creates or replaces a file.
-    pub(crate) fn put(&self, path: impl AsRef<Path>, content: &[u8]) {
+    pub fn put(&self, path: impl AsRef<Path>, content: &[u8]) {
         let mut state = self.state();
         let inode = state.next_inode;
         state.next_inode += 1;
@@ -349,7 +392,7 @@ impl MemoryDisk {
     }
 
     /// Durably removes a file.
-    pub(crate) fn delete(&self, path: impl AsRef<Path>) {
+    pub fn delete(&self, path: impl AsRef<Path>) {
         let mut state = self.state();
         state.visible.remove(path.as_ref());
         state.durable.remove(path.as_ref());
@@ -357,214 +400,19 @@ impl MemoryDisk {
     }
 
     /// Makes every read of a file fail, until another file replaces it.
-    pub(crate) fn make_unreadable(&self, path: impl AsRef<Path>) {
+    pub fn make_unreadable(&self, path: impl AsRef<Path>) {
         self.make_range_unreadable(path, 0..u64::MAX);
     }
 
-    pub(crate) fn make_range_unreadable(&self, path: impl AsRef<Path>, range: std::ops::Range<u64>) {
+    /// Makes the reads of these bytes fail.
+    pub fn make_range_unreadable(&self, path: impl AsRef<Path>, range: std::ops::Range<u64>) {
         let mut state = self.state();
         let inode = state.file(path.as_ref()).expect("a file");
         state.inodes.get_mut(&inode).expect("an inode").unreadable = range;
     }
 
     /// All existing paths.
-    pub(crate) fn paths(&self) -> Vec<String> {
+    pub fn paths(&self) -> Vec<String> {
         self.state().visible.keys().map(|path| path.display().to_string()).collect()
-    }
-}
-
-impl Disk for MemoryDisk {
-    type File = MemoryFile;
-    type Lock = MemoryLock;
-
-    async fn open(&self, path: &Path, mode: OpenMode) -> Result<MemoryFile, DiskError> {
-        self.step().await;
-        let mut state = self.state();
-        if !state.has_dir(parent(path)) {
-            return Err(error(DiskErrorKind::NotFound, "open", path));
-        }
-        let found = state.file(path);
-        let inode = match (mode, found) {
-            (OpenMode::Read | OpenMode::Write, None) => {
-                return Err(error(DiskErrorKind::NotFound, "open", path));
-            }
-            (OpenMode::CreateNew, Some(_)) => return Err(error(DiskErrorKind::AlreadyExists, "open", path)),
-            (OpenMode::Truncate, Some(inode)) => {
-                state.change(inode, Change::SetLen(0));
-                inode
-            }
-            (_, Some(inode)) => inode,
-            (_, None) if state.space == Some(0) || state.names == Some(0) => {
-                return Err(error(DiskErrorKind::NoSpace, "open", path));
-            }
-            (_, None) => {
-                let inode = state.next_inode;
-                state.next_inode += 1;
-                state.names = state.names.map(|left| left - 1);
-                state.inodes.insert(inode, Inode::default());
-                state.set_names(vec![(path.to_owned(), Some(Node::File(inode)))]);
-                inode
-            }
-        };
-        Ok(MemoryFile { disk: self.clone(), inode })
-    }
-
-    async fn lock(&self, path: &Path) -> Result<MemoryLock, DiskError> {
-        self.step().await;
-        if !self.state().locked.insert(path.to_owned()) {
-            return Err(error(DiskErrorKind::Locked, "lock", path));
-        }
-        Ok(MemoryLock(self.clone(), path.to_owned()))
-    }
-
-    async fn create_dir(&self, path: &Path) -> Result<(), DiskError> {
-        self.step().await;
-        let mut state = self.state();
-        if state.visible.contains_key(path) {
-            return Err(error(DiskErrorKind::AlreadyExists, "create_dir", path));
-        }
-        state.set_names(vec![(path.to_owned(), Some(Node::Dir))]);
-        Ok(())
-    }
-
-    async fn list(&self, path: &Path) -> Result<Vec<Entry>, DiskError> {
-        self.step().await;
-        let state = self.state();
-        if !state.has_dir(path) {
-            return Err(error(DiskErrorKind::NotFound, "list", path));
-        }
-        let within = state.visible.iter().filter(|(name, _)| parent(name) == path);
-        Ok(within
-            .map(|(name, node)| Entry {
-                name: name.file_name().expect("a name").to_string_lossy().into_owned(),
-                kind: match node {
-                    Node::Dir => EntryKind::Dir,
-                    Node::File(inode) => EntryKind::File { len: state.inodes[inode].visible.len() as u64 },
-                },
-            })
-            .collect())
-    }
-
-    async fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        self.step().await;
-        let mut state = self.state();
-        let Some(node) = state.visible.get(from).copied() else {
-            return Err(error(DiskErrorKind::NotFound, "rename", from));
-        };
-        if state.fail_renames > 0 {
-            state.fail_renames -= 1;
-            return Err(error(DiskErrorKind::NoSpace, "rename", from));
-        }
-        state.set_names(vec![(from.to_owned(), None), (to.to_owned(), Some(node))]);
-        Ok(())
-    }
-
-    async fn remove_file(&self, path: &Path) -> Result<(), DiskError> {
-        self.step().await;
-        let mut state = self.state();
-        if state.file(path).is_none() {
-            return Err(error(DiskErrorKind::NotFound, "remove_file", path));
-        }
-        if state.fail_removals > 0 {
-            state.fail_removals -= 1;
-            return Err(error(DiskErrorKind::Io, "remove_file", path));
-        }
-        state.set_names(vec![(path.to_owned(), None)]);
-        Ok(())
-    }
-
-    async fn remove_dir(&self, path: &Path) -> Result<(), DiskError> {
-        self.step().await;
-        self.state().set_names(vec![(path.to_owned(), None)]);
-        Ok(())
-    }
-
-    async fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
-        self.step().await;
-        let mut state = self.state();
-        let state = &mut *state;
-        let (synced, rest): (Vec<_>, Vec<_>) = std::mem::take(&mut state.dirty_names)
-            .into_iter()
-            .partition(|change| parent(&change[0].0) == path);
-        synced.iter().for_each(|change| apply_names(&mut state.durable, change));
-        state.dirty_names = rest;
-        Ok(())
-    }
-
-    async fn sync_many(&self, files: Vec<MemoryFile>) -> Result<(), DiskError> {
-        self.step().await;
-        let mut state = self.state();
-        state.sync_calls += 1;
-        let failed = files.iter().filter(|file| !state.sync(file.inode)).count();
-        if failed == 0 { Ok(()) } else { Err(error(DiskErrorKind::Io, "sync_many", Path::new(""))) }
-    }
-
-    async fn sync_all(&self) -> bool {
-        self.step().await;
-        let mut state = self.state();
-        let state = &mut *state;
-        for change in std::mem::take(&mut state.dirty_names) {
-            apply_names(&mut state.durable, &change);
-        }
-        let inodes: Vec<u64> = state.inodes.keys().copied().collect();
-        inodes.into_iter().filter(|inode| !state.sync(*inode)).count() == 0
-    }
-
-    async fn free(&self) -> Result<u64, DiskError> {
-        self.step().await;
-        Ok(self.state().space.unwrap_or(u64::MAX))
-    }
-}
-
-impl File for MemoryFile {
-    async fn write_at(&self, offset: u64, parts: Vec<Bytes>) -> Result<(), DiskError> {
-        self.disk.step().await;
-        let whole: BytesMut = parts.iter().flat_map(|part| part.iter()).collect();
-        let outcome = self.disk.state().write(self.inode, offset, whole.freeze());
-        outcome.map_err(|kind| error(kind, "write", Path::new("")))
-    }
-
-    async fn read_at(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
-        self.disk.step().await;
-        let mut state = self.disk.state();
-        let Inode { visible: data, unreadable, .. } = &state.inodes[&self.inode];
-        if offset < unreadable.end && unreadable.start < offset + len.max(1) as u64 {
-            return Err(error(DiskErrorKind::Unreadable, "read", Path::new("")));
-        }
-        let from = data.len().min(offset as usize);
-        let bytes = Bytes::copy_from_slice(&data[from..data.len().min(from + len)]);
-        state.bytes_read += bytes.len() as u64;
-        Ok(bytes)
-    }
-
-    async fn cached_range(&self, offset: u64, len: usize) -> Option<runtime::FileRange> {
-        let bytes = self.read_at(offset, len).await.ok()?;
-        Some(runtime::FileRange::new(std::sync::Arc::new(bytes), 0, len))
-    }
-
-    async fn len(&self) -> Result<u64, DiskError> {
-        self.disk.step().await;
-        Ok(self.disk.state().inodes[&self.inode].visible.len() as u64)
-    }
-
-    async fn modified(&self) -> Result<i64, DiskError> {
-        self.disk.step().await;
-        Ok(self.disk.state().inodes[&self.inode].modified_ms)
-    }
-
-    async fn set_len(&self, len: u64) -> Result<(), DiskError> {
-        self.disk.step().await;
-        self.disk.state().change(self.inode, Change::SetLen(len as usize));
-        Ok(())
-    }
-
-    async fn sync(&self) -> Result<(), DiskError> {
-        self.disk.step().await;
-        let mut state = self.disk.state();
-        state.sync_calls += 1;
-        match state.sync(self.inode) {
-            true => Ok(()),
-            false => Err(error(DiskErrorKind::Io, "sync", Path::new(""))),
-        }
     }
 }

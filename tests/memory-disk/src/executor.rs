@@ -1,5 +1,4 @@
 //! Runs the futures of a test on the in-memory disk, without a runtime.
-#![allow(clippy::disallowed_types, reason = "the flag that a waker shares")]
 
 use std::future::Future;
 use std::pin::pin;
@@ -7,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Wake, Waker};
 
 /// Runs a future on the in-memory disk. Returns `None` if it blocks, which simulates a crash.
-pub(crate) fn run<T>(future: impl Future<Output = T>) -> Option<T> {
+pub fn run<T>(future: impl Future<Output = T>) -> Option<T> {
     let mut future = pin!(future);
     let woken = Arc::new(Woken::default());
     let waker = Waker::from(woken.clone());
@@ -31,6 +30,6 @@ impl Wake for Woken {
 }
 
 /// Runs a future that must not block.
-pub(crate) fn finish<T>(future: impl Future<Output = T>) -> T {
+pub fn finish<T>(future: impl Future<Output = T>) -> T {
     run(future).expect("the disk operation must not block")
 }
