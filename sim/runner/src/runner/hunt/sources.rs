@@ -13,12 +13,14 @@ use sim_scenario::scenario::Scenario;
 use std::sync::Arc;
 
 // Shares of the processor time, relative to their sum.
-const SWARM_SHARE: f64 = 52.0;
-const VARIATIONS_SHARE: f64 = 10.0;
+const SWARM_SHARE: f64 = 40.0;
+const VARIATIONS_SHARE: f64 = 7.0;
 /// The named scenarios divide it by their weights.
-const NAMED_SHARE: f64 = 28.0;
-/// The cores divide it equally.
-const CORES_SHARE: f64 = 10.0;
+const NAMED_SHARE: f64 = 21.0;
+/// The machines of the log divide it equally.
+const LOG_CORES_SHARE: f64 = 14.0;
+/// The other cores divide it equally.
+const CORES_SHARE: f64 = 18.0;
 
 /// Maps the seeds of a hunt to runs.
 pub(super) trait HuntSource: Send + Sync {
@@ -81,9 +83,10 @@ impl Sources {
             sources.description.insert_str(0, "the swarm, the cores and ");
             sources.all.push((Arc::new(Source::Swarm(swarm)), SWARM_SHARE));
             sources.all.push((corpus.clone(), VARIATIONS_SHARE));
-            let share = CORES_SHARE / Core::all().count() as f64;
-            for core in Core::all() {
-                sources.all.push((Arc::new(Source::Core(core)), share));
+            let (log, others): (Vec<_>, _) = Core::all().partition(|it| it.name().starts_with("core.log"));
+            for (cores, total) in [(log, LOG_CORES_SHARE), (others, CORES_SHARE)] {
+                let share = total / cores.len() as f64;
+                sources.all.extend(cores.into_iter().map(|it| (Arc::new(Source::Core(it)) as _, share)));
             }
         }
         let total: f64 = named.iter().map(|it| f64::from(it.hunt_weight.get())).sum();
