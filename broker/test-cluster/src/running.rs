@@ -51,7 +51,7 @@ impl Drop for RunningNode {
 }
 
 fn run(settings: BrokerSettings, shared: &Arc<Shared>) {
-    let dir = settings.log_dirs[0].clone();
+    let (id, dir) = (settings.node_id, settings.log_dirs[0].clone());
     // With one worker, no task runs after another has been dropped, so none can react to the kill.
     let threads = Threads { workers: 1, ..Threads::default() };
     let ended = threads.run_with_timeout(&dir, DISK_TIMEOUT, async |runtime| {
@@ -62,6 +62,8 @@ fn run(settings: BrokerSettings, shared: &Arc<Shared>) {
         }
     });
     if let Some(failure) = ended.unwrap_or_else(|error| Some(format!("{}: {error}", dir.display()))) {
+        // The test may never call a method that returns the failure.
+        eprintln!("node {id} of the test cluster has ended: {failure}");
         shared.failure.get_or_init(|| failure);
     }
 }

@@ -24,6 +24,8 @@ pub struct Failure {
     pub seed: u64,
     /// What failed. For one of your clients or checks, `checker` is its name.
     pub violation: Violation,
+    /// What failed in the seed's whole scenario.
+    pub before_shrinking: Violation,
     /// The number of faults that remain.
     pub faults: usize,
     /// The file for [`Simulation::replay`](super::Simulation::replay).
@@ -36,11 +38,12 @@ impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&printable(&match self {
             Error::Failed(failure) => {
-                let Failure { seed, violation, faults, scenario, report } = &**failure;
+                let Failure { seed, violation, before_shrinking, faults, scenario, report } = &**failure;
                 let (checker, what, report) = (&violation.checker, &violation.what, report.display());
                 format!(
-                    "seed {seed} fails {checker}: {what}\n  faults: {faults}\n  report: {report}\n  \
-                     repeat it with .replay({scenario:?})"
+                    "seed {seed} fails {checker}: {what}\n  before shrinking: {}\n  faults left: {faults}\n  \
+                     report: {report}\n  repeat it with .replay({scenario:?})",
+                    before_shrinking.what
                 )
             }
             Error::Nondeterministic(seed) => format!(

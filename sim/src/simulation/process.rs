@@ -67,22 +67,27 @@ impl<S> Process<S> {
         self.client.recorder().remark(format!("{}: {text}", self.client.name()));
     }
 
-    /// The committed records of a topic, sorted by partition and offset.
+    /// The committed records of a topic, sorted by partition and offset. It waits for open transactions.
     pub async fn read_all(&self, topic: &str) -> Outcome<Vec<Consumed>> {
-        let (runtime, security) = (self.runtime(), self.security());
-        let (config, isolation) = (ConsumerConfig::default(), IsolationLevel::ReadCommitted);
-        let mut consumer = Consumer::secured(runtime.clone(), self.cluster(), security, config, isolation);
+        let runtime = self.runtime();
+        let [mut ends, mut consumer] =
+            [IsolationLevel::ReadUncommitted, IsolationLevel::ReadCommitted].map(|isolation| {
+                let config = ConsumerConfig::default();
+                Consumer::secured(runtime.clone(), self.cluster(), self.security(), config, isolation)
+            });
         let partitions = match consumer.partitions(topic, runtime.now() + METADATA_TIMEOUT).await {
             Ok(partitions) => {
                 partitions.ok_or_else(|| format!("no broker has described the topic {topic}"))?
             }
             Err(code) => return Err(format!("cannot read the topic {topic}: {code:?}").into()),
         };
-        for partition in partitions {
+        for &partition in &partitions {
+            ends.locate(topic, partition, Start::Latest);
             consumer.assign(topic, partition, Start::Earliest);
         }
+        while !ends.located(runtime.now() + POLL_TIMEOUT).await? {}
         let mut records = Vec::new();
-        while !consumer.is_at_end() {
+        while partitions.iter().any(|&at| consumer.position(topic, at) < ends.position(topic, at)) {
             records.extend(consumer.poll(runtime.now() + POLL_TIMEOUT).await?);
         }
         records.sort_by_key(|record| (record.partition, record.offset));

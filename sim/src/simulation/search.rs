@@ -15,6 +15,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 const REPLICAS: usize = 3;
+/// The topic of the schema registry, and those that the read-backs create.
+const RESERVED_TOPICS: [&str; 4] = ["_schemas", "read-1", "read-2", "read-3"];
 
 impl<S: Default + Send + 'static> Simulation<S> {
     /// Runs the seeds until one fails. It then shrinks that scenario, and writes it and its report.
@@ -23,6 +25,9 @@ impl<S: Default + Send + 'static> Simulation<S> {
     pub fn run(&self) -> Result<(), Error> {
         let invalid = |why| Error::Invalid(format!("invalid scenario: {why}"));
         let distribution = Distribution::from_toml(&self.scenario).map_err(invalid)?;
+        if let Some(config) = distribution.unknown_configs().next() {
+            return Err(invalid(format!("brokers have no config {config:?}")));
+        }
         if self.seeds.is_empty() {
             return Err(Error::Invalid(format!("the range {:?} has no seed", self.seeds)));
         }
@@ -67,9 +72,13 @@ impl<S: Default + Send + 'static> Simulation<S> {
         if let Some((name, _)) = self.topics.iter().find(|(_, partitions)| *partitions < 1) {
             return Err(format!("the topic {name} needs a partition"));
         }
-        let mut used = BTreeSet::from_iter(scenario.topology.topics.iter().map(|topic| &topic.name));
-        if let Some(name) = topics().find(|name| !used.insert(name)) {
-            return Err(format!("two topics have the name {name}"));
+        let of_features =
+            [scenario.auditor_topics(), scenario.transactional_topics(), scenario.secured_topics()].concat();
+        let mut used =
+            BTreeSet::from_iter(scenario.topology.topics.iter().chain(&of_features).map(|it| &it.name));
+        let is_reserved = |name: &str| name.starts_with("__") || RESERVED_TOPICS.contains(&name);
+        if let Some(name) = topics().find(|name| is_reserved(name) || !used.insert(name)) {
+            return Err(format!("the simulation already has a topic {name}"));
         }
         let mut used = BTreeSet::new();
         match self.clients.iter().chain(&self.checks).find(|(name, _)| !used.insert(name)) {
@@ -124,7 +133,14 @@ impl<S: Default + Send + 'static> Simulation<S> {
             .and_then(|()| fs::write(&saved, scenario.to_json()))
             .and_then(|()| fs::write(&report, page))
             .map_err(|why| failed(&why))?;
-        Err(Error::Failed(Box::new(Failure { seed, violation, faults, scenario: saved, report })))
+        Err(Error::Failed(Box::new(Failure {
+            seed,
+            violation,
+            before_shrinking: expected.clone(),
+            faults,
+            scenario: saved,
+            report,
+        })))
     }
 }
 
@@ -132,7 +148,10 @@ impl<S: Default + Send + 'static> Simulation<S> {
 /// check can fail for several reasons, and shrinking must not trade one for another.
 fn find_same(result: SeedResult, expected: &Violation) -> Option<Violation> {
     fn start(violation: &Violation) -> impl Iterator<Item = &str> {
-        violation.what.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty()).take(3)
+        // All messages of `assert_eq!` or `unwrap` start alike, so a panic's whole first line counts.
+        let line = violation.what.lines().next().unwrap_or_default();
+        let words = if line.starts_with("panicked") { usize::MAX } else { 3 };
+        line.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty()).take(words)
     }
     result.violations.into_iter().find(|it| it.checker == expected.checker && start(it).eq(start(expected)))
 }
