@@ -7,6 +7,9 @@
 //!
 //! `docs/simulator/invariants.md` lists the invariants by number.
 
+#[macro_use]
+mod rule;
+
 #[doc(hidden)]
 pub mod admin;
 #[doc(hidden)]
@@ -26,7 +29,6 @@ pub mod quorum;
 pub mod registry;
 mod released_names;
 pub(crate) mod replication;
-mod rule;
 #[doc(hidden)]
 pub mod security;
 #[doc(hidden)]

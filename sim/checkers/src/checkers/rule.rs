@@ -1,5 +1,22 @@
 //! The rules of a checker, which the hunt counts and the invariants page lists.
 
+/// Implements the methods of `Checker` that return its name, its invariant and its rules.
+macro_rules! identify {
+    ($name:literal, $invariant:literal, $rules:expr) => {
+        fn name(&self) -> &'static str {
+            $name
+        }
+
+        fn invariant(&self) -> &'static str {
+            $invariant
+        }
+
+        fn rules(&self) -> &'static [Rule] {
+            &$rules
+        }
+    };
+}
+
 /// One statement that a checker tests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rule {

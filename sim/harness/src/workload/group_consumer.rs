@@ -124,12 +124,12 @@ async fn run_incarnation(client: &mut Client, settings: &MemberSettings) {
                 // Auto-commit may also run when the member leaves.
                 progress.may_commit(client);
             }
-            match client.stream.below(8) {
-                0 | 1 => return member.leave(client.after_ms(LEAVE_MS)).await,
-                2 | 3 => return,
-                4 | 5 => pause_machine(client, settings.group.session_timeout).await,
-                _ => hang(client, settings.group.poll_interval_max).await,
-            }
+            weighted!(client.stream, {
+                2 => return member.leave(client.after_ms(LEAVE_MS)).await,
+                2 => return,
+                2 => pause_machine(client, settings.group.session_timeout).await,
+                2 => hang(client, settings.group.poll_interval_max).await,
+            });
             progress.commit(client, &mut member).await;
             healthy_until = client.runtime.now() + settings.life(client);
         }

@@ -26,11 +26,11 @@ pub(super) async fn run(mut client: Client) {
 async fn list_offsets(client: &mut Client, session: &mut Session) -> bool {
     let Some((name, partition)) = client.any_partition() else { return true };
     let Some(topic) = session.topic(&name).cloned() else { return false };
-    let timestamp = match client.stream.below(4) {
-        0 => -1,
+    let timestamp = weighted!(client.stream, {
+        1 => -1,
         1 => -2,
-        _ => client.runtime.wall_ms() - client.stream.between(0, 60_000) as i64,
-    };
+        2 => client.runtime.wall_ms() - client.stream.between(0, 60_000) as i64,
+    });
     session.offset(client, &topic, partition, timestamp).await.is_some()
 }
 

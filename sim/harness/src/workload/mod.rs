@@ -4,6 +4,9 @@
 //! the idempotent producers and the transactional ones resend records. The others
 //! record a send that may have been applied as unknown.
 
+#[macro_use]
+mod weighted;
+
 mod auditors;
 mod batches;
 mod client_consumer;

@@ -42,17 +42,11 @@ pub const SEARCHES: Rule = Rule::new(
 pub(crate) struct AdminResponses;
 
 impl Checker for AdminResponses {
-    fn name(&self) -> &'static str {
-        "admin_responses"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I120"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[NODES, ENTRIES, OPERATIONS, ERRORS, REPLICAS, MEMBERS, LOG_DIRS, COMMIT_FIELDS, SEARCHES]
-    }
+    identify!(
+        "admin_responses",
+        "I120",
+        [NODES, ENTRIES, OPERATIONS, ERRORS, REPLICAS, MEMBERS, LOG_DIRS, COMMIT_FIELDS, SEARCHES]
+    );
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         if let Some(Observed::Compared(rule, difference)) = observed(seen) {

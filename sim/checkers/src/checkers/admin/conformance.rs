@@ -95,16 +95,10 @@ pub const TOKENS: Rule = Rule::new(
 pub(crate) struct Conformance;
 
 impl Checker for Conformance {
-    fn name(&self) -> &'static str {
-        "conformance"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I125"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[
+    identify!(
+        "conformance",
+        "I125",
+        [
             PRODUCE,
             INVALID_BATCHES,
             DELETE_RECORDS,
@@ -125,7 +119,7 @@ impl Checker for Conformance {
             LISTED_RESOURCES,
             TOKENS,
         ]
-    }
+    );
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         if let Some(Observed::Conformance(rule, difference)) = observed(seen) {

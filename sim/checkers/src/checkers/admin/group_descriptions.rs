@@ -40,17 +40,7 @@ pub struct DescribedMember {
 pub(crate) struct GroupDescriptions;
 
 impl Checker for GroupDescriptions {
-    fn name(&self) -> &'static str {
-        "group_descriptions"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I121"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[EPOCHS, STATE, DISJOINT]
-    }
+    identify!("group_descriptions", "I121", [EPOCHS, STATE, DISJOINT]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         let Some(Observed::Group(description)) = observed(seen) else { return };

@@ -67,17 +67,7 @@ pub(crate) struct OffsetWrites {
 }
 
 impl Checker for OffsetWrites {
-    fn name(&self) -> &'static str {
-        "offset_writes"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I124"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[WRITTEN, LAST_WINS]
-    }
+    identify!("offset_writes", "I124", [WRITTEN, LAST_WINS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited {

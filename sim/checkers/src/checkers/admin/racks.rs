@@ -18,17 +18,7 @@ const READ_REPLICA: Rule = Rule::new(
 pub(crate) struct Racks;
 
 impl Checker for Racks {
-    fn name(&self) -> &'static str {
-        "racks"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I122"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[LISTED, PLACEMENT, READ_REPLICA]
-    }
+    identify!("racks", "I122", [LISTED, PLACEMENT, READ_REPLICA]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let run = &context.conditions;

@@ -49,17 +49,7 @@ pub struct ShareRead {
 pub(crate) struct ShareReads;
 
 impl Checker for ShareReads {
-    fn name(&self) -> &'static str {
-        "share_reads"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I123"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[NONE_SKIPPED, DELIVERABLE, PROGRESS]
-    }
+    identify!("share_reads", "I123", [NONE_SKIPPED, DELIVERABLE, PROGRESS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { began, what: Observation::Admin(Observed::ShareRead(read)), .. }) = seen

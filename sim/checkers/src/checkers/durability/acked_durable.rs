@@ -46,17 +46,7 @@ pub struct AckedDurable {
 }
 
 impl Checker for AckedDurable {
-    fn name(&self) -> &'static str {
-        "acked_durable"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I1"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[RECORDS, CREATED_TOPICS, DELETED_TOPICS]
-    }
+    identify!("acked_durable", "I1", [RECORDS, CREATED_TOPICS, DELETED_TOPICS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

@@ -30,17 +30,7 @@ pub struct AckedOffset {
 }
 
 impl Checker for AckedOffset {
-    fn name(&self) -> &'static str {
-        "acked_offset"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I3"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[ONE_OFFSET]
-    }
+    identify!("acked_offset", "I3", [ONE_OFFSET]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Done(operation, Outcome::Ok(reply)) = seen else { return };

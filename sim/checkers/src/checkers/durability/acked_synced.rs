@@ -30,17 +30,7 @@ pub struct AckedSynced {
 }
 
 impl Checker for AckedSynced {
-    fn name(&self) -> &'static str {
-        "acked_synced"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I1"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[FSYNCED]
-    }
+    identify!("acked_synced", "I1", [FSYNCED]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

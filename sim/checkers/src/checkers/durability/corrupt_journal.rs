@@ -25,17 +25,7 @@ pub struct CorruptJournal {
 }
 
 impl Checker for CorruptJournal {
-    fn name(&self) -> &'static str {
-        "corrupt_journal"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I107"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[DETECTED]
-    }
+    identify!("corrupt_journal", "I107", [DETECTED]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

@@ -41,17 +41,7 @@ impl DefiniteError {
 }
 
 impl Checker for DefiniteError {
-    fn name(&self) -> &'static str {
-        "definite_error"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I22"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[NO_EFFECT]
-    }
+    identify!("definite_error", "I22", [NO_EFFECT]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

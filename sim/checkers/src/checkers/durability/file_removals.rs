@@ -60,17 +60,7 @@ struct Loss {
 }
 
 impl Checker for FileRemovals {
-    fn name(&self) -> &'static str {
-        "file_removals"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I106"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[SEGMENTS, JOURNAL, SNAPSHOTS, KEYS]
-    }
+    identify!("file_removals", "I106", [SEGMENTS, JOURNAL, SNAPSHOTS, KEYS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

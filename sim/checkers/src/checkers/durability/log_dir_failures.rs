@@ -26,17 +26,7 @@ impl LogDirFailures {
 }
 
 impl Checker for LogDirFailures {
-    fn name(&self) -> &'static str {
-        "log_dir_failures"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I27"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[NO_FAILURE]
-    }
+    identify!("log_dir_failures", "I27", [NO_FAILURE]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         report.evaluated_if(

@@ -48,17 +48,7 @@ struct Leader {
 }
 
 impl Checker for PausedLeaders {
-    fn name(&self) -> &'static str {
-        "paused_leaders"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I33"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[NO_ACKNOWLEDGEMENT]
-    }
+    identify!("paused_leaders", "I33", [NO_ACKNOWLEDGEMENT]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

@@ -57,17 +57,7 @@ pub struct Recovered {
 }
 
 impl Checker for Recovered {
-    fn name(&self) -> &'static str {
-        "recovered"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I19"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[OFFSETS, DERIVED_FILES]
-    }
+    identify!("recovered", "I19", [OFFSETS, DERIVED_FILES]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

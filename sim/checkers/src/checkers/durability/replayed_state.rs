@@ -40,16 +40,10 @@ const REGISTRY_COMPACTED: Rule = Rule::new(
 pub struct ReplayedState;
 
 impl Checker for ReplayedState {
-    fn name(&self) -> &'static str {
-        "replayed_state"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I105"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[
+    identify!(
+        "replayed_state",
+        "I105",
+        [
             CONTROLLER_LOG,
             CONTROLLER_SNAPSHOT,
             GROUPS_LOG,
@@ -61,7 +55,7 @@ impl Checker for ReplayedState {
             REGISTRY_LOG,
             REGISTRY_COMPACTED,
         ]
-    }
+    );
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Event { broker, event: Event::ReplayChecked(check) } = seen else { return };

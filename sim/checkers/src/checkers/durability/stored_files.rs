@@ -48,16 +48,10 @@ pub(crate) const COMPACTION: Rule = Rule::new(
 pub struct StoredFiles;
 
 impl Checker for StoredFiles {
-    fn name(&self) -> &'static str {
-        "stored_files"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I108"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[
+    identify!(
+        "stored_files",
+        "I108",
+        [
             RECORDS,
             TRUNCATION,
             CHECKPOINTS,
@@ -69,7 +63,7 @@ impl Checker for StoredFiles {
             CLEAN_SHUTDOWN,
             COMPACTION,
         ]
-    }
+    );
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         let Seen::FilesCompared(broker, verdicts) = *seen else {

@@ -79,17 +79,7 @@ impl CommittedOffsets {
 }
 
 impl Checker for CommittedOffsets {
-    fn name(&self) -> &'static str {
-        "committed_offsets"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I17"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[LATEST, NEVER_COMMITTED, DELETED]
-    }
+    identify!("committed_offsets", "I17", [LATEST, NEVER_COMMITTED, DELETED]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         self.incarnations.apply(seen, context);

@@ -33,17 +33,7 @@ pub struct Owners {
 }
 
 impl Checker for Owners {
-    fn name(&self) -> &'static str {
-        "owners"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I16"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[ONE_OWNER, STALE_COMMIT]
-    }
+    identify!("owners", "I16", [ONE_OWNER, STALE_COMMIT]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         self.incarnations.apply(seen, context);

@@ -31,17 +31,7 @@ pub struct SkippedRecords {
 }
 
 impl Checker for SkippedRecords {
-    fn name(&self) -> &'static str {
-        "skipped_records"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I17"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[RESUME, RESET]
-    }
+    identify!("skipped_records", "I17", [RESUME, RESET]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if let Some((member, Observed::PositionReset { partition, from, to })) = observed(seen) {

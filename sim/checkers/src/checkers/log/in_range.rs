@@ -25,17 +25,7 @@ pub struct InRange {
 }
 
 impl Checker for InRange {
-    fn name(&self) -> &'static str {
-        "in_range"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I21"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[COMMITTED_OFFSET]
-    }
+    identify!("in_range", "I21", [COMMITTED_OFFSET]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

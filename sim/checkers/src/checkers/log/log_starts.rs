@@ -41,17 +41,7 @@ pub struct LogStarts {
 }
 
 impl Checker for LogStarts {
-    fn name(&self) -> &'static str {
-        "log_starts"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I28"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[COMMITTED, ELIGIBLE, DURABLE]
-    }
+    identify!("log_starts", "I28", [COMMITTED, ELIGIBLE, DURABLE]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
@@ -102,42 +92,11 @@ impl Checker for LogStarts {
                 self.requested.remove(&(*broker, *partition));
             }
             Seen::Event { broker, event: Event::Recovered { partition, start, end, .. } } => {
-                let replica = (*broker, *partition);
-                let reported =
-                    self.reported.insert(replica, *start).filter(|_| !self.leaving.contains(&replica));
-                // A crash can keep a follower from reporting that it has replaced its log with an empty one
-                // at the base of the batch that contains the start offset.
-                let may_be_replaced = end.0 == *start
-                    && context.topic(*partition).is_some_and(|topic| context.replicated(topic));
-                let Some(reported) = reported.filter(|_| !may_be_replaced) else { return };
-                report.evaluated(DURABLE);
-                if reported > *start {
-                    report.violation(format!(
-                        "{}: broker {broker} recovered with log start offset {start}, but had reported \
-                         {reported}",
-                        context.name(*partition)
-                    ));
-                }
+                self.check_recovery((*broker, *partition), *start, end.0, context, report);
             }
             Seen::Trimmed { broker, partition, start, .. } if *partition != METADATA => {
                 self.reported.insert((*broker, *partition), *start);
-                let name = context.name(*partition);
-                let committed = self.committed.get(partition).copied().unwrap_or_default();
-                report.evaluated(COMMITTED);
-                if *start > committed {
-                    report.violation(format!(
-                        "{name}: broker {broker} advanced the log start offset to {start}, beyond the \
-                         high watermark {committed}"
-                    ));
-                }
-                let Some(allowed) = context.may_begin(*partition) else { return };
-                report.evaluated(ELIGIBLE);
-                if *start > allowed {
-                    report.violation(format!(
-                        "{name}: broker {broker} advanced the log start offset to {start}; the highest \
-                         allowed is {allowed}"
-                    ));
-                }
+                self.check_advance((*broker, *partition), *start, context, report);
             }
             _ => {}
         }
@@ -145,6 +104,57 @@ impl Checker for LogStarts {
 }
 
 impl LogStarts {
+    fn check_recovery(
+        &mut self,
+        replica: (i32, PartitionKey),
+        start: Offset,
+        end: Offset,
+        context: &Context,
+        report: &mut Report,
+    ) {
+        let (broker, partition) = replica;
+        let reported = self.reported.insert(replica, start).filter(|_| !self.leaving.contains(&replica));
+        // A crash can keep a follower from reporting that it has replaced its log with an empty one
+        // at the base of the batch that contains the start offset.
+        let may_be_replaced =
+            end == start && context.topic(partition).is_some_and(|topic| context.replicated(topic));
+        let Some(reported) = reported.filter(|_| !may_be_replaced) else { return };
+        report.evaluated(DURABLE);
+        if reported > start {
+            report.violation(format!(
+                "{}: broker {broker} recovered with log start offset {start}, but had reported \
+                 {reported}",
+                context.name(partition)
+            ));
+        }
+    }
+
+    fn check_advance(
+        &self,
+        (broker, partition): (i32, PartitionKey),
+        start: Offset,
+        context: &Context,
+        report: &mut Report,
+    ) {
+        let name = context.name(partition);
+        let committed = self.committed.get(&partition).copied().unwrap_or_default();
+        report.evaluated(COMMITTED);
+        if start > committed {
+            report.violation(format!(
+                "{name}: broker {broker} advanced the log start offset to {start}, beyond the \
+                 high watermark {committed}"
+            ));
+        }
+        let Some(allowed) = context.may_begin(partition) else { return };
+        report.evaluated(ELIGIBLE);
+        if start > allowed {
+            report.violation(format!(
+                "{name}: broker {broker} advanced the log start offset to {start}; the highest \
+                 allowed is {allowed}"
+            ));
+        }
+    }
+
     fn update_leaving(&mut self) {
         for replica @ (broker, key) in &self.requested {
             if self.isrs.get(key).is_none_or(|(_, isr)| isr.contains(&BrokerId(*broker))) {

@@ -31,17 +31,7 @@ pub struct OneRecord {
 }
 
 impl Checker for OneRecord {
-    fn name(&self) -> &'static str {
-        "one_record"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I2"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[SENT, UNCHANGED]
-    }
+    identify!("one_record", "I2", [SENT, UNCHANGED]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

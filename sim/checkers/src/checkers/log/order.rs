@@ -29,17 +29,7 @@ pub struct Order {
 }
 
 impl Checker for Order {
-    fn name(&self) -> &'static str {
-        "order"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I4"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[SEND_ORDER]
-    }
+    identify!("order", "I4", [SEND_ORDER]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Done(operation, Outcome::Ok(Reply::Produced { base })) = seen else { return };

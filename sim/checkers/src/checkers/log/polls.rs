@@ -18,17 +18,7 @@ pub struct Polls {
 }
 
 impl Checker for Polls {
-    fn name(&self) -> &'static str {
-        "polls"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I21"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[CONTIGUOUS]
-    }
+    identify!("polls", "I21", [CONTIGUOUS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

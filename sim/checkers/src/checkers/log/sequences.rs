@@ -35,17 +35,7 @@ pub struct Sequenced {
 pub struct Sequences;
 
 impl Checker for Sequences {
-    fn name(&self) -> &'static str {
-        "sequences"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I5"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[ASCENDING]
-    }
+    identify!("sequences", "I5", [ASCENDING]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Replayed { broker, logs, .. } = seen else { return };

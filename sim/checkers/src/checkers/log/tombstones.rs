@@ -42,17 +42,7 @@ struct Key {
 }
 
 impl Checker for Tombstones {
-    fn name(&self) -> &'static str {
-        "tombstones"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I18"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[DELETED_KEY, LIVE_KEY]
-    }
+    identify!("tombstones", "I18", [DELETED_KEY, LIVE_KEY]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

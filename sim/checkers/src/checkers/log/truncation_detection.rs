@@ -36,17 +36,7 @@ pub struct TruncationDetection {
 }
 
 impl Checker for TruncationDetection {
-    fn name(&self) -> &'static str {
-        "truncation_detection"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I21"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[DIVERGENCE]
-    }
+    identify!("truncation_detection", "I21", [DIVERGENCE]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         match seen {

@@ -31,17 +31,7 @@ pub struct Watermark {
 }
 
 impl Checker for Watermark {
-    fn name(&self) -> &'static str {
-        "watermark"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I9"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[SERVED, SEEN_BY_CLIENT, ON_BROKER]
-    }
+    identify!("watermark", "I9", [SERVED, SEEN_BY_CLIENT, ON_BROKER]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

@@ -28,17 +28,7 @@ struct Write {
 }
 
 impl Checker for MemberCommits {
-    fn name(&self) -> &'static str {
-        "member_commits"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I91"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[LATEST_COMMIT]
-    }
+    identify!("member_commits", "I91", [LATEST_COMMIT]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((_, sent, observed)) = observed(seen) else { return };

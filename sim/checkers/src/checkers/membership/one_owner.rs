@@ -71,17 +71,11 @@ struct Hold {
 }
 
 impl Checker for OneOwner {
-    fn name(&self) -> &'static str {
-        "one_owner"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I90"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[ONE_PER_EPOCH, RELEASED_FIRST, EPOCH_GROWS, STALE_COMMIT, NOT_FENCED, WARMUP]
-    }
+    identify!(
+        "one_owner",
+        "I90",
+        [ONE_PER_EPOCH, RELEASED_FIRST, EPOCH_GROWS, STALE_COMMIT, NOT_FENCED, WARMUP]
+    );
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((id, sent, observed)) = observed(seen) else { return };
@@ -96,27 +90,7 @@ impl Checker for OneOwner {
                 member.lost_at = context.now;
             }
             Observed::Accepted { instance, epoch, epochs_restart, assigned } => {
-                if !member.reported.is_empty() && member.lost.is_empty() {
-                    report.evaluated(EPOCH_GROWS);
-                    if (0..member.epoch).contains(epoch) {
-                        report.violation(format!("{id} went back from epoch {} to {epoch}", member.epoch));
-                    }
-                }
-                if assigned.is_some() {
-                    member.expire_lost_heartbeats(sent, context);
-                }
-                let with_epoch = |partition: &Partition| {
-                    (
-                        partition.clone(),
-                        member.may_own.get(partition).copied().unwrap_or(member.epoch).min(*epoch),
-                    )
-                };
-                member.may_own =
-                    member.reported.iter().chain(assigned.iter().flatten()).map(with_epoch).collect();
-                member.epoch = *epoch;
-                if member.must_stay(sent, context) {
-                    report.evaluated(NOT_FENCED);
-                }
+                member.accept(id, *epoch, assigned.as_ref(), sent, context, report);
                 for partition in assigned.iter().flatten() {
                     let may_restart = |since: u64| {
                         *epochs_restart || self.deletions.is_possible(&partition.0, since.min(sent), context)
@@ -149,7 +123,6 @@ impl Checker for OneOwner {
             Observed::Fenced => {
                 if member.must_stay(sent, context) {
                     report.evaluated(NOT_FENCED);
-
                     report.violation(format!("{id} was fenced although it had followed the protocol"));
                 }
             }
@@ -194,6 +167,35 @@ impl OneOwner {
 }
 
 impl Member {
+    /// Applies the response to a heartbeat that the coordinator has accepted.
+    fn accept(
+        &mut self,
+        id: &str,
+        epoch: i32,
+        assigned: Option<&Partitions>,
+        sent: u64,
+        context: &Context,
+        report: &mut Report,
+    ) {
+        if !self.reported.is_empty() && self.lost.is_empty() {
+            report.evaluated(EPOCH_GROWS);
+            if (0..self.epoch).contains(&epoch) {
+                report.violation(format!("{id} went back from epoch {} to {epoch}", self.epoch));
+            }
+        }
+        if assigned.is_some() {
+            self.expire_lost_heartbeats(sent, context);
+        }
+        let with_epoch = |partition: &Partition| {
+            (partition.clone(), self.may_own.get(partition).copied().unwrap_or(self.epoch).min(epoch))
+        };
+        self.may_own = self.reported.iter().chain(assigned.into_iter().flatten()).map(with_epoch).collect();
+        self.epoch = epoch;
+        if self.must_stay(sent, context) {
+            report.evaluated(NOT_FENCED);
+        }
+    }
+
     /// Whether nothing since `time` lets a coordinator reject the member within its session timeout.
     fn must_stay(&self, time: u64, context: &Context) -> bool {
         self.lost.is_empty()

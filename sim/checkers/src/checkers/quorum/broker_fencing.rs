@@ -65,17 +65,7 @@ fn may_have_delayed_heartbeats(context: &Context) -> bool {
 }
 
 impl Checker for BrokerFencing {
-    fn name(&self) -> &'static str {
-        "broker_fencing"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I25"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[NOT_RUNNING]
-    }
+    identify!("broker_fencing", "I25", [NOT_RUNNING]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

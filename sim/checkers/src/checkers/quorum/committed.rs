@@ -153,17 +153,7 @@ fn below(batches: &[Batch], to: Offset) -> Option<&[Batch]> {
 }
 
 impl Checker for Committed {
-    fn name(&self) -> &'static str {
-        "committed"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I14"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[MAJORITY, IDENTICAL, RECOVERY, TRUNCATION, SNAPSHOT]
-    }
+    identify!("committed", "I14", [MAJORITY, IDENTICAL, RECOVERY, TRUNCATION, SNAPSHOT]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         let (broker, event) = match seen {
@@ -185,46 +175,13 @@ impl Checker for Committed {
         let log = self.logs.entry(*broker).or_default();
         match event {
             Event::Recovered { partition: METADATA, start, end, .. } => {
-                log.first_mismatch(&self.committed);
-                let safe = log.batches[..log.matched].iter().rposition(|batch| batch.end <= log.durable);
-                let safe: Vec<Batch> = safe.map_or(Vec::new(), |last| log.batches[..=last].to_vec());
-                let below = below(&self.committed, *start).unwrap_or_else(|| {
-                    report.violation(format!(
-                        "broker {broker}: the metadata log starts at {start}, which is not the end of \
-                         a committed batch"
-                    ));
-                    &[]
-                });
-                log.open(below);
-                log.truncate(end.0);
-                report.evaluated_if(!safe.is_empty(), RECOVERY);
-                if let Some((had, _)) =
-                    safe.iter().zip(0..).find(|(had, at)| log.batches.get(*at) != Some(had))
-                {
-                    report.violation(format!(
-                        "broker {broker} recovered {start}..{end} without {had:?}, which was committed \
-                         and durable on that broker"
-                    ));
-                }
+                self.check_recovery(*broker, *start, end.0, report);
             }
             Event::SnapshotTaken { partition: METADATA, end, epoch } => {
                 self.check_snapshot(*broker, *end, *epoch, report);
             }
             Event::SnapshotInstalled { partition: METADATA, end, epoch } => {
-                if let Some(below) = self.check_snapshot(*broker, *end, *epoch, report) {
-                    let log = self.logs.get_mut(broker).expect("the log was inserted above");
-                    log.check_truncation(
-                        *broker,
-                        *end,
-                        &self.committed,
-                        "installed a snapshot that ends",
-                        report,
-                    );
-                    log.truncate(*end);
-                    log.apply_snapshot(&below, *end);
-                    log.batches.truncate(below.len());
-                    log.durable = *end;
-                }
+                self.install_snapshot(*broker, *end, *epoch, report);
             }
             Event::Trimmed { partition: METADATA, start } if below(&self.committed, *start).is_none() => {
                 report.violation(format!(
@@ -260,6 +217,39 @@ impl Checker for Committed {
 }
 
 impl Committed {
+    fn check_recovery(&mut self, broker: i32, start: Offset, end: Offset, report: &mut Report) {
+        let log = self.logs.entry(broker).or_default();
+        log.first_mismatch(&self.committed);
+        let safe = log.batches[..log.matched].iter().rposition(|batch| batch.end <= log.durable);
+        let safe: Vec<Batch> = safe.map_or(Vec::new(), |last| log.batches[..=last].to_vec());
+        let below = below(&self.committed, start).unwrap_or_else(|| {
+            report.violation(format!(
+                "broker {broker}: the metadata log starts at {start}, which is not the end of \
+                 a committed batch"
+            ));
+            &[]
+        });
+        log.open(below);
+        log.truncate(end);
+        report.evaluated_if(!safe.is_empty(), RECOVERY);
+        if let Some((had, _)) = safe.iter().zip(0..).find(|(had, at)| log.batches.get(*at) != Some(had)) {
+            report.violation(format!(
+                "broker {broker} recovered {start}..{end} without {had:?}, which was committed \
+                 and durable on that broker"
+            ));
+        }
+    }
+
+    fn install_snapshot(&mut self, broker: i32, end: Offset, epoch: LeaderEpoch, report: &mut Report) {
+        let Some(below) = self.check_snapshot(broker, end, epoch, report) else { return };
+        let log = self.logs.entry(broker).or_default();
+        log.check_truncation(broker, end, &self.committed, "installed a snapshot that ends", report);
+        log.truncate(end);
+        log.apply_snapshot(&below, end);
+        log.batches.truncate(below.len());
+        log.durable = end;
+    }
+
     /// The committed batches below a snapshot's `end`. Reports a violation if the snapshot does not match
     /// them.
     fn check_snapshot(

@@ -33,17 +33,7 @@ pub struct Configs {
 }
 
 impl Checker for Configs {
-    fn name(&self) -> &'static str {
-        "configs"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I29"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[LAST_VALUE]
-    }
+    identify!("configs", "I29", [LAST_VALUE]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         self.clock += 1;

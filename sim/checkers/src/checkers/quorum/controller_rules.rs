@@ -25,17 +25,7 @@ pub struct ControllerRules {
 }
 
 impl Checker for ControllerRules {
-    fn name(&self) -> &'static str {
-        "controller_rules"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I51"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[REPLICA_SETS]
-    }
+    identify!("controller_rules", "I51", [REPLICA_SETS]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         if let Seen::Replayed { metadata, .. } | Seen::Snapshotted { metadata, .. } = seen {

@@ -33,17 +33,7 @@ pub struct Image {
 }
 
 impl Checker for Image {
-    fn name(&self) -> &'static str {
-        "image"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I15"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[IDENTICAL, REPLAY]
-    }
+    identify!("image", "I15", [IDENTICAL, REPLAY]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         let (Seen::Replayed { broker, metadata, .. } | Seen::Snapshotted { broker, metadata }) = seen else {

@@ -16,17 +16,7 @@ pub struct OneVote {
 }
 
 impl Checker for OneVote {
-    fn name(&self) -> &'static str {
-        "one_vote"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I14"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[ONE_CANDIDATE]
-    }
+    identify!("one_vote", "I14", [ONE_CANDIDATE]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Event { broker, event: Event::Voted { partition, epoch, candidate } } = seen else {

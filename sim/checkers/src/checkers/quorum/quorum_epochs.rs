@@ -40,17 +40,7 @@ struct Node {
 }
 
 impl Checker for QuorumEpochs {
-    fn name(&self) -> &'static str {
-        "quorum_epochs"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I11"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[INCREASING, PERSISTED, HIGH_WATERMARK]
-    }
+    identify!("quorum_epochs", "I11", [INCREASING, PERSISTED, HIGH_WATERMARK]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         match seen {

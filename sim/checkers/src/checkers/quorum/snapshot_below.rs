@@ -25,17 +25,7 @@ pub struct SnapshotBelow {
 }
 
 impl Checker for SnapshotBelow {
-    fn name(&self) -> &'static str {
-        "snapshot_below"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I14"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[COVERED, FOLLOWERS_ONLY]
-    }
+    identify!("snapshot_below", "I14", [COVERED, FOLLOWERS_ONLY]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         match seen {

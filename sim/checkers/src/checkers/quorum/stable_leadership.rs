@@ -24,17 +24,7 @@ pub struct StableLeadership {
 }
 
 impl Checker for StableLeadership {
-    fn name(&self) -> &'static str {
-        "stable_leadership"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I26"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[IDLE, LOST_LINK]
-    }
+    identify!("stable_leadership", "I26", [IDLE, LOST_LINK]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         report.evaluated_if(

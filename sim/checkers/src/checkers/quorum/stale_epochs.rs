@@ -39,17 +39,7 @@ pub struct StaleEpochs {
 }
 
 impl Checker for StaleEpochs {
-    fn name(&self) -> &'static str {
-        "stale_epochs"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I20"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[BATCHES, BROKER_EPOCHS]
-    }
+    identify!("stale_epochs", "I20", [BATCHES, BROKER_EPOCHS]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         match seen {

@@ -24,17 +24,7 @@ pub struct TopicIds {
 }
 
 impl Checker for TopicIds {
-    fn name(&self) -> &'static str {
-        "topic_ids"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I14"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[SAME_ID]
-    }
+    identify!("topic_ids", "I14", [SAME_ID]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         match seen {

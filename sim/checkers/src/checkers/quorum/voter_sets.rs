@@ -87,16 +87,10 @@ struct Leadership {
 }
 
 impl Checker for VoterSets {
-    fn name(&self) -> &'static str {
-        "voter_sets"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I52"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[
+    identify!(
+        "voter_sets",
+        "I52",
+        [
             ONE_CHANGE,
             PREVIOUS_COMMITTED,
             ELECTED,
@@ -106,7 +100,7 @@ impl Checker for VoterSets {
             AUTO_JOINED,
             UNREGISTERED,
         ]
-    }
+    );
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

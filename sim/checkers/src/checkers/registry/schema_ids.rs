@@ -17,17 +17,7 @@ pub(crate) struct SchemaIds {
 }
 
 impl Checker for SchemaIds {
-    fn name(&self) -> &'static str {
-        "schema_ids"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I80"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[PERMANENT, FOUND]
-    }
+    identify!("schema_ids", "I80", [PERMANENT, FOUND]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((client, began, observed)) = observed(seen) else { return };

@@ -27,17 +27,7 @@ struct Subject {
 }
 
 impl Checker for SubjectVersions {
-    fn name(&self) -> &'static str {
-        "subject_versions"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I81"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[COMPATIBLE, PERMANENT]
-    }
+    identify!("subject_versions", "I81", [COMPATIBLE, PERMANENT]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match observed(seen) {

@@ -25,17 +25,7 @@ pub struct CompleteLeader {
 }
 
 impl Checker for CompleteLeader {
-    fn name(&self) -> &'static str {
-        "complete_leader"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I12"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[COMMITTED_RECORDS]
-    }
+    identify!("complete_leader", "I12", [COMMITTED_RECORDS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

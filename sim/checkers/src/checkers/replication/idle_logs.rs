@@ -41,17 +41,7 @@ struct Leader {
 }
 
 impl Checker for IdleLogs {
-    fn name(&self) -> &'static str {
-        "idle_logs"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I23"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[COMMITTED, COMPACTION_ENDS]
-    }
+    identify!("idle_logs", "I23", [COMMITTED, COMPACTION_ENDS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         report

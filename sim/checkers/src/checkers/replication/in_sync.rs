@@ -73,17 +73,7 @@ struct ControllerIsr {
 }
 
 impl Checker for InSync {
-    fn name(&self) -> &'static str {
-        "in_sync"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I13"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[MEMBERS, COMMIT, PENDING_MEMBERS, TRUNCATION, RECREATED_LOG]
-    }
+    identify!("in_sync", "I13", [MEMBERS, COMMIT, PENDING_MEMBERS, TRUNCATION, RECREATED_LOG]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if let Seen::Note(Note::DiskLied { broker } | Note::Wiped { broker }) = seen {

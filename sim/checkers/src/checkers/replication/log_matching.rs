@@ -36,17 +36,7 @@ pub struct LogMatching {
 }
 
 impl Checker for LogMatching {
-    fn name(&self) -> &'static str {
-        "log_matching"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I10"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[SAME_BATCHES]
-    }
+    identify!("log_matching", "I10", [SAME_BATCHES]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Replayed { broker, logs, .. } = seen else { return };

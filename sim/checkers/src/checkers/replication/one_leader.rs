@@ -23,17 +23,7 @@ pub struct OneLeader {
 }
 
 impl Checker for OneLeader {
-    fn name(&self) -> &'static str {
-        "one_leader"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I11"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[UNIQUE, INCREASING]
-    }
+    identify!("one_leader", "I11", [UNIQUE, INCREASING]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Event { broker, event: Event::BecameLeader { partition, epoch } } = seen else { return };

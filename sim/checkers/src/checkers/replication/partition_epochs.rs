@@ -30,17 +30,7 @@ pub struct PartitionEpochs {
 }
 
 impl Checker for PartitionEpochs {
-    fn name(&self) -> &'static str {
-        "partition_epochs"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I20"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[OWN_EPOCH]
-    }
+    identify!("partition_epochs", "I20", [OWN_EPOCH]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

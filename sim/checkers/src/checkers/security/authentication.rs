@@ -26,17 +26,7 @@ const SESSION_EXPIRY: Rule = Rule::new("session_expiry", "It does not serve an e
 pub struct Authentication;
 
 impl Checker for Authentication {
-    fn name(&self) -> &'static str {
-        "authentication"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I71"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[ACCEPTED, REJECTED, SESSION_EXPIRY]
-    }
+    identify!("authentication", "I71", [ACCEPTED, REJECTED, SESSION_EXPIRY]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match super::observed(seen) {

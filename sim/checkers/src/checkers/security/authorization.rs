@@ -23,17 +23,7 @@ const DENIED: Rule = Rule::new("denied", "It denies no request that they allow."
 pub struct Authorization;
 
 impl Checker for Authorization {
-    fn name(&self) -> &'static str {
-        "authorization"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I70"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[PERMITTED, DENIED]
-    }
+    identify!("authorization", "I70", [PERMITTED, DENIED]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((_, began, Observed::Request(request))) = super::observed(seen) else { return };

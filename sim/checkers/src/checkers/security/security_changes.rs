@@ -32,17 +32,7 @@ pub struct SecurityChanges {
 }
 
 impl Checker for SecurityChanges {
-    fn name(&self) -> &'static str {
-        "security_changes"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I72"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[COMMITTED, REQUESTED, SNAPSHOT, LISTED]
-    }
+    identify!("security_changes", "I72", [COMMITTED, REQUESTED, SNAPSHOT, LISTED]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let tracker = &context.security;

@@ -23,17 +23,7 @@ pub struct SecurityProgress {
 }
 
 impl Checker for SecurityProgress {
-    fn name(&self) -> &'static str {
-        "security_progress"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I73"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[SERVED]
-    }
+    identify!("security_progress", "I73", [SERVED]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         self.has_healed |= matches!(seen, Seen::Note(Note::ReadDone { round: 1 }));

@@ -48,17 +48,7 @@ pub(crate) struct DeadLetters {
 }
 
 impl Checker for DeadLetters {
-    fn name(&self) -> &'static str {
-        "dead_letters"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I126"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[NONE_MISSING, CAUSE, CONTENTS]
-    }
+    identify!("dead_letters", "I126", [NONE_MISSING, CAUSE, CONTENTS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if let Seen::Note(Note::Killed { broker, .. } | Note::PowerLost { broker }) = seen {

@@ -36,17 +36,11 @@ pub(crate) struct ShareDeliveries {
 }
 
 impl Checker for ShareDeliveries {
-    fn name(&self) -> &'static str {
-        "share_deliveries"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I92"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[COMPLETED, NONE_SKIPPED, COUNT_AFTER_RELEASE, COUNT_GROWS, COMMITTED_RECORDS]
-    }
+    identify!(
+        "share_deliveries",
+        "I92",
+        [COMPLETED, NONE_SKIPPED, COUNT_AFTER_RELEASE, COUNT_GROWS, COMMITTED_RECORDS]
+    );
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match observed(seen) {

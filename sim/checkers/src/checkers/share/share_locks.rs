@@ -37,17 +37,7 @@ pub(crate) struct ShareLocks {
 }
 
 impl Checker for ShareLocks {
-    fn name(&self) -> &'static str {
-        "share_locks"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I93"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[ONE_HOLDER, IN_FLIGHT, ONLY_HOLDER, HOLDER_ACKNOWLEDGES]
-    }
+    identify!("share_locks", "I93", [ONE_HOLDER, IN_FLIGHT, ONLY_HOLDER, HOLDER_ACKNOWLEDGES]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if let Seen::Event { event: Event::BecameLeader { partition, .. }, .. } = seen

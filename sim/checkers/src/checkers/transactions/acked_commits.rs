@@ -22,17 +22,7 @@ const OFFSETS_KEPT: Rule = Rule::new("offsets_kept", "An acknowledged commit kee
 pub struct AckedCommits;
 
 impl Checker for AckedCommits {
-    fn name(&self) -> &'static str {
-        "acked_commits"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I62"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[COMMITTED, RECORDS_KEPT, PLAIN_RECORDS, OFFSETS_KEPT]
-    }
+    identify!("acked_commits", "I62", [COMMITTED, RECORDS_KEPT, PLAIN_RECORDS, OFFSETS_KEPT]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((client, began, observed)) = observed(seen) else { return };

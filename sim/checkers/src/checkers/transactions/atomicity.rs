@@ -17,17 +17,7 @@ const OFFSETS: Rule = Rule::new("offsets", "Its offsets are committed with its r
 pub struct Atomicity;
 
 impl Checker for Atomicity {
-    fn name(&self) -> &'static str {
-        "atomicity"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I61"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[PARTITIONS, OFFSETS]
-    }
+    identify!("atomicity", "I61", [PARTITIONS, OFFSETS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((_, began, observed)) = observed(seen) else { return };

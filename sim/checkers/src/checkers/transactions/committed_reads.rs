@@ -18,17 +18,7 @@ const OFFSETS: Rule =
 pub struct CommittedReads;
 
 impl Checker for CommittedReads {
-    fn name(&self) -> &'static str {
-        "committed_reads"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I60"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[RECORDS, BELOW_STABLE, OFFSETS]
-    }
+    identify!("committed_reads", "I60", [RECORDS, BELOW_STABLE, OFFSETS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((client, _, observed)) = observed(seen) else { return };

@@ -30,17 +30,7 @@ pub struct DecidedMarkers {
 }
 
 impl Checker for DecidedMarkers {
-    fn name(&self) -> &'static str {
-        "decided_markers"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I69"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[AFTER_DECISION]
-    }
+    identify!("decided_markers", "I69", [AFTER_DECISION]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match (seen, observed(seen)) {

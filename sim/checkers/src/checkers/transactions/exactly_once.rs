@@ -34,17 +34,7 @@ struct Attempts {
 }
 
 impl Checker for ExactlyOnce {
-    fn name(&self) -> &'static str {
-        "exactly_once"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I65"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[ONCE]
-    }
+    identify!("exactly_once", "I65", [ONCE]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((_, _, observed)) = observed(seen) else { return };

@@ -33,17 +33,7 @@ struct Init {
 }
 
 impl Checker for Fencing {
-    fn name(&self) -> &'static str {
-        "fencing"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I64"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[UNIQUE_EPOCH, FENCED, LOG_EPOCHS]
-    }
+    identify!("fencing", "I64", [UNIQUE_EPOCH, FENCED, LOG_EPOCHS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((client, began, observed)) = observed(seen) else { return };

@@ -70,18 +70,20 @@ struct Inits {
     overlap_ended: u64,
 }
 
+impl Inits {
+    /// Records the response to one request.
+    fn complete(&mut self, names_epoch: bool, now: u64) {
+        self.responded = now;
+        self.unanswered -= 1;
+        self.unnamed -= u32::from(!names_epoch);
+        if self.unnamed == 0 && std::mem::take(&mut self.overlap) {
+            self.overlap_ended = now;
+        }
+    }
+}
+
 impl Checker for ProducerErrors {
-    fn name(&self) -> &'static str {
-        "producer_errors"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I68"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[FAILED_COMMIT, NEXT_SEQUENCE, FENCING_CAUSE]
-    }
+    identify!("producer_errors", "I68", [FAILED_COMMIT, NEXT_SEQUENCE, FENCING_CAUSE]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if let Seen::Event { broker, event } = seen {
@@ -111,13 +113,7 @@ impl Checker for ProducerErrors {
                 inits.overlap |= inits.unnamed > 1;
             }
             Observed::InitResponded { id, names_epoch } => {
-                let inits = self.inits(id, client);
-                inits.responded = context.now;
-                inits.unanswered -= 1;
-                inits.unnamed -= u32::from(!names_epoch);
-                if inits.unnamed == 0 && std::mem::take(&mut inits.overlap) {
-                    inits.overlap_ended = context.now;
-                }
+                self.inits(id, client).complete(*names_epoch, context.now);
             }
             Observed::Rejected { producer, api, code, tp } => {
                 let why = match (code, tp) {

@@ -19,17 +19,7 @@ pub struct ReadCycles {
 }
 
 impl Checker for ReadCycles {
-    fn name(&self) -> &'static str {
-        "read_cycles"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I67"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[ACYCLIC]
-    }
+    identify!("read_cycles", "I67", [ACYCLIC]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((_, _, Observed::Processed(reader, _))) = observed(seen) else { return };

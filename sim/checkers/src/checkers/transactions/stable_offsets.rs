@@ -38,17 +38,7 @@ pub struct StableOffsets {
 }
 
 impl Checker for StableOffsets {
-    fn name(&self) -> &'static str {
-        "stable_offsets"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I63"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[BELOW_HIGH_WATERMARK, BELOW_OPEN, AT_OPEN, ALL_END, OWN_MARKER]
-    }
+    identify!("stable_offsets", "I63", [BELOW_HIGH_WATERMARK, BELOW_OPEN, AT_OPEN, ALL_END, OWN_MARKER]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((client, began, observed)) = observed(seen) else { return };

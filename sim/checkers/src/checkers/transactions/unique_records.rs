@@ -17,17 +17,7 @@ const ONE_OFFSET: Rule = Rule::new(
 pub struct UniqueRecords;
 
 impl Checker for UniqueRecords {
-    fn name(&self) -> &'static str {
-        "unique_records"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I66"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[ONE_OFFSET]
-    }
+    identify!("unique_records", "I66", [ONE_OFFSET]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((client, _, observed)) = observed(seen) else { return };

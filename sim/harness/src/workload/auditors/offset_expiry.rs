@@ -35,11 +35,11 @@ pub(super) async fn run(mut client: Client, number: u32) {
 
 async fn commit(client: &mut Client, group: String) -> Option<()> {
     let mut session = coordinators::session(client, &group).await?;
-    let retention_time_ms = match client.stream.below(4) {
-        0 => BROKER_RETENTION,
+    let retention_time_ms = weighted!(client.stream, {
+        1 => BROKER_RETENTION,
         1 => client.stream.between(1, 5_000) as i64,
-        _ => client.stream.between(5_000, 120_000) as i64,
-    };
+        2 => client.stream.between(5_000, 120_000) as i64,
+    });
     let partition = OffsetCommitRequestPartition { committed_offset: 1, ..Default::default() };
     let topic = OffsetCommitRequestTopic {
         name: client.name.clone(),

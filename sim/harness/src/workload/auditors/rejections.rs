@@ -60,18 +60,17 @@ pub(super) async fn run(mut client: Client) {
         let round = Round::begin(&client);
         let Some(session) = Session::open(&mut client).await else { return };
         let (own, brokers) = (client.name.clone(), client.context.ids.iter().copied().take(3).collect());
-        let kind = client.stream.below(11);
         let mut audit = Audit { client: &mut client, session, own, brokers };
-        let outcome = match kind {
-            0 | 1 => audit.create_topics().await,
-            2 => audit.create_partitions().await,
-            3 => audit.delete_topics().await,
-            4 | 5 => audit.alter_configs().await,
-            6 | 7 => audit.alter_quotas().await,
-            8 => audit.update_features().await,
-            9 => audit.elect_leaders().await,
-            _ => audit.reassign().await,
-        };
+        let outcome = weighted!(audit.client.stream, {
+            2 => audit.create_topics().await,
+            1 => audit.create_partitions().await,
+            1 => audit.delete_topics().await,
+            2 => audit.alter_configs().await,
+            2 => audit.alter_quotas().await,
+            1 => audit.update_features().await,
+            1 => audit.elect_leaders().await,
+            1 => audit.reassign().await,
+        });
         if let Some((request, code, expected)) = outcome
             && let Some(found) = verdict(code)
         {

@@ -71,17 +71,17 @@ pub(super) async fn run(mut client: Client, number: u32) {
             Assumptions { same_leader: true, wall_clocks: true, ..Default::default() },
         );
         let Some(log) = OwnLog::open(&mut client).await else { continue };
-        let (kind, is_audit_phase) = (client.stream.below(9), number % 2 == 1);
+        let is_audit_phase = number % 2 == 1;
         let mut audit = Audit { client: &mut client, round, log, value: &mut value };
-        let completed = match kind {
-            0 => audit.config_levels().await,
-            1 | 2 => audit.size_limit().await,
-            3 | 4 => audit.delete_records(abandoned_at).await,
-            5 => audit.idempotence().await,
+        let completed = weighted!(audit.client.stream, {
+            1 => audit.config_levels().await,
+            2 => audit.size_limit().await,
+            2 => audit.delete_records(abandoned_at).await,
+            1 => audit.idempotence().await,
             // A fault could leave the throttle in place, and keep a replica from catching up.
-            6 if is_audit_phase => audit.throttled_reassignment().await,
-            _ => audit.any_reassignment().await,
-        };
+            1 if is_audit_phase => audit.throttled_reassignment().await,
+            2 => audit.any_reassignment().await,
+        });
         if completed.is_none() {
             abandoned_at = Some(client.true_now());
         }

@@ -108,16 +108,18 @@ async fn operate(
 
 /// Sends one of the requests that change nothing.
 async fn describe(client: &mut Client, session: &mut Session) -> Option<()> {
-    match client.stream.below(11) {
-        0 => cluster::describe_brokers(client, session).await,
-        1 | 10 => cluster::query_controller(client).await,
-        2 => cluster::list_config_resources(client, session).await,
-        3 => cluster::name_unknown_resources(client, session).await,
-        4 => groups::list(client, session).await,
-        5 => topics::metadata(client, session).await,
-        6 | 7 => topics::describe_partitions(client, session).await,
-        _ => racks::fetch_from_any_rack(client, session).await,
-    }
+    weighted!(client.stream, {
+        1 => cluster::describe_brokers(client, session).await,
+        1 => cluster::query_controller(client).await,
+        1 => cluster::list_config_resources(client, session).await,
+        1 => cluster::name_unknown_resources(client, session).await,
+        1 => groups::list(client, session).await,
+        1 => topics::metadata(client, session).await,
+        2 => topics::describe_partitions(client, session).await,
+        2 => racks::fetch_from_any_rack(client, session).await,
+        // A separate row, so that saved scenarios keep their requests.
+        1 => cluster::query_controller(client).await,
+    })
 }
 
 impl Client {

@@ -102,18 +102,18 @@ impl OffsetWriter {
     async fn take_step(&mut self) -> Option<()> {
         let partition = self.client.stream.pick(&self.partitions)?.clone();
         self.client.stream.shuffle(&mut self.open);
-        match self.client.stream.below(20) {
-            0..5 => self.commit_in_transaction(partition).await,
-            5..10 if !self.open.is_empty() => {
+        weighted!(self.client.stream, {
+            5 => self.commit_in_transaction(partition).await,
+            5 if !self.open.is_empty() => {
                 let (transaction, commits) = (self.open.pop()?, self.client.stream.chance(700_000));
                 self.end(transaction, commits).await;
                 Some(())
-            }
-            10..13 => self.delete(Some(partition)).await,
-            13 => self.delete(None).await,
-            14 | 15 => self.join_or_leave().await,
-            _ => self.commit(partition).await,
-        }
+            },
+            3 => self.delete(Some(partition)).await,
+            1 => self.delete(None).await,
+            2 => self.join_or_leave().await,
+            4 => self.commit(partition).await,
+        })
     }
 
     fn coordinator(&self) -> Target {

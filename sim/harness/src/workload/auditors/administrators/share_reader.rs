@@ -80,12 +80,12 @@ impl Reader {
     async fn run(mut self, client: &mut Client) -> Option<ShareRead> {
         let (first, end) = (self.offset(client, EARLIEST).await?, self.offset(client, LATEST).await?);
         let length = u64::try_from(end - first).ok().filter(|length| *length > 0)?;
-        let start = match client.stream.below(6) {
-            0 => UNINITIALIZED,
+        let start = weighted!(client.stream, {
+            1 => UNINITIALIZED,
             1 => first / 2,
-            2 | 3 => end - client.stream.between(1, length.min(20)) as i64,
-            _ => first + client.stream.below(length) as i64,
-        };
+            2 => end - client.stream.between(1, length.min(20)) as i64,
+            2 => first + client.stream.below(length) as i64,
+        });
         let partition = (self.topic.name.clone(), self.index);
         self.configure(client).await?;
         admin::reset(client, &self.group, &partition, start).await?;

@@ -68,23 +68,23 @@ pub(super) async fn check(client: &mut Client) -> Option<()> {
     let mut model = Model { log, has_append_time, records: Vec::new(), start: 0 };
     invalid_batches::check(client, &mut model.log).await?;
     for _ in 0..OPERATIONS {
-        match client.stream.below(16) {
-            0..4 => model.produce(client).await?,
-            4 => model.delete(client).await?,
-            5..8 => model.fetch(client).await?,
-            _ => model.list(client).await?,
-        }
+        weighted!(client.stream, {
+            4 => model.produce(client).await?,
+            1 => model.delete(client).await?,
+            3 => model.fetch(client).await?,
+            8 => model.list(client).await?,
+        })
     }
     Some(())
 }
 
 /// A key or a value, which may be null or empty.
 fn any_bytes(stream: &mut Stream) -> Option<Vec<u8>> {
-    let len = match stream.below(5) {
-        0 => return None,
+    let len = weighted!(stream, {
+        1 => return None,
         1 => 0,
-        _ => stream.between(1, 70),
-    };
+        3 => stream.between(1, 70),
+    });
     Some((0..len).map(|_| stream.next_u64() as u8).collect())
 }
 
@@ -171,11 +171,11 @@ impl Model {
     async fn list(&mut self, client: &mut Client) -> Option<()> {
         let stream = &mut client.stream;
         let near = self.records.get(self.any_offset(stream) as usize).map_or(1, |it| it.timestamp);
-        let (target, version_min) = match stream.below(8) {
-            0..3 => *stream.pick(&SPECIAL)?,
-            3 => (*stream.pick(&[0, 0, i64::MAX])?, ISOLATION_FROM),
-            _ => (near - 1 + stream.below(3) as i64, ISOLATION_FROM),
-        };
+        let (target, version_min) = weighted!(stream, {
+            3 => *stream.pick(&SPECIAL)?,
+            1 => (*stream.pick(&[0, 0, i64::MAX])?, ISOLATION_FROM),
+            4 => (near - 1 + stream.below(3) as i64, ISOLATION_FROM),
+        });
         let Some(expected) = self.listed(target) else { return Some(()) };
         let mut request = single::list_offsets(&self.log.topic, PartitionIndex(0), target);
         request.isolation_level = stream.below(2) as i8;

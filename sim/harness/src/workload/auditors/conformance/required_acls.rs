@@ -157,6 +157,13 @@ pub(super) fn with_effect(fixture: &Fixture) -> Vec<Row> {
         let delete = if entry["name"].is_null() { delete.since(6) } else { delete };
         rows.push(delete.needs(&[(Delete, Topic)]).with(&json!({"topic_names": TOPIC, "topics": entry})));
     }
+    rows.extend(on_the_cluster(&unknown));
+    rows
+}
+
+/// The requests of [`with_effect`] that need one ACL on the cluster. `unknown` names a missing partition.
+fn on_the_cluster(unknown: &Value) -> Vec<Row> {
+    let topics = &unknown["topics"];
     let changes = &json!({
         "topics": topics, "topic_partitions": topics, "dirs": unknown, "broker_id": NO_NODE,
         "voter_id": NO_NODE, "filters": {}, "deletions": {"name": "absent"}, "key_type": 2,
@@ -183,7 +190,7 @@ pub(super) fn with_effect(fixture: &Fixture) -> Vec<Row> {
         api::<m::delete_share_group_state::DeleteShareGroupStateRequest>(),
         api::<m::read_share_group_state_summary::ReadShareGroupStateSummaryRequest>(),
     ];
-    rows.extend(of_administrators.map(|api| api.needs(&[(Alter, Cluster)]).with(changes)));
+    let mut rows = Vec::from(of_administrators.map(|api| api.needs(&[(Alter, Cluster)]).with(changes)));
     rows.extend(of_brokers.map(|api| api.needs(&[(ClusterAction, Cluster)]).with(changes)));
     rows
 }

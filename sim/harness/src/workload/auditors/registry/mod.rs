@@ -71,38 +71,38 @@ impl Auditor {
     async fn step(&mut self, client: &mut Client, first: Value) -> Option<()> {
         let (http, shared) = (&mut self.http, SHARED[client.stream.index(SHARED.len())]);
         let unique = || Fields([(format!("f{}_{}", first.client, first.counter), true)].into());
-        let id = match client.stream.below(12) {
-            0..4 => {
+        let id = weighted!(client.stream, {
+            4 => {
                 let schema = any_schema(client);
                 *self.invalid_id.insert(schemas::register(client, http, shared, true, schema).await?)
-            }
+            },
             // The highest id loses its records, which the next leader must not take for an unused id.
-            4 => {
+            1 => {
                 let subject = format!("temporary-{}-{}", first.client, first.counter);
                 let id = schemas::register(client, http, &subject, false, unique()).await?;
                 schemas::delete(client, http, &subject).await?;
                 id
-            }
-            5 => {
+            },
+            1 => {
                 let subject = format!("{}-key", client.name);
                 let id = schemas::register(client, http, &subject, true, unique()).await?;
                 records::produce_validated(client, first, *self.valid_id.insert(id), true).await?;
                 id
-            }
-            6 => return read_subject(client, http, shared).await,
-            7 | 8 => (self.highest_id + client.stream.between(0, 5) as i64 - 2).max(1),
-            9 => {
+            },
+            1 => return read_subject(client, http, shared).await,
+            2 => (self.highest_id + client.stream.between(0, 5) as i64 - 2).max(1),
+            1 => {
                 let is_valid = client.stream.chance(500_000);
                 let id = if is_valid { self.valid_id } else { self.invalid_id }?;
                 return records::produce_validated(client, first, id, is_valid).await;
-            }
-            _ => {
+            },
+            2 => {
                 let counters = first.counter..first.counter + client.stream.between(1, 4);
                 let values = counters.map(|counter| Value { counter, ..first }).collect();
                 records::produce_over_http(client, http, values).await;
                 return Some(());
-            }
-        };
+            },
+        });
         self.highest_id = self.highest_id.max(self.invalid_id.max(self.valid_id).unwrap_or(0));
         // Most likely, another broker responds.
         http.close();

@@ -52,15 +52,15 @@ pub(super) fn random_acl(stream: &mut Stream, users: &[(String, String)]) -> Acl
 /// A filter for this ACL alone, or a wider one.
 pub(super) fn random_filter(stream: &mut Stream, acl: &AclBinding) -> Filter {
     let exact = Filter::exactly(acl);
-    match stream.below(10) {
-        0..6 => exact,
-        6 => Filter {
+    weighted!(stream, {
+        6 => exact,
+        1 => Filter {
             resource_type: exact.resource_type,
             name: Some(one_of(stream, &RESOURCES).into()),
             pattern: PatternFilter::Match,
             ..Filter::default()
         },
-        _ => Filter {
+        3 => Filter {
             resource_type: exact.resource_type.filter(|_| percent(stream, 60)),
             name: exact.name.filter(|_| percent(stream, 60)),
             pattern: if percent(stream, 50) { exact.pattern } else { PatternFilter::Any },
@@ -69,7 +69,7 @@ pub(super) fn random_filter(stream: &mut Stream, acl: &AclBinding) -> Filter {
             operation: exact.operation.filter(|_| percent(stream, 40)),
             permission: exact.permission.filter(|_| percent(stream, 40)),
         },
-    }
+    })
 }
 
 pub(crate) fn create_request(acls: &[AclBinding]) -> CreateAclsRequest {

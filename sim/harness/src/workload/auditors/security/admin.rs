@@ -32,11 +32,11 @@ pub(in crate::workload::auditors) async fn run(mut client: Client) {
             if client.over() {
                 return;
             }
-            let responded = match client.stream.below(10) {
-                0..6 => change_acls(&mut client, &mut session, &users).await,
-                6..9 => change_password(&mut client, &mut session, &users).await,
-                _ => change_token(&mut client, &mut session).await,
-            };
+            let responded = weighted!(client.stream, {
+                6 => change_acls(&mut client, &mut session, &users).await,
+                3 => change_password(&mut client, &mut session, &users).await,
+                1 => change_token(&mut client, &mut session).await,
+            });
             if responded.is_none() {
                 break;
             }

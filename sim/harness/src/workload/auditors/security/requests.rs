@@ -19,7 +19,7 @@ use protocol::messages::create_partitions::{CreatePartitionsRequest, CreateParti
 use protocol::messages::create_topics::CreateTopicsRequest;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::describe_quorum::{
-    DescribeQuorumRequest, RequestedPartitionData, RequestedTopicData,
+    DescribeQuorumRequest, DescribeQuorumResponse, RequestedPartitionData, RequestedTopicData,
 };
 use protocol::messages::end_txn::EndTxnRequest;
 use protocol::messages::envelope::EnvelopeRequest;
@@ -201,14 +201,7 @@ impl User {
                 }
                 fetch_code(&to.call_in(client, version, &request).await?)?
             }
-            QuorumFetch => {
-                let log = Topic { name: METADATA_TOPIC.into(), id: TopicId(Uuid::METADATA_TOPIC) };
-                let mut request = single::fetch(&log, PartitionIndex(0), Offset(0), LIMITS);
-                // The first leader serves this fetch, and any other rejects its epoch.
-                let wanted = &mut request.topics[0].partitions[0];
-                (wanted.current_leader_epoch, wanted.last_fetched_epoch) = (1, 0);
-                fetch_code(&to.call(client, QUORUM_FETCH_FROM, &request).await?)?
-            }
+            QuorumFetch => fetch_code(&to.call(client, QUORUM_FETCH_FROM, &quorum_fetch()).await?)?,
             ListOffsets => {
                 single::listed(&to.call(client, 0, &single::list_offsets(&topic, partition, -1)).await?)?
                     .error_code
@@ -218,33 +211,18 @@ impl User {
             }
             FindGroupCoordinator | FindTransactionCoordinator => {
                 let (key_type, key) = if kind == FindGroupCoordinator { (0, group) } else { (1, name) };
-                let request = FindCoordinatorRequest {
-                    key_type,
-                    coordinator_keys: vec![key.into()],
-                    ..Default::default()
-                };
-                to.call(client, KEYS_FROM, &request).await?.coordinators.first()?.error_code
+                to.call(client, KEYS_FROM, &find_coordinator(key_type, key))
+                    .await?
+                    .coordinators
+                    .first()?
+                    .error_code
             }
-            Heartbeat => {
-                let request = HeartbeatRequest {
-                    group_id: group.into(),
-                    member_id: "unknown".into(),
-                    ..Default::default()
-                };
-                to.call(client, 0, &request).await?.error_code
-            }
+            Heartbeat => to.call(client, 0, &heartbeat(group)).await?.error_code,
             OffsetCommit => {
                 let response = to.call(client, 0, &offset_commit(group, topic, partition)).await?;
                 response.topics.first()?.partitions.first()?.error_code
             }
-            InitProducerId => {
-                let request = InitProducerIdRequest {
-                    transactional_id: Some(name.into()),
-                    transaction_timeout_ms: 1_000,
-                    ..Default::default()
-                };
-                to.call(client, 0, &request).await?.error_code
-            }
+            InitProducerId => to.call(client, 0, &init_producer_id(name)).await?.error_code,
             AddOffsetsToTxn => {
                 let (transactional_id, group_id, producer_id) = (name.into(), group.into(), UNKNOWN_PRODUCER);
                 let request =
@@ -270,15 +248,7 @@ impl User {
                 to.call(client, 0, &alter_configs(name)).await?.responses.first()?.error_code
             }
             CreateAcls => self.create_acl(to, name).await?,
-            DescribeQuorum => {
-                let response = to.call(client, 0, &describe_quorum()).await?;
-                let partition = response.topics.first().and_then(|topic| topic.partitions.first());
-                // Any node may say that it does not lead the quorum.
-                match partition.map_or(response.error_code, |partition| partition.error_code) {
-                    code if code == ErrorCode::NotLeaderOrFollower as i16 => ErrorCode::NotController as i16,
-                    code => code,
-                }
-            }
+            DescribeQuorum => quorum_code(&to.call(client, 0, &describe_quorum()).await?),
             Envelope => to.call(client, 0, &envelope_of_super_user()).await?.error_code,
         })
     }
@@ -365,6 +335,40 @@ fn fetch_code(response: &FetchResponse) -> Option<i16> {
     let of_partitions =
         partitions.map(|partition| partition.error_code).max_by_key(|code| is_permitted(*code));
     if response.error_code == 0 { of_partitions } else { Some(response.error_code) }
+}
+
+fn quorum_code(response: &DescribeQuorumResponse) -> i16 {
+    let partition = response.topics.first().and_then(|topic| topic.partitions.first());
+    // Any node may say that it does not lead the quorum.
+    match partition.map_or(response.error_code, |partition| partition.error_code) {
+        code if code == ErrorCode::NotLeaderOrFollower as i16 => ErrorCode::NotController as i16,
+        code => code,
+    }
+}
+
+fn quorum_fetch() -> FetchRequest {
+    let log = Topic { name: METADATA_TOPIC.into(), id: TopicId(Uuid::METADATA_TOPIC) };
+    let mut request = single::fetch(&log, PartitionIndex(0), Offset(0), LIMITS);
+    // The first leader serves this fetch, and any other rejects its epoch.
+    let wanted = &mut request.topics[0].partitions[0];
+    (wanted.current_leader_epoch, wanted.last_fetched_epoch) = (1, 0);
+    request
+}
+
+fn find_coordinator(key_type: i8, key: &str) -> FindCoordinatorRequest {
+    FindCoordinatorRequest { key_type, coordinator_keys: vec![key.into()], ..Default::default() }
+}
+
+fn heartbeat(group: &str) -> HeartbeatRequest {
+    HeartbeatRequest { group_id: group.into(), member_id: "unknown".into(), ..Default::default() }
+}
+
+fn init_producer_id(name: &str) -> InitProducerIdRequest {
+    InitProducerIdRequest {
+        transactional_id: Some(name.into()),
+        transaction_timeout_ms: 1_000,
+        ..Default::default()
+    }
 }
 
 fn offset_commit(group: &str, topic: Topic, partition: PartitionIndex) -> OffsetCommitRequest {

@@ -123,14 +123,14 @@ impl User {
         let scram =
             |password: &str| Credential::Scram { user: user.clone(), mechanism, password: password.into() };
         let plain = |password: &str| Credential::Plain { user: user.clone(), password: password.into() };
-        let chosen = match stream.below(20) {
-            0..6 => current.as_deref().map(scram),
-            6..10 => self.accepted.clone(),
-            10..12 => Some(scram(one_of(stream, &PASSWORDS))),
-            12 => Some(if percent(stream, 50) { scram(WRONG_PASSWORD) } else { plain(WRONG_PASSWORD) }),
-            13..16 => stream.pick(&self.tokens).cloned(),
-            _ => None,
-        };
+        let chosen = weighted!(stream, {
+            6 => current.as_deref().map(scram),
+            4 => self.accepted.clone(),
+            2 => Some(scram(one_of(stream, &PASSWORDS))),
+            1 => Some(if percent(stream, 50) { scram(WRONG_PASSWORD) } else { plain(WRONG_PASSWORD) }),
+            3 => stream.pick(&self.tokens).cloned(),
+            4 => None,
+        });
         chosen.unwrap_or_else(|| plain(STATIC_PASSWORD))
     }
 

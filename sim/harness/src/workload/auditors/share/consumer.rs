@@ -118,37 +118,37 @@ async fn random_request(client: &mut Client, session: &mut ShareSession, led: &P
     let holds = is_open && !session.held.is_empty();
     // A ShareFetch that acquires nothing does the same as a ShareAcknowledge.
     let fetch = stream.chance(300_000).then(Fetch::default);
-    let request = match stream.below(100) {
-        0..22 => {
+    let request = weighted!(stream, {
+        22 => {
             let partition = led.iter().nth(stream.index(led.len()))?;
             return topics::produce(client, &mut session.connection, partition).await;
-        }
-        22..25 if is_open => {
+        },
+        3 if is_open => {
             let request = Request { fetch, ..acknowledge_some(stream, session) };
             return session.close(client, request).await;
-        }
-        25..27 if is_open => return session.try_wrong_epoch(client).await,
-        27..29 => {
+        },
+        2 if is_open => return session.try_wrong_epoch(client).await,
+        2 => {
             session.replace();
             return Some(());
-        }
-        29 if holds => {
+        },
+        1 if holds => {
             return topics::delete_records(client, &mut session.connection, session.held.last()?).await;
-        }
-        30..40 if is_open && !session.released.is_empty() => {
+        },
+        10 if is_open && !session.released.is_empty() => {
             // The broker must reject a released record, and with it the others of its partition.
             let (partition, offset) = session.released.pop()?;
             let mut request = Request { fetch, ..acknowledge(stream, session, 100_000, &[Accept]) };
             let kind = [Accept, Release, Reject, Renew][stream.index(4)];
             request.acknowledgements.entry(partition).or_default().insert(offset, kind);
             request
-        }
-        40..48 if holds => {
+        },
+        8 if holds => {
             Request { fetch, ..acknowledge(stream, session, 800_000, &[Renew, Renew, Renew, Accept]) }
-        }
-        48..62 if holds => Request { fetch, ..acknowledge_some(stream, session) },
-        _ => Request { fetch: Some(random_fetch(stream, session, led)), ..acknowledge_some(stream, session) },
-    };
+        },
+        14 if holds => Request { fetch, ..acknowledge_some(stream, session) },
+        38 => Request { fetch: Some(random_fetch(stream, session, led)), ..acknowledge_some(stream, session) },
+    });
     session.send(client, request).await
 }
 

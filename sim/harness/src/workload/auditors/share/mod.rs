@@ -56,16 +56,16 @@ async fn act(client: &mut Client, member: &mut Member, consumer: &mut Consumer) 
             member.release();
             next_heartbeat = client.true_now() + HEARTBEAT_INTERVAL;
         }
-        match client.stream.below(200) {
-            0..2 => return,
-            2 => client.rest_ms(2_000).await,
-            3..6 => member.subscribe(Subscription::sample(GROUP, &mut client.stream)),
-            6 => _ = change_topics(client, GROUP).await,
-            7..9 => consumer.disconnect(client),
-            9..13 => member.ignore_response(client).await,
-            13..15 => member.try_future_epoch(client).await,
-            _ => consumer.step(client, member.assignment()).await,
-        }
+        weighted!(client.stream, {
+            2 => return,
+            1 => client.rest_ms(2_000).await,
+            3 => member.subscribe(Subscription::sample(GROUP, &mut client.stream)),
+            1 => _ = change_topics(client, GROUP).await,
+            2 => consumer.disconnect(client),
+            4 => member.ignore_response(client).await,
+            2 => member.try_future_epoch(client).await,
+            185 => consumer.step(client, member.assignment()).await,
+        })
     }
 }
 
