@@ -137,6 +137,56 @@ fn revocation_applies_to_an_idle_partition_of_a_session_and_to_a_waiting_fetch()
 }
 
 #[test]
+fn waiting_produce_and_join_complete_after_a_revocation_and_later_requests_are_denied() {
+    run(5, |fixture| async move {
+        let (user, names) = (&fixture.user, &fixture.existing);
+        fixture.grant(Write, Topic, names.topic).await;
+        fixture.grant(Read, Group, names.group).await;
+        let (mut producer, mut member) =
+            (user.connect(LEADER).await, user.connect(fixture.coordinator(0).await).await);
+        // The join waits for the group's other member, and the produce for the follower.
+        let join = member.send(3, &names.join_group()).await.unwrap();
+        fixture.seconds(1).await;
+        fixture.nodes[FOLLOWER.0].pause();
+        let produce = producer.send(9, &names.produce(false)).await.unwrap();
+        fixture.world.sleep(model::time::Duration::from_millis(100)).await;
+        fixture.revoke_all().await;
+        let behind = producer.send(9, &names.produce(false)).await.unwrap();
+        fixture.nodes[FOLLOWER.0].resume();
+        for (pending, expected) in [(produce, 0), (behind, TopicAuthorizationFailed as i16)] {
+            let response = pending.response(user.soon()).await.unwrap();
+            assert_eq!(single::produced(&response).unwrap().error_code, expected);
+        }
+        assert_eq!(join.response(user.soon()).await.unwrap().error_code, 0);
+        let sync = member.call(3, &names.sync_group(), user.soon()).await.unwrap();
+        assert_eq!(sync.error_code, GroupAuthorizationFailed as i16);
+    });
+}
+
+#[test]
+fn waiting_share_fetch_acquires_nothing_after_a_revocation() {
+    for is_revoked in [false, true] {
+        run(5, move |fixture| async move {
+            let (user, names) = (&fixture.user, Names { group: "share", ..fixture.existing.clone() });
+            fixture.grant(Read, Topic, names.topic).await;
+            fixture.grant(Read, Group, names.group).await;
+            user.expect(fixture.coordinator(0).await, 1, names.share_heartbeat()).await;
+            fixture.seconds(10).await;
+            let (mut connection, mut request) = (user.connect(LEADER).await, names.share_fetch());
+            (request.max_wait_ms, request.batch_size) = (20_000, 10);
+            let waiting = connection.send(1, &request).await.unwrap();
+            fixture.seconds(2).await;
+            if is_revoked {
+                fixture.revoke_all().await;
+            }
+            fixture.admin.expect(LEADER, 9, names.produce(false)).await;
+            let response = waiting.response(user.soon()).await.unwrap();
+            assert_eq!(response.responses[0].partitions[0].records.is_empty(), is_revoked, "{response:?}");
+        });
+    }
+}
+
+#[test]
 fn rights_on_a_group_or_transaction_reveal_no_topic() {
     run(6, |fixture| async move {
         let (user, names) = (&fixture.user, &fixture.existing);

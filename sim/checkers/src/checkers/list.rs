@@ -38,7 +38,7 @@ impl Checkers {
     /// The checkers of client operations. `has_events` is whether they also get broker events.
     fn of_clients(has_events: bool) -> Checkers {
         let mut checkers = Checkers::with(vec![
-            without_events(acked_durable::AckedDurable::default()),
+            with_events(acked_durable::AckedDurable::default()),
             without_events(tombstones::Tombstones::default()),
             without_events(one_record::OneRecord::default()),
             without_events(acked_offset::AckedOffset::default()),

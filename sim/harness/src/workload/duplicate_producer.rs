@@ -331,6 +331,8 @@ fn outcome(reply: &Result<ProduceResponse, CallError>, tp: &TopicPartition, has:
     let error = || code(result.error_code);
     match ErrorCode::from_code(result.error_code) {
         ErrorCode::None => Step::Ok { reply: Reply::Produced { base: result.base_offset } },
+        // Stock clients take it for success, so the log must have the batch.
+        ErrorCode::DuplicateSequenceNumber => Step::Ok { reply: Reply::Produced { base: -1 } },
         ErrorCode::OutOfOrderSequenceNumber
         | ErrorCode::UnknownProducerId
         | ErrorCode::InvalidProducerEpoch

@@ -28,7 +28,7 @@ pub const CONTROLLER: Listener = (0, CONTROLLER_PORT);
 
 pub struct Fixture {
     pub world: World,
-    nodes: [NodeHandle; 2],
+    pub nodes: [NodeHandle; 2],
     /// A client that may do everything.
     pub admin: Client,
     /// A client without rights, until a test grants some.
@@ -184,6 +184,8 @@ impl Fixture {
             ("offsets.topic.replication.factor", "2"),
             ("transaction.state.log.num.partitions", "1"),
             ("transaction.state.log.replication.factor", "2"),
+            ("share.coordinator.state.topic.num.partitions", "1"),
+            ("share.coordinator.state.topic.replication.factor", "2"),
             ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
             // The leader keeps the default.
             ("tidemark.http.metrics.acl.enable", if node == FOLLOWER.0 { "true" } else { "false" }),

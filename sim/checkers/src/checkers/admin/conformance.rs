@@ -90,6 +90,16 @@ pub const TOKENS: Rule = Rule::new(
     "A delegation token stays within its period and its lifetime. An unrelated user cannot create, see, \
      renew or expire it.",
 );
+pub const SEQUENCE_RESTARTS: Rule = Rule::new(
+    "sequence_restarts",
+    "A leader accepts an unknown producer at any sequence. It stores the next batch of a producer that \
+     restarts its sequence in the same epoch, at the latest after an epoch bump.",
+);
+pub const REVOKED_ACLS: Rule = Rule::new(
+    "revoked_acls",
+    "A fetch that waits while its ACL is deleted returns no later record, nor does a fetch behind it. The \
+     ACLs at its arrival decide a produce behind it.",
+);
 
 /// The state of the `conformance` checker.
 pub(crate) struct Conformance;
@@ -118,6 +128,8 @@ impl Checker for Conformance {
             REQUIRED_ACLS,
             LISTED_RESOURCES,
             TOKENS,
+            SEQUENCE_RESTARTS,
+            REVOKED_ACLS,
         ]
     );
 

@@ -19,8 +19,10 @@ fn difference_in_a_response_is_reported() {
 
 #[test]
 fn difference_from_a_model_is_reported() {
-    after(Observed::Conformance(conformance::FETCH, None)).assert_violations(&[]);
-    after(Observed::Conformance(conformance::FETCH, Some("x".into()))).assert_violations(&["conformance"]);
+    for rule in [conformance::FETCH, conformance::SEQUENCE_RESTARTS, conformance::REVOKED_ACLS] {
+        after(Observed::Conformance(rule, None)).assert_violations(&[]);
+        after(Observed::Conformance(rule, Some("x".into()))).assert_violations(&["conformance"]);
+    }
 }
 
 #[test]

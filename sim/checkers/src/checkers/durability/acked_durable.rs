@@ -1,9 +1,9 @@
 //! Invariant I1: every acknowledged record is still present, at the acknowledged offset.
 //!
 //! Checked at each read-back (`ReadAll` ... `ReadDone`): after the faults have healed, and again after a
-//! power loss on all machines. In a durable topic, acks=1 and acks=all are permanent guarantees (equivalent
-//! with one replica). In a page-cache topic, an acknowledgement holds until the next power loss. acks=0
-//! guarantees nothing.
+//! power loss on all machines. In a durable topic, an acknowledgement is permanent, and in a page-cache topic
+//! it holds until the next power loss. With several replicas, acks=1 holds from the time at which the same
+//! leader commits the record. acks=0 guarantees nothing.
 //!
 //! A topic whose creation was acknowledged must exist with all its partitions, including added ones, whether
 //! or not it is durable. A topic whose deletion was acknowledged must not exist, unless a client has tried to
@@ -13,9 +13,10 @@
 //! A record may be missing if it is below the highest allowed log start offset or, in a compacted topic, if a
 //! later record has the same key. The `tombstones` checker covers deleted keys.
 
+use super::leader_acks::{AckedBatch, LeaderAcks};
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::read_back::ReadBack;
-use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
+use crate::checkers::{Checker, Operation, Outcome, Report, Rule, Seen};
 use crate::history::{COMPACTED, Call, Note, Reply, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,6 +24,11 @@ const RECORDS: Rule = Rule::new(
     "records",
     "An acknowledged record is present at its offset in every read-back. Compaction keeps each key's last \
      record.",
+);
+const ACKS_1: Rule = Rule::new(
+    "acks_1",
+    "A replicated topic loses a record with acks=1 only if the leadership changed before the record was \
+     committed.",
 );
 const CREATED_TOPICS: Rule =
     Rule::new("created_topics", "A topic has the partitions whose creation was acknowledged.");
@@ -35,6 +41,10 @@ pub struct AckedDurable {
     /// Per partition and value: the acknowledged offset, if any, and the era in which the record was sent.
     /// Keyed by value so that a lost record is still detected when its offset is reused.
     acked: BTreeMap<TopicPartition, BTreeMap<Value, (Option<i64>, u32)>>,
+    /// It needs each `Seen::Event`.
+    leader_acks: LeaderAcks,
+    /// Per partition: the offset and the era of the last batch that `leader_acks` has added to `acked`.
+    last_leader_ack: BTreeMap<TopicPartition, (i64, u32)>,
     /// Partition counts of topics whose creation or partition increase was acknowledged.
     created: BTreeMap<String, i32>,
     /// Topics whose deletion was acknowledged.
@@ -46,9 +56,16 @@ pub struct AckedDurable {
 }
 
 impl Checker for AckedDurable {
-    identify!("acked_durable", "I1", [RECORDS, CREATED_TOPICS, DELETED_TOPICS]);
+    identify!("acked_durable", "I1", [RECORDS, ACKS_1, CREATED_TOPICS, DELETED_TOPICS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        for AckedBatch { operation, base, .. } in self.leader_acks.observe(seen, context).unwrap_or_default()
+        {
+            self.acknowledged(&operation, base);
+            if let Call::Produce { topic, partition, .. } = operation.call {
+                self.last_leader_ack.insert((topic, partition), (base, operation.era));
+            }
+        }
         match seen {
             Seen::Invoked(operation) => {
                 if let Some(topic) = changed_topic(&operation.call) {
@@ -63,18 +80,10 @@ impl Checker for AckedDurable {
                 }
             }
             Seen::Done(operation, Outcome::Ok(reply)) => match (&operation.call, reply) {
-                (Call::Produce { topic, partition, values, acks, .. }, Reply::Produced { base })
+                (Call::Produce { topic, acks, .. }, Reply::Produced { base })
                     if (*base >= 0 || *acks != 0) && context.binding(operation, topic) =>
                 {
-                    let acked = self.acked.entry((topic.clone(), *partition)).or_default();
-                    for (n, value) in (0..).zip(values) {
-                        let offset = (*base >= 0).then(|| base + n);
-                        // A duplicate acknowledged without an offset must still be at the offset acknowledged
-                        // earlier.
-                        let before = acked.get(value).filter(|(_, era)| *era == operation.era);
-                        let offset = offset.or(before.and_then(|(offset, _)| *offset));
-                        acked.insert(*value, (offset, operation.era));
-                    }
+                    self.acknowledged(operation, *base);
                 }
                 (Call::Fetch { topic, partition, .. }, Reply::Fetched { records, .. }) => {
                     if let Some(reading) = self.reading.as_mut().filter(|r| r.has_reader(&operation.client)) {
@@ -126,6 +135,18 @@ fn changed_topic(call: &Call) -> Option<&str> {
 }
 
 impl AckedDurable {
+    fn acknowledged(&mut self, operation: &Operation, base: i64) {
+        let Call::Produce { topic, partition, values, .. } = &operation.call else { return };
+        let acked = self.acked.entry((topic.clone(), *partition)).or_default();
+        for (n, value) in (0..).zip(values) {
+            let offset = (base >= 0).then(|| base + n);
+            // A duplicate acknowledged without an offset must still be at the offset acknowledged earlier.
+            let before = acked.get(value).filter(|(_, era)| *era == operation.era);
+            let offset = offset.or(before.and_then(|(offset, _)| *offset));
+            acked.insert(*value, (offset, operation.era));
+        }
+    }
+
     fn check_topics(&self, topics: &[(String, i32)], report: &mut Report) {
         report.evaluated_if(!self.deleted.is_empty(), DELETED_TOPICS);
         for (name, _) in topics.iter().filter(|(name, _)| self.deleted.contains(name)) {
@@ -171,6 +192,8 @@ impl AckedDurable {
                 acked.values().any(|(offset, era)| *era == current_era && !may_be_deleted(*offset)),
                 RECORDS,
             );
+            let applies = |(base, era): &(i64, u32)| *era == current_era && *base >= max_log_start;
+            report.evaluated_if(self.last_leader_ack.get(tp).is_some_and(applies), ACKS_1);
             let lost: Vec<_> = acked
                 .iter()
                 .filter(|(_, (offset, era))| *era == current_era && !may_be_deleted(*offset))

@@ -1,6 +1,8 @@
 //! Tests that `acked_durable` reports lost records only when their durability was guaranteed.
 
-use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::checkers::Checkers;
+use crate::checkers::support::history_builder::{HistoryBuilder, high_watermark};
+use crate::history::{Call, Reply, Step, Value};
 
 #[test]
 fn record_lost_in_power_loss_is_reported() {
@@ -148,4 +150,19 @@ fn records_removed_by_delete_records_may_be_missing() {
     deleted(2).read_all(1, &[(2, 3)]).assert_violations(&[]);
     deleted(2).read_all(1, &[(0, 1), (1, 2), (2, 3)]).assert_violations(&[]);
     deleted(1).read_all(1, &[(2, 3)]).assert_violations(&["acked_durable"]);
+}
+
+#[test]
+fn record_with_acks_1_may_be_lost_until_its_own_leader_commits_it() {
+    let acked = || {
+        let values = vec![Value { client: 1, counter: 1 }];
+        let call = Call::Produce { topic: "t".into(), partition: 0, acks: 1, values };
+        let history = HistoryBuilder::with(Checkers::only(super::AckedDurable::default())).created(true, 3);
+        history.elected("t", 1, 0).done("p1", call, Step::Ok { reply: Reply::Produced { base: 0 } })
+    };
+    let committed = || acked().event(high_watermark(1)).elected("t", 2, 1);
+    committed().read_all(1, &[]).assert_violations(&["acked_durable"]);
+    committed().read_all(1, &[(0, 1)]).assert_violations(&[]);
+    acked().event(high_watermark(0)).read_all(1, &[]).assert_violations(&[]);
+    acked().elected("t", 1, 2).event(high_watermark(1)).read_all(1, &[]).assert_violations(&[]);
 }

@@ -4,11 +4,16 @@
 //! send failed definitely must never be read, before or after the error arrived. This includes a broker
 //! rejecting the retry of a batch that it has already written. The exception is a log that was reopened or
 //! truncated since the first attempt, because the broker may no longer remember every batch in it.
+//!
+//! NOT_LEADER_OR_FOLLOWER is also definite while the partition keeps its leader. A stock producer without
+//! idempotence retries it at once, so a leader that appends first would store one copy for each attempt. A
+//! leader that stops, or whose disk fails, may return it before the leader change.
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::dense::ByValue;
+use crate::checkers::support::faults::FaultKind::{DataLoss, DiskError, Process};
 use crate::checkers::{Checker, Operation, Outcome, Report, Rule, Seen};
-use crate::history::{Call, Reply, Value};
+use crate::history::{Call, Note, Reply, Value};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -17,6 +22,14 @@ const NO_EFFECT: Rule = Rule::new(
     "A record that got a definite error is never read. A duplicate of one of a producer's last five \
      batches is not rejected as out of order.",
 );
+const NO_COPY: Rule = Rule::new(
+    "no_copy",
+    "While a partition keeps its leader, a batch that gets NOT_LEADER_OR_FOLLOWER is not stored, so a retry \
+     without idempotence adds no copy.",
+);
+
+/// The history's text for NOT_LEADER_OR_FOLLOWER.
+const NOT_LEADER: &str = "NotLeaderOrFollower (6)";
 
 /// The state of the `definite_error` checker.
 #[derive(Default)]
@@ -27,9 +40,23 @@ pub struct DefiniteError {
     first_attempts: BTreeMap<Value, (u64, u64)>,
     /// The last time that a replica of each partition was opened or truncated.
     reopened: BTreeMap<TopicPartition, u64>,
+    /// The first values of the batches that were sent more than once.
+    resent: ByValue<()>,
+    /// The first values of the batches that got [`NOT_LEADER`] without a leader change.
+    redirected: Vec<Value>,
 }
 
 impl DefiniteError {
+    /// The batch's first value, if its partition has had one healthy leader since the first attempt.
+    fn sent_under_one_leader(&self, operation: &Operation, context: &Context) -> Option<Value> {
+        let Call::Produce { topic, partition, values, .. } = &operation.call else { return None };
+        let (first, &(_, sent)) = self.first_attempts.get_key_value(values.first()?)?;
+        let leader = context.leaderships(topic, Some(*partition)).next()?.stable_leader(sent)?;
+        let may_stop =
+            context.conditions.faults.on_broker_since(leader, &[Process, DiskError, DataLoss], sent);
+        (!may_stop && !context.leader_changed(topic, Some(*partition), sent)).then_some(*first)
+    }
+
     /// Whether this is a retry that the broker may not recognize, because a log was reopened after the first
     /// attempt.
     fn is_retry_after_reopen(&self, operation: &Operation) -> bool {
@@ -41,13 +68,28 @@ impl DefiniteError {
 }
 
 impl Checker for DefiniteError {
-    identify!("definite_error", "I22", [NO_EFFECT]);
+    identify!("definite_error", "I22", [NO_EFFECT, NO_COPY]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Invoked(operation) => {
-                if let Some(first) = operation.values().first() {
-                    self.first_attempts.entry(*first).or_insert((operation.id, context.now));
+                if let Some(first) = operation.values().first()
+                    && self.first_attempts.entry(*first).or_insert((operation.id, context.now)).0
+                        != operation.id
+                {
+                    self.resent.insert(*first, ());
+                }
+            }
+            Seen::Done(operation, Outcome::Info(error)) => {
+                let first = self.sent_under_one_leader(operation, context);
+                report.evaluated_if(first.is_some(), NO_COPY);
+                self.redirected.extend(first.filter(|_| *error == NOT_LEADER));
+            }
+            Seen::Note(Note::ReadDone { .. }) => {
+                for value in self.redirected.drain(..) {
+                    if self.read.get(value).is_some() && self.resent.get(value).is_none() {
+                        report.violation(format!("{value} got {NOT_LEADER} under one leader but was stored"));
+                    }
                 }
             }
             Seen::Event {

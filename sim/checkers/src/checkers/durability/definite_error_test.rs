@@ -68,3 +68,18 @@ fn retry_may_be_rejected_after_log_is_reopened() {
         .read("c1", 0, &[(0, 1)], 1)
         .assert_violations(&["definite_error"]);
 }
+
+#[test]
+fn stored_batch_gets_not_leader_only_with_a_leader_change() {
+    let rejected = |meanwhile: fn(HistoryBuilder) -> HistoryBuilder| {
+        let mut history =
+            HistoryBuilder::with(Checkers::only(super::DefiniteError::default())).elected("t", 1, 0);
+        let op = history.begin("p1", produce(1, &[1]));
+        meanwhile(history).finish("p1", op, Step::Info { error: super::NOT_LEADER.into() })
+    };
+    rejected(|it| it).read_all(1, &[(0, 1)]).assert_violations(&["definite_error"]);
+    rejected(|it| it).read_all(1, &[]).assert_violations(&[]);
+    rejected(|it| it).acked(1, &[1], 0).read_all(1, &[(0, 1)]).assert_violations(&[]);
+    rejected(|it| it.elected("t", 2, 1)).read_all(1, &[(0, 1)]).assert_violations(&[]);
+    rejected(|it| it.fault(super::DiskError)).read_all(1, &[(0, 1)]).assert_violations(&[]);
+}

@@ -6,6 +6,7 @@ pub(crate) mod acked_synced;
 pub(crate) mod corrupt_journal;
 pub(crate) mod definite_error;
 pub(crate) mod file_removals;
+mod leader_acks;
 pub(crate) mod log_dir_failures;
 pub(crate) mod paused_leaders;
 pub(crate) mod recovered;

@@ -6,6 +6,7 @@ use super::appends::Appender;
 use crate::workload::{Poll, topic_admin};
 use client::single::{self, FetchLimits};
 use model::{Offset, PartitionIndex};
+use protocol::ErrorCode;
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::metadata::MetadataResponsePartition;
 use sim_checkers::checkers::admin::Observed;
@@ -96,18 +97,24 @@ async fn create_placed_topic(client: &mut Client) -> Option<Vec<MetadataResponse
     }
 }
 
-/// Follows the leader's redirection. Returns `None` unless a broker in the rack serves the first record.
+/// Follows the leader's redirection. Returns `None` unless a broker in the rack serves the first record,
+/// and lets a consumer continue that is beyond its log.
 async fn read_in_rack(client: &mut Client, index: i32, rack: &str) -> Option<()> {
     let (mut leader, topic) = leader_session(client, TOPIC, index).await?;
-    let request = FetchRequest {
+    let mut request = FetchRequest {
         rack_id: rack.into(),
         ..single::fetch(&topic, PartitionIndex(index), Offset(0), LIMITS)
     };
-    let broker = serving_broker(client, &mut leader, request).await?;
+    let broker = serving_broker(client, &mut leader, request.clone()).await?;
     client.settings().rack(broker).filter(|own| own == rack)?;
     let addr = client.context.brokers[client.context.ids.iter().position(|id| *id == broker)?];
     let mut session = Session::open_at(client, addr).await?;
     session.raise_version::<FetchRequest>(RACKS_FROM);
+    // KafkaJS and franz-go stay on a follower until it redirects them or makes them reset their offset.
+    request.topics[0].partitions[0].fetch_offset = i32::MAX.into();
+    let response = call(client, &mut session, RACKS_FROM, &request).await?;
+    single::fetched(&response)
+        .filter(|it| it.preferred_read_replica >= 0 || it.error_code == ErrorCode::OffsetOutOfRange as i16)?;
     let op = client.invoke(Call::Assign { topic: TOPIC.into(), partition: index, from: 0, in_epochs: false });
     client.ok(op, Reply::Done);
     matches!(session.poll(client, &topic, index, 0, LIMITS).await, Poll::Read { next: 1.., .. }).then_some(())

@@ -61,7 +61,10 @@ struct Model<'a> {
 pub(super) async fn check(client: &mut Client, fixture: &Fixture) -> Option<()> {
     for _ in 0..ROUNDS {
         (!client.over()).then_some(())?;
-        let model = Model::random(client, fixture);
+        let model = Model::new(fixture, |_, operations| {
+            let ppm = [100_000, 500_000, 700_000][client.stream.index(3)];
+            operations.iter().copied().filter(|_| client.stream.chance(ppm)).collect()
+        });
         let controller = model.install(client).await?;
         client.user = UNPRIVILEGED;
         let completed = model.check(client, controller).await;
@@ -71,8 +74,22 @@ pub(super) async fn check(client: &mut Client, fixture: &Fixture) -> Option<()> 
     Some(())
 }
 
+/// Allows the user these operations on the topic, and nothing else.
+pub(super) async fn allow_only(
+    client: &mut Client,
+    fixture: &Fixture,
+    operations: &[AclOperation],
+) -> Option<()> {
+    let model = Model::new(fixture, |on, _| if on == Topic { operations.to_vec() } else { Vec::new() });
+    model.install(client).await.map(drop)
+}
+
 impl<'a> Model<'a> {
-    fn random(client: &mut Client, fixture: &'a Fixture) -> Model<'a> {
+    /// `allowed` selects among the operations of a resource type.
+    fn new(
+        fixture: &'a Fixture,
+        mut allowed: impl FnMut(ResourceType, &[AclOperation]) -> Vec<AclOperation>,
+    ) -> Model<'a> {
         let caller = Caller { principal: format!("User:{UNPRIVILEGED}"), host: "*".into() };
         let mut acls = Vec::new();
         for (resource_type, name, _, operations) in RESOURCES {
@@ -91,10 +108,7 @@ impl<'a> Model<'a> {
                 "192.0.2.1",
                 AclOperation::All,
             ));
-            let ppm = [100_000, 500_000, 700_000][client.stream.index(3)];
-            acls.extend(
-                operations.iter().filter(|_| client.stream.chance(ppm)).map(|it| allow(name, "*", *it)),
-            );
+            acls.extend(allowed(resource_type, operations).into_iter().map(|it| allow(name, "*", it)));
         }
         acls.sort();
         Model { fixture, caller, acls }

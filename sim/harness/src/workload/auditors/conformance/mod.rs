@@ -16,6 +16,8 @@ mod mutation_quota;
 mod quotas;
 mod required_acls;
 mod retention;
+mod revocation;
+mod sequence_restarts;
 mod tokens;
 mod topic_limits;
 
@@ -55,9 +57,11 @@ pub(crate) async fn check_requests(mut client: Client) -> Option<()> {
         fetches::check(client, &mut fixture).await;
     }
     entries::check_offsets(client, &mut fixture).await;
+    sequence_restarts::check(client, &mut fixture.log).await;
     if is_secured {
         tokens::check(client).await;
         authorization::check(client, &fixture).await;
+        revocation::check(client, &mut fixture).await;
     }
     client.stream.chance(500_000).then_some(())?;
     mutation_quota::check(client, fixture).await
