@@ -440,56 +440,38 @@ impl<'de> Deserialize<'de> for Value {
 /// append (20), storage error (56: the write may have succeeded and its fsync failed), not leader (6: Kafka
 /// also returns it for delayed produces) and unknown error (-1).
 pub fn definite(code: i16) -> bool {
-    const CORRUPT_MESSAGE: i16 = 2;
-    const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
-    const MESSAGE_TOO_LARGE: i16 = 10;
-    const INVALID_TOPIC: i16 = 17;
-    const RECORD_LIST_TOO_LARGE: i16 = 18;
-    const NOT_ENOUGH_REPLICAS: i16 = 19;
-    const INVALID_REQUIRED_ACKS: i16 = 21;
-    const INVALID_TIMESTAMP: i16 = 32;
-    const UNSUPPORTED_VERSION: i16 = 35;
-    const INVALID_REQUEST: i16 = 42;
-    const UNSUPPORTED_FOR_MESSAGE_FORMAT: i16 = 43;
-    const UNSUPPORTED_COMPRESSION_TYPE: i16 = 76;
-    const INVALID_RECORD: i16 = 87;
-    const UNKNOWN_TOPIC_ID: i16 = 100;
+    use protocol::ErrorCode::{self, *};
     matches!(
-        code,
-        CORRUPT_MESSAGE
-            | UNKNOWN_TOPIC_OR_PARTITION
-            | MESSAGE_TOO_LARGE
-            | INVALID_TOPIC
-            | RECORD_LIST_TOO_LARGE
-            | NOT_ENOUGH_REPLICAS
-            | INVALID_REQUIRED_ACKS
-            | INVALID_TIMESTAMP
-            | UNSUPPORTED_VERSION
-            | INVALID_REQUEST
-            | UNSUPPORTED_FOR_MESSAGE_FORMAT
-            | UNSUPPORTED_COMPRESSION_TYPE
-            | INVALID_RECORD
-            | UNKNOWN_TOPIC_ID
+        ErrorCode::from_code(code),
+        CorruptMessage
+            | UnknownTopicOrPartition
+            | MessageTooLarge
+            | InvalidTopicException
+            | RecordListTooLarge
+            | NotEnoughReplicas
+            | InvalidRequiredAcks
+            | InvalidTimestamp
+            | UnsupportedVersion
+            | InvalidRequest
+            | UnsupportedForMessageFormat
+            | UnsupportedCompressionType
+            | InvalidRecord
+            | UnknownTopicId
     )
 }
 
 /// Whether this Kafka error code in an offset commit response guarantees that no offset was committed. The
 /// coordinator returns membership and rebalance errors before it writes anything.
 pub fn definite_of_commit(code: i16) -> bool {
-    const COORDINATOR_LOAD_IN_PROGRESS: i16 = 14;
-    const ILLEGAL_GENERATION: i16 = 22;
-    const UNKNOWN_MEMBER_ID: i16 = 25;
-    const REBALANCE_IN_PROGRESS: i16 = 27;
-    const GROUP_ID_NOT_FOUND: i16 = 69;
-    const FENCED_INSTANCE_ID: i16 = 82;
+    use protocol::ErrorCode::{self, *};
     matches!(
-        code,
-        COORDINATOR_LOAD_IN_PROGRESS
-            | ILLEGAL_GENERATION
-            | UNKNOWN_MEMBER_ID
-            | REBALANCE_IN_PROGRESS
-            | GROUP_ID_NOT_FOUND
-            | FENCED_INSTANCE_ID
+        ErrorCode::from_code(code),
+        CoordinatorLoadInProgress
+            | IllegalGeneration
+            | UnknownMemberId
+            | RebalanceInProgress
+            | GroupIdNotFound
+            | FencedInstanceId
     )
 }
 

@@ -24,6 +24,28 @@ const TRIES: usize = 100;
 const MANY: i32 = 12;
 
 impl Fixture {
+    /// Returns the leader and the follower that is down.
+    async fn produce_without_one_follower(&self) -> (usize, usize) {
+        self.in_sync(3).await;
+        self.produce(1, 1).await;
+        let (leader, _) = self.leader().await;
+        let stopped = if leader == 2 { 1 } else { 2 };
+        self.nodes[stopped].kill();
+        self.in_sync(2).await;
+        self.produce(3, 100).await;
+        self.seconds(COLD_AFTER).await;
+        (leader, stopped)
+    }
+
+    async fn kill_follower_after_checkpoint(&self) -> usize {
+        self.in_sync(3).await;
+        self.produce(30, 1).await;
+        self.seconds(CHECKPOINTED_AFTER).await;
+        let follower = if self.leader().await.0 == 2 { 1 } else { 2 };
+        self.nodes[follower].kill();
+        follower
+    }
+
     /// The non-empty segments on a node's disk, in offset order.
     fn segments(&self, node: usize) -> Vec<PathBuf> {
         let live = self.nodes[node].disk().live();
@@ -146,14 +168,7 @@ fn leader_with_a_read_error_resigns_and_keeps_the_records_that_it_can_verify() {
 #[test]
 fn leader_finds_corruption_when_a_follower_fetches_the_same_batches_again() {
     run(59, &[], |fixture| async move {
-        fixture.in_sync(3).await;
-        fixture.produce(1, 1).await;
-        let (leader, _) = fixture.leader().await;
-        let stopped = if leader == 2 { 1 } else { 2 };
-        fixture.nodes[stopped].kill();
-        fixture.in_sync(2).await;
-        fixture.produce(3, 100).await;
-        fixture.seconds(COLD_AFTER).await;
+        let (leader, stopped) = fixture.produce_without_one_follower().await;
         let second_batch = (fixture.segments(leader).remove(0), 120_000..130_000);
         fixture.nodes[leader].disk().rot(&[second_batch]).expect("the segment has those bytes");
         fixture.boot(stopped);
@@ -188,14 +203,7 @@ fn corrupt_log_is_kept_while_too_few_other_replicas_are_in_sync() {
 #[test]
 fn corrupt_leader_resigns_if_a_follower_cannot_reach_the_isr_without_its_records() {
     run(58, CONFIGS, |fixture| async move {
-        fixture.in_sync(3).await;
-        fixture.produce(1, 1).await;
-        let (leader, _) = fixture.leader().await;
-        let stopped = if leader == 2 { 1 } else { 2 };
-        fixture.nodes[stopped].kill();
-        fixture.in_sync(2).await;
-        fixture.produce(3, 100).await;
-        fixture.seconds(COLD_AFTER).await;
+        let (leader, stopped) = fixture.produce_without_one_follower().await;
         let batch = (fixture.segments(leader).remove(1), 50_000..60_000);
         fixture.nodes[leader].disk().rot(&[batch]).expect("the segment has those bytes");
         fixture.boot(stopped);
@@ -207,11 +215,7 @@ fn corrupt_leader_resigns_if_a_follower_cannot_reach_the_isr_without_its_records
 #[test]
 fn follower_that_starts_with_zeros_in_place_of_a_batch_is_repaired() {
     run(57, CONFIGS, |fixture| async move {
-        fixture.in_sync(3).await;
-        fixture.produce(30, 1).await;
-        fixture.seconds(CHECKPOINTED_AFTER).await;
-        let follower = if fixture.leader().await.0 == 2 { 1 } else { 2 };
-        fixture.nodes[follower].kill();
+        let follower = fixture.kill_follower_after_checkpoint().await;
         let last = fixture.segments(follower).pop().unwrap();
         let zero = |file: SimFile| async move { file.write_at(0, vec![Bytes::from(vec![0; 512])]).await };
         fixture.modify_file(follower, last, zero).await;
@@ -224,11 +228,7 @@ fn follower_that_starts_with_zeros_in_place_of_a_batch_is_repaired() {
 #[test]
 fn follower_with_corrupt_record_re_replicates() {
     run(62, CONFIGS, |fixture| async move {
-        fixture.in_sync(3).await;
-        fixture.produce(30, 1).await;
-        fixture.seconds(CHECKPOINTED_AFTER).await;
-        let follower = if fixture.leader().await.0 == 2 { 1 } else { 2 };
-        fixture.nodes[follower].kill();
+        let follower = fixture.kill_follower_after_checkpoint().await;
         let first = fixture.segments(follower).remove(0);
         fixture.modify_file(follower, first, invert_last).await;
         fixture.boot(follower);
@@ -246,11 +246,7 @@ fn follower_with_corrupt_record_re_replicates() {
 #[test]
 fn broker_starts_and_re_replicates_log_that_lost_its_tail() {
     run(63, CONFIGS, |fixture| async move {
-        fixture.in_sync(3).await;
-        fixture.produce(30, 1).await;
-        fixture.seconds(CHECKPOINTED_AFTER).await;
-        let follower = if fixture.leader().await.0 == 2 { 1 } else { 2 };
-        fixture.nodes[follower].kill();
+        let follower = fixture.kill_follower_after_checkpoint().await;
         let last = fixture.segments(follower).pop().unwrap();
         fixture.modify_file(follower, last, |file| async move { file.set_len(0).await }).await;
         fixture.boot(follower);

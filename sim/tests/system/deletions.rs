@@ -4,7 +4,7 @@
 
 use super::*;
 use crate::random::Stream;
-use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
+use crate::runtime::{NodeHandle, World};
 use ::client::single::{self, FetchLimits, Topic};
 use ::client::{Connection, Pending};
 use ::runtime::Runtime;
@@ -51,25 +51,17 @@ struct Fixture {
 /// The outcome of a request is unknown, because the broker went down.
 struct Unknown;
 
-fn run<F, Fut>(seed: u64, main: F)
-where
-    F: FnOnce(Fixture) -> Fut + Send + 'static,
-    Fut: Future<Output = ()>,
-{
-    let finished = run_seed(seed, WorldParams::default(), |world| async move {
+fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + Send + 'static) {
+    cluster::simulate(seed, |world| async move {
         let (broker, node) = (world.node("b1"), world.node("client"));
         let addr = SocketAddr::new(broker.ip(), 9092);
-        let mut client = None;
-        node.boot(|runtime| {
-            client = Some(runtime);
-            std::future::pending()
-        });
+        let client = cluster::boot_client(&node);
         let stream = world.stream("deletions");
         let fixture = Fixture {
             world,
             broker,
             addr,
-            client: client.unwrap(),
+            client,
             stream,
             connection: None,
             acknowledged: BTreeMap::new(),
@@ -81,7 +73,6 @@ where
         boot(&fixture.broker, addr, &fixture.stop);
         main(fixture).await
     });
-    finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
 }
 
 fn boot(broker: &NodeHandle, addr: SocketAddr, stop: &Mutex<watch::Sender<bool>>) {
@@ -131,12 +122,7 @@ impl Fixture {
     }
 
     async fn connect(&self) -> Connection<SimRuntime> {
-        loop {
-            match Connection::open(&self.client, self.addr, "test", self.soon()).await {
-                Ok(connection) => return connection,
-                Err(_) => self.world.sleep(Duration::from_millis(10)).await,
-            }
-        }
+        cluster::connect(&self.world, &self.client, self.addr).await
     }
 
     /// The current topic with this name, if any.

@@ -5,7 +5,7 @@ mod disks;
 mod replaced_leaders;
 
 use super::*;
-use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
+use crate::runtime::{NodeHandle, World};
 use crate::trace::RecordKind;
 use ::client::Connection;
 use ::client::single::{self, Topic};
@@ -17,7 +17,6 @@ use protocol::ErrorCode;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use records::batch::BatchBuilder;
-use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
 /// An early CreateTopics version.
@@ -63,13 +62,12 @@ pub(super) struct ClusterLayout {
 
 pub(super) const DEFAULT_LAYOUT: ClusterLayout = ClusterLayout { controllers: 3, unreachable: false };
 
-pub(super) fn run<T, F, Fut>(seed: u64, layout: ClusterLayout, main: F) -> T
-where
-    F: FnOnce(Fixture) -> Fut + Send + 'static,
-    Fut: Future<Output = T>,
-    T: Send + 'static,
-{
-    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
+pub(super) fn run<T: Send + 'static, Fut: Future<Output = T>>(
+    seed: u64,
+    layout: ClusterLayout,
+    main: impl FnOnce(Fixture) -> Fut + Send + 'static,
+) -> T {
+    cluster::simulate(seed, move |world| async move {
         let nodes: Vec<NodeHandle> = (1..=3).map(|id| world.node(&format!("b{id}"))).collect();
         let elected = Arc::new(Mutex::new(Vec::new()));
         let fenced = Arc::new(Mutex::new(Vec::new()));
@@ -87,55 +85,26 @@ where
             }
             _ => {}
         });
-        let mut client = None;
-        world.node("client").boot(|runtime| {
-            client = Some(runtime);
-            std::future::pending()
-        });
-        let fixture = Fixture { world, nodes, client: client.unwrap(), elected, fenced };
+        let client = cluster::boot_client(&world.node("client"));
+        let fixture = Fixture { world, nodes, client, elected, fenced };
         (0..3).for_each(|node| fixture.boot(node, layout));
         main(fixture).await
-    });
-    finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}")).value
+    })
 }
 
 impl Fixture {
     fn boot(&self, node: usize, layout: ClusterLayout) {
-        let ip = self.nodes[node].ip();
-        let voter = |(at, node): (usize, &NodeHandle)| format!("{}@{}:{CONTROLLER_PORT}", at + 1, node.ip());
-        let voters: Vec<String> = self.nodes.iter().enumerate().take(layout.controllers).map(voter).collect();
-        let advertised = if layout.unreachable { 19092 } else { 9092 };
-        let (mut listeners, mut roles) = (format!("PLAINTEXT://{ip}:9092"), "broker");
-        if node < layout.controllers {
-            listeners += &format!(",CONTROLLER://{ip}:{CONTROLLER_PORT}");
-            roles = "broker,controller";
-        }
-        let pairs = [
-            ("node.id", (node + 1).to_string()),
-            ("tidemark.shards", "1".to_string()),
-            ("tidemark.cluster.id", "c2ltdWxhdGVkY2x1c3RlcQ".to_string()),
-            ("controller.listener.names", "CONTROLLER".to_string()),
-            ("controller.quorum.voters", voters.join(",")),
-            ("advertised.listeners", format!("PLAINTEXT://{ip}:{advertised}")),
-            ("listeners", listeners),
-            ("process.roles", roles.to_string()),
-        ];
-        self.nodes[node].boot(move |runtime| async move {
-            let pairs = pairs.into_iter().map(|(key, value)| (key.to_string(), value));
-            let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
-            start_broker(runtime, settings, 1024).await.unwrap().stopped().await;
-        });
+        let port = if layout.unreachable { 19092 } else { 9092 };
+        let advertised =
+            [("advertised.listeners", &*format!("PLAINTEXT://{}:{port}", self.nodes[node].ip()))];
+        cluster::boot_broker(
+            &self.nodes[node],
+            cluster::settings(&self.nodes, node, layout.controllers, &advertised),
+        );
     }
 
     pub(super) async fn connect(&self, node: usize) -> Connection<SimRuntime> {
-        let addr = SocketAddr::new(self.nodes[node].ip(), 9092);
-        loop {
-            let soon = self.client.now() + Duration::from_secs(10);
-            match Connection::open(&self.client, addr, "test", soon).await {
-                Ok(connection) => return connection,
-                Err(_) => self.world.sleep(Duration::from_millis(10)).await,
-            }
-        }
+        cluster::connect(&self.world, &self.client, (self.nodes[node].ip(), 9092).into()).await
     }
 
     /// Creates a topic. The future yields the error code and the response time, in true nanoseconds.
@@ -226,6 +195,11 @@ impl Fixture {
         }
     }
 
+    pub(super) async fn settled(&self) {
+        self.ready().await;
+        self.seconds(3).await;
+    }
+
     pub(super) async fn seconds(&self, seconds: u64) {
         self.world.sleep(Duration::from_secs(seconds)).await;
     }
@@ -245,8 +219,7 @@ impl Fixture {
 fn metadata_request_racing_leader_death_returns_new_leader() {
     for seed in 0..6 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
-            fixture.ready().await;
-            fixture.seconds(3).await;
+            fixture.settled().await;
             for name in ["a", "b", "c", "d", "e", "f"] {
                 fixture.create_replicated(name).await;
                 fixture.seconds(3).await;
@@ -313,8 +286,7 @@ fn forwarded_requests_complete_soon_after_paused_controller_is_replaced() {
 fn new_controller_fences_dead_predecessor() {
     for seed in 0..4 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
-            fixture.ready().await;
-            fixture.seconds(3).await;
+            fixture.settled().await;
             let (dead, _) = fixture.active();
             fixture.nodes[dead].kill();
             fixture.seconds(5).await;
@@ -359,8 +331,7 @@ fn metadata_request_just_after_leader_death_returns_new_leader() {
 fn paused_controller_is_replaced_and_fenced_within_1500_ms() {
     for seed in 0..10 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
-            fixture.ready().await;
-            fixture.seconds(3).await;
+            fixture.settled().await;
             let (paused_node, _) = fixture.active();
             let paused = fixture.world.now_nanos();
             fixture.nodes[paused_node].pause();

@@ -4,7 +4,7 @@
 use super::kafka_peers::read_frame;
 use super::*;
 use crate::retention::{PRODUCE, topic};
-use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
+use crate::runtime::{NodeHandle, World};
 use ::client::{Connection, single};
 use ::runtime::{Disk, File, Listener, OpenMode, Runtime};
 use bytes::Bytes;
@@ -32,13 +32,9 @@ pub(super) struct Fixture {
 
 /// Runs `main` on a node that has created the topic `t` and has stopped cleanly.
 pub(super) fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + Send + 'static) {
-    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
-        let mut client = None;
-        world.node("client").boot(|runtime| {
-            client = Some(runtime);
-            std::future::pending()
-        });
-        let fixture = Fixture { node: world.node("b1"), world, client: client.unwrap() };
+    cluster::simulate(seed, move |world| async move {
+        let client = cluster::boot_client(&world.node("client"));
+        let fixture = Fixture { node: world.node("b1"), world, client };
         let stop = fixture.start(&[]).await.unwrap().unwrap();
         let created = fixture.call(9092, 2, &single::create_topic("t", 3, &[], 10_000)).await;
         assert_eq!(created.topics[0].error_code, 0);
@@ -46,7 +42,6 @@ pub(super) fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture
         fixture.node.ended().await;
         main(fixture).await;
     });
-    finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
 }
 
 impl Fixture {

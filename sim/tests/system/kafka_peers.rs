@@ -5,7 +5,7 @@
 //! broker under test, and reaches node 1 through the proxy only.
 
 use super::*;
-use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
+use crate::runtime::{NodeHandle, World};
 use ::client::Connection;
 use ::client::single::{self, Topic};
 use ::runtime::{Listener, Runtime};
@@ -41,7 +41,7 @@ struct Fixture {
 }
 
 fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + Send + 'static) {
-    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
+    cluster::simulate(seed, move |world| async move {
         let (nodes, proxy) = ([world.node("b1"), world.node("b2")], world.node("proxy"));
         let requests = Requests::default();
         let (here, there, recorded) = (proxy.ip(), nodes[0].ip(), requests.clone());
@@ -50,19 +50,14 @@ fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + 
                 |port| listen(&rt, SocketAddr::new(here, port), SocketAddr::new(there, port), &recorded);
             tokio::join!(biased; port(BROKER_PORT), port(CONTROLLER_PORT));
         });
-        let (node, mut client) = (world.node("client"), None);
-        node.boot(|runtime| {
-            client = Some(runtime);
-            std::future::pending()
-        });
-        let fixture =
-            Fixture { world, nodes, proxy: here, client: client.unwrap(), client_ip: node.ip(), requests };
+        let node = world.node("client");
+        let client = cluster::boot_client(&node);
+        let fixture = Fixture { world, nodes, proxy: here, client, client_ip: node.ip(), requests };
         fixture.boot(0);
         fixture.boot(1);
         fixture.world.sleep(Duration::from_secs(5)).await;
         main(fixture).await;
     });
-    finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
 }
 
 async fn listen(rt: &SimRuntime, here: SocketAddr, there: SocketAddr, requests: &Requests) {
@@ -110,26 +105,12 @@ fn as_kafka(frame: Bytes, version: i16) -> Bytes {
 
 impl Fixture {
     fn boot(&self, node: usize) {
-        let (ip, proxy) = (self.nodes[node].ip(), self.proxy);
-        let (roles, controller, advertised) = match node {
-            0 => ("broker,controller", format!(",CONTROLLER://{ip}:{CONTROLLER_PORT}"), proxy),
-            _ => ("broker", String::new(), ip),
-        };
-        let pairs = [
-            ("node.id", (node + 1).to_string()),
-            ("process.roles", roles.to_owned()),
-            ("tidemark.shards", "1".to_owned()),
-            ("tidemark.cluster.id", "c2ltdWxhdGVkY2x1c3RlcQ".to_owned()),
-            ("controller.listener.names", "CONTROLLER".to_owned()),
-            ("controller.quorum.voters", format!("1@{proxy}:{CONTROLLER_PORT}")),
-            ("listeners", format!("PLAINTEXT://{ip}:{BROKER_PORT}{controller}")),
-            ("advertised.listeners", format!("PLAINTEXT://{advertised}:{BROKER_PORT}")),
+        let advertised = if node == 0 { self.proxy } else { self.nodes[node].ip() };
+        let own = [
+            ("controller.quorum.voters", &*format!("1@{}:{CONTROLLER_PORT}", self.proxy)),
+            ("advertised.listeners", &format!("PLAINTEXT://{advertised}:{BROKER_PORT}")),
         ];
-        self.nodes[node].boot(move |runtime| async move {
-            let pairs = pairs.into_iter().map(|(key, value)| (key.to_owned(), value));
-            let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
-            start_broker(runtime, settings, 1024).await.unwrap().stopped().await;
-        });
+        cluster::boot_broker(&self.nodes[node], cluster::settings(&self.nodes, node, 1, &own));
     }
 
     async fn call<Q: Request>(&self, node: usize, port: u16, version: i16, request: &Q) -> Q::Response {

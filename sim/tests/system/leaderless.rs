@@ -35,8 +35,7 @@ impl Fixture {
 fn auto_creation_fails_fast_without_quorum() {
     for seed in 0..4 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
-            fixture.ready().await;
-            fixture.seconds(3).await;
+            fixture.settled().await;
             let survivor = (fixture.active().0 + 1) % 3;
             let mut connection = fixture.connect(survivor).await;
             (0..3).filter(|node| *node != survivor).for_each(|node| fixture.nodes[node].kill());
@@ -58,8 +57,7 @@ fn auto_creation_fails_fast_without_quorum() {
 fn auto_creation_succeeds_during_controller_election() {
     for seed in 0..4 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
-            fixture.ready().await;
-            fixture.seconds(3).await;
+            fixture.settled().await;
             let (active, _) = fixture.active();
             let mut connection = fixture.connect((active + 1) % 3).await;
             fixture.nodes[active].kill();

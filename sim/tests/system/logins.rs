@@ -2,8 +2,8 @@
 //!
 //! Broker 1 leads the topic. HTTP clients use broker 2, which relays their requests.
 
-use crate::runtime::{SimRuntime, World, WorldParams, run_seed};
-use crate::{BrokerSettings, CONTROLLER_PORT, start_broker};
+use crate::runtime::{NodeHandle, SimRuntime, World};
+use crate::{BrokerSettings, CONTROLLER_PORT, cluster, cluster::CLUSTER_ID};
 use ::client::Connection;
 use ::client::single::{self, FetchLimits, Topic};
 use ::runtime::{Runtime, Stream};
@@ -18,7 +18,6 @@ use protocol::messages::{create_topics, find_coordinator, join_group, sasl_authe
 use std::net::{IpAddr, SocketAddr};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-const CLUSTER_ID: &str = "c2ltdWxhdGVkY2x1c3RlcQ";
 const SASL_PORT: u16 = 9094;
 const SCRAM: ScramMechanism = ScramMechanism::Sha256;
 /// `leaver:pw` and `stayer:pw` in base 64.
@@ -59,21 +58,14 @@ impl HttpStream {
 }
 
 fn run(seed: u64, main: impl AsyncFnOnce(Fixture) + Send + 'static) {
-    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
-        let (nodes, mut client) = ([world.node("b1"), world.node("b2")], None);
-        world.node("client").boot(|booted| {
-            client = Some(booted);
-            std::future::pending()
-        });
+    cluster::simulate(seed, move |world| async move {
+        let nodes = [world.node("b1"), world.node("b2")];
+        let client = cluster::boot_client(&world.node("client"));
         let brokers = [nodes[0].ip(), nodes[1].ip()];
         for (at, node) in nodes.iter().enumerate() {
-            let pairs = settings(brokers, at);
-            node.boot(move |runtime| async move {
-                let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
-                start_broker(runtime, settings, 1024).await.unwrap().stopped().await;
-            });
+            cluster::boot_broker(node, settings(&nodes, at));
         }
-        let fixture = Fixture { world, client: client.unwrap(), brokers };
+        let fixture = Fixture { world, client, brokers };
         fixture.world.sleep(Duration::from_secs(10)).await;
         let assignment =
             create_topics::CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![1, 2] };
@@ -82,22 +74,16 @@ fn run(seed: u64, main: impl AsyncFnOnce(Fixture) + Send + 'static) {
         assert_eq!(fixture.call(7, request).await.topics[0].error_code, 0);
         main(fixture).await;
     });
-    finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
 }
 
-fn settings(brokers: [IpAddr; 2], at: usize) -> Vec<(String, String)> {
-    let (controller, ip) = (format!("{}:{CONTROLLER_PORT}", brokers[0]), brokers[at]);
+fn settings(nodes: &[NodeHandle], at: usize) -> BrokerSettings {
+    let ip = nodes[at].ip();
     let mut listeners = format!("PLAINTEXT://{ip}:9092,SASL_PLAINTEXT://{ip}:{SASL_PORT}");
     if at == 0 {
-        listeners += &format!(",CONTROLLER://{controller}");
+        listeners += &format!(",CONTROLLER://{ip}:{CONTROLLER_PORT}");
     }
     let pairs = [
-        ("node.id", &*(at + 1).to_string()),
-        ("process.roles", ["broker,controller", "broker"][at]),
-        ("tidemark.shards", "1"),
-        ("tidemark.cluster.id", CLUSTER_ID),
-        ("controller.quorum.voters", &format!("1@{controller}")),
-        ("listeners", &listeners),
+        ("listeners", &*listeners),
         (
             "listener.security.protocol.map",
             "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
@@ -112,7 +98,7 @@ fn settings(brokers: [IpAddr; 2], at: usize) -> Vec<(String, String)> {
         ),
         ("connections.max.reauth.ms", "4000"),
     ];
-    pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).to_vec()
+    cluster::settings(nodes, at, 1, &pairs)
 }
 
 impl Fixture {

@@ -9,6 +9,7 @@
 
 mod authorization;
 mod batches;
+mod cluster;
 mod compaction;
 mod coordinators;
 mod corruption;

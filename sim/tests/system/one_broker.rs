@@ -37,36 +37,26 @@ pub(super) struct Fixture {
     addr: SocketAddr,
 }
 
-pub(super) fn run<T, F, Fut>(seed: u64, main: F) -> T
-where
-    F: FnOnce(Fixture) -> Fut + Send + 'static,
-    Fut: Future<Output = T>,
-    T: Send + 'static,
-{
+pub(super) fn run<T: Send + 'static, Fut: Future<Output = T>>(
+    seed: u64,
+    main: impl FnOnce(Fixture) -> Fut + Send + 'static,
+) -> T {
     run_with(seed, |addr| vec![("listeners", format!("PLAINTEXT://{addr}"))], main)
 }
 
 /// Like `run`, with the configs that `listen` returns for the broker's address.
-fn run_with<T, F, Fut>(seed: u64, listen: fn(SocketAddr) -> Vec<(&'static str, String)>, main: F) -> T
-where
-    F: FnOnce(Fixture) -> Fut + Send + 'static,
-    Fut: Future<Output = T>,
-    T: Send + 'static,
-{
-    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
+fn run_with<T: Send + 'static, Fut: Future<Output = T>>(
+    seed: u64,
+    listen: fn(SocketAddr) -> Vec<(&'static str, String)>,
+    main: impl FnOnce(Fixture) -> Fut + Send + 'static,
+) -> T {
+    cluster::simulate(seed, move |world| async move {
         let (broker, node) = (world.node("b1"), world.node("client"));
         let addr = SocketAddr::new(broker.ip(), 9092);
-        broker.boot(move |runtime| async move {
-            start_broker(runtime, settings(listen(addr)), 1024).await.unwrap().stopped().await;
-        });
-        let mut client = None;
-        node.boot(|runtime| {
-            client = Some(runtime);
-            std::future::pending()
-        });
-        main(Fixture { world, broker, client: client.unwrap(), addr }).await
-    });
-    finished.unwrap_or_else(|failure| panic!("{failure}")).value
+        cluster::boot_broker(&broker, settings(listen(addr)));
+        let client = cluster::boot_client(&node);
+        main(Fixture { world, broker, client, addr }).await
+    })
 }
 
 fn settings(listen: Vec<(&'static str, String)>) -> BrokerSettings {
@@ -113,12 +103,7 @@ impl Fixture {
     }
 
     pub(super) async fn connect(&self) -> Connection<SimRuntime> {
-        loop {
-            match Connection::open(&self.client, self.addr, "test", self.soon()).await {
-                Ok(connection) => return connection,
-                Err(_) => self.world.sleep(Duration::from_millis(10)).await,
-            }
-        }
+        cluster::connect(&self.world, &self.client, self.addr).await
     }
 
     pub(super) async fn create(

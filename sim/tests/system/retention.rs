@@ -1,7 +1,7 @@
 //! Tests retention and DeleteRecords on a replicated partition, checking every replica's disk.
 
 use super::*;
-use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
+use crate::runtime::{NodeHandle, World};
 use ::client::Connection;
 use ::client::single::{self, FetchLimits, Topic};
 use ::runtime::Runtime;
@@ -14,7 +14,6 @@ use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use records::batch::BatchBuilder;
-use std::net::SocketAddr;
 
 /// Versions that identify topics by name.
 const CREATE: i16 = 2;
@@ -42,11 +41,11 @@ pub(super) struct Fixture {
     settings: &'static [(&'static str, &'static str)],
 }
 
-pub(super) fn run<F, Fut>(seed: u64, configs: &'static [(&str, &str)], main: F)
-where
-    F: FnOnce(Fixture) -> Fut + Send + 'static,
-    Fut: Future<Output = ()>,
-{
+pub(super) fn run<Fut: Future<Output = ()>>(
+    seed: u64,
+    configs: &'static [(&str, &str)],
+    main: impl FnOnce(Fixture) -> Fut + Send + 'static,
+) {
     run_with(seed, &[], configs, main);
 }
 
@@ -60,20 +59,15 @@ pub(super) fn run_with<F, Fut>(
     F: FnOnce(Fixture) -> Fut + Send + 'static,
     Fut: Future<Output = ()>,
 {
-    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
+    cluster::simulate(seed, move |world| async move {
         let nodes: Vec<NodeHandle> = (1..=3).map(|id| world.node(&format!("b{id}"))).collect();
-        let mut client = None;
-        world.node("client").boot(|runtime| {
-            client = Some(runtime);
-            std::future::pending()
-        });
-        let fixture = Fixture { world, nodes, client: client.unwrap(), settings };
+        let client = cluster::boot_client(&world.node("client"));
+        let fixture = Fixture { world, nodes, client, settings };
         (0..3).for_each(|node| fixture.boot(node));
         fixture.wait_for_brokers().await;
         fixture.create(NAME, 1, configs).await;
         main(fixture).await
     });
-    finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
 }
 
 impl Fixture {
@@ -83,34 +77,15 @@ impl Fixture {
 
     /// Boots a broker that shuts down cleanly after `seconds`, if given.
     pub(super) fn boot_for(&self, node: usize, seconds: Option<u64>) {
-        let ip = self.nodes[node].ip();
-        let controller = format!("{}:{CONTROLLER_PORT}", self.nodes[0].ip());
-        let (mut listeners, mut roles) = (format!("PLAINTEXT://{ip}:9092"), "broker");
-        if node == 0 {
-            listeners += &format!(",CONTROLLER://{controller}");
-            roles = "broker,controller";
-        }
-        let pairs = [
-            ("node.id", (node + 1).to_string()),
-            ("tidemark.shards", "1".to_string()),
-            ("tidemark.cluster.id", "c2ltdWxhdGVkY2x1c3RlcQ".to_string()),
-            ("controller.listener.names", "CONTROLLER".to_string()),
-            ("controller.quorum.voters", format!("1@{controller}")),
-            ("listeners", listeners),
-            ("process.roles", roles.to_string()),
-            ("log.retention.check.interval.ms", "1000".to_string()),
-            ("log.cleaner.backoff.ms", "1000".to_string()),
-            ("log.segment.delete.delay.ms", "2000".to_string()),
-            (
-                "replica.selector.class",
-                "org.apache.kafka.common.replica.RackAwareReplicaSelector".to_string(),
-            ),
-            ("max.incremental.fetch.session.cache.slots", "2".to_string()),
+        let own = [
+            ("log.retention.check.interval.ms", "1000"),
+            ("log.cleaner.backoff.ms", "1000"),
+            ("log.segment.delete.delay.ms", "2000"),
+            ("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"),
+            ("max.incremental.fetch.session.cache.slots", "2"),
         ];
-        let further = self.settings.iter().map(|(key, value)| (*key, value.to_string()));
+        let settings = cluster::settings(&self.nodes, node, 1, &[&own, self.settings].concat());
         self.nodes[node].boot(move |runtime| async move {
-            let pairs = pairs.into_iter().chain(further).map(|(key, value)| (key.to_string(), value));
-            let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
             let broker = start_broker(runtime.clone(), settings, 1024).await.unwrap();
             let Some(seconds) = seconds else {
                 broker.stopped().await;
@@ -130,13 +105,7 @@ impl Fixture {
     }
 
     pub(super) async fn connect(&self, node: usize) -> Connection<SimRuntime> {
-        let addr = SocketAddr::new(self.nodes[node].ip(), 9092);
-        loop {
-            match Connection::open(&self.client, addr, "test", self.soon()).await {
-                Ok(connection) => return connection,
-                Err(_) => self.world.sleep(Duration::from_millis(10)).await,
-            }
-        }
+        cluster::connect(&self.world, &self.client, (self.nodes[node].ip(), 9092).into()).await
     }
 
     /// Creates a topic with a replica of each partition on every node.

@@ -20,31 +20,35 @@ impl Fixture {
     }
 }
 
-#[test]
-fn new_leader_responds_to_sequence_gaps_at_once() {
+/// Runs `main` in each seed in which it can kill the leader, which it gets, while the controller stays up.
+fn with_leader_apart_from_controller<Fut: Future<Output = ()> + 'static>(main: fn(Fixture, usize) -> Fut) {
     let (done, finished) = std::sync::mpsc::channel();
     for seed in 20..26 {
         let done = done.clone();
         run(seed, &[], move |fixture| async move {
             fixture.in_sync(3).await;
             fixture.produce(1, 1).await;
-            let (old, _) = fixture.leader().await;
-            // The controller must stay up.
-            if old == 0 {
-                return;
+            if let (leader @ 1.., _) = fixture.leader().await {
+                main(fixture, leader).await;
+                done.send(()).unwrap();
             }
-            assert_eq!(fixture.produce_sequence(old, 7, 0).await, ErrorCode::None);
-            fixture.nodes[old].kill();
-            fixture.in_sync(2).await;
-            fixture.produce(1, 1).await;
-            let ((new, _), began) = (fixture.leader().await, fixture.client.now());
-            assert_eq!(fixture.produce_sequence(new, 7, 2).await, ErrorCode::OutOfOrderSequenceNumber);
-            assert!(fixture.client.now().since(began) < Duration::from_millis(100));
-            assert_eq!(fixture.produce_sequence(new, 9, 40).await, ErrorCode::None, "an unknown producer");
-            done.send(()).unwrap();
         });
     }
     assert!(finished.try_recv().is_ok(), "the controller was the leader in every seed");
+}
+
+#[test]
+fn new_leader_responds_to_sequence_gaps_at_once() {
+    with_leader_apart_from_controller(|fixture, old| async move {
+        assert_eq!(fixture.produce_sequence(old, 7, 0).await, ErrorCode::None);
+        fixture.nodes[old].kill();
+        fixture.in_sync(2).await;
+        fixture.produce(1, 1).await;
+        let ((new, _), began) = (fixture.leader().await, fixture.client.now());
+        assert_eq!(fixture.produce_sequence(new, 7, 2).await, ErrorCode::OutOfOrderSequenceNumber);
+        assert!(fixture.client.now().since(began) < Duration::from_millis(100));
+        assert_eq!(fixture.produce_sequence(new, 9, 40).await, ErrorCode::None, "an unknown producer");
+    });
 }
 
 #[test]
@@ -124,30 +128,17 @@ fn batch_after_rejected_batch_gets_same_retriable_error() {
 
 #[test]
 fn batch_that_a_follower_has_rejected_stays_first_when_that_follower_leads() {
-    let (done, finished) = std::sync::mpsc::channel();
-    for seed in 20..26 {
-        let done = done.clone();
-        run(seed, &[], move |fixture| async move {
-            fixture.in_sync(3).await;
-            fixture.produce(1, 1).await;
-            let (old, _) = fixture.leader().await;
-            // The controller must stay up.
-            if old == 0 {
-                return;
-            }
-            for follower in [0, 3 - old] {
-                assert_eq!(fixture.produce_sequence(follower, 7, 0).await, ErrorCode::NotLeaderOrFollower);
-            }
-            fixture.nodes[old].kill();
-            fixture.in_sync(2).await;
-            fixture.produce(1, 1).await;
-            let (new, _) = fixture.leader().await;
-            assert_eq!(fixture.produce_sequence(new, 7, 1).await, ErrorCode::NotLeaderOrFollower);
-            for sequence in [0, 1] {
-                assert_eq!(fixture.produce_sequence(new, 7, sequence).await, ErrorCode::None);
-            }
-            done.send(()).unwrap();
-        });
-    }
-    assert!(finished.try_recv().is_ok(), "the controller was the leader in every seed");
+    with_leader_apart_from_controller(|fixture, old| async move {
+        for follower in [0, 3 - old] {
+            assert_eq!(fixture.produce_sequence(follower, 7, 0).await, ErrorCode::NotLeaderOrFollower);
+        }
+        fixture.nodes[old].kill();
+        fixture.in_sync(2).await;
+        fixture.produce(1, 1).await;
+        let (new, _) = fixture.leader().await;
+        assert_eq!(fixture.produce_sequence(new, 7, 1).await, ErrorCode::NotLeaderOrFollower);
+        for sequence in [0, 1] {
+            assert_eq!(fixture.produce_sequence(new, 7, sequence).await, ErrorCode::None);
+        }
+    });
 }

@@ -1,7 +1,7 @@
 //! Tests a dynamic quorum whose controllers advertise wrong addresses, or move to new ones.
 
 use super::*;
-use crate::runtime::{NodeHandle, World, WorldParams, run_seed};
+use crate::runtime::{NodeHandle, World};
 use ::client::Connection;
 use ::client::single;
 use ::runtime::Runtime;
@@ -29,24 +29,19 @@ struct Fixture {
     voters: usize,
 }
 
-fn run<F, Fut>(seed: u64, voters: usize, main: F)
-where
-    F: FnOnce(Fixture) -> Fut + Send + 'static,
-    Fut: Future<Output = ()>,
-{
-    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
+fn run<Fut: Future<Output = ()>>(
+    seed: u64,
+    voters: usize,
+    main: impl FnOnce(Fixture) -> Fut + Send + 'static,
+) {
+    cluster::simulate(seed, move |world| async move {
         let nodes = (1..=3).map(|id| world.node(&format!("b{id}"))).collect();
-        let mut client = None;
-        world.node("client").boot(|runtime| {
-            client = Some(runtime);
-            std::future::pending()
-        });
-        let fixture = Fixture { world, nodes, client: client.unwrap(), voters };
+        let client = cluster::boot_client(&world.node("client"));
+        let fixture = Fixture { world, nodes, client, voters };
         (0..3).for_each(|node| fixture.boot(node, PORTS, PORTS[node]));
         fixture.seconds(10).await;
         main(fixture).await
     });
-    finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
 }
 
 impl Fixture {

@@ -126,15 +126,8 @@ async fn set(
     name: &str,
     value: Option<String>,
 ) -> Result<bool, CallError> {
-    let config = AlterableConfig {
-        name: name.to_owned(),
-        config_operation: if value.is_some() { SET } else { DELETE },
-        value: value.clone(),
-    };
-    let (topic, name) = (topic.to_owned(), name.to_owned());
-    let op = client.invoke(Call::SetConfig { topic: topic.clone(), name, value });
-    let resource = AlterConfigsResource { resource_type: TOPIC, resource_name: topic, configs: vec![config] };
-    let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
+    let request = alter_request(TOPIC, topic, &[(name, value.as_deref())]);
+    let op = client.invoke(Call::SetConfig { topic: topic.into(), name: name.into(), value });
     let version = session.version::<IncrementalAlterConfigsRequest>();
     let outcome = session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await;
     let response = outcome.inspect_err(|error| client.info(op, error.to_string()))?;
@@ -149,12 +142,7 @@ async fn set(
 /// Describes a topic's config overrides and records the operation. Returns whether it succeeded.
 pub(crate) async fn describe_configs(client: &Client, session: &mut Session, topic: &str) -> bool {
     let op = client.invoke(Call::Configs { topic: topic.to_owned() });
-    let resource = DescribeConfigsResource {
-        resource_type: TOPIC,
-        resource_name: topic.to_owned(),
-        configuration_keys: None,
-    };
-    let request = DescribeConfigsRequest { resources: vec![resource], ..DescribeConfigsRequest::default() };
+    let request = describe_request(TOPIC, topic, None);
     let version = session.version::<DescribeConfigsRequest>();
     match session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await {
         Ok(response) => match response.results.into_iter().next() {
@@ -170,4 +158,27 @@ pub(crate) async fn describe_configs(client: &Client, session: &mut Session, top
         Err(error) => client.info(op, error.to_string()),
     }
     false
+}
+
+/// The request that sets the configs with a value, and deletes the others.
+pub(super) fn alter_request(
+    resource_type: i8,
+    resource: &str,
+    configs: &[(&str, Option<&str>)],
+) -> IncrementalAlterConfigsRequest {
+    let config = |&(name, value): &(&str, Option<&str>)| AlterableConfig {
+        name: name.into(),
+        config_operation: if value.is_some() { SET } else { DELETE },
+        value: value.map(String::from),
+    };
+    let configs = configs.iter().map(config).collect();
+    let resources = vec![AlterConfigsResource { resource_type, resource_name: resource.into(), configs }];
+    IncrementalAlterConfigsRequest { resources, validate_only: false }
+}
+
+/// The request for one config of a resource, or for all.
+pub(super) fn describe_request(resource_type: i8, name: &str, key: Option<&str>) -> DescribeConfigsRequest {
+    let configuration_keys = key.map(|key| vec![key.into()]);
+    let resource = DescribeConfigsResource { resource_type, resource_name: name.into(), configuration_keys };
+    DescribeConfigsRequest { resources: vec![resource], ..Default::default() }
 }

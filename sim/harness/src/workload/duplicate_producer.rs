@@ -99,8 +99,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
         first_sequence: u64::from(*first_sequence),
         epoch: *epoch as i16,
     };
-    let topics: Vec<TopicSpec> =
-        client.context.topics.iter().filter(|topic| topic.durable).cloned().collect();
+    let topics = super::durable(&client);
     let Some(TopicSpec { name: topic, partitions, .. }) = client.stream.pick(&topics).cloned() else {
         return;
     };
@@ -263,12 +262,8 @@ impl DuplicateProducer {
         let mut builder = BatchBuilder::produced().producer(self.id, self.settings.epoch, sequence);
         let now = Timestamp(self.client.runtime.wall_ms());
         for value in &values {
-            let mut bytes = value.to_string().into_bytes();
             let length = self.client.stream.between(1, self.settings.value_bytes) as usize;
-            if bytes.len() < length {
-                bytes.push(b' ');
-                bytes.resize(length.max(bytes.len()), b'r');
-            }
+            let bytes = super::padded(*value, length, b'r');
             builder.push(now, None, Some(&bytes));
         }
         self.next += count;

@@ -5,13 +5,13 @@
 //! acknowledged without an offset is recorded with base offset -1.
 
 use super::{Client, code};
-use client::producer::{Acks, Cause, Compression, Delivered, Producer, ProducerConfig, Record, Undelivered};
-use client::{ClusterConfig, Endpoint};
+use client::ClusterConfig;
+use client::producer::{Acks, Cause, Delivered, Producer, ProducerConfig, Record, Undelivered};
 use model::time::Duration;
 use runtime::Runtime;
 use sim_checkers::history::{COMPACTED, Call, Reply, Step, Value};
 use sim_runtime::runtime::SimTask;
-use sim_scenario::scenario::{ClientKind, Codec, TopicSpec};
+use sim_scenario::scenario::ClientKind;
 use std::collections::VecDeque;
 
 /// Ratio of the delivery timeout to the request timeout.
@@ -31,29 +31,15 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     else {
         unreachable!("the client kind is not Writer");
     };
-    let topics: Vec<TopicSpec> =
-        client.context.topics.iter().filter(|topic| topic.durable).cloned().collect();
-    let endpoint = |addr: &std::net::SocketAddr| Endpoint { host: addr.ip().to_string(), port: addr.port() };
-    let bootstrap = client.context.brokers.iter().map(endpoint).collect();
+    let topics = super::durable(&client);
     let request_timeout = Duration::from_millis(delivery_ms / REQUEST_SHARE);
-    let cluster = ClusterConfig {
-        setup_timeout: Duration::from_secs(3),
-        request_timeout,
-        create_topics: false,
-        ..ClusterConfig::new(bootstrap, &client.name)
-    };
+    let cluster = ClusterConfig { request_timeout, ..super::cluster(&client) };
     let config = ProducerConfig {
         acks: Acks::All,
         idempotent: true,
         linger: Duration::from_millis(*linger_ms),
         batch_bytes: *batch_bytes as usize,
-        compression: match codec {
-            Codec::None => Compression::None,
-            Codec::Gzip => Compression::Gzip,
-            Codec::Snappy => Compression::Snappy,
-            Codec::Lz4 => Compression::Lz4,
-            Codec::Zstd => Compression::Zstd,
-        },
+        compression: super::raw_producer::compression(*codec),
         in_flight_max: (*in_flight).clamp(1, 5) as usize,
         delivery_timeout: Duration::from_millis(*delivery_ms),
         replicas_timeout: request_timeout,
@@ -95,12 +81,7 @@ async fn send(
     value: Value,
     length: usize,
 ) -> SimTask<()> {
-    let mut bytes = value.to_string().into_bytes();
-    if bytes.len() < length {
-        bytes.push(b' ');
-        let filler = b'a' + (value.counter % 26) as u8;
-        bytes.resize(length.max(bytes.len()), filler);
-    }
+    let bytes = super::padded(value, length, b'a' + (value.counter % 26) as u8);
     let acks = Acks::All.wire();
     let op = client.invoke(Call::Produce { topic: topic.to_string(), partition, acks, values: vec![value] });
     let is_compacted = topic.starts_with(COMPACTED);

@@ -55,7 +55,7 @@ use crate::recorder::Recorder;
 use client::Security;
 use model::time::{Duration, Instant};
 use runtime::Runtime;
-use sim_checkers::history::{Call, Reply, Step};
+use sim_checkers::history::{Call, Reply, Step, Value};
 use sim_runtime::random::Stream;
 use sim_runtime::runtime::{Boxed, SimRuntime, World};
 use sim_scenario::ports::CONTROLLER_PORT;
@@ -121,12 +121,10 @@ pub fn run(spec: ClientSpec, context: ClientContext, runtime: SimRuntime, quiet:
 }
 
 async fn run_client(spec: ClientSpec, context: ClientContext, runtime: SimRuntime, quiet: QuietPeriod) {
-    let stream = context.world.stream(&format!("client/{}", spec.name));
     let operations_left = spec.operations_max.unwrap_or(u64::MAX);
-    let (gap_us, burst) = (spec.gap_us, spec.burst);
-    let (name, user) = (spec.name, WORKLOAD);
+    let client = Client::of_harness(&spec.name, context, runtime);
     let client =
-        Client { context, runtime, name, user, stream, gap_us, burst, burst_left: 0, operations_left, quiet };
+        Client { user: WORKLOAD, gap_us: spec.gap_us, burst: spec.burst, operations_left, quiet, ..client };
     match spec.kind {
         ClientKind::Producer { .. } => raw_producer::run(client, &spec.kind).await,
         ClientKind::Consumer { start, max_bytes, max_wait_ms, polls, partitions, any_replica } => {
@@ -178,18 +176,16 @@ impl Client {
     /// Creates a client for the harness's own use, outside the workload.
     pub fn of_harness(name: &str, context: ClientContext, runtime: SimRuntime) -> Client {
         let stream = context.world.stream(&format!("client/{name}"));
-        let name = name.to_string();
-        let operations_left = u64::MAX;
         Client {
             context,
             runtime,
-            name,
+            name: name.into(),
             user: ADMIN,
             stream,
             gap_us: 0,
             burst: 1,
             burst_left: 0,
-            operations_left,
+            operations_left: u64::MAX,
             quiet: QuietPeriod::default(),
         }
     }
@@ -348,4 +344,14 @@ fn any_of<'a>(topics: &'a [TopicSpec], stream: &mut Stream) -> Option<(&'a str, 
 /// Formats an error code with its name.
 pub fn code(number: i16) -> String {
     format!("{:?} ({number})", protocol::ErrorCode::from_code(number))
+}
+
+/// A record's value, padded with `filler` if it is shorter than `length`.
+fn padded(value: Value, length: usize, filler: u8) -> Vec<u8> {
+    let mut bytes = value.to_string().into_bytes();
+    if bytes.len() < length {
+        bytes.push(b' ');
+        bytes.resize(length, filler);
+    }
+    bytes
 }

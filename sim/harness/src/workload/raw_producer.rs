@@ -223,27 +223,26 @@ fn outcome(reply: &Result<ProduceResponse, CallError>, tp: &TopicPartition) -> S
 
 fn batch(client: &mut Client, settings: &ProducerSettings<'_>, values: &[Value]) -> Bytes {
     let codec = client.stream.pick(settings.codecs).copied().unwrap_or(Codec::None);
-    let mut builder = BatchBuilder::produced().compression(match codec {
-        Codec::None => Compression::None,
-        Codec::Gzip => Compression::Gzip,
-        Codec::Snappy => Compression::Snappy,
-        Codec::Lz4 => Compression::Lz4,
-        Codec::Zstd => Compression::Zstd,
-    });
+    let mut builder = BatchBuilder::produced().compression(compression(codec));
     let now = client.runtime.wall_ms();
     for value in values {
-        let mut bytes = value.to_string().into_bytes();
         let length = client.stream.between(1, settings.value_bytes) as usize;
-        if bytes.len() < length {
-            bytes.push(b' ');
-            let filler = b'a' + (value.counter % 26) as u8;
-            bytes.resize(length.max(bytes.len()), filler);
-        }
+        let bytes = super::padded(*value, length, b'a' + (value.counter % 26) as u8);
         // Timestamps may be out of order, as when a client's clock jumps.
         let timestamp = Timestamp(now - client.stream.between(0, 50) as i64);
         builder.push(timestamp, None, Some(&bytes));
     }
     builder.build()
+}
+
+pub(super) fn compression(codec: Codec) -> Compression {
+    match codec {
+        Codec::None => Compression::None,
+        Codec::Gzip => Compression::Gzip,
+        Codec::Snappy => Compression::Snappy,
+        Codec::Lz4 => Compression::Lz4,
+        Codec::Zstd => Compression::Zstd,
+    }
 }
 
 /// Makes a batch or its target partition invalid.

@@ -4,8 +4,8 @@
 //! super user, so the brokers too have only the rights that ACLs give them.
 
 use super::requests::{self, Names};
-use crate::runtime::{NodeHandle, SimRuntime, World, WorldParams, run_seed};
-use crate::{BrokerSettings, CONTROLLER_PORT, start_broker};
+use crate::runtime::{NodeHandle, SimRuntime, World};
+use crate::{CONTROLLER_PORT, cluster};
 use ::client::{Connection, single};
 use ::runtime::{Runtime, Stream};
 use model::security::AclOperation::{self, All, ClusterAction, Create, Describe};
@@ -43,20 +43,13 @@ pub struct Client {
     nodes: [IpAddr; 2],
 }
 
-pub fn run<F, Fut>(seed: u64, main: F)
-where
-    F: FnOnce(Fixture) -> Fut + Send + 'static,
-    Fut: Future<Output = ()>,
-{
-    let finished = run_seed(seed, WorldParams::default(), move |world| async move {
+pub fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + Send + 'static) {
+    cluster::simulate(seed, move |world| async move {
         let nodes = [world.node("b1"), world.node("b2")];
         let client = |name| {
-            let (node, mut runtime) = (world.node(name), None);
-            node.boot(|booted| {
-                runtime = Some(booted);
-                std::future::pending()
-            });
-            Client { runtime: runtime.unwrap(), ip: node.ip(), nodes: [nodes[0].ip(), nodes[1].ip()] }
+            let node = world.node(name);
+            let runtime = cluster::boot_client(&node);
+            Client { runtime, ip: node.ip(), nodes: [nodes[0].ip(), nodes[1].ip()] }
         };
         let (admin, user) = (client("admin"), client("user"));
         let existing = Names {
@@ -76,7 +69,6 @@ where
         Box::pin(fixture.create_resources()).await;
         main(fixture).await
     });
-    finished.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
 }
 
 /// The codes other than NONE in all fields of a response whose names end in `error_code`.
@@ -166,20 +158,7 @@ impl Fixture {
     }
 
     fn boot(&self, node: usize) {
-        let controller = format!("{}:{CONTROLLER_PORT}", self.nodes[0].ip());
-        let (mut listeners, mut roles) = (format!("PLAINTEXT://{}:9092", self.nodes[node].ip()), "broker");
-        if node == 0 {
-            listeners += &format!(",CONTROLLER://{controller}");
-            roles = "broker,controller";
-        }
-        let pairs = [
-            ("node.id", &*(node + 1).to_string()),
-            ("tidemark.shards", "1"),
-            ("tidemark.cluster.id", "c2ltdWxhdGVkY2x1c3RlcQ"),
-            ("controller.listener.names", "CONTROLLER"),
-            ("controller.quorum.voters", &format!("1@{controller}")),
-            ("listeners", &listeners),
-            ("process.roles", roles),
+        let own = [
             ("offsets.topic.num.partitions", "1"),
             ("offsets.topic.replication.factor", "2"),
             ("transaction.state.log.num.partitions", "1"),
@@ -191,12 +170,8 @@ impl Fixture {
             ("tidemark.http.metrics.acl.enable", if node == FOLLOWER.0 { "true" } else { "false" }),
             // It applies only until `create_acls` has given every resource an ACL.
             ("allow.everyone.if.no.acl.found", "true"),
-        ]
-        .map(|(key, value)| (key.to_owned(), value.to_owned()));
-        self.nodes[node].boot(move |runtime| async move {
-            let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
-            start_broker(runtime, settings, 1024).await.unwrap().stopped().await;
-        });
+        ];
+        cluster::boot_broker(&self.nodes[node], cluster::settings(&self.nodes, node, 1, &own));
     }
 
     pub async fn seconds(&self, seconds: u64) {

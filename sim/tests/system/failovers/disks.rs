@@ -135,8 +135,7 @@ fn leadership_moves_away_from_hung_disk() {
 #[test]
 fn controller_with_full_disk_limits_probes_of_dead_broker() {
     run(1, ClusterLayout { controllers: 1, ..DEFAULT_LAYOUT }, |fixture| async move {
-        fixture.ready().await;
-        fixture.seconds(3).await;
+        fixture.settled().await;
         let (active, _) = fixture.active();
         let dead = active + 1;
         // There is no other controller to take over.

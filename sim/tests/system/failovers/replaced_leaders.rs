@@ -135,8 +135,7 @@ fn partitioned_leader_sends_away_only_consumers_with_a_leader_epoch() {
 #[test]
 fn only_replica_returns_out_of_range_without_a_quorum() {
     run(0, DEFAULT_LAYOUT, move |fixture| async move {
-        fixture.ready().await;
-        fixture.seconds(3).await;
+        fixture.settled().await;
         let leader = fixture.leader_of(0, "ready-0").await;
         others(leader).for_each(|node| fixture.nodes[node].kill());
         fixture.seconds(5).await;

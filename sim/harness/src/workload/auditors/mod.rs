@@ -38,7 +38,7 @@ use model::{PartitionIndex, Timestamp};
 use protocol::Request;
 use protocol::messages::list_offsets::{ListOffsetsPartitionResponse, ListOffsetsRequest};
 use protocol::messages::metadata::MetadataResponse;
-use protocol::messages::produce::ProduceRequest;
+use protocol::messages::produce::{ProduceRequest, ProduceResponse};
 use records::batch::BatchBuilder;
 use sim_checkers::checkers::audits::{Audited, Observation};
 use sim_checkers::history::{COMPACTED, Call, Reply, Value};
@@ -88,6 +88,23 @@ impl Client {
     /// The true time, in nanoseconds.
     pub(super) fn true_now(&self) -> u64 {
         self.context.world.now_nanos()
+    }
+
+    /// Records the outcome of a produce to one partition. Returns the error code and the base offset.
+    fn finish_produce(
+        &self,
+        op: u64,
+        response: Option<&ProduceResponse>,
+        is_definite: fn(i16) -> bool,
+    ) -> Option<(i16, i64)> {
+        let result = response.and_then(single::produced).map(|it| (it.error_code, it.base_offset));
+        match result {
+            Some((0, base)) => self.ok(op, Reply::Produced { base }),
+            Some((error, _)) if is_definite(error) => self.fail(op, code(error)),
+            Some((error, _)) => self.info(op, code(error)),
+            None => self.info(op, "no response"),
+        }
+        result
     }
 
     /// Reports the result of a request that was sent at `began`.
@@ -175,16 +192,6 @@ async fn produce(
     let op =
         client.invoke(Call::Produce { topic: topic.name.clone(), partition, acks: -1, values: vec![value] });
     let response = call(client, session, 0, &request).await;
-    match response
-        .as_ref()
-        .and_then(|response| Some((single::produced(response)?, response.throttle_time_ms)))
-    {
-        Some((produced, throttle_ms)) if produced.error_code == 0 => {
-            client.ok(op, Reply::Produced { base: produced.base_offset });
-            return Some((produced.base_offset, throttle_ms));
-        }
-        Some((produced, _)) => client.info(op, code(produced.error_code)),
-        None => client.info(op, "no response"),
-    }
-    None
+    let (error, base) = client.finish_produce(op, response.as_ref(), |_| false)?;
+    (error == 0).then_some((base, response?.throttle_time_ms))
 }

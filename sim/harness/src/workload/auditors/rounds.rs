@@ -10,6 +10,7 @@ use bytes::Bytes;
 use client::single::{self, FetchLimits, Topic};
 use model::{Offset, PartitionIndex, Timestamp};
 use protocol::ErrorCode;
+use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
 use records::batch::BatchBuilder;
 use runtime::Runtime;
 use sim_checkers::checkers::audits::Observation;
@@ -173,15 +174,32 @@ impl OwnLog {
         let op =
             client.invoke(Call::Produce { topic: self.topic.name.clone(), partition: 0, acks: -1, values });
         let response = call(client, &mut self.session, 0, &request).await;
-        let produced = response.as_ref().and_then(single::produced);
-        match produced {
-            Some(produced) if produced.error_code == 0 => {
-                client.ok(op, Reply::Produced { base: produced.base_offset })
-            }
-            Some(produced) => client.info(op, code(produced.error_code)),
-            None => client.info(op, "no response"),
+        let (error, base) = client.finish_produce(op, response.as_ref(), |_| false)?;
+        Some((verdict(error)?, base))
+    }
+
+    /// Sends DeleteRecords for `offset`, which means `to`, and records the operation. Returns the error code
+    /// and the low watermark.
+    pub(super) async fn delete(
+        &mut self,
+        client: &Client,
+        offset: i64,
+        to: i64,
+        timeout_ms: u64,
+    ) -> Option<(ErrorCode, i64)> {
+        let op = client.invoke(Call::DeleteRecords { topic: self.topic.name.clone(), partition: 0, to });
+        let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset }];
+        let topics = vec![DeleteRecordsTopic { name: self.topic.name.clone(), partitions }];
+        let request = DeleteRecordsRequest { topics, timeout_ms: timeout_ms as i32 };
+        let response = call(client, &mut self.session, 0, &request).await;
+        let result = response.as_ref().and_then(|it| it.topics.first()?.partitions.first());
+        let result = result.map(|it| (it.error_code, it.low_watermark));
+        match result {
+            Some((0, offset)) => client.ok(op, Reply::Offset { offset }),
+            _ => client.info(op, result.map_or("no response".into(), |(error, _)| code(error))),
         }
-        Some((verdict(produced?.error_code)?, produced?.base_offset))
+        let (error, low_watermark) = result?;
+        Some((verdict(error)?, low_watermark))
     }
 
     /// Reads the values from an offset up to the high watermark, or returns the error code.

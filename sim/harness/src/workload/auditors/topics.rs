@@ -7,15 +7,11 @@
 use super::producer_expiry::init_producer_id;
 use super::rounds::{OwnLog, Round, Timeout, verdict};
 use super::{Client, EARLIEST, LATEST, REQUEST_MS, call};
-use crate::workload::code;
+use crate::workload::{code, config_admin};
 use model::ProducerId;
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
-};
-use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
-use protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use records::batch::BatchBuilder;
 use runtime::Runtime;
@@ -124,10 +120,8 @@ impl Audit<'_> {
     /// Sets or deletes a config.
     async fn configure(&mut self, key: ConfigKey<'_>, value: Option<impl ToString>) -> Option<()> {
         let ConfigKey { resource_type, name, config } = key;
-        let (config_operation, value) = (i8::from(value.is_none()), value.map(|value| value.to_string()));
-        let configs = vec![AlterableConfig { name: config.into(), config_operation, value }];
-        let resources = vec![AlterConfigsResource { resource_type, resource_name: name.into(), configs }];
-        let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
+        let value = value.map(|value| value.to_string());
+        let request = config_admin::alter_request(resource_type, name, &[(config, value.as_deref())]);
         let response = call(self.client, &mut self.log.session, 0, &request).await?;
         let found = verdict(response.responses.first()?.error_code)?;
         self.round.expect(self.client, &format!("a change of {config}"), found, ErrorCode::None)
@@ -172,23 +166,7 @@ impl Audit<'_> {
 
     /// Sends DeleteRecords and records the operation.
     async fn delete(&mut self, to: i64) -> Option<ErrorCode> {
-        let name = self.log.topic.name.clone();
-        let op = self.client.invoke(Call::DeleteRecords { topic: name.clone(), partition: 0, to });
-        let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset: to }];
-        let request = DeleteRecordsRequest {
-            topics: vec![DeleteRecordsTopic { name, partitions }],
-            timeout_ms: REQUEST_MS as i32 - 1_000,
-        };
-        let response = call(self.client, &mut self.log.session, 0, &request).await;
-        let result = response.as_ref().and_then(|response| response.topics.first()?.partitions.first());
-        match result {
-            Some(result) if result.error_code == 0 => {
-                self.client.ok(op, Reply::Offset { offset: result.low_watermark })
-            }
-            Some(result) => self.client.info(op, code(result.error_code)),
-            None => self.client.info(op, "no response"),
-        }
-        verdict(result?.error_code)
+        Some(self.log.delete(self.client, to, to, REQUEST_MS - 1_000).await?.0)
     }
 
     async fn earliest(&mut self) -> Option<i64> {

@@ -4,6 +4,7 @@
 use super::lookups::{MAX_TIMESTAMP, MAX_TIMESTAMP_FROM};
 use super::rounds::{Round, Timeout};
 use super::{Client, Session, call};
+use crate::workload::config_admin;
 use crate::workload::topic_admin::{self, Created};
 use crate::workload::transactions::consumer::{self, LATEST};
 use crate::workload::transactions::input::offset_fetch;
@@ -13,7 +14,6 @@ use crate::workload::transactions::{batch_of, transaction_version};
 use client::single::{self, FetchLimits, Topic};
 use model::PartitionIndex;
 use protocol::ErrorCode;
-use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::describe_producers::{DescribeProducersRequest, TopicRequest};
 use protocol::messages::describe_transactions::DescribeTransactionsRequest;
 use runtime::Runtime;
@@ -408,12 +408,11 @@ impl Audit<'_> {
     async fn expiration_ms(&mut self) -> Option<u64> {
         let (broker, addr) = (self.client.context.ids[0], self.client.context.brokers[0]);
         let mut session = Session::open_at(self.client, addr).await?;
-        let resources = vec![DescribeConfigsResource {
-            resource_type: BROKER,
-            resource_name: broker.to_string(),
-            configuration_keys: Some(vec!["transactional.id.expiration.ms".into()]),
-        }];
-        let request = DescribeConfigsRequest { resources, ..Default::default() };
+        let request = config_admin::describe_request(
+            BROKER,
+            &broker.to_string(),
+            Some("transactional.id.expiration.ms"),
+        );
         let response = call(self.client, &mut session, 0, &request).await?;
         response.results.first()?.configs.first()?.value.as_ref()?.parse().ok()
     }

@@ -5,12 +5,12 @@ use super::super::share::admin::{self, GROUP_RESOURCE};
 use super::super::{Client, EARLIEST, LATEST, Session, call, leader_session};
 use super::deletions;
 use super::targets::is_internal;
+use crate::workload::config_admin;
 use crate::workload::coordinators;
 use crate::workload::transactions::consumer::{ABORT_KEY, list_offset};
 use bytes::Bytes;
 use client::single::{self, FetchLimits, Topic};
 use model::{Offset, PartitionIndex};
-use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::list_groups::ListGroupsRequest;
 use protocol::messages::share_fetch::{
@@ -105,12 +105,8 @@ impl Reader {
     /// Sets the group's configs. Returns `None` unless the leader has them.
     async fn configure(&mut self, client: &Client) -> Option<()> {
         admin::set_configs(client, &mut self.session, &self.group, "earliest", self.read_committed).await?;
-        let resources = vec![DescribeConfigsResource {
-            resource_type: GROUP_RESOURCE,
-            resource_name: self.group.clone(),
-            configuration_keys: Some(vec!["share.auto.offset.reset".into()]),
-        }];
-        let request = DescribeConfigsRequest { resources, ..Default::default() };
+        let request =
+            config_admin::describe_request(GROUP_RESOURCE, &self.group, Some("share.auto.offset.reset"));
         let config = call(client, &mut self.session, 0, &request).await?.results.pop()?.configs.pop()?;
         (config.value? == "earliest").then_some(())
     }

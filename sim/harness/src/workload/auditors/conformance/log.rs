@@ -5,14 +5,11 @@ use super::{append, create, expect, invalid_batches, verdict};
 use crate::workload::auditors::lookups::{MAX_TIMESTAMP, MAX_TIMESTAMP_FROM};
 use crate::workload::auditors::rounds::OwnLog;
 use crate::workload::auditors::{Client, EARLIEST, LATEST, REQUEST_MS, call};
-use crate::workload::code;
 use client::single::{self, FetchLimits};
 use model::{Offset, PartitionIndex, Timestamp};
 use protocol::ErrorCode;
-use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
 use records::batch::{self, BatchBuilder, Compression};
 use sim_checkers::checkers::admin::conformance::{DELETE_RECORDS, FETCH, LIST_OFFSETS, PRODUCE};
-use sim_checkers::history::{Call, Reply};
 use sim_runtime::random::Stream;
 
 const TOPIC: &str = "conformance-log";
@@ -132,19 +129,8 @@ impl Model {
     async fn delete(&mut self, client: &mut Client) -> Option<()> {
         let offset = if client.stream.chance(100_000) { LATEST } else { self.any_offset(&mut client.stream) };
         let to = if offset == LATEST { self.end() } else { offset };
-        let op = client.invoke(Call::DeleteRecords { topic: TOPIC.into(), partition: 0, to });
-        let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset }];
-        let topics = vec![DeleteRecordsTopic { name: TOPIC.into(), partitions }];
-        let request = DeleteRecordsRequest { topics, timeout_ms: REQUEST_MS as i32 };
-        let response = call(client, &mut self.log.session, 0, &request).await;
-        let result = response.as_ref().and_then(|it| it.topics.first()?.partitions.first());
-        let result = result.map(|it| (it.error_code, it.low_watermark));
-        match result {
-            Some((0, offset)) => client.ok(op, Reply::Offset { offset }),
-            _ => client.info(op, result.map_or("no response".into(), |(error, _)| code(error))),
-        }
-        let (error, low_watermark) = result?;
-        let (error, what) = (verdict(error)?, self.describe(&format!("DeleteRecords to {offset}")));
+        let (error, low_watermark) = self.log.delete(client, offset, to, REQUEST_MS).await?;
+        let (error, what) = (verdict(error as i16)?, self.describe(&format!("DeleteRecords to {offset}")));
         if to > self.end() {
             return expect(client, DELETE_RECORDS, &what, error, ErrorCode::OffsetOutOfRange);
         }

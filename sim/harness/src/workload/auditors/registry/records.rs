@@ -1,8 +1,8 @@
 //! Writes to the auditor's own topic, which validates the schema ids of its keys.
 
 use super::http::Http;
+use crate::workload::Client;
 use crate::workload::auditors::{REQUEST_MS, call, leader_session};
-use crate::workload::{Client, code};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use client::single;
 use model::{PartitionIndex, Timestamp};
@@ -51,16 +51,8 @@ pub(super) async fn produce_validated(
     let began = client.true_now();
     let operation = client.invoke(Call::Produce { topic: name, partition: 0, acks: -1, values: vec![value] });
     let response = call(client, &mut session, 0, &request).await;
-    let Some(produced) = response.as_ref().and_then(single::produced) else {
-        client.info(operation, "no response");
-        return None;
-    };
-    let error = ErrorCode::from_code(produced.error_code);
-    match error {
-        ErrorCode::None => client.ok(operation, Reply::Produced { base: produced.base_offset }),
-        ErrorCode::InvalidRecord => client.fail(operation, code(produced.error_code)),
-        _ => client.info(operation, code(produced.error_code)),
-    }
+    let is_definite = |error| error == ErrorCode::InvalidRecord as i16;
+    let error = ErrorCode::from_code(client.finish_produce(operation, response.as_ref(), is_definite)?.0);
     if error == if is_valid { ErrorCode::InvalidRecord } else { ErrorCode::None } {
         let which = if is_valid { "a" } else { "no" };
         let what = format!("a key with schema {id}, which is {which} version of the subject, got {error:?}");

@@ -7,8 +7,8 @@
 use super::acls;
 use super::connection::UserConnection;
 use super::user::User;
-use crate::workload::auditors::{REQUEST_MS, batch_of};
-use crate::workload::code;
+use crate::workload::auditors::{Client, REQUEST_MS, batch_of};
+use crate::workload::config_admin;
 use bytes::{BufMut, Bytes};
 use client::several::{self, TopicPartition};
 use client::single::{self, FetchLimits, Topic};
@@ -17,7 +17,6 @@ use model::{Offset, PartitionIndex, TopicId, Uuid};
 use protocol::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use protocol::messages::create_topics::CreateTopicsRequest;
-use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, DescribeQuorumResponse, RequestedPartitionData, RequestedTopicData,
 };
@@ -26,7 +25,6 @@ use protocol::messages::envelope::EnvelopeRequest;
 use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::heartbeat::HeartbeatRequest;
-use protocol::messages::incremental_alter_configs::{AlterConfigsResource, IncrementalAlterConfigsRequest};
 use protocol::messages::init_producer_id::InitProducerIdRequest;
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -36,7 +34,7 @@ use records::batch::BatchBuilder;
 use runtime::Runtime;
 use sim_checkers::checkers::security::observed::{Change, Observed};
 use sim_checkers::checkers::security::rules::Access;
-use sim_checkers::history::{Call, Reply};
+use sim_checkers::history::Call;
 use sim_scenario::scenario::security::{ADMIN, PARTITIONS};
 
 /// A fetch returns one batch at once.
@@ -193,14 +191,7 @@ impl User {
             Produce => self.produce(to, &topic, partition).await?,
             Fetch => fetch_code(&to.call(client, 0, &fetch(&topic)).await?)?,
             SessionFetch => self.fetch_in_session(to, name).await?,
-            FollowerFetch => {
-                let (mut request, version) = (fetch(&topic), client.stream.between(4, 18) as i16);
-                match version < REPLICA_STATE_FROM {
-                    true => request.replica_id = UNKNOWN_REPLICA,
-                    false => request.replica_state.replica_id = UNKNOWN_REPLICA,
-                }
-                fetch_code(&to.call_in(client, version, &request).await?)?
-            }
+            FollowerFetch => fetch_as_follower(client, to, &topic).await?,
             QuorumFetch => fetch_code(&to.call(client, QUORUM_FETCH_FROM, &quorum_fetch()).await?)?,
             ListOffsets => {
                 single::listed(&to.call(client, 0, &single::list_offsets(&topic, partition, -1)).await?)?
@@ -234,7 +225,10 @@ impl User {
                 let request = EndTxnRequest { transactional_id, producer_id, ..Default::default() };
                 to.call(client, 0, &request).await?.error_code
             }
-            DescribeConfigs => to.call(client, 0, &describe_configs(name)).await?.results.first()?.error_code,
+            DescribeConfigs => {
+                let request = config_admin::describe_request(TOPIC_CONFIGS, name, Some("retention.ms"));
+                to.call(client, 0, &request).await?.results.first()?.error_code
+            }
             DescribeAcls => to.call(client, 0, &acls::describe_request()).await?.error_code,
             CreateTopics => {
                 let request = single::create_topic(name, 1, &[], REQUEST_MS as i32);
@@ -245,7 +239,9 @@ impl User {
                 to.call(client, 0, &create_partitions(name)).await?.results.first()?.error_code
             }
             IncrementalAlterConfigs => {
-                to.call(client, 0, &alter_configs(name)).await?.responses.first()?.error_code
+                let mut request = config_admin::alter_request(TOPIC_CONFIGS, name, &[]);
+                request.validate_only = true;
+                to.call(client, 0, &request).await?.responses.first()?.error_code
             }
             CreateAcls => self.create_acl(to, name).await?,
             DescribeQuorum => quorum_code(&to.call(client, 0, &describe_quorum()).await?),
@@ -271,14 +267,7 @@ impl User {
         });
         let response =
             to.call(client, 0, &single::produce(topic, partition, -1, REQUEST_MS as i32, batch)).await;
-        let produced = response.as_ref().and_then(single::produced);
-        match produced.map(|produced| (produced.error_code, produced.base_offset)) {
-            Some((0, base)) => client.ok(op, Reply::Produced { base }),
-            Some((error, _)) if is_permitted(error) == Some(false) => client.fail(op, code(error)),
-            Some((error, _)) => client.info(op, code(error)),
-            None => client.info(op, "no response"),
-        }
-        Some(produced?.error_code)
+        Some(client.finish_produce(op, response.as_ref(), |error| is_permitted(error) == Some(false))?.0)
     }
 
     /// Every partition has a record at the fetch offset, so every incremental response must mention it.
@@ -320,6 +309,15 @@ impl User {
         }
         Some(code)
     }
+}
+
+async fn fetch_as_follower(client: &mut Client, to: &mut UserConnection, topic: &Topic) -> Option<i16> {
+    let (mut request, version) = (fetch(topic), client.stream.between(4, 18) as i16);
+    match version < REPLICA_STATE_FROM {
+        true => request.replica_id = UNKNOWN_REPLICA,
+        false => request.replica_state.replica_id = UNKNOWN_REPLICA,
+    }
+    fetch_code(&to.call_in(client, version, &request).await?)
 }
 
 /// A fetch of the first batch of every partition.
@@ -378,27 +376,9 @@ fn offset_commit(group: &str, topic: Topic, partition: PartitionIndex) -> Offset
     OffsetCommitRequest { group_id: group.into(), topics, ..Default::default() }
 }
 
-fn describe_configs(topic: &str) -> DescribeConfigsRequest {
-    let resource = DescribeConfigsResource {
-        resource_type: TOPIC_CONFIGS,
-        resource_name: topic.into(),
-        configuration_keys: Some(vec!["retention.ms".into()]),
-    };
-    DescribeConfigsRequest { resources: vec![resource], ..Default::default() }
-}
-
 fn create_partitions(topic: &str) -> CreatePartitionsRequest {
     let topics = vec![CreatePartitionsTopic { name: topic.into(), count: PARTITIONS + 1, assignments: None }];
     CreatePartitionsRequest { topics, timeout_ms: REQUEST_MS as i32, validate_only: true }
-}
-
-fn alter_configs(topic: &str) -> IncrementalAlterConfigsRequest {
-    let resource = AlterConfigsResource {
-        resource_type: TOPIC_CONFIGS,
-        resource_name: topic.into(),
-        configs: Vec::new(),
-    };
-    IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: true }
 }
 
 fn describe_quorum() -> DescribeQuorumRequest {

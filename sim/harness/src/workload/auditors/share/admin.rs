@@ -2,15 +2,12 @@
 
 use super::super::{Client, Session, call};
 use super::{GROUP, dead_letters};
-use crate::workload::coordinators;
+use crate::workload::{config_admin, coordinators};
 use protocol::ErrorCode;
 use protocol::messages::alter_share_group_offsets::{self as alter, AlterShareGroupOffsetsRequest};
 use protocol::messages::delete_share_group_offsets::{self as delete, DeleteShareGroupOffsetsRequest};
 use protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
-};
-use protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use sim_checkers::checkers::membership::Partition;
 use std::collections::BTreeMap;
@@ -53,17 +50,7 @@ pub(super) async fn alter_configs(
     group: &str,
     configs: [(&str, &str); 2],
 ) -> Option<()> {
-    let configs = configs.map(|(name, value)| AlterableConfig {
-        name: name.into(),
-        config_operation: 0,
-        value: Some(value.into()),
-    });
-    let resource = AlterConfigsResource {
-        resource_type: GROUP_RESOURCE,
-        resource_name: group.into(),
-        configs: configs.into(),
-    };
-    let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
+    let request = config_admin::alter_request(GROUP_RESOURCE, group, &configs.map(|it| (it.0, Some(it.1))));
     (call(client, session, 0, &request).await?.responses.first()?.error_code == 0).then_some(())
 }
 
