@@ -62,7 +62,7 @@ fn unresponsive_system_violates_i23() {
 
 #[test]
 fn liveness_phase_passes_with_a_majority_and_violates_i31_without_one() {
-    let text = "name = \"outage\"\nclaim = \"\"\nduration_s = 1\nbrokers = { count = 3 }\n\
+    let text = "name = \"outage\"\nclaim = \"\"\nduration_s = 1\nquiesce_s = 30\nbrokers = { count = 3 }\n\
                 liveness = { outages = [\"kill\"], controller_percent = 0 }";
     let mut scenario = Distribution::from_toml(text).unwrap().sample(3);
     assert_eq!(outcome(&scenario, system::run_broker).1.violations, []);

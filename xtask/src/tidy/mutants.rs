@@ -49,12 +49,21 @@ pub(super) fn check(files: &[File]) -> Vec<Violation> {
     violations
 }
 
-/// The path and the name of each checker. A checker has the name of its file.
-fn checkers<'a>(texts: &BTreeMap<&'a str, &str>) -> Vec<(&'a str, &'a str)> {
+/// The path and the name of each checker. A checker has the name of its file, unless the file lists several
+/// names with their invariants.
+fn checkers<'a>(texts: &BTreeMap<&'a str, &'a str>) -> Vec<(&'a str, &'a str)> {
     let sources = texts.iter().filter(|(path, text)| {
         path.starts_with(CHECKERS) && !path.ends_with("_test.rs") && text.contains("impl Checker for ")
     });
-    sources.filter_map(|(&path, _)| Some((path, path.rsplit_once('/')?.1.strip_suffix(".rs")?))).collect()
+    let names = |(&path, &text): (&&'a str, &&'a str)| {
+        let listed = |line: &'a str| Some(line.split_once("=> (\"")?.1.split_once("\", \"I")?.0);
+        let mut names: Vec<&str> = text.lines().filter_map(listed).collect();
+        if names.is_empty() {
+            names.extend(path.rsplit_once('/').and_then(|(_, file)| file.strip_suffix(".rs")));
+        }
+        names.into_iter().map(move |name| (path, name))
+    };
+    sources.flat_map(names).collect()
 }
 
 /// The scenario name of each machine.
@@ -94,7 +103,8 @@ fn problems(mutant: &Mutant, keys: Keys, texts: &BTreeMap<&str, &str>) -> Vec<St
         problems.push(format!("{path} does not exist"));
     }
     let file_name = format!("/{invariant}.rs");
-    if !panics && !texts.keys().any(|path| path.starts_with(CHECKERS) && path.ends_with(&file_name)) {
+    let has_file = texts.keys().any(|path| path.starts_with(CHECKERS) && path.ends_with(&file_name));
+    if !panics && !has_file && !checkers(texts).iter().any(|(_, name)| name == invariant) {
         problems.push(format!("{CHECKERS}{invariant}.rs does not exist"));
     }
     problems

@@ -4,7 +4,7 @@ use super::durability::{
     acked_durable, acked_offset, acked_synced, definite_error, log_dir_failures, recovered,
 };
 use super::groups::{committed_offsets, owners, skipped_records};
-use super::liveness::{bounded, cluster_recovery, isolated_leaders, isolation, majority_progress};
+use super::liveness::{bounded, isolated_leaders, isolation, progress};
 use super::log::{
     in_range, log_starts, one_record, order, polls, sequences, tombstones, truncation_detection, watermark,
 };
@@ -86,8 +86,8 @@ impl Checkers {
             with_events(durability::paused_leaders::PausedLeaders::default()),
             with_events(durability::corrupt_journal::CorruptJournal::default()),
             without_events(durability::stored_files::StoredFiles),
-            without_events(cluster_recovery::ClusterRecovery),
-            without_events(majority_progress::MajorityProgress),
+            without_events(progress::Progress::Recovery),
+            without_events(progress::Progress::Majority),
             with_events(isolated_leaders::IsolatedLeaders::default()),
             without_events(isolation::Isolation),
             with_events(idle_logs::IdleLogs::default()),
@@ -102,7 +102,7 @@ impl Checkers {
             without_events(audits::producer_ids::ProducerIds::default()),
             without_events(audits::offset_expiry::OffsetExpiry::default()),
             with_events(audits::controlled_shutdown::ControlledShutdown::default()),
-            without_events(audits::periodic_work::PeriodicWork),
+            without_events(progress::Progress::PeriodicWork),
             without_events(audits::responses::Responses),
             without_events(audits::error_causes::ErrorCauses::default()),
             without_events(audits::same_state::SameState),

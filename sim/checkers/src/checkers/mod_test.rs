@@ -9,7 +9,11 @@ fn checkers_that_match_events_receive_them() {
     let all = Checkers::of_simulation(&Expected { budget, voters: 3, calm: true, sound: true });
     for RegisteredChecker { checker, wants_events: heeds_events, .. } in all.checkers {
         let folders = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("src/checkers")).unwrap();
-        let mut files = folders.map(|folder| folder.unwrap().path().join(format!("{}.rs", checker.name())));
+        let name = match checker.name() {
+            "cluster_recovery" | "majority_progress" | "periodic_work" => "progress",
+            name => name,
+        };
+        let mut files = folders.map(|folder| folder.unwrap().path().join(format!("{name}.rs")));
         let file = files.find(|file| file.exists()).expect("each checker has a file of its name");
         let matches_events = std::fs::read_to_string(file).unwrap().contains("Seen::Event");
         assert_eq!(heeds_events, matches_events, "{}", checker.name());

@@ -1,11 +1,11 @@
 //! Tests that a renamed checker has both of its names.
 
-use crate::checkers::liveness::cluster_recovery::ClusterRecovery;
+use crate::checkers::liveness::progress::Progress;
 use crate::checkers::{Checkers, Seen};
 
 #[test]
 fn violation_keeps_the_released_name() {
-    let mut checkers = Checkers::only(ClusterRecovery);
+    let mut checkers = Checkers::only(Progress::Recovery);
     checkers.observe(0, &Seen::Stuck { what: "no leader" });
     let violation = &checkers.violations()[0];
     assert_eq!((violation.checker.as_str(), violation.checker_name()), ("quiet", "cluster_recovery"));

@@ -1,7 +1,7 @@
 //! The harness's steps for the settings of a run: administrators and a quiet period in the fault phase, and
 //! unclean elections and the checks of reassignments, racks, UnregisterBroker and conformance after it.
 
-use super::{Phase, PhaseFailed, PhaseResult, Round, Run};
+use super::{Phase, PhaseResult, Round, Run};
 use crate::workload::{self, ClientContext, QuietPeriod, administrators, conformance};
 use model::time::{Duration, Instant};
 use sim_scenario::scenario::administrators::MACHINE;
@@ -60,7 +60,8 @@ impl Run {
         }
     }
 
-    /// A broker reads a throttled connection again even if its client has stopped meanwhile.
+    /// A broker reads a throttled connection again even if its client has stopped meanwhile. Those requests
+    /// must not change the topics during the read-back.
     async fn wait_for_throttled_requests(&self) {
         let until = || self.recorder.conditions(|run| run.faults.throttled_until());
         while self.world.now_nanos() < until() {
@@ -79,9 +80,8 @@ impl Run {
         if !self.scenario.has_administrator(AdminTask::Reassign) && !self.scenario.clients.iter().any(moves) {
             return Ok(());
         }
-        let recorder = self.recorder.clone();
-        let wait = |client| async move { workload::wait_for_reassignments(client, &recorder).await };
-        self.as_client("mover", wait).await.then_some(()).ok_or(PhaseFailed)
+        let completed = self.as_client("mover", workload::wait_for_reassignments).await;
+        completed.map_err(|why| self.stuck(format!("reassignments did not complete: {why}")))
     }
 
     /// Stops and unregisters a broker that the quorum can do without. It must then be able to register again,

@@ -5,8 +5,8 @@
 
 use super::{NEVER, Phase, PhaseResult, Run};
 use crate::workload::{self, Client};
-use model::time::Duration;
-use sim_checkers::checkers::audits::{Audited, Observation};
+use model::time::{Duration, Instant};
+use sim_checkers::checkers::audits::Observation;
 use sim_checkers::oracle::cleanup::Rules;
 use sim_checkers::oracle::data_dir;
 use sim_runtime::runtime::NodeHandle;
@@ -14,7 +14,7 @@ use sim_scenario::scenario::{Audit, ClientKind, ClientSpec};
 
 /// How long the auditors start new requests.
 const AUDIT: Duration = Duration::from_secs(12);
-/// Time limit for periodic work.
+/// The tight time limit for periodic work.
 const WAIT: Duration = Duration::from_secs(60);
 /// The longest interval of periodic work that the harness waits for.
 const INTERVAL_MAX_MS: i64 = 15_000;
@@ -73,7 +73,7 @@ impl Run {
                 })
             };
             while let Some(what) = undone() {
-                if self.now() > began + WAIT {
+                if self.now() > began + self.limit_or(WAIT) {
                     let what = Observation::Overdue(what);
                     return self.observe(began, what);
                 }
@@ -92,9 +92,9 @@ impl Run {
             && configs.get("auto.leader.rebalance.enable").is_none_or(|enabled| enabled == "true");
         let (elects, has_groups) =
             (self.scenario.audits(Audit::Elections), self.scenario.audits(Audit::Rebalances));
-        let context = self.client_context(NEVER);
-        self.harness.boot(move |runtime| async move {
-            let (world, recorder) = (context.world.clone(), context.recorder.clone());
+        let (context, deadline) = (self.client_context(NEVER), began + self.limit_or(WAIT));
+        let overdue = self.as_process(move |_, runtime| async move {
+            let world = context.world.clone();
             let mut client = Client::of_harness("auditor", context, runtime);
             loop {
                 let mut undone = None;
@@ -107,18 +107,15 @@ impl Run {
                 if has_groups && undone.is_none() {
                     undone = workload::group_with_members(&mut client).await;
                 }
-                let Some(what) = undone else { return };
-                if world.now_nanos() > (began + WAIT).0 {
-                    return recorder.audited(&Audited {
-                        client: "harness",
-                        began: began.0,
-                        what: Observation::Overdue(what),
-                    });
+                if undone.is_none() || Instant(world.now_nanos()) > deadline {
+                    return undone;
                 }
                 client.rest_ms(CHECK_EVERY.as_millis() as u64).await;
             }
         });
-        self.harness.ended().await;
+        if let Some(what) = overdue.await {
+            self.observe(began, Observation::Overdue(what));
+        }
     }
 }
 

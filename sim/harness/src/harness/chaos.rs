@@ -135,28 +135,21 @@ impl Chaos {
             Action::Stop { down_ms } => broker.stop(*down_ms, &fault.name),
             Action::Pause { for_ms } => {
                 broker.node.pause();
-                let (chaos, name, node) = (self.clone(), fault.name.clone(), broker.node.clone());
-                let duration = Duration::from_millis(*for_ms);
-                self.world.spawn(async move {
-                    chaos.world.sleep(duration).await;
+                let node = broker.node.clone();
+                self.heal_after(fault, *for_ms, move |chaos, _| {
                     // After `heal`, a pause belongs to the liveness phase.
                     if !chaos.finished.load(Ordering::Relaxed) {
                         node.resume();
                     }
-                    chaos.recorder.healed(&name);
                 });
             }
             Action::Partition { partition, for_ms } => {
                 self.block(&fault.name, &partition.placed(fault.broker, controller));
-                let (chaos, name) = (self.clone(), fault.name.clone());
-                let duration = Duration::from_millis(*for_ms);
-                self.world.spawn(async move {
-                    chaos.world.sleep(duration).await;
+                self.heal_after(fault, *for_ms, |chaos, name| {
                     chaos.recorder.remark(format!("fault {name} healed"));
                     let blocked =
-                        chaos.partitions.lock().unwrap_or_else(PoisonError::into_inner).remove(&name);
+                        chaos.partitions.lock().unwrap_or_else(PoisonError::into_inner).remove(name);
                     chaos.unblock(blocked.into_iter().flatten());
-                    chaos.recorder.healed(&name);
                 });
             }
             Action::Link { fault: how @ (LinkFault::Reset | LinkFault::Forget), .. } => {
@@ -181,16 +174,28 @@ impl Chaos {
                 };
                 let active = ActiveFault { broker: fault.broker, action: action.clone(), capacity_bytes };
                 self.set(&fault.name, Some(active), broker);
-                let (chaos, name, broker) = (self.clone(), fault.name.clone(), broker.clone());
-                let duration = Duration::from_millis(*for_ms);
-                self.world.spawn(async move {
-                    chaos.world.sleep(duration).await;
+                let broker = broker.clone();
+                self.heal_after(fault, *for_ms, move |chaos, name| {
                     chaos.recorder.remark(format!("fault {name} healed"));
-                    chaos.set(&name, None, &broker);
-                    chaos.recorder.healed(&name);
+                    chaos.set(name, None, &broker);
                 });
             }
         }
+    }
+
+    /// Calls `heal` with the fault's name after `ms` milliseconds.
+    fn heal_after(
+        self: &Arc<Chaos>,
+        fault: &Fault,
+        ms: u64,
+        heal: impl FnOnce(&Chaos, &str) + Send + 'static,
+    ) {
+        let (chaos, name) = (self.clone(), fault.name.clone());
+        self.world.spawn(async move {
+            chaos.world.sleep(Duration::from_millis(ms)).await;
+            heal(&chaos, &name);
+            chaos.recorder.healed(&name);
+        });
     }
 
     /// Heals all faults and stops injecting new ones.

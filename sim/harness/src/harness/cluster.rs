@@ -30,7 +30,6 @@ pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
         }
         Phase::Prepare => run.create_topics().await?,
         Phase::Faults => run.chaos().await,
-        Phase::AfterHealing => run.wait_for_slow_replication().await,
         Phase::Idle => run.idle().await,
         Phase::PowerLoss => {
             run.cut_power();
@@ -125,18 +124,6 @@ impl Run {
             self.world.sleep(Duration::from_millis(100)).await;
         }
         self.clients.iter().for_each(NodeHandle::kill);
-    }
-
-    /// Lets followers with small fetches on a slow network catch up before the time limit for recovery.
-    async fn wait_for_slow_replication(&self) {
-        const WAIT_S_MAX: u32 = 1_800;
-        for _ in 0..WAIT_S_MAX {
-            let now = self.now();
-            if !self.recorder.conditions(|run| run.is_replicating_slowly(now.0)) {
-                return;
-            }
-            self.world.sleep(Duration::from_secs(1)).await;
-        }
     }
 
     /// Runs the idle phase. Skipped with a single broker or with permanent packet loss.

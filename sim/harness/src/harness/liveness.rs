@@ -12,7 +12,7 @@ use super::{NEVER, Run};
 use crate::workload::Client;
 use crate::workload::majority::{self, Demands, Scope};
 use model::config::BrokerSettings;
-use model::time::Duration;
+use model::time::{Duration, Instant};
 use runtime::Task;
 use sim_checkers::checkers::{Attempt, Finding};
 use sim_checkers::oracle::metadata::DIR as METADATA_DIR;
@@ -30,8 +30,8 @@ const STOP_MS: u64 = 30_000;
 /// Time allowed, beyond the quorum's timeouts, for a resignation: disk operations that a fault slowed down
 /// may still be running.
 const RESIGN_SLACK_MS: u64 = 10_000;
-/// The phase is skipped if the configured timeouts permit a step to take longer than this.
-const LIMIT_MS_MAX: u64 = 300_000;
+/// The phase is skipped if the configured timeouts permit a failover to take longer than this.
+const FAILOVER_MAX: Duration = Duration::from_secs(240);
 
 /// An outage that has begun.
 pub(super) struct ActiveOutage {
@@ -43,6 +43,11 @@ pub(super) struct ActiveOutage {
 }
 
 impl Run {
+    /// The time limit of a wait that has its own limit in scenarios with tight limits.
+    pub(super) fn limit_or(&self, tight: Duration) -> Duration {
+        if self.scenario.has_tight_limits() { tight } else { self.limit() }
+    }
+
     /// Begins the scenario's outage. Returns `None` if there is none, or if no progress would be guaranteed.
     pub(super) async fn begin_outage(&self, chaos: &Arc<Chaos>) -> Option<ActiveOutage> {
         let phase = self.scenario.liveness.as_ref()?;
@@ -52,8 +57,8 @@ impl Run {
         let configs = self.scenario.brokers.configs.clone();
         let (settings, _) =
             BrokerSettings::from_pairs(configs).expect("the brokers started with these configs");
-        let demands = self.demands(&phase, &settings);
-        let skipped = if demands.limit_ms > LIMIT_MS_MAX {
+        let (demands, failover) = self.demands(&phase, &settings);
+        let skipped = if failover > FAILOVER_MAX {
             Some("the configured timeouts are too long")
         } else {
             let voters = phase.healthy(topology.voters());
@@ -87,7 +92,8 @@ impl Run {
         self.world.note("healing all faults");
     }
 
-    fn demands(&self, phase: &LivenessPhase, settings: &BrokerSettings) -> Demands {
+    /// Also returns how long the configured timeouts permit a failover to take.
+    fn demands(&self, phase: &LivenessPhase, settings: &BrokerSettings) -> (Demands, Duration) {
         let scope = match phase.outage {
             Outage::Links(_) => Scope::Quorum,
             Outage::HungSync | Outage::Full => Scope::DiskFailure,
@@ -110,13 +116,15 @@ impl Run {
         let configured = self.scenario.brokers.configs.get("min.insync.replicas");
         let (shortest, longest) =
             (settings.groups.session_timeout_ms_min, settings.groups.session_timeout_ms_max);
-        Demands {
+        let failover = Duration::from_millis(lag_ms.saturating_add(failover_ms + stop_ms));
+        let demands = Demands {
             scope,
             healthy: phase.healthy(self.scenario.broker_ids()),
-            limit_ms: lag_ms.saturating_add(self.scenario.quiesce_ms + failover_ms + stop_ms),
+            limit: self.limit_or(self.limit() + failover),
             default_min_insync: configured.and_then(|min| min.parse().ok()).unwrap_or(1),
             session_timeout_ms: shortest.max(6_000).min(longest),
-        }
+        };
+        (demands, failover)
     }
 
     /// Restarts brokers that the fault phase left shutting down, and pauses a faulty broker's new process.
@@ -148,14 +156,15 @@ impl Run {
     fn await_resignation(&self, broker: i32, settings: &BrokerSettings) -> SimTask<()> {
         let (world, recorder) = (self.world.clone(), self.recorder.clone());
         // The check-quorum timeout, on a clock that ran at half speed when the timer was set.
-        let for_ms =
+        let tight_ms =
             3 * settings.quorum.fetch_timeout_ms + settings.quorum.request_timeout_ms + RESIGN_SLACK_MS;
-        let deadline = world.now_nanos() + for_ms * 1_000_000;
+        let limit = self.limit_or(Duration::from_millis(tight_ms));
+        let (deadline, for_ms) = (self.now() + limit, limit.as_millis() as u64);
         self.world.spawn(async move {
             let Some(epoch) = recorder.quorum_leadership(broker) else { return };
             recorder.attempted(Attempt::Resignation);
             while recorder.quorum_leadership(broker) == Some(epoch) {
-                if world.now_nanos() > deadline {
+                if Instant(world.now_nanos()) > deadline {
                     return recorder.found(&Finding::StillLeads { broker, epoch, for_ms });
                 }
                 world.sleep(POLL_INTERVAL).await;

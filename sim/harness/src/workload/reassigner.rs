@@ -1,7 +1,6 @@
 //! Clients that reassign partitions during the fault phase, and cancel or replace reassignments in progress.
 
 use super::{Client, Session, code};
-use crate::recorder::Recorder;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ReassignablePartition,
     ReassignableTopic,
@@ -77,22 +76,19 @@ fn error_code(response: &AlterPartitionReassignmentsResponse) -> i16 {
     of_partition.map_or(response.error_code, |partition| partition.error_code)
 }
 
-/// Waits until no reassignment is in progress. Returns false if the client's deadline passes first.
-pub(crate) async fn wait_for_reassignments(mut client: Client, recorder: &Recorder) -> bool {
+/// Waits until no reassignment is in progress. Fails if the client's deadline passes first.
+pub(crate) async fn wait_for_reassignments(mut client: Client) -> Result<(), String> {
     while let Some(mut session) = Session::open(&mut client).await {
         loop {
             let request = ListPartitionReassignmentsRequest { topics: None, ..Default::default() };
             let result = session.connection.call(0, &request, client.after_ms(BEGIN_MS)).await;
             match result {
-                Ok(response) if response.error_code == 0 && response.topics.is_empty() => return true,
-                Ok(response) if client.over() => {
-                    recorder.stuck(&format!("reassignments did not complete: {:?}", response.topics));
-                    return false;
-                }
+                Ok(response) if response.error_code == 0 && response.topics.is_empty() => return Ok(()),
+                Ok(response) if client.over() => return Err(format!("{:?}", response.topics)),
                 Ok(_) => client.rest_ms(200).await,
                 Err(_) => break,
             }
         }
     }
-    false
+    Err("no broker lists them".into())
 }

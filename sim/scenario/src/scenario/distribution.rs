@@ -51,7 +51,7 @@ pub struct Distribution {
     /// Length of the fault phase.
     #[serde(default = "range::<20, 60>")]
     duration_s: Range,
-    /// Time limit for everything to be readable after the last fault has healed.
+    /// Time limit of each wait for progress after the last fault has healed.
     #[serde(default = "quiesce_s")]
     quiesce_s: u64,
     #[serde(default)]
@@ -196,7 +196,7 @@ fn hunt_weight() -> NonZeroU32 {
 }
 
 fn quiesce_s() -> u64 {
-    30
+    super::liveness::LONG_LIMIT_S
 }
 
 fn budget() -> Usage {

@@ -17,6 +17,17 @@ use sim_runtime::random::Stream;
 /// The duration of a fault that does not heal by itself: 63 years.
 const FOREVER_MS: u64 = 2_000_000_000_000;
 
+/// The default time limit of each wait for progress after the faults have healed. It is long enough for any
+/// recovery, so only a cluster that has stopped making progress exceeds it.
+pub(super) const LONG_LIMIT_S: u64 = 600;
+
+impl Scenario {
+    /// Whether the scenario also tests how fast the cluster recovers, by stating a shorter limit.
+    pub fn has_tight_limits(&self) -> bool {
+        self.quiesce_ms < 1000 * LONG_LIMIT_S
+    }
+}
+
 /// An outage of a minority, during which the majority must make progress.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

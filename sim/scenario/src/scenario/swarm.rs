@@ -124,7 +124,7 @@ impl Swarm {
     pub fn sample(&self, seed: u64) -> Result<Scenario, String> {
         let features = self.features(seed);
         let scenario = self.compose(seed, &features).and_then(|distribution| distribution.try_sample(seed));
-        let scenario = scenario.map(super::swarm_aim::aim).map(allow_for_snapshot_downloads);
+        let scenario = scenario.map(super::swarm_aim::aim);
         scenario.map_err(|why| format!("swarm seed {seed} ({}): {why}", features.join(", ")))
     }
 
@@ -160,19 +160,6 @@ impl Swarm {
         }
         Distribution::from_toml(&file.to_string())
     }
-}
-
-/// Extends the time limit for recovery if FetchSnapshot responses carry only a few bytes.
-///
-/// A recovery can need several downloads in sequence: a broker that finishes one joins the ISRs, the active
-/// controller takes a snapshot of those changes, and retention deletes records that another broker lacks.
-fn allow_for_snapshot_downloads(mut scenario: Scenario) -> Scenario {
-    /// Time for ten downloads of 20 kB at one byte per round trip of 0.6 ms.
-    const AT_ONE_BYTE_S: u64 = 120;
-    let bytes = scenario.brokers.configs.get("controller.quorum.fetch.snapshot.max.bytes");
-    let extra_s = bytes.and_then(|bytes| AT_ONE_BYTE_S.checked_div(bytes.parse().ok()?));
-    scenario.quiesce_ms += 1000 * extra_s.unwrap_or(0);
-    scenario
 }
 
 fn merge(into: &mut Table, fragment: Table) {

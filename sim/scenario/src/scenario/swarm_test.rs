@@ -58,15 +58,10 @@ fn enabled_feature_is_always_selected() {
 }
 
 #[test]
-fn only_small_snapshot_fetches_extend_the_recovery_limit() {
-    let limit_ms = |config: &str| {
-        let swarm = parse(&format!("[feature.base]\npercent = 100\nset.quiesce_s = 60\n{config}")).unwrap();
-        swarm.sample(0).unwrap().quiesce_ms
-    };
-    assert_eq!(limit_ms(""), 60_000);
-    for (bytes, expected_ms) in [(1, 180_000), (16, 67_000), (1024, 60_000)] {
-        let config = format!("set.brokers.configs.'controller.quorum.fetch.snapshot.max.bytes' = '{bytes}'");
-        assert_eq!(limit_ms(&config), expected_ms, "{bytes} bytes");
+fn limits_are_tight_only_if_a_file_states_one() {
+    for (limit, is_tight) in [("", false), ("set.quiesce_s = 60", true)] {
+        let swarm = parse(&format!("[feature.base]\npercent = 100\nset.duration_s = 1\n{limit}")).unwrap();
+        assert_eq!(swarm.sample(0).unwrap().has_tight_limits(), is_tight);
     }
 }
 

@@ -186,7 +186,7 @@ impl Checker for ErrorCauses {
 /// Whether a fault, a leader change or the scenario's settings may have delayed a request since `time`.
 fn may_be_slow(time: u64, context: &Context) -> bool {
     let conditions = &context.conditions;
-    !conditions.undisturbed_since(time)
+    !conditions.is_timed_since(time)
         || conditions.overloaded_since(time)
         || conditions.config("replica.fetch.min.bytes", 1) > 1
 }
@@ -249,21 +249,7 @@ impl ClientError {
                 (LEADER, !conditions.undisturbed_since(since) || leads() == Some(false))
             }
             ErrorCode::NotController => (LEADER, has_fault || !self.leads(METADATA_TOPIC, 0, since, context)),
-            // The controller allocates producer IDs. EndTxn needs one when the epochs are exhausted.
-            ErrorCode::CoordinatorLoadInProgress
-                if matches!(request.api, ApiKey::InitProducerId | ApiKey::EndTxn)
-                    && context.leader_changed(METADATA_TOPIC, None, since) =>
-            {
-                (COORDINATOR, true)
-            }
-            ErrorCode::CoordinatorLoadInProgress
-                if request.api == ApiKey::DeleteShareGroupOffsets
-                    && context.leader_changed(
-                        OFFSETS_TOPIC,
-                        None,
-                        since.saturating_sub(SHARE_DELETION_MS * MS),
-                    ) =>
-            {
+            ErrorCode::CoordinatorLoadInProgress if self.needs_new_leader(since, context) => {
                 (COORDINATOR, true)
             }
             ErrorCode::NotCoordinator
@@ -282,19 +268,36 @@ impl ClientError {
                 )
             }
             ErrorCode::RequestTimedOut | ErrorCode::NetworkException => {
-                let took_ms = (self.responded - self.sent) / MS;
-                let is_short =
-                    request.timeout_ms.is_some_and(|ms| ms < SLACK_MS as i64 && ms <= took_ms as i64 + 1);
-                // As in Kafka, the leader also rejects a voter change this way while another one is pending.
-                let is_rejected = took_ms < SLACK_MS
-                    && matches!(
-                        request.api,
-                        ApiKey::AddRaftVoter | ApiKey::RemoveRaftVoter | ApiKey::UpdateRaftVoter
-                    );
-                (TIMEOUT, is_short || is_rejected || may_be_slow(since, context))
+                (TIMEOUT, self.is_expected_timeout() || may_be_slow(since, context))
             }
             _ => return None,
         })
+    }
+
+    /// Whether a partition that this request depends on has changed its leader.
+    fn needs_new_leader(&self, since: u64, context: &Context) -> bool {
+        match self.response.request.api {
+            // The controller allocates producer IDs. EndTxn needs one when the epochs are exhausted.
+            ApiKey::InitProducerId | ApiKey::EndTxn => context.leader_changed(METADATA_TOPIC, None, since),
+            ApiKey::DeleteShareGroupOffsets => {
+                context.leader_changed(OFFSETS_TOPIC, None, since.saturating_sub(SHARE_DELETION_MS * MS))
+            }
+            _ => false,
+        }
+    }
+
+    /// Whether a healthy cluster may respond to the request with a timeout.
+    fn is_expected_timeout(&self) -> bool {
+        let request = &self.response.request;
+        let took_ms = (self.responded - self.sent) / MS;
+        let is_short = request.timeout_ms.is_some_and(|ms| ms < SLACK_MS as i64 && ms <= took_ms as i64 + 1);
+        // As in Kafka, the leader also rejects a voter change this way while another one is pending.
+        let is_rejected = took_ms < SLACK_MS
+            && matches!(
+                request.api,
+                ApiKey::AddRaftVoter | ApiKey::RemoveRaftVoter | ApiKey::UpdateRaftVoter
+            );
+        is_short || is_rejected
     }
 
     fn partition<'a>(&'a self, context: &'a Context) -> Option<(&'a str, i32)> {

@@ -95,7 +95,7 @@ fn check(
             ));
         }
     }
-    if !is_undisturbed {
+    if !conditions.is_timed_since(began) {
         return None;
     }
     report.evaluated(MAX_WAIT);

@@ -112,14 +112,13 @@ impl Checker for GroupTimeouts {
         if has_minimum && *ending == Ending::Alone {
             report.evaluated(NOT_EARLY);
         }
-        if undisturbed {
-            report.evaluated(NOT_LATE);
-            report.evaluated(HEALTHY_STAYS);
-        }
+        let is_timed = conditions.is_timed_since(*began);
+        report.evaluated_if(is_timed, NOT_LATE);
+        report.evaluated_if(undisturbed, HEALTHY_STAYS);
         let why = match ending {
             Ending::Alone if has_minimum && took_ms + 1 < *timeout_ms => "was removed after only",
             Ending::Removed if undisturbed => "caused the removal of a healthy member after",
-            Ending::Alone | Ending::Waiting if undisturbed && took_ms > limit_ms => "blocked the group for",
+            Ending::Alone | Ending::Waiting if is_timed && took_ms > limit_ms => "blocked the group for",
             _ => return,
         };
         report.violation(format!(

@@ -8,7 +8,6 @@ pub(crate) mod fetch_waits;
 pub mod group_timeouts;
 pub mod lookups;
 pub(crate) mod offset_expiry;
-pub(crate) mod periodic_work;
 pub(crate) mod producer_ids;
 pub mod quotas;
 pub mod responses;

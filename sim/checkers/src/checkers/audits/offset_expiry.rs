@@ -59,7 +59,7 @@ impl Checker for OffsetExpiry {
                     let ms = (earliest - context.now) / MS;
                     report.violation(format!("{group}: the offset is gone {ms} ms before its expiry"));
                 }
-                if conditions.expiry_may_lag(*began) {
+                if conditions.expiry_may_lag(*began) || conditions.may_be_recovering(*began) {
                     return;
                 }
                 if conditions.undisturbed_since(*began) && context.now + MS >= earliest {

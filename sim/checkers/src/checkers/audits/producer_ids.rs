@@ -62,7 +62,8 @@ impl Checker for ProducerIds {
                     3 * conditions.config("producer.id.expiration.check.interval.ms", 600_000) + SLACK_MS;
                 for Written { id, acknowledged, expired } in self.written.get(*client).into_iter().flatten() {
                     if conditions.faults.kinds_since(&[FaultKind::ClockJump], *acknowledged)
-                        || *expired && conditions.expiry_may_lag(*began)
+                        || *expired
+                            && (conditions.expiry_may_lag(*began) || conditions.may_be_recovering(*began))
                     {
                         continue;
                     }

@@ -61,7 +61,7 @@ impl Checker for Quotas {
         let conditions = &context.conditions;
         let window_s =
             conditions.config("quota.window.num", 11) * conditions.config("quota.window.size.seconds", 1);
-        if !conditions.undisturbed_since(*began) || conditions.overloaded_since(*began) {
+        if !conditions.is_timed_since(*began) || conditions.overloaded_since(*began) {
             return;
         }
         report.evaluated(BYTE_RATE);

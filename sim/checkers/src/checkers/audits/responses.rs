@@ -85,13 +85,13 @@ impl Checker for Responses {
             Observation::Unexpected(what) => (Assumptions::default(), Some(what)),
             _ => return,
         };
-        report.evaluated(match context.conditions.undisturbed_since(*began) {
-            _ if assumptions.time_limit
-                && assumptions.wall_clocks
-                && context.conditions.expiry_may_lag(*began) =>
-            {
-                return;
-            }
+        let conditions = &context.conditions;
+        let may_be_late = || {
+            conditions.may_be_recovering(*began)
+                || assumptions.wall_clocks && conditions.expiry_may_lag(*began)
+        };
+        report.evaluated(match conditions.undisturbed_since(*began) {
+            _ if assumptions.time_limit && may_be_late() => return,
             true if assumptions.time_limit => IN_TIME,
             true => WITHOUT_FAULTS,
             false if assumptions.hold(client, *began, context) => DURING_FAULTS,

@@ -1,14 +1,13 @@
 //! The conditions of a run: the scenario's settings, and the [faults](super::faults) so far.
 //!
 //! A fault can delay any response, and a new leader starts its timers again. So a checker applies an upper
-//! time limit only to a period without either. A safety rule stays on, and asks for the kind of fault or the
-//! leader change that can explain an exception.
+//! time limit only to a period without either, and by default only once the harness has seen the cluster
+//! recover. A safety rule stays on, and asks for the fault or the leader change that explains an exception.
 
 use super::faults::{FaultKind, Faults};
 use super::round::Round;
 use super::snapshot_downloads::SnapshotDownloads;
 use crate::checkers::Seen;
-use crate::checkers::quorum::committed::METADATA;
 use crate::history::Note;
 use runtime::internal::Event;
 use sim_runtime::runtime::Scheduler;
@@ -58,8 +57,10 @@ pub struct Conditions {
     leader_changed_at: u64,
     /// Present if snapshot downloads are slow.
     downloads: Option<SnapshotDownloads>,
-    /// Present if replication is slow: when a replica of a topic has last appended a batch.
-    slow_append_at: Option<u64>,
+    /// Whether the recovery from a fault may take until the long time limit.
+    may_recover_slowly: bool,
+    /// When the harness has seen the cluster recover.
+    recovered_at: u64,
 }
 
 impl Conditions {
@@ -76,6 +77,7 @@ impl Conditions {
         }
         Conditions {
             faults,
+            may_recover_slowly: !scenario.has_tight_limits(),
             tracks_security: scenario.audits_security(),
             dynamic_controllers: scenario.dynamic_controllers(),
             configs: scenario.brokers.configs.clone(),
@@ -95,15 +97,8 @@ impl Conditions {
             && latency_us >= SLOW_REPLICATION_LATENCY_US_MIN
         {
             self.faults.begin(SLOW_REPLICATION, FaultKind::Delay, None, 0);
-            self.slow_append_at = Some(0);
         }
         self
-    }
-
-    /// Whether replication is slow, and the replicas are still appending batches at `now`.
-    #[doc(hidden)]
-    pub fn is_replicating_slowly(&self, now: u64) -> bool {
-        self.slow_append_at.is_some_and(|at| now < at + SLACK_MS * MS)
     }
 
     /// A numeric broker config, or `default` if the scenario does not set it.
@@ -118,9 +113,6 @@ impl Conditions {
             downloads.observe(now, *broker, event, &mut self.faults);
         }
         match seen {
-            Seen::Event { event: Event::Appended { partition, .. }, .. } if *partition != METADATA => {
-                self.slow_append_at = self.slow_append_at.and(Some(now));
-            }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
                 self.faults.begin(&down(broker), FaultKind::Process, Some(*broker), now);
             }
@@ -151,10 +143,22 @@ impl Conditions {
     /// Records that the cluster has recovered from all faults at `now`.
     pub fn recovered(&mut self, now: u64) {
         self.faults.end_all(now);
+        self.recovered_at = now;
     }
 
-    /// Whether no fault has had an effect and no leader has changed since `time`. Upper time limits apply to
-    /// such a period, and no exemption does.
+    /// Whether upper time limits apply to the period since `time`.
+    pub(crate) fn is_timed_since(&self, time: u64) -> bool {
+        self.undisturbed_since(time) && !self.may_be_recovering(time)
+    }
+
+    /// Whether the cluster may still be recovering at `time` from a fault, however long ago it healed.
+    pub(crate) fn may_be_recovering(&self, time: u64) -> bool {
+        let healthy_at = if time < self.recovered_at { 0 } else { self.recovered_at };
+        self.may_recover_slowly && self.faults.any_since(healthy_at)
+    }
+
+    /// Whether no fault has had an effect and no leader has changed since `time`. No exemption from a safety
+    /// rule applies to such a period.
     pub(crate) fn undisturbed_since(&self, time: u64) -> bool {
         self.leader_changed_at <= time && !self.faults.any_since(time)
     }

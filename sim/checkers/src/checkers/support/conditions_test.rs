@@ -1,6 +1,7 @@
-//! The fetch limits that suspend time limits.
+//! The periods in which time limits apply.
 
 use super::*;
+use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::support::faults::RECOVERY_MS;
 use model::{LeaderEpoch, Offset};
 
@@ -12,11 +13,23 @@ fn limited(key: &str, bytes: u64, latency_us: u64) -> Conditions {
 }
 
 #[test]
+fn only_tight_limits_apply_between_a_fault_and_the_recovery() {
+    for may_recover_slowly in [false, true] {
+        let mut run = Conditions { may_recover_slowly, ..Conditions::default() };
+        assert!(run.is_timed_since(0));
+        run.faults.packet_lost(MS);
+        assert!(run.undisturbed_since(LATER));
+        assert_eq!(run.is_timed_since(LATER), !may_recover_slowly);
+        run.recovered(LATER);
+        assert!(run.is_timed_since(LATER));
+    }
+}
+
+#[test]
 fn replication_is_slow_only_with_small_responses_and_a_high_latency() {
     for (bytes, latency_us, is_slow) in [(1, 50_000, true), (1, 100, false), (1 << 20, 50_000, false)] {
         let mut run = limited("replica.fetch.response.max.bytes", bytes, latency_us);
         assert_eq!(run.undisturbed_since(LATER), !is_slow);
-        assert_eq!((run.is_replicating_slowly(0), run.is_replicating_slowly(LATER)), (is_slow, false));
         run.observe(LATER, &Seen::Note(&Note::ReadAll { round: 1 }));
         assert!(run.undisturbed_since(LATER + RECOVERY_MS * MS));
     }

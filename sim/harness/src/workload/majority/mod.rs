@@ -17,6 +17,7 @@ mod owed;
 mod writes;
 
 use super::{Client, Created, Session, create};
+use model::time::{Duration, Instant};
 use protocol::messages::describe_topic_partitions::{
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponseTopic,
 };
@@ -49,7 +50,7 @@ pub(crate) struct Demands {
     pub(crate) scope: Scope,
     pub(crate) healthy: Vec<i32>,
     /// The time limit of each step.
-    pub(crate) limit_ms: u64,
+    pub(crate) limit: Duration,
     /// The brokers' `min.insync.replicas`, which applies to `__consumer_offsets`.
     pub(crate) default_min_insync: usize,
     /// A session timeout that the coordinators accept.
@@ -87,8 +88,8 @@ pub(crate) async fn run(client: Client, demands: Demands) {
     client.recorder().attempted(Attempt::Progress);
     let mut majority = Majority { client, demands, produced: 0 };
     if let Err(what) = majority.demand_all().await {
-        let Demands { healthy, limit_ms, .. } = &majority.demands;
-        majority.client.recorder().found(&Finding::NoProgress { healthy, limit_ms: *limit_ms, what: &what });
+        let (healthy, limit_ms) = (&majority.demands.healthy, majority.demands.limit.as_millis() as u64);
+        majority.client.recorder().found(&Finding::NoProgress { healthy, limit_ms, what: &what });
     }
 }
 
@@ -121,7 +122,7 @@ impl Majority {
 
     /// Repeats a step until it succeeds. After the time limit, returns why the last attempt failed.
     async fn demand(&mut self, step: &Step) -> Result<(), String> {
-        let deadline = self.client.context.world.now_nanos() + self.demands.limit_ms * 1_000_000;
+        let deadline = Instant(self.client.true_now()) + self.demands.limit;
         loop {
             let result = match step {
                 Step::Commit => {
@@ -135,7 +136,7 @@ impl Majority {
                     self.run_group(group).await.map_err(|why| format!("group {group} {why}"))
                 }
             };
-            if result.is_ok() || self.client.context.world.now_nanos() >= deadline {
+            if result.is_ok() || Instant(self.client.true_now()) >= deadline {
                 return result;
             }
             self.client.rest_ms(RETRY_MS).await;
