@@ -30,17 +30,7 @@ pub struct ControlledShutdown {
 }
 
 impl Checker for ControlledShutdown {
-    fn name(&self) -> &'static str {
-        "controlled_shutdown"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I47"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[LEAVES_ISR, NOT_FENCED_AS_DEAD]
-    }
+    identify!("controlled_shutdown", "I47", [LEAVES_ISR, NOT_FENCED_AS_DEAD]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

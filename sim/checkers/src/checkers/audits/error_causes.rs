@@ -125,17 +125,7 @@ struct ClientError {
 }
 
 impl Checker for ErrorCauses {
-    fn name(&self) -> &'static str {
-        "error_causes"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I100"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[NO_UNKNOWN_ERROR, STORAGE, LEADER, COORDINATOR, REPLICAS, TIMEOUT]
-    }
+    identify!("error_causes", "I100", [NO_UNKNOWN_ERROR, STORAGE, LEADER, COORDINATOR, REPLICAS, TIMEOUT]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         while let Some(error) =

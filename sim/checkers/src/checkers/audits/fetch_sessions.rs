@@ -55,17 +55,7 @@ pub struct SessionPartition {
 pub struct FetchSessions;
 
 impl Checker for FetchSessions {
-    fn name(&self) -> &'static str {
-        "fetch_sessions"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I41"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[ALL_CHANGES, ONLY_SESSION, STALE_EPOCH, NO_STARVATION]
-    }
+    identify!("fetch_sessions", "I41", [ALL_CHANGES, ONLY_SESSION, STALE_EPOCH, NO_STARVATION]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { client, what: Observation::Fetched(fetch), began }) = seen else {

@@ -32,17 +32,7 @@ struct Pending {
 }
 
 impl Checker for FetchWaits {
-    fn name(&self) -> &'static str {
-        "fetch_waits"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I42"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[MIN_BYTES, MAX_WAIT, WAKES]
-    }
+    identify!("fetch_waits", "I42", [MIN_BYTES, MAX_WAIT, WAKES]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {

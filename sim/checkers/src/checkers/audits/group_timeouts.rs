@@ -71,17 +71,7 @@ pub struct Rebalance {
 pub struct GroupTimeouts;
 
 impl Checker for GroupTimeouts {
-    fn name(&self) -> &'static str {
-        "group_timeouts"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I43"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[NOT_EARLY, NOT_LATE, HEALTHY_STAYS]
-    }
+    identify!("group_timeouts", "I43", [NOT_EARLY, NOT_LATE, HEALTHY_STAYS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { began, what: Observation::Rebalance(rebalance), .. }) = seen else {

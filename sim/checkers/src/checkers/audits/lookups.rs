@@ -62,17 +62,7 @@ pub struct Lookups {
 }
 
 impl Checker for Lookups {
-    fn name(&self) -> &'static str {
-        "lookups"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I40"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[OFFSETS, TIMESTAMP, EPOCH_END, MONOTONIC]
-    }
+    identify!("lookups", "I40", [OFFSETS, TIMESTAMP, EPOCH_END, MONOTONIC]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { client, what: Observation::Lookup(lookup), .. }) = seen else { return };

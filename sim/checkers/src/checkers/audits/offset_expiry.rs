@@ -22,17 +22,7 @@ pub struct OffsetExpiry {
 }
 
 impl Checker for OffsetExpiry {
-    fn name(&self) -> &'static str {
-        "offset_expiry"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I46"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[NOT_EARLY, NOT_LATE]
-    }
+    identify!("offset_expiry", "I46", [NOT_EARLY, NOT_LATE]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { began, what, .. }) = seen else { return };

@@ -31,17 +31,7 @@ struct Written {
 }
 
 impl Checker for ProducerIds {
-    fn name(&self) -> &'static str {
-        "producer_ids"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I45"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[UNIQUE, NOT_EARLY, NOT_LATE]
-    }
+    identify!("producer_ids", "I45", [UNIQUE, NOT_EARLY, NOT_LATE]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { client, began, what }) = seen else { return };

@@ -42,17 +42,7 @@ pub struct Charged {
 pub struct Quotas;
 
 impl Checker for Quotas {
-    fn name(&self) -> &'static str {
-        "quotas"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I44"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[BYTE_RATE]
-    }
+    identify!("quotas", "I44", [BYTE_RATE]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { client, began, what: Observation::QuotaUse(used) }) = seen else {

@@ -66,17 +66,7 @@ impl Assumptions {
 pub struct Responses;
 
 impl Checker for Responses {
-    fn name(&self) -> &'static str {
-        "responses"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I49"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[WITHOUT_FAULTS, DURING_FAULTS, IN_TIME]
-    }
+    identify!("responses", "I49", [WITHOUT_FAULTS, DURING_FAULTS, IN_TIME]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Seen::Audited(Audited { client, began, what }) = seen else { return };

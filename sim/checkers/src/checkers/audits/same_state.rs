@@ -18,17 +18,7 @@ const ACROSS_RESTART: Rule = Rule::new(
 pub struct SameState;
 
 impl Checker for SameState {
-    fn name(&self) -> &'static str {
-        "same_state"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I50"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[ACROSS_RESTART]
-    }
+    identify!("same_state", "I50", [ACROSS_RESTART]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         if let Seen::Audited(Audited { what: Observation::StateCompared, .. }) = seen {

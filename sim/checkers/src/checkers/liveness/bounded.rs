@@ -24,17 +24,7 @@ impl Bounded {
 }
 
 impl Checker for Bounded {
-    fn name(&self) -> &'static str {
-        "bounded"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I24"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[BUDGET]
-    }
+    identify!("bounded", "I24", [BUDGET]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         if let Seen::Invoked(operation) = seen

@@ -27,17 +27,7 @@ pub struct IsolatedLeaders {
 }
 
 impl Checker for IsolatedLeaders {
-    fn name(&self) -> &'static str {
-        "isolated_leaders"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I32"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[RESIGNATION, NO_ACKNOWLEDGEMENT]
-    }
+    identify!("isolated_leaders", "I32", [RESIGNATION, NO_ACKNOWLEDGEMENT]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         report.evaluated_if(Attempt::Resignation.is(seen), RESIGNATION);

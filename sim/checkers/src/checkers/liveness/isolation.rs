@@ -27,17 +27,7 @@ pub struct Probed<'a> {
 pub struct Isolation;
 
 impl Checker for Isolation {
-    fn name(&self) -> &'static str {
-        "isolation"
-    }
-
-    fn invariant(&self) -> &'static str {
-        "I30"
-    }
-
-    fn rules(&self) -> &'static [Rule] {
-        &[LATENCY]
-    }
+    identify!("isolation", "I30", [LATENCY]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
         let Seen::Probed(Probed { client, request, took_ms, limit_ms, served }) = seen else { return };
