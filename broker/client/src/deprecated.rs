@@ -12,7 +12,8 @@ use runtime::Runtime;
 /// Re-exported by `several`.
 pub(crate) mod several {
     #[deprecated = "renamed to `TopicPartition`"]
-    pub use crate::several::TopicPartition as Place;
+    #[doc(hidden)]
+    pub type Place = crate::several::TopicPartition;
 }
 
 /// Re-exported by `producer`.
@@ -24,7 +25,8 @@ pub(crate) mod producer {
 /// Re-exported by `group`.
 pub(crate) mod group {
     #[deprecated = "renamed to `TopicPartition`"]
-    pub use crate::group::TopicPartition as Place;
+    #[doc(hidden)]
+    pub type Place = crate::group::TopicPartition;
 }
 
 /// Re-exported by `consumer`.
@@ -34,9 +36,17 @@ pub(crate) mod consumer {
 }
 
 #[deprecated = "renamed to `BrokerRotation`"]
-pub use crate::BrokerRotation as Round;
+#[doc(hidden)]
+pub type Round = crate::BrokerRotation;
 #[deprecated = "renamed to `attempt_deadline`"]
-pub use crate::attempt_deadline as share;
+#[doc(hidden)]
+pub fn share(
+    now: model::time::Instant,
+    deadline: model::time::Instant,
+    addresses: usize,
+) -> model::time::Instant {
+    crate::attempt_deadline(now, deadline, addresses)
+}
 
 #[doc(hidden)]
 impl ClusterStatus {

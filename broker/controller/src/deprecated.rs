@@ -5,7 +5,8 @@ use model::{BrokerEpoch, BrokerId, EpochEnd, Instant, LeaderEpoch};
 use std::sync::Arc;
 
 #[deprecated = "renamed to `ApiError`"]
-pub use crate::ApiError as Refusal;
+#[doc(hidden)]
+pub type Refusal = crate::ApiError;
 #[deprecated = "renamed to `ReplicaChange`"]
 pub use crate::ReplicaChange as Fate;
 #[deprecated = "renamed to `TimedAction`"]
@@ -14,7 +15,8 @@ pub use crate::TimedAction as Due;
 /// Re-exported by `features`.
 pub(crate) mod features {
     #[deprecated = "renamed to `CLIENT_FEATURES`"]
-    pub use crate::features::CLIENT_FEATURES as OF_CLIENTS;
+    #[doc(hidden)]
+    pub const OF_CLIENTS: [&str; 4] = crate::features::CLIENT_FEATURES;
 }
 
 #[doc(hidden)]

@@ -10,11 +10,14 @@ pub use crate::GroupRequest as Question;
 #[deprecated = "renamed to `GroupResponse`"]
 pub use crate::GroupResponse as Answer;
 #[deprecated = "renamed to `GroupSummary`"]
-pub use crate::GroupSummary as Surveyed;
+#[doc(hidden)]
+pub type Surveyed = crate::GroupSummary;
 #[deprecated = "renamed to `JoinGroupError`"]
-pub use crate::JoinGroupError as JoinRefused;
+#[doc(hidden)]
+pub type JoinRefused = crate::JoinGroupError;
 #[deprecated = "renamed to `OutgoingResponse`"]
-pub use crate::OutgoingResponse as Answered;
+#[doc(hidden)]
+pub type Answered = crate::OutgoingResponse;
 
 #[doc(hidden)]
 impl Groups {

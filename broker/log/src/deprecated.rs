@@ -14,20 +14,26 @@ pub use crate::InvalidBatch as Flaw;
 #[deprecated = "renamed to `RenameReason`"]
 pub use crate::RenameReason as Aside;
 #[deprecated = "renamed to `RetentionCheck`"]
-pub use crate::RetentionCheck as Look;
+#[doc(hidden)]
+pub type Look<D> = crate::RetentionCheck<D>;
 #[deprecated = "renamed to `RetentionResult`"]
-pub use crate::RetentionResult as Looked;
+#[doc(hidden)]
+pub type Looked = crate::RetentionResult;
 #[deprecated = "renamed to `group_commit`"]
 pub use crate::group_commit as sync_round;
 #[deprecated = "renamed to `stray_dir_partition`"]
-pub use crate::stray_dir_partition as kept_of;
+#[doc(hidden)]
+pub fn kept_of(name: &str) -> Option<&str> {
+    crate::stray_dir_partition(name)
+}
 
 /// Re-exported by `producers`.
 pub(crate) mod producers {
     #[deprecated = "renamed to `Admission`"]
     pub use crate::producers::Admission as Verdict;
     #[deprecated = "renamed to `BatchMetadata`"]
-    pub use crate::producers::BatchMetadata as Kept;
+    #[doc(hidden)]
+    pub type Kept = crate::producers::BatchMetadata;
     #[deprecated = "renamed to `ProducerStateError`"]
     pub use crate::producers::ProducerStateError as Refusal;
 }
@@ -37,11 +43,14 @@ pub(crate) mod cleaner {
     #[deprecated = "renamed to `CleanerError`"]
     pub use crate::cleaner::CleanerError as Unclean;
     #[deprecated = "renamed to `CleanerParams`"]
-    pub use crate::cleaner::CleanerParams as How;
+    #[doc(hidden)]
+    pub type How = crate::cleaner::CleanerParams;
     #[deprecated = "renamed to `CleanerThresholds`"]
-    pub use crate::cleaner::CleanerThresholds as When;
+    #[doc(hidden)]
+    pub type When = crate::cleaner::CleanerThresholds;
     #[deprecated = "renamed to `DedupeBuffer`"]
-    pub use crate::cleaner::DedupeBuffer as Memory;
+    #[doc(hidden)]
+    pub type Memory = crate::cleaner::DedupeBuffer;
 }
 
 #[doc(hidden)]

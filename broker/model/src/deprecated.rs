@@ -3,7 +3,8 @@
 use crate::{RetentionClock, Uuid};
 
 #[deprecated = "renamed to `RetentionClock`"]
-pub use crate::RetentionClock as Calendar;
+#[doc(hidden)]
+pub type Calendar = crate::RetentionClock;
 
 #[doc(hidden)]
 impl Uuid {

@@ -6,21 +6,30 @@ use model::{LeaderEpoch, Offset};
 /// Re-exported by `message`.
 pub(crate) mod message {
     #[deprecated = "renamed to `FieldContext`"]
-    pub use crate::message::FieldContext as Place;
+    #[doc(hidden)]
+    pub type Place = crate::message::FieldContext;
 }
 
 /// Re-exported by `batch`.
 pub(crate) mod batch {
     #[deprecated = "renamed to `ExpectedRange`"]
-    pub use crate::batch::ExpectedRange as Place;
+    #[doc(hidden)]
+    pub type Place = crate::batch::ExpectedRange;
     #[deprecated = "renamed to `ProduceValidationError`"]
     pub use crate::batch::ProduceValidationError as ProduceRefusal;
     #[deprecated = "renamed to `RecordInfo`"]
-    pub use crate::batch::RecordInfo as Glimpse;
+    #[doc(hidden)]
+    pub type Glimpse = crate::batch::RecordInfo;
     #[deprecated = "renamed to `ReplicatedBatchError`"]
     pub use crate::batch::ReplicatedBatchError as Unfit;
     #[deprecated = "renamed to `check_replicated`"]
-    pub use crate::batch::check_replicated as check_copied;
+    #[doc(hidden)]
+    pub fn check_copied(
+        bytes: &bytes::Bytes,
+        expected_range: crate::batch::ExpectedRange,
+    ) -> Result<Vec<(crate::batch::BatchHeader, bytes::Bytes)>, crate::batch::ReplicatedBatchError> {
+        crate::batch::check_replicated(bytes, expected_range)
+    }
 }
 
 #[doc(hidden)]

@@ -15,9 +15,11 @@ pub use crate::FollowerAction as Todo;
 #[deprecated = "renamed to `FollowerFetchError`"]
 pub use crate::FollowerFetchError as Stranger;
 #[deprecated = "renamed to `LeaderConfig`"]
-pub use crate::LeaderConfig as Rules;
+#[doc(hidden)]
+pub type Rules = crate::LeaderConfig;
 #[deprecated = "renamed to `LeaderResponse`"]
-pub use crate::LeaderResponse as Answer;
+#[doc(hidden)]
+pub type Answer = crate::LeaderResponse;
 #[deprecated = "renamed to `ProposalResult`"]
 pub use crate::ProposalResult as Verdict;
 

@@ -5,20 +5,26 @@ pub(crate) mod event;
 /// Re-exported by `conformance`.
 pub(crate) mod conformance {
     #[deprecated = "renamed to `HANG_TIMEOUT`"]
-    pub use crate::conformance::HANG_TIMEOUT as PATIENCE;
+    #[doc(hidden)]
+    pub const PATIENCE: std::time::Duration = crate::conformance::HANG_TIMEOUT;
 }
 
 #[deprecated = "renamed to `CompletedRequest`"]
-pub use crate::CompletedRequest as Answer;
+#[doc(hidden)]
+pub type Answer = crate::CompletedRequest;
 #[deprecated = "renamed to `CounterSample`"]
-pub use crate::CounterSample as Counted;
+#[doc(hidden)]
+pub type Counted = crate::CounterSample;
 #[deprecated = "renamed to `FencingReason`"]
 pub use crate::FencingReason as Sign;
 #[deprecated = "renamed to `LATENCY_BUCKETS`"]
-pub use crate::LATENCY_BUCKETS as ANSWERED_WITHIN;
+#[doc(hidden)]
+pub const ANSWERED_WITHIN: [u64; 16] = crate::LATENCY_BUCKETS;
 #[deprecated = "renamed to `LatencyHistogram`"]
-pub use crate::LatencyHistogram as Answered;
+#[doc(hidden)]
+pub type Answered = crate::LatencyHistogram;
 #[deprecated = "renamed to `OfflineReason`"]
 pub use crate::OfflineReason as Fence;
 #[deprecated = "renamed to `RuntimeMetrics`"]
-pub use crate::RuntimeMetrics as Figures;
+#[doc(hidden)]
+pub type Figures = crate::RuntimeMetrics;
