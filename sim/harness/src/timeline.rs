@@ -238,78 +238,64 @@ impl Timeline {
 
     /// Formats an event. Returns `None` for events that only feed counters.
     fn describe_event(&self, event: &Event) -> Option<String> {
+        let name = |partition: &PartitionKey| self.partition_name(*partition);
         Some(match event {
             Event::Started { .. } => "serves".to_string(),
             Event::Stopped { .. } => "shut down cleanly".to_string(),
             Event::Recovered { partition, start, end, truncated_bytes, clean } => {
                 let how =
                     if *clean { "clean".to_string() } else { format!("{truncated_bytes} bytes truncated") };
-                format!("recovered {} [{start}, {end}), {how}", self.partition_name(*partition))
+                format!("recovered {} [{start}, {end}), {how}", name(partition))
             }
             Event::BecameLeader { partition, epoch } => {
-                format!("became leader of {} in epoch {epoch}", self.partition_name(*partition))
+                format!("became leader of {} in epoch {epoch}", name(partition))
             }
             Event::BecameFollower { partition, epoch, leader } => {
-                format!(
-                    "became follower of b{leader} for {} in epoch {epoch}",
-                    self.partition_name(*partition)
-                )
+                format!("became follower of b{leader} for {} in epoch {epoch}", name(partition))
             }
             Event::InSync { partition, epoch, partition_epoch, members } => {
-                let (tp, members) = (self.partition_name(*partition), brokers(members));
+                let (tp, members) = (name(partition), brokers(members));
                 format!("ISR of {tp} is {members} (leader epoch {epoch}, partition epoch {partition_epoch})")
             }
             Event::IsrWritten { partition, epoch, partition_epoch, members } => {
-                let (tp, members) = (self.partition_name(*partition), brokers(members));
+                let (tp, members) = (name(partition), brokers(members));
                 format!(
-                    "wrote ISR {members} for {tp} (leader epoch {epoch}, partition epoch \
-                 {partition_epoch})"
+                    "wrote ISR {members} for {tp} (leader epoch {epoch}, partition epoch {partition_epoch})"
                 )
             }
             Event::Voted { partition, epoch, candidate } => {
-                format!("voted for b{candidate} in epoch {epoch} of {}", self.partition_name(*partition))
+                format!("voted for b{candidate} in epoch {epoch} of {}", name(partition))
             }
             Event::Resigned { partition, epoch } => {
-                format!("resigned as leader of {} in epoch {epoch}", self.partition_name(*partition))
+                format!("resigned as leader of {} in epoch {epoch}", name(partition))
             }
-            Event::Left { partition } => {
-                format!("removed its replica of {}", self.partition_name(*partition))
-            }
-            Event::Truncated { partition, end } => {
-                format!("truncated {} to {end}", self.partition_name(*partition))
-            }
+            Event::Left { partition } => format!("removed its replica of {}", name(partition)),
+            Event::Truncated { partition, end } => format!("truncated {} to {end}", name(partition)),
             Event::SnapshotTaken { partition, end, epoch } => {
-                format!("took snapshot {end}-{epoch} of {}", self.partition_name(*partition))
+                format!("took snapshot {end}-{epoch} of {}", name(partition))
             }
             Event::SnapshotInstalled { partition, end, epoch } => {
-                format!("replaced the log of {} with snapshot {end}-{epoch}", self.partition_name(*partition))
+                format!("replaced the log of {} with snapshot {end}-{epoch}", name(partition))
             }
             Event::Trimmed { partition, start } => {
-                format!("log start offset of {} is {start}", self.partition_name(*partition))
+                format!("log start offset of {} is {start}", name(partition))
             }
-            Event::Cleaned { partition, to } => {
-                format!("compacted {} up to {to}", self.partition_name(*partition))
-            }
+            Event::Cleaned { partition, to } => format!("compacted {} up to {to}", name(partition)),
             Event::Appended { partition, base, end, .. } => {
-                format!("appended {} [{base}, {end})", self.partition_name(*partition))
+                format!("appended {} [{base}, {end})", name(partition))
             }
-            Event::Synced { partition, end } => {
-                format!("fsynced {} up to {end}", self.partition_name(*partition))
-            }
+            Event::Synced { partition, end } => format!("fsynced {} up to {end}", name(partition)),
             Event::HighWatermark { partition, to } => {
-                format!("high watermark of {} is {to}", self.partition_name(*partition))
+                format!("high watermark of {} is {to}", name(partition))
             }
             Event::Rolled { partition, base } => {
-                format!("rolled a new segment of {} at {base}", self.partition_name(*partition))
+                format!("rolled a new segment of {} at {base}", name(partition))
             }
             Event::Acknowledged { partition, base, end, acks } => {
-                format!("acknowledged {} [{base}, {end}), acks {acks:?}", self.partition_name(*partition))
+                format!("acknowledged {} [{base}, {end}), acks {acks:?}", name(partition))
             }
             Event::Served { partition, from, to, high_watermark } => {
-                format!(
-                    "served {} [{from}, {to}), high watermark {high_watermark}",
-                    self.partition_name(*partition)
-                )
+                format!("served {} [{from}, {to}), high watermark {high_watermark}", name(partition))
             }
             Event::BrokerFenced { broker, sign, .. } => format!("fenced b{broker}: {sign:?}"),
             Event::Fenced(why) => format!("log directory failed: {why:?}"),

@@ -21,6 +21,8 @@ const FULL_AT_SYNC_PPM: u32 = 200_000;
 /// A power loss may keep or lose any part of the others.
 const WRITEBACK_DURABLE_PPM: u32 = 300_000;
 
+const INJECTED: &str = "injected input/output error";
+
 /// A reference that keeps an open file alive even if it is unlinked.
 #[derive(Clone)]
 pub(super) struct FileRef {
@@ -227,11 +229,9 @@ impl State {
         let fails = self.disk_fails(node, &request);
         let wall_ms = self.machine(node).clock.wall_ms(now);
         let disk = &mut self.machine_mut(node).disk;
-        disk.tree.broke_fsync |= request.op() == DiskOp::Sync && (disk.params.lies || disk.misdirect);
-        let io = |request: &DiskRequest| Err(request.error(DiskErrorKind::Io, "injected input/output error"));
         let outcome = match &request {
             DiskRequest::Read { .. } | DiskRequest::Len { .. } | DiskRequest::Modified { .. } if fails => {
-                Err(request.error(DiskErrorKind::Unreadable, "injected input/output error"))
+                Err(request.error(DiskErrorKind::Unreadable, INJECTED))
             }
             DiskRequest::Read { file, offset, len } => {
                 Ok(DiskResponse::Data(disk.tree.file(file.inode).live.read(*offset, *len as u64)))
@@ -246,7 +246,7 @@ impl State {
                 let mut result = Ok(DiskResponse::Nothing);
                 if fails {
                     max_bytes = disk.faults.between(0, max_bytes);
-                    result = io(&request);
+                    result = Err(request.error(DiskErrorKind::Io, INJECTED));
                 }
                 if let Some(available) = disk.writable_bytes(file.inode, *offset)
                     && available < max_bytes
@@ -269,13 +269,25 @@ impl State {
                 }
                 Ok(DiskResponse::Nothing)
             }
-            DiskRequest::SetLen { .. } if fails => io(&request),
+            DiskRequest::SetLen { .. } if fails => Err(request.error(DiskErrorKind::Io, INJECTED)),
             DiskRequest::SetLen { file, len } => {
                 let file = disk.tree.file(file.inode);
                 file.set_len(*len);
                 file.modified_ms = wall_ms;
                 Ok(DiskResponse::Nothing)
             }
+            _ if request.op() == DiskOp::Sync => self.disk_fsync(node, &request, fails),
+            _ if fails => Err(request.error(DiskErrorKind::Io, INJECTED)),
+            _ => self.disk_names(node, &request).map_err(|(kind, detail)| request.error(kind, detail)),
+        };
+        outcome.inspect(|_| self.disk_observe(node, &request))
+    }
+
+    /// Executes an fsync of files, of a directory or of the whole disk.
+    fn disk_fsync(&mut self, node: NodeId, request: &DiskRequest, fails: bool) -> Outcome {
+        let disk = &mut self.machine_mut(node).disk;
+        disk.tree.broke_fsync |= disk.params.lies || disk.misdirect;
+        match request {
             DiskRequest::Sync { files, .. } if fails => {
                 for file in files {
                     disk.tree.file(file.inode).sync_failed();
@@ -285,7 +297,7 @@ impl State {
                 if disk.faults.chance(FULL_AT_SYNC_PPM) {
                     return Err(request.error(DiskErrorKind::NoSpace, "no space left on device"));
                 }
-                io(&request)
+                Err(request.error(DiskErrorKind::Io, INJECTED))
             }
             DiskRequest::SyncAll { .. } if fails => {
                 disk.tree.all_failed();
@@ -308,10 +320,9 @@ impl State {
                 }
                 Ok(DiskResponse::Nothing)
             }
-            _ if fails => io(&request),
-            _ => self.disk_names(node, &request).map_err(|(kind, detail)| request.error(kind, detail)),
-        };
-        outcome.inspect(|_| self.disk_observe(node, &request))
+            _ if fails => Err(request.error(DiskErrorKind::Io, INJECTED)),
+            _ => self.disk_names(node, request).map_err(|(kind, detail)| request.error(kind, detail)),
+        }
     }
 
     fn disk_names(&mut self, node: NodeId, request: &DiskRequest) -> Result<DiskResponse, NameError> {

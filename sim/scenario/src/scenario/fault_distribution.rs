@@ -326,86 +326,60 @@ impl ActionDistribution {
     fn sample(&self, stream: &mut Stream, targets: &TargetSampler<'_>, broker: i32) -> Action {
         let mut log = |range: &Range| range.sample_log(stream);
         match self {
-            ActionDistribution::Kill { down_ms } => Action::Kill { down_ms: log(down_ms) },
-            ActionDistribution::PowerLoss { down_ms } => Action::PowerLoss { down_ms: log(down_ms) },
-            ActionDistribution::Wipe { down_ms } => Action::Wipe { down_ms: log(down_ms) },
-            ActionDistribution::Stop { down_ms } => Action::Stop { down_ms: log(down_ms) },
-            ActionDistribution::Pause { for_ms } => Action::Pause { for_ms: log(for_ms) },
-            ActionDistribution::JumpAhead { ms, for_ms } => {
-                clock(ClockFault::Jump(log(ms) as i64), log(for_ms))
-            }
-            ActionDistribution::JumpBack { ms, for_ms } => {
-                clock(ClockFault::Jump(-(log(ms) as i64)), log(for_ms))
-            }
-            ActionDistribution::RunFast { ppm, for_ms } => {
-                clock(ClockFault::Drift(log(ppm) as i32), log(for_ms))
-            }
-            ActionDistribution::RunSlow { ppm, for_ms } => {
-                clock(ClockFault::Drift(-(log(ppm) as i32)), log(for_ms))
-            }
-            ActionDistribution::SyncErrors { ppm, for_ms } => {
-                disk(DiskFault::SyncErrors(log(ppm) as u32), log(for_ms))
-            }
-            ActionDistribution::WriteErrors { ppm, for_ms } => {
-                disk(DiskFault::WriteErrors(log(ppm) as u32), log(for_ms))
-            }
-            ActionDistribution::ReadErrors { ppm, for_ms } => {
-                disk(DiskFault::ReadErrors(log(ppm) as u32), log(for_ms))
-            }
-            ActionDistribution::Full { left_bytes, for_ms } => {
-                disk(DiskFault::Full(log(left_bytes)), log(for_ms))
-            }
-            ActionDistribution::Slow { times, for_ms } => {
-                disk(DiskFault::Slow(log(times) as u32), log(for_ms))
-            }
-            ActionDistribution::HungSync { for_ms } => disk(DiskFault::HungSync, log(for_ms)),
-            ActionDistribution::HungWrite { for_ms } => disk(DiskFault::HungWrite, log(for_ms)),
-            ActionDistribution::Lie { for_ms } => disk(DiskFault::Lies, log(for_ms)),
-            ActionDistribution::Rot { for_ms } => disk(DiskFault::Rots, log(for_ms)),
-            ActionDistribution::CorruptJournal { for_ms } => disk(DiskFault::CorruptJournal, log(for_ms)),
-            ActionDistribution::Fail { op, path_contains, for_ms } => {
+            Self::Kill { down_ms } => Action::Kill { down_ms: log(down_ms) },
+            Self::PowerLoss { down_ms } => Action::PowerLoss { down_ms: log(down_ms) },
+            Self::Wipe { down_ms } => Action::Wipe { down_ms: log(down_ms) },
+            Self::Stop { down_ms } => Action::Stop { down_ms: log(down_ms) },
+            Self::Pause { for_ms } => Action::Pause { for_ms: log(for_ms) },
+            Self::JumpAhead { ms, for_ms } => clock(ClockFault::Jump(log(ms) as i64), log(for_ms)),
+            Self::JumpBack { ms, for_ms } => clock(ClockFault::Jump(-(log(ms) as i64)), log(for_ms)),
+            Self::RunFast { ppm, for_ms } => clock(ClockFault::Drift(log(ppm) as i32), log(for_ms)),
+            Self::RunSlow { ppm, for_ms } => clock(ClockFault::Drift(-(log(ppm) as i32)), log(for_ms)),
+            Self::SyncErrors { ppm, for_ms } => disk(DiskFault::SyncErrors(log(ppm) as u32), log(for_ms)),
+            Self::WriteErrors { ppm, for_ms } => disk(DiskFault::WriteErrors(log(ppm) as u32), log(for_ms)),
+            Self::ReadErrors { ppm, for_ms } => disk(DiskFault::ReadErrors(log(ppm) as u32), log(for_ms)),
+            Self::Full { left_bytes, for_ms } => disk(DiskFault::Full(log(left_bytes)), log(for_ms)),
+            Self::Slow { times, for_ms } => disk(DiskFault::Slow(log(times) as u32), log(for_ms)),
+            Self::HungSync { for_ms } => disk(DiskFault::HungSync, log(for_ms)),
+            Self::HungWrite { for_ms } => disk(DiskFault::HungWrite, log(for_ms)),
+            Self::Lie { for_ms } => disk(DiskFault::Lies, log(for_ms)),
+            Self::Rot { for_ms } => disk(DiskFault::Rots, log(for_ms)),
+            Self::CorruptJournal { for_ms } => disk(DiskFault::CorruptJournal, log(for_ms)),
+            Self::Fail { op, path_contains, for_ms } => {
                 let next = NextFailure { op: *op, path_contains: path_contains.clone() };
                 Action::Fail { next, for_ms: log(for_ms) }
             }
-            ActionDistribution::FailOneOf { ops, paths, for_ms } => {
+            Self::FailOneOf { ops, paths, for_ms } => {
                 let for_ms = log(for_ms);
                 let (op, path) = (ops[stream.index(ops.len())], &paths[stream.index(paths.len())]);
                 Action::Fail { next: NextFailure { op, path_contains: path.clone() }, for_ms }
             }
-            ActionDistribution::DelayResponses { api_keys, ms, for_ms } => {
+            Self::DelayResponses { api_keys, ms, for_ms } => {
                 let (ms, for_ms) = (log(ms), log(for_ms));
                 link(
                     LinkFault::DelayResponses { api_key: api_keys[stream.index(api_keys.len())], ms },
                     for_ms,
                 )
             }
-            ActionDistribution::Cut { for_ms } => link(LinkFault::Cut, log(for_ms)),
-            ActionDistribution::CutInbound { for_ms } => link(LinkFault::CutInbound, log(for_ms)),
-            ActionDistribution::CutOutbound { for_ms } => link(LinkFault::CutOutbound, log(for_ms)),
-            ActionDistribution::Loss { ppm, for_ms } => link(LinkFault::Loss(log(ppm) as u32), log(for_ms)),
-            ActionDistribution::Delay { ms, for_ms } => link(LinkFault::Delay(log(ms)), log(for_ms)),
-            ActionDistribution::Reset {} => link(LinkFault::Reset, 0),
-            ActionDistribution::Forget {} => link(LinkFault::Forget, 0),
-            ActionDistribution::CutPeers { for_ms } => peers(LinkFault::Cut, log(for_ms)),
-            ActionDistribution::CutPeersInbound { for_ms } => peers(LinkFault::CutInbound, log(for_ms)),
-            ActionDistribution::CutPeersOutbound { for_ms } => peers(LinkFault::CutOutbound, log(for_ms)),
-            ActionDistribution::LosePeers { ppm, for_ms } => {
-                peers(LinkFault::Loss(log(ppm) as u32), log(for_ms))
-            }
-            ActionDistribution::DelayPeers { ms, for_ms } => peers(LinkFault::Delay(log(ms)), log(for_ms)),
-            ActionDistribution::DelayPeerResponses { api_key, ms, for_ms } => {
+            Self::Cut { for_ms } => link(LinkFault::Cut, log(for_ms)),
+            Self::CutInbound { for_ms } => link(LinkFault::CutInbound, log(for_ms)),
+            Self::CutOutbound { for_ms } => link(LinkFault::CutOutbound, log(for_ms)),
+            Self::Loss { ppm, for_ms } => link(LinkFault::Loss(log(ppm) as u32), log(for_ms)),
+            Self::Delay { ms, for_ms } => link(LinkFault::Delay(log(ms)), log(for_ms)),
+            Self::Reset {} => link(LinkFault::Reset, 0),
+            Self::Forget {} => link(LinkFault::Forget, 0),
+            Self::CutPeers { for_ms } => peers(LinkFault::Cut, log(for_ms)),
+            Self::CutPeersInbound { for_ms } => peers(LinkFault::CutInbound, log(for_ms)),
+            Self::CutPeersOutbound { for_ms } => peers(LinkFault::CutOutbound, log(for_ms)),
+            Self::LosePeers { ppm, for_ms } => peers(LinkFault::Loss(log(ppm) as u32), log(for_ms)),
+            Self::DelayPeers { ms, for_ms } => peers(LinkFault::Delay(log(ms)), log(for_ms)),
+            Self::DelayPeerResponses { api_key, ms, for_ms } => {
                 peers(LinkFault::DelayResponses { api_key: *api_key, ms: log(ms) }, log(for_ms))
             }
-            ActionDistribution::ResetPeers {} => peers(LinkFault::Reset, 0),
-            ActionDistribution::BreakPeers { for_ms } => peers(LinkFault::Breaks, log(for_ms)),
-            ActionDistribution::ForgetPeers {} => peers(LinkFault::Forget, 0),
-            ActionDistribution::Partition {
-                shapes,
-                listeners,
-                one_way_percent,
-                around_controller,
-                for_ms,
-            } => {
+            Self::ResetPeers {} => peers(LinkFault::Reset, 0),
+            Self::BreakPeers { for_ms } => peers(LinkFault::Breaks, log(for_ms)),
+            Self::ForgetPeers {} => peers(LinkFault::Forget, 0),
+            Self::Partition { shapes, listeners, one_way_percent, around_controller, for_ms } => {
                 let for_ms = log(for_ms);
                 let (one_way_percent, around_controller) = (*one_way_percent, *around_controller);
                 let shapes = Shapes { shapes, listeners, one_way_percent, around_controller };

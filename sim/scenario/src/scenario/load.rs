@@ -5,6 +5,8 @@ use crate::scenario::workload::{ClientKind, ClientSpec, Codec, Hostility, StartA
 use serde::Deserialize;
 use sim_runtime::random::Stream;
 
+/// The codecs that a producer draws from. No compression has twice the weight.
+const CODECS: [Codec; 6] = [Codec::None, Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Load {
@@ -160,33 +162,9 @@ impl Load {
     }
 
     fn kind(&self, prefix: &str, number: u32, broken: bool, own: &mut Stream) -> ClientKind {
-        let one_of = |own: &mut Stream, items: &[u64]| *own.pick(items).expect("the list is not empty");
         match prefix {
-            "p" => ClientKind::Producer {
-                number,
-                acks: [-1, -1, -1, 1, 0][own.index(5)],
-                in_flight: one_of(own, &[1, 1, 2, 5]) as u32,
-                partitions: one_of(own, &[1, 1, 3]) as u32,
-                batch_records: self.batch_records.sample_log(own) as u32,
-                value_bytes: self.value_bytes.sample_log(own) as u32,
-                codecs: some_of(
-                    own,
-                    &[Codec::None, Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd],
-                ),
-                broken_ppm: if broken { own.between(1, 10 * u64::from(PERCENT)) as u32 } else { 0 },
-                timeout_ms: self.timeout_ms.sample_log(own),
-            },
-            "w" => ClientKind::Writer {
-                number: WRITERS_FROM + number,
-                in_flight: one_of(own, &[1, 2, 5, 5]) as u32,
-                unanswered: Range(1, 200).sample_log(own) as u32,
-                batch_bytes: Range(1, 16_384).sample_log(own) as u32,
-                linger_ms: one_of(own, &[0, 0, 5, 50]),
-                value_bytes: self.value_bytes.sample_log(own) as u32,
-                codec: [Codec::None, Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd]
-                    [own.index(6)],
-                delivery_ms: self.delivery_timeout_ms.sample_log(own),
-            },
+            "p" => self.producer(number, broken, own),
+            "w" => self.writer(number, own),
             "a" => ClientKind::DuplicateProducer {
                 number: REPEATERS_FROM + number,
                 unanswered: one_of(own, &[1, 5, 12, 30]) as u32,
@@ -243,6 +221,33 @@ impl Load {
         }
     }
 
+    fn producer(&self, number: u32, broken: bool, own: &mut Stream) -> ClientKind {
+        ClientKind::Producer {
+            number,
+            acks: [-1, -1, -1, 1, 0][own.index(5)],
+            in_flight: one_of(own, &[1, 1, 2, 5]) as u32,
+            partitions: one_of(own, &[1, 1, 3]) as u32,
+            batch_records: self.batch_records.sample_log(own) as u32,
+            value_bytes: self.value_bytes.sample_log(own) as u32,
+            codecs: some_of(own, &CODECS),
+            broken_ppm: if broken { own.between(1, 10 * u64::from(PERCENT)) as u32 } else { 0 },
+            timeout_ms: self.timeout_ms.sample_log(own),
+        }
+    }
+
+    fn writer(&self, number: u32, own: &mut Stream) -> ClientKind {
+        ClientKind::Writer {
+            number: WRITERS_FROM + number,
+            in_flight: one_of(own, &[1, 2, 5, 5]) as u32,
+            unanswered: Range(1, 200).sample_log(own) as u32,
+            batch_bytes: Range(1, 16_384).sample_log(own) as u32,
+            linger_ms: one_of(own, &[0, 0, 5, 50]),
+            value_bytes: self.value_bytes.sample_log(own) as u32,
+            codec: CODECS[own.index(CODECS.len())],
+            delivery_ms: self.delivery_timeout_ms.sample_log(own),
+        }
+    }
+
     fn member(&self, group: u32, own: &mut Stream) -> ClientKind {
         let session_ms = Range(500, 6_000).sample_log(own);
         ClientKind::Member {
@@ -256,6 +261,10 @@ impl Load {
             life_ms: self.member_life_ms.sample_log(own),
         }
     }
+}
+
+fn one_of(stream: &mut Stream, items: &[u64]) -> u64 {
+    *stream.pick(items).expect("the list is not empty")
 }
 
 /// First producer number of idempotent producers, which keeps their values distinct from those of other

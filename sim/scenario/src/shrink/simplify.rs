@@ -69,6 +69,16 @@ macro_rules! numbers {
 
 numbers!(u32 u64 i32);
 
+/// The accessor of a field of the client at `$index`.
+macro_rules! client_field {
+    ($index:ident, $kind:ident, $field:ident) => {
+        move |s: &mut Scenario| match &mut s.clients[$index].kind {
+            ClientKind::$kind { $field, .. } => $field,
+            other => panic!("{other:?} is not the expected client kind"),
+        }
+    };
+}
+
 impl Edits<'_> {
     /// Adds a candidate for each of `values`, which are ordered simplest first.
     fn replace<T: PartialEq>(
@@ -152,70 +162,57 @@ impl Edits<'_> {
 
     fn client(&mut self, index: usize) {
         self.lower("burst", move |s| &mut s.clients[index].burst, 1);
-        macro_rules! of {
-            ($kind:ident, $field:ident) => {
-                move |s: &mut Scenario| match &mut s.clients[index].kind {
-                    ClientKind::$kind { $field, .. } => $field,
-                    other => panic!("{other:?} is not the expected client kind"),
-                }
-            };
-        }
         match &self.scenario.clients[index].kind {
             ClientKind::Producer { .. } => {
-                self.lower("in_flight", of!(Producer, in_flight), 1);
-                self.lower("partitions of a request", of!(Producer, partitions), 1);
-                self.lower("batch_records", of!(Producer, batch_records), 1);
-                self.lower("value_bytes", of!(Producer, value_bytes), VALUE_BYTES_MIN);
-                self.lower("broken_ppm", of!(Producer, broken_ppm), 0);
-                self.replace("codecs", of!(Producer, codecs), [vec![Codec::None]]);
+                self.lower("in_flight", client_field!(index, Producer, in_flight), 1);
+                self.lower("partitions of a request", client_field!(index, Producer, partitions), 1);
+                self.lower("batch_records", client_field!(index, Producer, batch_records), 1);
+                self.lower("value_bytes", client_field!(index, Producer, value_bytes), VALUE_BYTES_MIN);
+                self.lower("broken_ppm", client_field!(index, Producer, broken_ppm), 0);
+                self.replace("codecs", client_field!(index, Producer, codecs), [vec![Codec::None]]);
             }
             ClientKind::Writer { .. } => {
-                self.lower("in_flight", of!(Writer, in_flight), 1);
-                self.lower("unanswered", of!(Writer, unanswered), 1);
-                self.lower("batch_bytes", of!(Writer, batch_bytes), 1);
-                self.lower("value_bytes", of!(Writer, value_bytes), VALUE_BYTES_MIN);
-                self.replace("codec", of!(Writer, codec), [Codec::None]);
+                self.lower("in_flight", client_field!(index, Writer, in_flight), 1);
+                self.lower("unanswered", client_field!(index, Writer, unanswered), 1);
+                self.lower("batch_bytes", client_field!(index, Writer, batch_bytes), 1);
+                self.lower("value_bytes", client_field!(index, Writer, value_bytes), VALUE_BYTES_MIN);
+                self.replace("codec", client_field!(index, Writer, codec), [Codec::None]);
             }
-            ClientKind::DuplicateProducer { .. } => {
-                self.lower("unanswered", of!(DuplicateProducer, unanswered), 1);
-                self.replace("first_sequence", of!(DuplicateProducer, first_sequence), [0]);
-                self.replace("epoch", of!(DuplicateProducer, epoch), [0]);
-                self.lower("late_percent", of!(DuplicateProducer, late_percent), 1);
-                self.lower("batch_records", of!(DuplicateProducer, batch_records), 1);
-                self.lower("value_bytes", of!(DuplicateProducer, value_bytes), VALUE_BYTES_MIN);
-            }
+            ClientKind::DuplicateProducer { .. } => self.duplicate_producer(index),
             ClientKind::Reader { .. } => {
-                self.lower("partitions of a reader", of!(Reader, partitions), 1);
-                self.lower("poll_records", of!(Reader, poll_records), 1);
+                self.lower("partitions of a reader", client_field!(index, Reader, partitions), 1);
+                self.lower("poll_records", client_field!(index, Reader, poll_records), 1);
             }
-            ClientKind::TruncationDetector { .. } => self.lower("polls", of!(TruncationDetector, polls), 1),
+            ClientKind::TruncationDetector { .. } => {
+                self.lower("polls", client_field!(index, TruncationDetector, polls), 1)
+            }
             ClientKind::Consumer { .. } => {
-                self.lower("polls", of!(Consumer, polls), 1);
-                self.lower("partitions of a consumer", of!(Consumer, partitions), 1);
+                self.lower("polls", client_field!(index, Consumer, polls), 1);
+                self.lower("partitions of a consumer", client_field!(index, Consumer, partitions), 1);
             }
             ClientKind::Creator { .. } => {
-                self.lower("topics", of!(Creator, topics), 1);
-                self.lower("deletes_percent", of!(Creator, deletes_percent), 0);
-                self.lower("grows_percent", of!(Creator, grows_percent), 0);
+                self.lower("topics", client_field!(index, Creator, topics), 1);
+                self.lower("deletes_percent", client_field!(index, Creator, deletes_percent), 0);
+                self.lower("grows_percent", client_field!(index, Creator, grows_percent), 0);
             }
             ClientKind::Hostile { tricks } => {
                 let alone: Vec<_> = tricks.iter().map(|trick| vec![*trick]).collect();
                 if alone.len() > 1 {
-                    self.replace("tricks", of!(Hostile, tricks), alone);
+                    self.replace("tricks", client_field!(index, Hostile, tricks), alone);
                 }
             }
             ClientKind::Member { .. } => {
-                self.replace("cooperative", of!(Member, cooperative), [false]);
-                self.replace("named", of!(Member, named), [false]);
-                self.lower("poll_records", of!(Member, poll_records), 1);
-                self.replace("commit_polls", of!(Member, commit_polls), [1]);
+                self.replace("cooperative", client_field!(index, Member, cooperative), [false]);
+                self.replace("named", client_field!(index, Member, named), [false]);
+                self.lower("poll_records", client_field!(index, Member, poll_records), 1);
+                self.replace("commit_polls", client_field!(index, Member, commit_polls), [1]);
             }
             ClientKind::Reassigner { .. } => {
-                self.lower("cancels_percent", of!(Reassigner, cancels_percent), 0)
+                self.lower("cancels_percent", client_field!(index, Reassigner, cancels_percent), 0)
             }
             ClientKind::Staller { .. } => {
-                self.lower("connections", of!(Staller, connections), 1);
-                self.replace("reconnects", of!(Staller, reconnects), [false]);
+                self.lower("connections", client_field!(index, Staller, connections), 1);
+                self.replace("reconnects", client_field!(index, Staller, reconnects), [false]);
             }
             ClientKind::Transactional(TransactionalClient::Producer(_)) => self.transactional_producer(index),
             ClientKind::OffsetMonitor { .. }
@@ -230,6 +227,15 @@ impl Edits<'_> {
             | ClientKind::ConfigAdmin
             | ClientKind::Deleter => {}
         }
+    }
+
+    fn duplicate_producer(&mut self, index: usize) {
+        self.lower("unanswered", client_field!(index, DuplicateProducer, unanswered), 1);
+        self.replace("first_sequence", client_field!(index, DuplicateProducer, first_sequence), [0]);
+        self.replace("epoch", client_field!(index, DuplicateProducer, epoch), [0]);
+        self.lower("late_percent", client_field!(index, DuplicateProducer, late_percent), 1);
+        self.lower("batch_records", client_field!(index, DuplicateProducer, batch_records), 1);
+        self.lower("value_bytes", client_field!(index, DuplicateProducer, value_bytes), VALUE_BYTES_MIN);
     }
 
     fn transactional_producer(&mut self, index: usize) {
