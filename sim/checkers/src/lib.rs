@@ -9,3 +9,4 @@ pub mod checkers;
 mod deprecated;
 pub mod history;
 pub mod oracle;
+pub mod time;

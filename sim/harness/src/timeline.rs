@@ -18,7 +18,7 @@ mod messages;
 
 use crate::wire::frames::Frames;
 use line::{HARNESS, Kind, Line, TraceEvent};
-use model::{BrokerId, PartitionKey, TopicId};
+use model::{BrokerId, Instant, PartitionKey, TopicId};
 use runtime::internal::Event;
 use sim_checkers::checkers::Violation;
 use sim_checkers::checkers::transactions::Observed;
@@ -116,7 +116,7 @@ impl Timeline {
             RecordKind::Note(note) => {
                 if let Some(fault) = note.strip_prefix("fault ").and_then(|rest| rest.strip_suffix(" healed"))
                 {
-                    return self.healed(record.at_nanos, fault);
+                    return self.healed(Instant(record.at_nanos), fault);
                 }
                 classify::note(note)
             }
@@ -153,22 +153,22 @@ impl Timeline {
     }
 
     /// Writes an observation of a client of the transactional topics.
-    pub(crate) fn transactional(&mut self, nanos: u64, client: &str, observed: &Observed) {
+    pub(crate) fn transactional(&mut self, at: Instant, client: &str, observed: &Observed) {
         let event = TraceEvent::new(Kind::Outcome, observed.to_string());
         let subjects = observed.subject().into_iter().collect();
-        self.emit(nanos, client.to_string(), TraceEvent { subjects, ..event });
+        self.emit(at.0, client.to_string(), TraceEvent { subjects, ..event });
     }
 
     /// Writes an observation about security.
-    pub(crate) fn security(&mut self, nanos: u64, client: &str, text: String) {
-        self.emit(nanos, client.to_string(), TraceEvent::new(Kind::Outcome, text));
+    pub(crate) fn security(&mut self, at: Instant, client: &str, text: String) {
+        self.emit(at.0, client.to_string(), TraceEvent::new(Kind::Outcome, text));
     }
 
     /// Writes that a fault has healed, unless that is already known.
-    pub(crate) fn healed(&mut self, nanos: u64, fault: &str) {
+    pub(crate) fn healed(&mut self, at: Instant, fault: &str) {
         if self.faults.remove(fault) {
             let event = TraceEvent::new(Kind::Healed, format!("fault {fault} healed"));
-            self.emit(nanos, HARNESS.to_string(), TraceEvent { subjects: vec![fault.to_string()], ..event });
+            self.emit(at.0, HARNESS.to_string(), TraceEvent { subjects: vec![fault.to_string()], ..event });
         }
     }
 

@@ -6,7 +6,7 @@ pub use sim_checkers::checkers::{
 };
 
 use crate::history::{Entry, Note};
-use model::{Offset, PartitionKey, TopicId};
+use model::{Instant, Offset, PartitionKey, TopicId};
 use runtime::Event;
 use sim_checkers::checkers as inner;
 use std::collections::BTreeMap;
@@ -171,6 +171,6 @@ impl Checkers {
             Seen::Audited(audited) => inner::Seen::Audited(audited),
             Seen::Liveness(finding) => inner::Seen::Liveness(finding),
         };
-        self.0.observe(now, &seen);
+        self.0.observe(Instant(now), &seen);
     }
 }

@@ -40,7 +40,7 @@ pub struct ClientContext {
 impl ClientContext {
     fn into_inner(self) -> inner::ClientContext {
         let ClientContext { world: World(world), hub, brokers, ids, topics, batches, wiped, until } = self;
-        let (recorder, targets) = (hub.0.clone(), Arc::default());
+        let (recorder, targets, until) = (hub.0.clone(), Arc::default(), Instant(until));
         inner::ClientContext { world, recorder, brokers, ids, topics, targets, batches, wiped, until }
     }
 }

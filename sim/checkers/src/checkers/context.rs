@@ -8,7 +8,7 @@ use super::support::unclean_elections::UncleanElections;
 use super::transactions::tracker::Tracker;
 use crate::checkers::Operation;
 use crate::history::Call;
-use model::{BrokerId, Offset, PartitionKey, TopicId};
+use model::{BrokerId, Instant, Offset, PartitionKey, TopicId};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,6 +50,11 @@ pub struct Context {
 }
 
 impl Context {
+    /// Time of the current observation.
+    pub(crate) fn now(&self) -> Instant {
+        Instant(self.now)
+    }
+
     /// Whether a topic is durable. Topics that the history did not create are assumed to be.
     pub fn durable(&self, topic: &str) -> bool {
         self.durable.get(topic).copied().unwrap_or(true)
@@ -166,12 +171,12 @@ impl Context {
     }
 
     /// Whether partition `index`, or any partition, has changed or lacked its leader since `time`.
-    pub(super) fn leader_changed(&self, topic: &str, index: Option<i32>, time: u64) -> bool {
+    pub(super) fn leader_changed(&self, topic: &str, index: Option<i32>, time: Instant) -> bool {
         self.leaderships(topic, index).any(|it| it.stable_leader(time).is_none())
     }
 
     /// Whether a replaced leader of one of a topic's partitions may have responded since `time`.
-    pub(super) fn had_replaced_leader(&self, topic: &str, time: u64) -> bool {
+    pub(super) fn had_replaced_leader(&self, topic: &str, time: Instant) -> bool {
         self.leaderships(topic, None).any(|it| it.had_replaced_leader(time))
     }
 

@@ -57,7 +57,7 @@ use crate::oracle::data_dir::power_loss::{FileKind, SurvivingLog};
 use crate::oracle::data_dir::reports::Verdict;
 #[cfg(test)]
 use list::{with_events, without_events};
-use model::{Offset, PartitionKey, TopicId};
+use model::{Instant, Offset, PartitionKey, TopicId};
 use runtime::OfflineReason;
 use runtime::internal::Event;
 use std::collections::BTreeMap;
@@ -223,7 +223,7 @@ pub struct Report {
     pending: Vec<String>,
     /// The names of the rules that the current checker has just evaluated.
     evaluated: Vec<&'static str>,
-    now: u64,
+    now: Instant,
 }
 
 /// Maximum violations kept per checker. Later ones are usually consequences of the first.
@@ -255,7 +255,7 @@ impl Report {
                 self.violations.push(Violation {
                     invariant: invariant.to_string(),
                     checker: checker.to_string(),
-                    time: self.now,
+                    time: self.now.0,
                     what,
                 });
             }
@@ -323,8 +323,9 @@ impl Checkers {
     }
 
     /// Records the failure of another program's client or check.
-    pub fn user_violation(&mut self, time: u64, name: &str, what: String) {
-        self.report.violations.push(Violation { invariant: "user".into(), checker: name.into(), time, what });
+    pub fn user_violation(&mut self, time: Instant, name: &str, what: String) {
+        let (invariant, checker) = ("user".into(), name.into());
+        self.report.violations.push(Violation { invariant, checker, time: time.0, what });
     }
 
     /// The violations found so far.
@@ -405,8 +406,8 @@ impl Checkers {
     }
 
     /// Processes an observation, made at `now`, that is not a history entry.
-    pub fn observe(&mut self, now: u64, seen: &Seen<'_>) {
-        self.context.now = now;
+    pub fn observe(&mut self, now: Instant, seen: &Seen<'_>) {
+        self.context.now = now.0;
         let context = &mut self.context;
         if let Seen::Event { broker, event } = seen {
             context.track_unclean_elections(*broker, event);
@@ -458,11 +459,11 @@ impl Checkers {
     }
 
     fn see(&mut self, seen: &Seen<'_>) {
-        self.report.now = self.context.now;
-        self.context.conditions.observe(self.context.now, seen);
-        self.context.leaders.observe(self.context.now, seen);
+        self.report.now = self.context.now();
+        self.context.conditions.observe(self.context.now(), seen);
+        self.context.leaders.observe(self.context.now(), seen);
         if self.context.conditions.tracks_security {
-            self.context.security.observe(self.context.now, seen);
+            self.context.security.observe(self.context.now(), seen);
         }
         let is_event = matches!(seen, Seen::Event { .. });
         for RegisteredChecker { checker, wants_events, counts } in &mut self.checkers {

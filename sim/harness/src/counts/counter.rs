@@ -5,6 +5,7 @@ use super::{Category, Counts, Effects, names};
 use model::TopicId;
 use runtime::internal::Event;
 use sim_checkers::checkers::RuleCount;
+use sim_checkers::time::{Instant, whole_ms};
 use sim_runtime::net::{SocketCall, Transfer};
 use sim_runtime::random::Stream;
 use sim_runtime::runtime::NodeId;
@@ -32,15 +33,16 @@ pub(crate) struct Counter {
 struct Machine {
     name: String,
     socket_writes: u64,
-    /// A broker's latest event, if that was in the fault phase, and its time in true nanoseconds.
-    last_event: Option<(EventPosition, u64)>,
+    /// A broker's latest event, if that was in the fault phase, and its true time.
+    last_event: Option<(EventPosition, Instant)>,
     /// The number of events of each kind in the millisecond of `last_event`.
     in_millisecond: [u32; EventKind::ALL.len()],
 }
 
 impl Machine {
-    fn occurrence(&self, now: u64, api_key: Option<i16>) -> Option<Occurrence> {
-        self.last_event.map(|(event, at)| Occurrence { event, after_us: (now - at).div_ceil(1000), api_key })
+    fn occurrence(&self, now: Instant, api_key: Option<i16>) -> Option<Occurrence> {
+        let (event, at) = self.last_event?;
+        Some(Occurrence { event, after_us: (now - at).as_nanos().div_ceil(1000) as u64, api_key })
     }
 }
 
@@ -97,7 +99,8 @@ impl Counter {
         let sender = self.machines.entry(from).or_default();
         sender.socket_writes += 1;
         self.sockets.read(call, &mut |response| {
-            let occurrence = sender.occurrence(call.at_nanos, response.api_key().map(|api| api as i16));
+            let occurrence =
+                sender.occurrence(Instant(call.at_nanos), response.api_key().map(|api| api as i16));
             self.responses.entry((to, response)).or_default().add(occurrence, &mut self.stream);
         });
     }
@@ -108,13 +111,13 @@ impl Counter {
         (node, broker): (NodeId, i32),
         event: &Event,
         also: Option<EventKind>,
-        now: u64,
-        phase_began: Option<u64>,
+        now: Instant,
+        phase_began: Option<Instant>,
     ) {
         let machine = self.machines.entry(node).or_default();
         for kind in EventKind::of(event).into_iter().chain(also) {
             if let Some(began) = phase_began {
-                let at_ms = now.saturating_sub(began) / 1_000_000;
+                let at_ms = whole_ms(now - began);
                 if machine.last_event.is_none_or(|(last, _)| last.at_ms != at_ms) {
                     machine.in_millisecond.fill(0);
                 }

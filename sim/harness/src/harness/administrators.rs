@@ -43,7 +43,7 @@ impl Run {
     /// The quiet period of a fault phase that begins at `begin`.
     pub(super) fn quiet_period(&self, begin: Instant) -> QuietPeriod {
         let settings = self.scenario.settings;
-        let at = |ms: u64| (begin + Duration::from_millis(ms.min(self.scenario.duration_ms))).0;
+        let at = |ms: u64| begin + Duration::from_millis(ms.min(self.scenario.duration_ms));
         QuietPeriod {
             from: at(settings.quiet_from_ms),
             until: at(settings.quiet_from_ms + settings.quiet_for_ms),
@@ -64,8 +64,8 @@ impl Run {
     /// must not change the topics during the read-back.
     async fn wait_for_throttled_requests(&self) {
         let until = || self.recorder.conditions(|run| run.faults.throttled_until());
-        while self.world.now_nanos() < until() {
-            self.world.sleep_until(until()).await;
+        while self.world.now() < until() {
+            self.world.sleep_until(until().0).await;
         }
     }
 

@@ -5,7 +5,7 @@
 
 use super::{NEVER, Phase, PhaseResult, Run};
 use crate::workload::{self, Client};
-use model::time::{Duration, Instant};
+use model::time::Duration;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::oracle::cleanup::Rules;
 use sim_checkers::oracle::data_dir;
@@ -107,7 +107,7 @@ impl Run {
                 if has_groups && undone.is_none() {
                     undone = workload::group_with_members(&mut client).await;
                 }
-                if undone.is_none() || Instant(world.now_nanos()) > deadline {
+                if undone.is_none() || world.now() > deadline {
                     return undone;
                 }
                 client.rest_ms(CHECK_EVERY.as_millis() as u64).await;

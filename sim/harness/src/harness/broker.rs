@@ -4,13 +4,14 @@ mod corruption;
 
 use crate::recorder::{MachineInspector, Recorder};
 use model::PartitionKey;
-use model::time::Duration;
+use model::time::{Duration, Instant};
 use sim_checkers::history::Note;
 use sim_checkers::oracle::data_dir::{
     Files, LOG_STARTS, is_of, replay, replay_with_topics, scrub_at, stored,
 };
 use sim_checkers::oracle::metadata::{DIR as METADATA_DIR, records_at};
 use sim_checkers::oracle::voters::{self, META_PROPERTIES};
+use sim_checkers::time::START;
 use sim_runtime::disk::Rot;
 use sim_runtime::runtime::{Boxed, NodeHandle, SimRuntime, World};
 use std::collections::BTreeMap;
@@ -24,7 +25,7 @@ const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 /// Delay before restarting a process that exited by itself.
 const RESTART_MS: u64 = 500;
 /// Shutdown timeout, after which the process is killed.
-const STOP_MS: u64 = 30_000;
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The inputs of a broker process.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -92,8 +93,8 @@ struct Inner {
 
 #[derive(Default)]
 struct State {
-    /// Earliest start time, in true nanoseconds; `None` keeps the broker down.
-    up_at: Option<u64>,
+    /// Earliest start time, on the true clock; `None` keeps the broker down.
+    up_at: Option<Instant>,
     /// Downtime after the shutdown that is in progress.
     down_ms: Option<u64>,
     /// Faults that count as healed at the next start.
@@ -160,7 +161,7 @@ impl Broker {
 
     /// Starts the broker now, skipping any remaining downtime.
     pub fn start(&self) {
-        self.lock().up_at = Some(0);
+        self.lock().up_at = Some(START);
         self.inner.changed.notify_one();
     }
 
@@ -219,8 +220,8 @@ impl Broker {
     pub async fn stopped(&self) -> bool {
         self.request_stop(None, None);
         let incarnation = self.node.incarnation();
-        let limit = self.inner.world.now_nanos() + STOP_MS * 1_000_000;
-        while self.node.is_up() && self.inner.world.now_nanos() < limit {
+        let limit = self.inner.world.now() + STOP_TIMEOUT;
+        while self.node.is_up() && self.inner.world.now() < limit {
             self.inner.world.sleep(Duration::from_millis(10)).await;
         }
         let stopped = !self.node.is_up() && self.node.incarnation() == incarnation;
@@ -235,9 +236,9 @@ impl Broker {
 
     /// Schedules a downtime of `down_ms`, or until `start` if `None`.
     fn down(&self, down_ms: Option<u64>, fault: Option<&str>) {
-        let now = self.inner.world.now_nanos();
+        let now = self.inner.world.now();
         let mut state = self.lock();
-        let until = down_ms.map(|ms| now + ms * 1_000_000);
+        let until = down_ms.map(|ms| now + Duration::from_millis(ms));
         state.up_at = match (state.up_at, until) {
             (Some(planned), Some(until)) => Some(planned.max(until)),
             _ => None,
@@ -259,7 +260,7 @@ impl Broker {
         drop(state);
         let (broker, incarnation) = (self.clone(), self.node.incarnation());
         self.inner.world.spawn(async move {
-            broker.inner.world.sleep(Duration::from_millis(STOP_MS)).await;
+            broker.inner.world.sleep(STOP_TIMEOUT).await;
             if broker.node.is_up() && broker.node.incarnation() == incarnation {
                 broker
                     .inner
@@ -276,14 +277,14 @@ impl Broker {
             self.node.ended().await;
             self.schedule_restart();
             loop {
-                let (up_at, now) = (self.lock().up_at, self.inner.world.now_nanos());
+                let (up_at, now) = (self.lock().up_at, self.inner.world.now());
                 match up_at {
                     Some(at) if at <= now => break,
                     Some(at) => {
                         tokio::select! {
                             biased;
                             () = self.inner.changed.notified() => {}
-                            () = self.inner.world.sleep_until(at) => {}
+                            () = self.inner.world.sleep_until(at.0) => {}
                         }
                     }
                     None => self.inner.changed.notified().await,
@@ -295,13 +296,13 @@ impl Broker {
 
     /// Schedules the restart of a process that has ended.
     fn schedule_restart(&self) {
-        let now = self.inner.world.now_nanos();
+        let now = self.inner.world.now();
         let mut state = self.lock();
         state.stop = None;
         let down_ms = state.down_ms.take().unwrap_or(RESTART_MS);
         // Keep `None` and future times, which were set by the fault that stopped the process.
         if state.up_at.is_some_and(|at| at <= now && self.node.incarnation() > 0) {
-            state.up_at = Some(now + down_ms * 1_000_000);
+            state.up_at = Some(now + Duration::from_millis(down_ms));
         }
     }
 

@@ -12,7 +12,7 @@ use super::{NEVER, Run};
 use crate::workload::Client;
 use crate::workload::majority::{self, Demands, Scope};
 use model::config::BrokerSettings;
-use model::time::{Duration, Instant};
+use model::time::Duration;
 use runtime::Task;
 use sim_checkers::checkers::{Attempt, Finding};
 use sim_checkers::oracle::metadata::DIR as METADATA_DIR;
@@ -164,7 +164,7 @@ impl Run {
             let Some(epoch) = recorder.quorum_leadership(broker) else { return };
             recorder.attempted(Attempt::Resignation);
             while recorder.quorum_leadership(broker) == Some(epoch) {
-                if Instant(world.now_nanos()) > deadline {
+                if world.now() > deadline {
                     return recorder.found(&Finding::StillLeads { broker, epoch, for_ms });
                 }
                 world.sleep(POLL_INTERVAL).await;

@@ -40,6 +40,7 @@ use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::support::conditions::Conditions;
 use sim_checkers::checkers::support::round::Round;
 use sim_checkers::checkers::{Audited, Checkers, Expected, Usage, Violation};
+use sim_checkers::time::NEVER;
 use sim_runtime::runtime::{Boxed, NodeHandle, SimRuntime, World, WorldParams};
 use sim_runtime::trace::TraceHash;
 use sim_scenario::scenario::{ClientSpec, Fault, Scenario};
@@ -49,8 +50,6 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 /// Time limit of a run, in simulated seconds.
 const LIMIT_S: u64 = 3_600;
-/// The end of a client that has its own deadlines.
-const NEVER: Instant = Instant(u64::MAX);
 
 /// The result of a run.
 #[derive(Clone, Debug)]
@@ -201,12 +200,12 @@ impl Run {
             targets: Arc::new(Targets::of(&self.scenario)),
             batches: self.batches.clone(),
             wiped: Arc::new(self.scenario.wiped()),
-            until: until.0,
+            until,
         }
     }
 
     fn now(&self) -> Instant {
-        Instant(self.world.now_nanos())
+        self.world.now()
     }
 
     /// The time limit of each wait for progress.
@@ -221,7 +220,7 @@ impl Run {
     }
 
     fn observe(&self, began: Instant, what: Observation) {
-        self.recorder.audited(&Audited { client: "harness", began: began.0, what });
+        self.recorder.audited(&Audited { client: "harness", began, what });
     }
 
     /// Runs a process on the harness's machine, with the scenario's time limit, and returns its result.

@@ -2,6 +2,7 @@
 //! and the comparisons of its events with its files.
 
 use super::Recorder;
+use model::Instant;
 use runtime::internal::Event;
 use sim_checkers::checkers::Seen;
 use sim_checkers::oracle::data_dir::power_loss::{self, FileKind};
@@ -29,14 +30,14 @@ impl Recorder {
 }
 
 impl BrokerObserver {
-    fn report_verdicts(&self, now: u64, verdicts: Vec<Verdict>) {
+    fn report_verdicts(&self, now: Instant, verdicts: Vec<Verdict>) {
         if !verdicts.is_empty() {
             self.report(now, &Seen::FilesCompared(self.broker, &verdicts));
         }
     }
 
     /// As [`Recorder::observe`], which would lock the world to read the time.
-    fn report(&self, now: u64, seen: &Seen<'_>) {
+    fn report(&self, now: Instant, seen: &Seen<'_>) {
         let Some(recorder) = self.recorder.upgrade() else { return };
         let mut inner = recorder.lock();
         inner.checkers.observe(now, seen);
@@ -47,19 +48,19 @@ impl BrokerObserver {
 impl MachineObserver for BrokerObserver {
     fn renamed(&mut self, now: u64, path: &str, disk: DiskView<'_>) {
         let verdicts = self.reports.renamed(path, disk);
-        self.report_verdicts(now, verdicts);
+        self.report_verdicts(Instant(now), verdicts);
     }
 
     fn reported(&mut self, now: u64, event: &Event, disk: DiskView<'_>) {
         let verdicts = self.reports.event(event, disk);
-        self.report_verdicts(now, verdicts);
+        self.report_verdicts(Instant(now), verdicts);
     }
 
     fn removed(&mut self, now: u64, removal: &Removal<'_>) {
         let Some(kind) = FileKind::of(removal) else { return };
         for log in &power_loss::read(removal) {
             let operation = &format!("{} {}", removal.verb, removal.path.display());
-            self.report(now, &Seen::FileRemoved { broker: self.broker, operation, kind, log });
+            self.report(Instant(now), &Seen::FileRemoved { broker: self.broker, operation, kind, log });
         }
     }
 }

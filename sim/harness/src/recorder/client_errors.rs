@@ -5,10 +5,10 @@ use crate::wire::fields::{self, Scalar};
 use crate::wire::frames::{Frame, Frames};
 use bytes::Bytes;
 use model::TopicId;
+use model::time::{Duration, Instant};
 use protocol::{ApiKey, ErrorCode, RequestHeader};
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::audits::error_causes::{ErrorResponse, RequestFields, Topic};
-use sim_checkers::checkers::support::conditions::MS;
 use sim_checkers::checkers::{Audited, Seen};
 use sim_runtime::net::{SocketCall, Transfer};
 use sim_runtime::runtime::{NodeHandle, NodeId};
@@ -22,7 +22,7 @@ pub(super) struct ClientErrors {
     frames: Frames,
     next_frame: u64,
     /// The requests without a response, by connection and frame number, each with its time.
-    pending: BTreeMap<(u64, u64), (u64, RequestFields)>,
+    pending: BTreeMap<(u64, u64), (Instant, RequestFields)>,
 }
 
 impl Recorder {
@@ -43,6 +43,7 @@ impl Inner {
         &mut self,
         &SocketCall { at_nanos, connection, side, ref transfer }: &SocketCall<'_>,
     ) {
+        let now = Instant(at_nanos);
         let ClientErrors { names, frames, next_frame, pending } = &mut self.client_errors;
         let (client, server, data) = match *transfer {
             Transfer::Written { from, to, data } if side == 0 => (from, to, data),
@@ -56,8 +57,9 @@ impl Inner {
         let (Some(client), Some(&broker)) = (names.get(&client), self.brokers.get(&server)) else { return };
         for frame in frames.written(connection, side, data, *next_frame) {
             match frame {
-                Frame::Request(frame) => pending
-                    .extend(request_fields(frame).map(|it| ((connection, *next_frame), (at_nanos, it)))),
+                Frame::Request(frame) => {
+                    pending.extend(request_fields(frame).map(|it| ((connection, *next_frame), (now, it))))
+                }
                 Frame::Response(frame, sent) => {
                     if let Some(sent) = sent
                         && let Some((began, request)) = pending.remove(&(connection, sent.number))
@@ -66,11 +68,11 @@ impl Inner {
                         let run = self.checkers.conditions();
                         // The auditor of quotas expects its own throttle times.
                         if throttle_ms > 0 && run.administrators.contains(&AdminTask::AlterQuotas) {
-                            run.faults.throttled(at_nanos, at_nanos + throttle_ms * MS);
+                            run.faults.throttled(now, now + Duration::from_millis(throttle_ms));
                         }
                         for error in errors {
                             let what = Observation::Error(error);
-                            self.checkers.observe(at_nanos, &Seen::Audited(&Audited { client, began, what }));
+                            self.checkers.observe(now, &Seen::Audited(&Audited { client, began, what }));
                         }
                     }
                 }

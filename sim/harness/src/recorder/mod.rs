@@ -29,6 +29,7 @@ use sim_checkers::checkers::{
 };
 use sim_checkers::history::{Call, Entry, Note, Step};
 use sim_checkers::oracle::data_dir::Replay;
+use sim_checkers::time::{Instant, START, whole_ms};
 use sim_runtime::runtime::{NodeId, World};
 use sim_runtime::trace::{ProcessEvent, Record, RecordKind, TraceHash, TraceHasher};
 use sim_scenario::scenario::{EventKind, Fault, Scenario};
@@ -70,8 +71,8 @@ struct Inner {
     peak: Usage,
     /// Called with the faults that an event triggers, outside the lock.
     inject: Option<InjectFault>,
-    /// Start of the fault phase, in true nanoseconds.
-    chaos_began: u64,
+    /// Start of the fault phase, on the true clock.
+    chaos_began: Instant,
 }
 
 /// Callbacks that inspect a broker's machine.
@@ -132,7 +133,7 @@ impl Recorder {
             completions: Completions::default(),
             peak: Usage::default(),
             inject: None,
-            chaos_began: 0,
+            chaos_began: START,
         };
         let recorder = Arc::new(Recorder { world: world.clone(), inner: Mutex::new(inner) });
         // The world owns its subscribers, so use a weak reference to avoid a cycle.
@@ -177,7 +178,7 @@ impl Recorder {
 
     /// Starts the fault phase. Triggered faults are passed to `inject`.
     pub fn arm(&self, inject: InjectFault) {
-        let now = self.world.now_nanos();
+        let now = self.world.now();
         let mut inner = self.lock();
         inner.inject = Some(inject);
         inner.chaos_began = now;
@@ -198,7 +199,7 @@ impl Recorder {
 
     /// Records that a fault has healed, which arms the faults that wait for that.
     pub fn healed(&self, fault: &str) {
-        let now = self.world.now_nanos();
+        let now = self.world.now();
         let mut inner = self.lock();
         inner.triggers.healed(fault);
         if let Some(timeline) = &mut inner.timeline {
@@ -209,7 +210,7 @@ impl Recorder {
 
     /// Records the start of a client operation and returns its ID.
     pub fn invoke(&self, client: &str, call: Call) -> u64 {
-        let time = self.world.now_nanos();
+        let time = self.world.now();
         let mut inner = self.lock();
         inner.operations += 1;
         let op = inner.operations;
@@ -219,13 +220,13 @@ impl Recorder {
         if let Call::SetConfig { topic, .. } = &call {
             inner.reconfigured.insert(topic.clone());
         }
-        inner.entry(Entry { time, client: client.to_string(), op, step: Step::Invoke { call } });
+        inner.entry(Entry { time: time.0, client: client.to_string(), op, step: Step::Invoke { call } });
         op
     }
 
     /// Records the completion of an operation.
     pub fn finish(&self, client: &str, op: u64, step: Step) {
-        let time = self.world.now_nanos();
+        let time = self.world.now();
         let mut inner = self.lock();
         match &step {
             Step::Ok { .. } => {
@@ -239,7 +240,7 @@ impl Recorder {
             Step::Info { .. } => inner.completions.info += 1,
             Step::Invoke { .. } | Step::Note { .. } => unreachable!("the step is not a completion"),
         }
-        inner.entry(Entry { time, client: client.to_string(), op, step });
+        inner.entry(Entry { time: time.0, client: client.to_string(), op, step });
     }
 
     /// Whether a requested deletion of the topic may still take effect.
@@ -265,7 +266,7 @@ impl Recorder {
 
     /// Adds a note to the history, for the checkers.
     pub fn note(&self, note: Note) {
-        let time = self.world.now_nanos();
+        let time = self.world.now();
         self.lock().note(time, note);
     }
 
@@ -318,7 +319,7 @@ impl Recorder {
 
     /// Reports that the harness starts a test of the liveness phase.
     pub(crate) fn attempted(&self, attempt: Attempt) {
-        let (began, what) = (self.world.now_nanos(), Observation::Liveness(attempt));
+        let (began, what) = (self.world.now(), Observation::Liveness(attempt));
         self.audited(&Audited { client: "harness", began, what });
     }
 
@@ -348,8 +349,8 @@ impl Recorder {
     }
 
     /// Reports an observation of a client of the transactional topics, whose request began at `began`.
-    pub(crate) fn transactional(&self, client: &str, began: u64, observed: Observed) {
-        let now = self.world.now_nanos();
+    pub(crate) fn transactional(&self, client: &str, began: Instant, observed: Observed) {
+        let now = self.world.now();
         {
             let mut inner = self.lock();
             (now, &observed).hash(&mut inner.hasher);
@@ -362,14 +363,14 @@ impl Recorder {
     }
 
     /// Reports a response of the schema registry to a request that began at `began`.
-    pub(crate) fn registry(&self, client: &str, began: u64, observed: registry::Observed) {
-        (self.world.now_nanos(), &observed).hash(&mut self.lock().hasher);
+    pub(crate) fn registry(&self, client: &str, began: Instant, observed: registry::Observed) {
+        (self.world.now(), &observed).hash(&mut self.lock().hasher);
         self.audited(&Audited { client, began, what: Observation::Registry(observed) });
     }
 
     /// Records that the cluster has recovered from all faults, so that time limits apply again.
     pub(crate) fn recovered(&self) {
-        let now = self.world.now_nanos();
+        let now = self.world.now();
         self.lock().checkers.conditions().recovered(now);
     }
 
@@ -400,7 +401,7 @@ impl Recorder {
     }
 
     pub(crate) fn user_violation(&self, name: &str, what: String) {
-        let now = self.world.now_nanos();
+        let now = self.world.now();
         let mut inner = self.lock();
         inner.checkers.user_violation(now, name, what);
         inner.show_violations();
@@ -408,7 +409,7 @@ impl Recorder {
 
     fn observe(&self, seen: &Seen<'_>) {
         self.report_packet_loss();
-        let now = self.world.now_nanos();
+        let now = self.world.now();
         let mut inner = self.lock();
         inner.checkers.observe(now, seen);
         inner.show_violations();
@@ -479,8 +480,8 @@ impl Inner {
         }
     }
 
-    fn note(&mut self, time: u64, note: Note) {
-        self.entry(Entry { time, client: "harness".into(), op: 0, step: Step::Note { note } });
+    fn note(&mut self, time: Instant, note: Note) {
+        self.entry(Entry { time: time.0, client: "harness".into(), op: 0, step: Step::Note { note } });
     }
 
     /// Processes a trace record and returns the faults that it triggers.
@@ -489,20 +490,21 @@ impl Inner {
             timeline.record(record);
         }
         let Some(broker) = self.brokers.get(&record.node).copied() else { return Vec::new() };
+        let now = Instant(record.at_nanos);
         self.quorum_leaders.record(broker, &record.what);
         match &record.what {
             RecordKind::Event(event) => {
                 if let Event::Cleaned { partition, to } = event {
                     self.cleaned.insert((broker, *partition), *to);
                 }
-                self.checkers.observe(record.at_nanos, &Seen::Event { broker, event });
+                self.checkers.observe(now, &Seen::Event { broker, event });
                 self.show_violations();
                 let also = self.leader_appends.event(broker, event);
                 let phase_began = self.inject.is_some().then_some(self.chaos_began);
-                self.counter.event((record.node, broker), event, also, record.at_nanos, phase_began);
+                self.counter.event((record.node, broker), event, also, now, phase_began);
                 match (EventKind::of(event), &self.inject) {
                     (Some(kind), Some(_)) => {
-                        let at_ms = record.at_nanos.saturating_sub(self.chaos_began) / 1_000_000;
+                        let at_ms = whole_ms(now - self.chaos_began);
                         let mut due = self.triggers.event(broker, kind, at_ms);
                         due.extend(
                             also.into_iter().flat_map(|kind| self.triggers.event(broker, kind, at_ms)),
@@ -512,19 +514,15 @@ impl Inner {
                     _ => return Vec::new(),
                 }
             }
-            RecordKind::Process(ProcessEvent::Booted) => {
-                self.note(record.at_nanos, Note::Starting { broker })
-            }
-            RecordKind::Process(ProcessEvent::Exited) => self.note(record.at_nanos, Note::Stopped { broker }),
-            RecordKind::Process(ProcessEvent::Killed) => self.note(record.at_nanos, Note::Killed { broker }),
-            RecordKind::Process(ProcessEvent::PowerLost) => {
-                self.note(record.at_nanos, Note::PowerLost { broker })
-            }
+            RecordKind::Process(ProcessEvent::Booted) => self.note(now, Note::Starting { broker }),
+            RecordKind::Process(ProcessEvent::Exited) => self.note(now, Note::Stopped { broker }),
+            RecordKind::Process(ProcessEvent::Killed) => self.note(now, Note::Killed { broker }),
+            RecordKind::Process(ProcessEvent::PowerLost) => self.note(now, Note::PowerLost { broker }),
             RecordKind::Process(event @ (ProcessEvent::Paused | ProcessEvent::Resumed)) => {
                 let is_paused = matches!(event, ProcessEvent::Paused);
                 let what = if is_paused { Observation::Paused(broker) } else { Observation::Resumed(broker) };
-                let audited = Audited { client: "harness", began: record.at_nanos, what };
-                self.checkers.observe(record.at_nanos, &Seen::Audited(&audited));
+                let audited = Audited { client: "harness", began: now, what };
+                self.checkers.observe(now, &Seen::Audited(&audited));
             }
             RecordKind::Wire(_) | RecordKind::Note(_) => {}
         }

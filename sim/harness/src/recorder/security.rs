@@ -2,7 +2,7 @@
 //! committed security record from the disk of the node that first reports the commit.
 
 use super::{Inner, MachineInspector, Recorder};
-use model::Offset;
+use model::{Instant, Offset};
 use runtime::internal::Event;
 use sim_checkers::checkers::Audited;
 use sim_checkers::checkers::audits::Observation;
@@ -16,8 +16,8 @@ use std::ops::Range;
 
 impl Recorder {
     /// Reports an observation about security, whose request began at `began`.
-    pub(crate) fn security(&self, client: &str, began: u64, observed: Observed) {
-        let (now, text) = (self.world.now_nanos(), observed.to_string());
+    pub(crate) fn security(&self, client: &str, began: Instant, observed: Observed) {
+        let (now, text) = (self.world.now(), observed.to_string());
         {
             let mut inner = self.lock();
             (now, &text).hash(&mut inner.hasher);
@@ -40,7 +40,7 @@ impl Recorder {
 
     /// Reports the security records at these offsets of a node's metadata log.
     pub(super) fn read_security_records(&self, inspector: &MachineInspector, offsets: Range<Offset>) {
-        let now = self.world.now_nanos();
+        let now = self.world.now();
         for (offset, record) in (inspector.metadata_records)(offsets) {
             if SecurityState::depends_on(&record) {
                 self.security("harness", now, Observed::Committed(offset, Box::new(record)));

@@ -12,7 +12,7 @@ use sim_runtime::trace::RecordKind;
 impl Recorder {
     pub(super) fn read_voter_files(&self, broker: i32, inspector: &MachineInspector) {
         let what = Observation::Voters(Observed::Files(broker, (inspector.voter_files)()));
-        self.audited(&Audited { client: "harness", began: self.world.now_nanos(), what });
+        self.audited(&Audited { client: "harness", began: self.world.now(), what });
     }
 }
 

@@ -87,8 +87,8 @@ pub struct ClientContext {
     pub batches: Arc<Batches>,
     /// Brokers whose disks may be empty when they start.
     pub wiped: Arc<Vec<i32>>,
-    /// When clients stop, in true nanoseconds.
-    pub until: u64,
+    /// When clients stop, on the true clock.
+    pub until: Instant,
 }
 
 /// A running client.
@@ -110,8 +110,8 @@ pub struct Client {
 /// The true times between which a client begins no operation. The default is empty.
 #[derive(Clone, Copy, Default)]
 pub struct QuietPeriod {
-    pub(crate) from: u64,
-    pub(crate) until: u64,
+    pub(crate) from: Instant,
+    pub(crate) until: Instant,
 }
 
 /// Runs a client until its deadline. Boxed so that the clients are compiled only in this crate.
@@ -225,7 +225,7 @@ impl Client {
 
     /// Whether the client has reached its deadline or operation limit.
     pub fn over(&self) -> bool {
-        self.operations_left == 0 || self.context.world.now_nanos() >= self.context.until
+        self.operations_left == 0 || self.context.world.now() >= self.context.until
     }
 
     /// The instant `ms` milliseconds from now, on the client's clock.
@@ -255,8 +255,8 @@ impl Client {
         }
     }
 
-    async fn sleep_until_true(&self, nanos: u64) {
-        let left = Duration::from_nanos(nanos.saturating_sub(self.true_now()));
+    async fn sleep_until_true(&self, time: Instant) {
+        let left = time - self.true_now();
         self.runtime.sleep_until(self.runtime.now() + left).await;
     }
 

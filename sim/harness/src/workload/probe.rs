@@ -9,6 +9,7 @@ use records::batch::BatchBuilder;
 use runtime::Runtime;
 use sim_checkers::checkers::Probed;
 use sim_checkers::history::{Call, Reply, Value};
+use sim_checkers::time::{Instant, whole_ms};
 
 /// How long it waits for a produce response. The harness lets clients finish for longer, so a timeout is
 /// reported.
@@ -25,22 +26,22 @@ pub(super) async fn run(mut client: Client, number: u32, value_bytes: u32, limit
         let Some(topic) = session.topic(&name).cloned() else { continue };
 
         let value = Value { client: number, counter };
-        let began = client.context.world.now_nanos();
+        let began = client.true_now();
         let base = produce(&client, &mut session, (&topic, partition), value, value_bytes as usize).await;
         report(&client, "produce", began, limit_ms, base.is_some());
         let Some(base) = base else { continue };
         let assign = client.invoke(Call::Assign { topic: name, partition, from: base, in_epochs: false });
         client.ok(assign, Reply::Done);
 
-        let began = client.context.world.now_nanos();
+        let began = client.true_now();
         let poll = session.poll(&client, &topic, partition, base, LIMITS).await;
         report(&client, "fetch", began, limit_ms, matches!(poll, Poll::Read { next, .. } if next > base));
     }
 }
 
-/// Reports to the checkers a request that started at `began`, in nanoseconds, and has just ended.
-fn report(client: &Client, request: &str, began: u64, limit_ms: u64, served: bool) {
-    let took_ms = (client.context.world.now_nanos() - began) / 1_000_000;
+/// Reports to the checkers a request that started at `began` and has just ended.
+fn report(client: &Client, request: &str, began: Instant, limit_ms: u64, served: bool) {
+    let took_ms = whole_ms(client.true_now() - began);
     client.recorder().probed(&Probed { client: client.name(), request, took_ms, limit_ms, served });
 }
 

@@ -184,6 +184,11 @@ impl World {
         Stream::new(self.seed(), name)
     }
 
+    /// True time.
+    pub fn now(&self) -> Instant {
+        Instant(self.now_nanos())
+    }
+
     /// True time: nanoseconds since the world began.
     pub fn now_nanos(&self) -> u64 {
         self.shared.lock().queue.now()

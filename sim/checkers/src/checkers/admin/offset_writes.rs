@@ -9,9 +9,9 @@ use super::Observed;
 use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::membership::CommitResult;
 use crate::checkers::membership::deletions::may_have_expired;
-use crate::checkers::support::conditions::MS;
 use crate::checkers::support::leaders::OFFSETS_TOPIC;
 use crate::checkers::{Checker, Context, Report, Rule, Seen, TopicPartition};
+use crate::time::{Duration, Instant, MILLISECOND};
 use std::collections::BTreeMap;
 
 const WRITTEN: Rule = Rule::new(
@@ -62,7 +62,7 @@ pub enum WriteKind {
 #[derive(Default)]
 pub(crate) struct OffsetWrites {
     /// The writes of each group, each with the time of its request.
-    writes: BTreeMap<String, Vec<(u64, Write)>>,
+    writes: BTreeMap<String, Vec<(Instant, Write)>>,
     commits: BTreeMap<i64, CommitResult>,
 }
 
@@ -121,7 +121,8 @@ impl OffsetWrites {
             };
             let may_expire = match write.kind {
                 WriteKind::Expiring(ms) => {
-                    context.now + MS >= sent + ms * MS || context.conditions.wall_clock_wrong_since(*sent)
+                    context.now() + MILLISECOND >= *sent + Duration::from_millis(ms)
+                        || context.conditions.wall_clock_wrong_since(*sent)
                 }
                 WriteKind::Plain | WriteKind::Transactional(_) => may_have_expired(*sent, context),
             };

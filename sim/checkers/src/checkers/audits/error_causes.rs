@@ -5,11 +5,12 @@
 //! feature.
 
 use super::{Audited, Observation};
-use crate::checkers::support::conditions::{MS, SLACK_MS};
+use crate::checkers::support::conditions::{SLACK, SLACK_MS};
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::leaders::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 use crate::checkers::transactions::STATE_TOPIC;
 use crate::checkers::{Checker, Context, Outcome, Report, Rule, Seen, TopicPartition, share};
+use crate::time::{Duration, Instant, START, earlier_by, whole_ms};
 use model::TopicId;
 use protocol::{ApiKey, ErrorCode};
 use std::collections::{BTreeMap, VecDeque};
@@ -42,11 +43,11 @@ const TIMEOUT: Rule = Rule::new(
 
 const METADATA_TOPIC: &str = "__cluster_metadata";
 /// An error is checked this much later, because a broker may respond before it reports the cause.
-const CHECKED_AFTER: u64 = 1_500 * MS;
+const CHECKED_AFTER: Duration = Duration::from_millis(1_500);
 /// Time for which a leader repeats a retriable error for the batches that follow a missing one.
-const SEQUENCE_GATE_MS: u64 = 60_000;
+const SEQUENCE_GATE: Duration = Duration::from_secs(60);
 /// Time for which a new group coordinator waits for a deletion of share state that it finds in its log.
-const SHARE_DELETION_MS: u64 = 10_000;
+const SHARE_DELETION: Duration = Duration::from_secs(10);
 /// The history's text for a request that got no response before the client's deadline.
 const NO_RESPONSE: &str = "request timed out";
 
@@ -101,9 +102,9 @@ impl RequestFields {
 pub(crate) struct ErrorCauses {
     unchecked: VecDeque<ClientError>,
     /// The start of each open operation.
-    invoked: BTreeMap<u64, u64>,
+    invoked: BTreeMap<u64, Instant>,
     /// The first delivery from each share-partition since the harness last began to replace their states.
-    delivered: BTreeMap<TopicPartition, u64>,
+    delivered: BTreeMap<TopicPartition, Instant>,
 }
 
 impl ErrorCauses {
@@ -119,8 +120,8 @@ impl ErrorCauses {
 
 struct ClientError {
     client: String,
-    sent: u64,
-    responded: u64,
+    sent: Instant,
+    responded: Instant,
     response: ErrorResponse,
 }
 
@@ -129,7 +130,7 @@ impl Checker for ErrorCauses {
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         while let Some(error) =
-            self.unchecked.front().filter(|it| it.responded + CHECKED_AFTER <= context.now)
+            self.unchecked.front().filter(|it| it.responded + CHECKED_AFTER <= context.now())
         {
             if !self.may_lack_share_state(error, context) {
                 error.check(context, report);
@@ -142,24 +143,24 @@ impl Checker for ErrorCauses {
                 self.unchecked.push_back(ClientError {
                     client,
                     sent: *began,
-                    responded: context.now,
+                    responded: context.now(),
                     response,
                 });
             }
             Seen::Audited(Audited { what: Observation::Share(observed), .. }) => match observed {
                 share::Observed::Delivered(_, partition, records) if !records.is_empty() => {
-                    self.delivered.entry(partition.clone()).or_insert(context.now);
+                    self.delivered.entry(partition.clone()).or_insert(context.now());
                 }
                 share::Observed::Reset(..) => self.delivered.clear(),
                 _ => {}
             },
-            Seen::Invoked(operation) => _ = self.invoked.insert(operation.id, context.now),
+            Seen::Invoked(operation) => _ = self.invoked.insert(operation.id, context.now()),
             Seen::Done(operation, outcome) => {
                 if let (Some(sent), Outcome::Info(NO_RESPONSE)) =
                     (self.invoked.remove(&operation.id), outcome)
                 {
                     report.evaluated(TIMEOUT);
-                    let ms = (context.now - sent) / MS;
+                    let ms = whole_ms(context.now() - sent);
                     if ms >= SLACK_MS && !may_be_slow(sent, context) {
                         report.violation(format!(
                             "{} got no response to #{} in {ms} ms without a fault",
@@ -174,7 +175,7 @@ impl Checker for ErrorCauses {
 }
 
 /// Whether a fault, a leader change or the scenario's settings may have delayed a request since `time`.
-fn may_be_slow(time: u64, context: &Context) -> bool {
+fn may_be_slow(time: Instant, context: &Context) -> bool {
     let conditions = &context.conditions;
     !conditions.is_timed_since(time)
         || conditions.overloaded_since(time)
@@ -193,7 +194,7 @@ impl ClientError {
             report.violation(format!(
                 "{subject}{api:?} of {} got {code:?} from broker {broker} at {} ms without a cause",
                 self.client,
-                self.responded / MS
+                whole_ms(self.responded - START)
             ));
         }
     }
@@ -204,7 +205,7 @@ impl ClientError {
         let (conditions, is_produce) = (&context.conditions, request.api == ApiKey::Produce);
         let is_gated =
             is_produce && !matches!(code, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId);
-        let since = self.sent.saturating_sub(if is_gated { SEQUENCE_GATE_MS } else { SLACK_MS } * MS);
+        let since = earlier_by(self.sent, if is_gated { SEQUENCE_GATE } else { SLACK });
         let has_fault = conditions.faults.kinds_since(&OUTAGES, since);
         // Any other request may also need the disk of a controller or a coordinator.
         let is_local = matches!(
@@ -251,7 +252,7 @@ impl ClientError {
                 // Produce also reports the retriable errors of a transaction's verification this way.
                 let is_verified = !request.transactional_ids.is_empty();
                 // A new partition's ISR lacks the brokers that are still starting.
-                let is_starting = self.sent < conditions.brokers_joined_at + SLACK_MS * MS;
+                let is_starting = self.sent < conditions.brokers_joined_at + SLACK;
                 (
                     REPLICAS,
                     has_fault || is_starting || is_verified || context.moved(self.partition(context)?.0),
@@ -265,12 +266,12 @@ impl ClientError {
     }
 
     /// Whether a partition that this request depends on has changed its leader.
-    fn needs_new_leader(&self, since: u64, context: &Context) -> bool {
+    fn needs_new_leader(&self, since: Instant, context: &Context) -> bool {
         match self.response.request.api {
             // The controller allocates producer IDs. EndTxn needs one when the epochs are exhausted.
             ApiKey::InitProducerId | ApiKey::EndTxn => context.leader_changed(METADATA_TOPIC, None, since),
             ApiKey::DeleteShareGroupOffsets => {
-                context.leader_changed(OFFSETS_TOPIC, None, since.saturating_sub(SHARE_DELETION_MS * MS))
+                context.leader_changed(OFFSETS_TOPIC, None, earlier_by(since, SHARE_DELETION))
             }
             _ => false,
         }
@@ -279,7 +280,7 @@ impl ClientError {
     /// Whether a healthy cluster may respond to the request with a timeout.
     fn is_expected_timeout(&self) -> bool {
         let request = &self.response.request;
-        let took_ms = (self.responded - self.sent) / MS;
+        let took_ms = whole_ms(self.responded - self.sent);
         let is_short = request.timeout_ms.is_some_and(|ms| ms < SLACK_MS as i64 && ms <= took_ms as i64 + 1);
         // As in Kafka, the leader also rejects a voter change this way while another one is pending.
         let is_rejected = took_ms < SLACK_MS
@@ -298,7 +299,7 @@ impl ClientError {
     }
 
     /// Whether the responding broker has been the partition's only leader since `time`.
-    fn leads(&self, topic: &str, index: i32, time: u64, context: &Context) -> bool {
+    fn leads(&self, topic: &str, index: i32, time: Instant, context: &Context) -> bool {
         context
             .leaderships(topic, Some(index))
             .map(|it| it.stable_leader(time))
@@ -307,7 +308,7 @@ impl ClientError {
 
     /// Whether the request went to its coordinator, and the coordinators that it needs are stable since
     /// `time`.
-    fn has_coordinator(&self, time: u64, context: &Context) -> bool {
+    fn has_coordinator(&self, time: Instant, context: &Context) -> bool {
         let RequestFields { api, groups, transactional_ids, key_type, .. } = &self.response.request;
         let partitions = |topic| context.leaderships(topic, None).count() as i32;
         let is_stable = |topic| partitions(topic) > 0 && !context.leader_changed(topic, None, time);

@@ -112,7 +112,7 @@ fn share_partition_without_a_delivery_may_lack_state() {
     let request = RequestFields::of(ApiKey::ShareFetch);
     let error = ErrorResponse { broker: 1, request, code: ErrorCode::UnknownServerError, partition };
     for (delivered_from, expected) in [(1, &[][..]), (0, &["error_causes"])] {
-        let delivered = BTreeMap::from([(("t".to_owned(), delivered_from), 0)]);
+        let delivered = BTreeMap::from([(("t".to_owned(), delivered_from), START)]);
         HistoryBuilder::with(Checkers::only(ErrorCauses { delivered, ..ErrorCauses::default() }))
             .audited(1, Observation::Error(error.clone()))
             .audited(2_000, Observation::WorkDone)

@@ -7,8 +7,9 @@
 use super::fetch_sessions::{SessionFetch, SessionPartition};
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
-use crate::checkers::support::conditions::{MS, SLACK_MS};
+use crate::checkers::support::conditions::SLACK_MS;
 use crate::checkers::{Checker, Report, Rule, Seen};
+use crate::time::{Instant, whole_ms};
 use model::{Offset, PartitionKey};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
@@ -25,10 +26,10 @@ pub struct FetchWaits {
 }
 
 struct Pending {
-    began: u64,
+    began: Instant,
     offsets: Vec<(PartitionKey, Offset)>,
     /// When a high watermark first passed one of the offsets.
-    ready_at: Option<u64>,
+    ready_at: Option<Instant>,
 }
 
 impl Checker for FetchWaits {
@@ -39,7 +40,7 @@ impl Checker for FetchWaits {
             Seen::Event { event: Event::HighWatermark { partition, to }, .. } => {
                 for pending in self.pending.values_mut().filter(|pending| pending.ready_at.is_none()) {
                     if pending.offsets.iter().any(|(key, from)| key == partition && from < to) {
-                        pending.ready_at = Some(context.now);
+                        pending.ready_at = Some(context.now());
                     }
                 }
             }
@@ -62,12 +63,12 @@ impl Checker for FetchWaits {
 /// Describes what is wrong with a fetch whose records were committed at `ready_at`.
 fn check(
     fetch: &SessionFetch,
-    began: u64,
-    ready_at: Option<u64>,
+    began: Instant,
+    ready_at: Option<Instant>,
     context: &Context,
     report: &mut Report,
 ) -> Option<String> {
-    let (conditions, took_ms) = (&context.conditions, (context.now - began) / MS);
+    let (conditions, took_ms) = (&context.conditions, whole_ms(context.now() - began));
     if conditions.overloaded_since(began) {
         return None;
     }
@@ -92,7 +93,7 @@ fn check(
     if took_ms > max_wait_ms + SLACK_MS {
         return Some(format!("took {took_ms} ms; its maximum wait is {max_wait_ms} ms"));
     }
-    let ms = (context.now - ready_at?) / MS;
+    let ms = whole_ms(context.now() - ready_at?);
     report.evaluated(WAKES);
     (ms > SLACK_MS).then(|| format!("completed {ms} ms after the high watermark had passed its offset"))
 }

@@ -3,10 +3,11 @@
 
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
-use crate::checkers::support::conditions::{MS, SLACK_MS};
+use crate::checkers::support::conditions::SLACK_MS;
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::leaders::OFFSETS_TOPIC;
 use crate::checkers::{Checker, Report, Rule, Seen};
+use crate::time::whole_ms;
 
 const NOT_EARLY: Rule = Rule::new(
     "not_early",
@@ -78,7 +79,7 @@ impl Checker for GroupTimeouts {
             return;
         };
         let Rebalance { group, omission, timeout_ms, ending } = rebalance;
-        let (conditions, took_ms) = (&context.conditions, (context.now - began) / MS);
+        let (conditions, took_ms) = (&context.conditions, whole_ms(context.now() - *began));
         let undisturbed = conditions.undisturbed_since(*began);
         let has_minimum = match omission {
             // The member is in the log, so a new coordinator knows it too.

@@ -13,9 +13,9 @@ pub mod quotas;
 pub mod responses;
 pub(crate) mod same_state;
 
-use model::{Offset, PartitionKey};
+use model::{Instant, Offset, PartitionKey};
 
-/// An observation of an auditor or of the harness. All times are true nanoseconds.
+/// An observation of an auditor or of the harness. All times are on the true clock.
 #[derive(Clone, Debug)]
 pub struct Audited<'a> {
     /// The observer's name.
@@ -23,7 +23,7 @@ pub struct Audited<'a> {
     pub client: &'a str,
     /// When the observed request, or the first of several, was sent.
     #[doc(hidden)]
-    pub began: u64,
+    pub began: Instant,
     #[doc(hidden)]
     pub what: Observation,
 }

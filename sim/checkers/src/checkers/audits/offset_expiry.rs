@@ -5,9 +5,10 @@
 
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
-use crate::checkers::support::conditions::{MS, SLACK_MS};
+use crate::checkers::support::conditions::SLACK;
 use crate::checkers::support::leaders::OFFSETS_TOPIC;
 use crate::checkers::{Checker, Report, Rule, Seen};
+use crate::time::{Duration, Instant, MILLISECOND, whole_ms};
 use std::collections::BTreeMap;
 
 const NOT_EARLY: Rule = Rule::new("not_early", "A committed offset does not expire early.");
@@ -18,7 +19,7 @@ const NOT_LATE: Rule =
 #[derive(Default)]
 pub struct OffsetExpiry {
     /// By group: the time of its commit, and the earliest and the latest time at which its retention ends.
-    expiries: BTreeMap<String, (u64, u64, u64)>,
+    expiries: BTreeMap<String, (Instant, Instant, Instant)>,
 }
 
 impl Checker for OffsetExpiry {
@@ -30,8 +31,8 @@ impl Checker for OffsetExpiry {
         match what {
             Observation::OffsetCommitted { group, retention_ms } => {
                 let broker_ms = 60_000 * conditions.config("offsets.retention.minutes", 10_080);
-                let retention = retention_ms.unwrap_or(broker_ms) * MS;
-                self.expiries.insert(group.clone(), (*began, began + retention, context.now + retention));
+                let retention = Duration::from_millis(retention_ms.unwrap_or(broker_ms));
+                self.expiries.insert(group.clone(), (*began, *began + retention, context.now() + retention));
             }
             Observation::OffsetFetched { group, found } => {
                 let Some(&(committed, earliest, latest)) = self.expiries.get(group) else { return };
@@ -40,23 +41,22 @@ impl Checker for OffsetExpiry {
                 {
                     return;
                 }
-                let allowed_ms =
-                    2 * conditions.config("offsets.retention.check.interval.ms", 600_000) + SLACK_MS;
-                if context.now + MS < earliest {
+                let allowed = 2 * conditions.duration("offsets.retention.check.interval.ms", 600_000) + SLACK;
+                if context.now() + MILLISECOND < earliest {
                     report.evaluated(NOT_EARLY);
                 }
-                if !found && context.now + MS < earliest {
-                    let ms = (earliest - context.now) / MS;
+                if !found && context.now() + MILLISECOND < earliest {
+                    let ms = whole_ms(earliest - context.now());
                     report.violation(format!("{group}: the offset is gone {ms} ms before its expiry"));
                 }
                 if conditions.expiry_may_lag(*began) || conditions.may_be_recovering(*began) {
                     return;
                 }
-                if conditions.undisturbed_since(*began) && context.now + MS >= earliest {
+                if conditions.undisturbed_since(*began) && context.now() + MILLISECOND >= earliest {
                     report.evaluated(NOT_LATE);
                 }
-                if *found && conditions.is_overdue(latest, allowed_ms, *began) {
-                    let ms = (began - latest) / MS;
+                if *found && conditions.is_overdue(latest, allowed, *began) {
+                    let ms = whole_ms(*began - latest);
                     report.violation(format!("{group}: the offset still exists {ms} ms after its expiry"));
                 }
             }

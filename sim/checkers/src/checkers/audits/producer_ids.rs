@@ -6,9 +6,10 @@
 
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
-use crate::checkers::support::conditions::SLACK_MS;
+use crate::checkers::support::conditions::SLACK;
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Checker, Report, Rule, Seen};
+use model::Instant;
 use std::collections::BTreeMap;
 
 const UNIQUE: Rule = Rule::new("unique", "A producer id is assigned once.");
@@ -26,7 +27,7 @@ pub struct ProducerIds {
 
 struct Written {
     id: i64,
-    acknowledged: u64,
+    acknowledged: Instant,
     expired: bool,
 }
 
@@ -44,12 +45,12 @@ impl Checker for ProducerIds {
                 }
             }
             Observation::ProducerWrote { id, expired } => {
-                let written = Written { id: *id, acknowledged: context.now, expired: *expired };
+                let written = Written { id: *id, acknowledged: context.now(), expired: *expired };
                 self.written.entry(client.to_string()).or_default().push(written);
             }
             Observation::Producers(ids) if !context.had_replaced_leader(client, *began) => {
-                let allowed_ms =
-                    3 * conditions.config("producer.id.expiration.check.interval.ms", 600_000) + SLACK_MS;
+                let allowed =
+                    3 * conditions.duration("producer.id.expiration.check.interval.ms", 600_000) + SLACK;
                 for Written { id, acknowledged, expired } in self.written.get(*client).into_iter().flatten() {
                     if conditions.faults.kinds_since(&[FaultKind::ClockJump], *acknowledged)
                         || *expired
@@ -59,12 +60,12 @@ impl Checker for ProducerIds {
                     }
                     if !expired {
                         report.evaluated(NOT_EARLY);
-                    } else if conditions.is_overdue(*acknowledged, allowed_ms, *began) {
+                    } else if conditions.is_overdue(*acknowledged, allowed, *began) {
                         report.evaluated(NOT_LATE);
                     }
                     let why = match (expired, ids.contains(id)) {
                         (false, false) => "is unknown before its expiration",
-                        (true, true) if conditions.is_overdue(*acknowledged, allowed_ms, *began) => {
+                        (true, true) if conditions.is_overdue(*acknowledged, allowed, *began) => {
                             "is still known three checks after its expiration"
                         }
                         _ => continue,

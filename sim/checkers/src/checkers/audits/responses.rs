@@ -5,11 +5,11 @@
 
 use super::{Audited, Observation};
 use crate::checkers::context::Context;
-use crate::checkers::support::conditions::MS;
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::leaders::OFFSETS_TOPIC;
 use crate::checkers::transactions::STATE_TOPIC;
 use crate::checkers::{Checker, Report, Rule, Seen};
+use crate::time::{Duration, Instant, MILLISECOND};
 
 const WITHOUT_FAULTS: Rule = Rule::new(
     "without_faults",
@@ -42,15 +42,18 @@ pub struct Assumptions {
     /// A timeout of this many milliseconds, which started during the round, has not expired.
     pub timeout_ms: Option<u64>,
     /// No request takes effect that the auditor abandoned at this time.
-    pub abandoned_at: Option<u64>,
+    pub abandoned_at: Option<Instant>,
 }
 
 impl Assumptions {
     /// Whether they hold in a disturbed round of `client`.
-    fn hold(&self, client: &str, began: u64, context: &Context) -> bool {
+    fn hold(&self, client: &str, began: Instant, context: &Context) -> bool {
         let conditions = &context.conditions;
         let has_moved = |topic| context.leader_changed(topic, None, began);
-        let may_expire = |ms| context.now + MS >= began + ms * MS || conditions.drifted_since(began);
+        let may_expire = |ms| {
+            context.now() + MILLISECOND >= began + Duration::from_millis(ms)
+                || conditions.drifted_since(began)
+        };
         !(self.time_limit
             || self.same_leader && has_moved(client)
             || self.same_coordinators && (has_moved(OFFSETS_TOPIC) || has_moved(STATE_TOPIC))

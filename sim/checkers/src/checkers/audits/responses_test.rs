@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::time::START;
 
 fn faulty(kind: FaultKind) -> HistoryBuilder {
     HistoryBuilder::topic(true).fault(kind)
@@ -24,7 +25,7 @@ fn unexpected_response_is_reported_during_faults() {
 #[test]
 fn time_limit_applies_again_after_a_fault() {
     let timed = Assumptions { time_limit: true, ..Default::default() };
-    let healed = || faulty(FaultKind::Delay).under(|run| run.faults.heal("Delay", MS));
+    let healed = || faulty(FaultKind::Delay).under(|run| run.faults.heal("Delay", START + MILLISECOND));
     check(healed().later(9), timed, false);
     check(healed().later(11), timed, true);
 }
@@ -39,7 +40,7 @@ fn assumption_is_suspended_only_by_its_own_cause() {
     check(faulty(FaultKind::ClockJump), Assumptions { wall_clocks: true, ..none }, false);
     check(delayed(), Assumptions { wall_clocks: true, timeout_ms: Some(20), ..none }, true);
     check(delayed(), Assumptions { timeout_ms: Some(5), ..none }, false);
-    check(delayed(), Assumptions { abandoned_at: Some(0), ..none }, false);
+    check(delayed(), Assumptions { abandoned_at: Some(START), ..none }, false);
 }
 
 #[test]

@@ -14,6 +14,7 @@ use crate::checkers::support::dense::ByValue;
 use crate::checkers::support::faults::FaultKind::{DataLoss, DiskError, Process};
 use crate::checkers::{Checker, Operation, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Note, Reply, Value};
+use model::Instant;
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -37,9 +38,9 @@ pub struct DefiniteError {
     failed: ByValue<String>,
     read: ByValue<()>,
     /// By a batch's first value: the ID and time of the operation that first sent it.
-    first_attempts: BTreeMap<Value, (u64, u64)>,
+    first_attempts: BTreeMap<Value, (u64, Instant)>,
     /// The last time that a replica of each partition was opened or truncated.
-    reopened: BTreeMap<TopicPartition, u64>,
+    reopened: BTreeMap<TopicPartition, Instant>,
     /// The first values of the batches that were sent more than once.
     resent: ByValue<()>,
     /// The first values of the batches that got [`NOT_LEADER`] without a leader change.
@@ -74,7 +75,7 @@ impl Checker for DefiniteError {
         match seen {
             Seen::Invoked(operation) => {
                 if let Some(first) = operation.values().first()
-                    && self.first_attempts.entry(*first).or_insert((operation.id, context.now)).0
+                    && self.first_attempts.entry(*first).or_insert((operation.id, context.now())).0
                         != operation.id
                 {
                     self.resent.insert(*first, ());
@@ -97,7 +98,7 @@ impl Checker for DefiniteError {
                 ..
             } => {
                 if let Some(topic) = context.topic(*partition) {
-                    self.reopened.insert((topic.to_string(), partition.index.0), context.now);
+                    self.reopened.insert((topic.to_string(), partition.index.0), context.now());
                 }
             }
             Seen::Done(operation, Outcome::Fail(_)) if self.is_retry_after_reopen(operation) => {}

@@ -11,7 +11,7 @@ use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use crate::oracle::data_dir::power_loss::{FileKind, SurvivingLog};
-use model::{Offset, PartitionKey};
+use model::{Instant, Offset, PartitionKey};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -38,7 +38,7 @@ const KEYS: Rule = Rule::new(
 pub struct FileRemovals {
     replicas: BTreeMap<(i32, PartitionKey), Replica>,
     /// The start of the idle phase.
-    idle_since: u64,
+    idle_since: Instant,
 }
 
 #[derive(Default)]
@@ -55,7 +55,7 @@ struct Replica {
 /// Missing records for which the broker has not reported a reason yet.
 struct Loss {
     offset: Offset,
-    time: u64,
+    time: Instant,
     text: String,
 }
 
@@ -67,13 +67,13 @@ impl Checker for FileRemovals {
             Seen::Event { broker, event } => self.event(*broker, event, report),
             Seen::FileRemoved { broker, operation, kind, log } => {
                 let Some(replica) = self.replicas.get_mut(&(*broker, log.partition)) else { return };
-                let (name, seconds) = (context.name(log.partition), context.now as f64 / 1e9);
+                let (name, seconds) = (context.name(log.partition), context.now().0 as f64 / 1e9);
                 let describe = |result: String| {
                     format!(
                         "{name}: broker {broker} {operation} at {seconds:.6} s; after a power loss, {result}"
                     )
                 };
-                replica.check(*kind, log, context.now, describe, report);
+                replica.check(*kind, log, context.now(), describe, report);
             }
             // The process may have ended before it could report a change, so start from what the disk has.
             Seen::Replayed { broker, logs, .. } => self.replicas.retain(|(id, partition), replica| {
@@ -83,7 +83,7 @@ impl Checker for FileRemovals {
                 true
             }),
             Seen::Note(Note::DiskLied { broker }) => self.replicas.retain(|(id, _), _| id != broker),
-            Seen::Note(Note::RestBegins) => self.idle_since = context.now,
+            Seen::Note(Note::RestBegins) => self.idle_since = context.now(),
             Seen::Note(Note::RestEnds) => {
                 let losses =
                     self.replicas.values_mut().flat_map(|it| [&mut it.late_start, &mut it.early_end]);
@@ -131,7 +131,7 @@ impl Replica {
         &mut self,
         kind: FileKind,
         log: &SurvivingLog,
-        time: u64,
+        time: Instant,
         describe: impl Fn(String) -> String,
         report: &mut Report,
     ) {

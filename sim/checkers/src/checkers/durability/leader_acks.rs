@@ -3,14 +3,14 @@
 
 use crate::checkers::{Context, Operation, Outcome, Seen};
 use crate::history::{Call, Reply};
-use model::{PartitionIndex, PartitionKey};
+use model::{Instant, PartitionIndex, PartitionKey};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub(super) struct LeaderAcks {
     /// The partition and the start time of each open operation.
-    open: BTreeMap<u64, (PartitionKey, u64)>,
+    open: BTreeMap<u64, (PartitionKey, Instant)>,
     uncommitted: BTreeMap<PartitionKey, Vec<AckedBatch>>,
     high_watermarks: BTreeMap<(i32, PartitionKey), i64>,
 }
@@ -18,7 +18,7 @@ pub(super) struct LeaderAcks {
 pub(super) struct AckedBatch {
     pub(super) operation: Operation,
     pub(super) base: i64,
-    sent: u64,
+    sent: Instant,
 }
 
 impl LeaderAcks {
@@ -30,7 +30,7 @@ impl LeaderAcks {
             }) if context.replicated(topic) => {
                 let (&topic, _) = context.names.iter().find(|(_, name)| *name == topic)?;
                 self.open
-                    .insert(*id, (PartitionKey { topic, index: PartitionIndex(*partition) }, context.now));
+                    .insert(*id, (PartitionKey { topic, index: PartitionIndex(*partition) }, context.now()));
                 return None;
             }
             Seen::Done(operation, outcome) => {
@@ -49,7 +49,7 @@ impl LeaderAcks {
         let batches = self.uncommitted.get_mut(&key)?;
         let leadership = context.leaders.of(key.topic, Some(key.index.0)).next()?;
         batches.retain(|batch| leadership.stable_leader(batch.sent).is_some());
-        let committed = *self.high_watermarks.get(&(leadership.stable_leader(context.now)?, key))?;
+        let committed = *self.high_watermarks.get(&(leadership.stable_leader(context.now())?, key))?;
         Some(batches.extract_if(.., |it| it.base + it.operation.values().len() as i64 <= committed).collect())
     }
 }

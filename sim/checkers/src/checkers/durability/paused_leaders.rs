@@ -7,10 +7,10 @@
 //! while a clock drifts.
 
 use crate::checkers::audits::Observation;
-use crate::checkers::support::conditions::MS;
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Audited, Checker, Context, Report, Rule, Seen};
 use crate::history::Note;
+use crate::time::{Duration, Instant, whole_ms};
 use model::{LeaderEpoch, Offset, PartitionKey};
 use runtime::Acks;
 use runtime::internal::Event;
@@ -24,18 +24,18 @@ const NO_ACKNOWLEDGEMENT: Rule = Rule::new(
 );
 
 /// A leader may be replaced during a shorter pause, but not because of it.
-const PAUSE_MIN: u64 = 500 * MS;
+const PAUSE_MIN: Duration = Duration::from_millis(500);
 /// Time after the pause for which the rule applies.
-const APPLIES_FOR: u64 = 8_000 * MS;
+const APPLIES_FOR: Duration = Duration::from_millis(8_000);
 
 /// The state of the `paused_leaders` checker.
 #[derive(Default)]
 pub(crate) struct PausedLeaders {
-    paused_at: BTreeMap<i32, u64>,
+    paused_at: BTreeMap<i32, Instant>,
     /// The last pause of each running process.
-    pauses: BTreeMap<i32, Range<u64>>,
+    pauses: BTreeMap<i32, Range<Instant>>,
     /// The latest epoch of each partition, and when its leader began.
-    elected: BTreeMap<PartitionKey, (LeaderEpoch, u64)>,
+    elected: BTreeMap<PartitionKey, (LeaderEpoch, Instant)>,
     /// The state of each broker in its last leadership of a partition.
     leaders: BTreeMap<(i32, PartitionKey), Leader>,
 }
@@ -44,7 +44,7 @@ struct Leader {
     epoch: LeaderEpoch,
     high_watermark: Offset,
     /// The first offset that it has appended after a pause in which it was replaced, and that pause.
-    replaced: Option<(Offset, Range<u64>)>,
+    replaced: Option<(Offset, Range<Instant>)>,
 }
 
 impl Checker for PausedLeaders {
@@ -53,12 +53,13 @@ impl Checker for PausedLeaders {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Audited(Audited { what: Observation::Paused(broker), .. }) => {
-                self.paused_at.entry(*broker).or_insert(context.now);
+                self.paused_at.entry(*broker).or_insert(context.now());
             }
             Seen::Audited(Audited { what: Observation::Resumed(broker), .. }) => {
-                if let Some(began) = self.paused_at.remove(broker).filter(|at| at + PAUSE_MIN <= context.now)
+                if let Some(began) =
+                    self.paused_at.remove(broker).filter(|at| *at + PAUSE_MIN <= context.now())
                 {
-                    self.pauses.insert(*broker, began..context.now);
+                    self.pauses.insert(*broker, began..context.now());
                 }
             }
             Seen::Note(Note::Starting { broker }) => {
@@ -75,8 +76,8 @@ impl PausedLeaders {
     fn event(&mut self, broker: i32, event: &Event, context: &Context, report: &mut Report) {
         match event {
             Event::BecameLeader { partition, epoch } => {
-                let latest = self.elected.entry(*partition).or_insert((*epoch, context.now));
-                *latest = (*latest).max((*epoch, context.now));
+                let latest = self.elected.entry(*partition).or_insert((*epoch, context.now()));
+                *latest = (*latest).max((*epoch, context.now()));
                 let leader = Leader { epoch: *epoch, high_watermark: Offset::ZERO, replaced: None };
                 self.leaders.insert((broker, *partition), leader);
             }
@@ -101,7 +102,7 @@ impl PausedLeaders {
                     && let Some((first, pause)) = &leader.replaced
                     && base >= first
                     && *end > leader.high_watermark
-                    && context.now < pause.end + APPLIES_FOR
+                    && context.now() < pause.end + APPLIES_FOR
                     && !conditions.faults.kinds_since(&[FaultKind::Network], pause.start)
                     && !conditions.drifted_since(pause.start)
                 {
@@ -109,7 +110,7 @@ impl PausedLeaders {
                         "{}: broker {broker} acknowledged offset {base}, although it was replaced during \
                          its pause of {} ms",
                         context.name(*partition),
-                        (pause.end - pause.start) / MS
+                        whole_ms(pause.end - pause.start)
                     ));
                 }
             }

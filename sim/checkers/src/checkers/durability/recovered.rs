@@ -10,6 +10,7 @@ use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Batch, Checker, Report, Rule, Seen, Sequenced};
 use crate::history::Note;
+use crate::time::START;
 use model::{LogEnd, Offset, PartitionKey};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
@@ -88,7 +89,7 @@ impl Checker for Recovered {
                 if context.conditions.faults.on_broker_since(
                     *broker,
                     &[FaultKind::DiskError, FaultKind::DataLoss],
-                    0,
+                    START,
                 ) {
                     self.repaired.insert((*broker, *partition));
                 }

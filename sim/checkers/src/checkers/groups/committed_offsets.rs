@@ -19,6 +19,7 @@ use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::leaders::OFFSETS_TOPIC;
 use crate::checkers::{Checker, Operation, Outcome, Report, Rule, Seen};
 use crate::history::{COMPACTED, Call, Reply};
+use model::Instant;
 use std::collections::BTreeMap;
 
 const LATEST: Rule = Rule::new(
@@ -65,7 +66,7 @@ pub struct CommittedOffsets {
     /// Commits by group and partition. Rejected commits are removed.
     commits: BTreeMap<(String, TopicPartition), Vec<Commit>>,
     /// Logical and true start times of in-flight offset fetches, by operation ID.
-    fetch_starts: BTreeMap<u64, (u64, u64)>,
+    fetch_starts: BTreeMap<u64, (u64, Instant)>,
     /// By group: the deletions of one offset or of all. Rejected deletions are removed.
     deletions: BTreeMap<String, Vec<(Option<TopicPartition>, Commit)>>,
     incarnations: Incarnations,
@@ -87,7 +88,7 @@ impl Checker for CommittedOffsets {
             Seen::Invoked(operation) => match &operation.call {
                 Call::CommitOffsets { .. } => self.begin(operation),
                 Call::FetchOffsets { .. } => {
-                    _ = self.fetch_starts.insert(operation.id, (self.incarnations.clock, context.now))
+                    _ = self.fetch_starts.insert(operation.id, (self.incarnations.clock, context.now()))
                 }
                 _ => {}
             },

@@ -7,7 +7,6 @@ use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
-use model::time::Instant;
 
 const RECOVERY: Rule = Rule::new(
     "recovery",
@@ -76,7 +75,7 @@ impl Checker for Progress {
                     PERIODIC_WORK,
                 );
                 if let Observation::Overdue(what) = what {
-                    let waited_s = (Instant(context.now) - Instant(*began)).as_secs();
+                    let waited_s = (context.now() - *began).as_secs();
                     report.violation(format!("after {waited_s} s without faults, {what}"));
                 }
             }

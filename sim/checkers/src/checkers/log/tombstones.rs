@@ -8,6 +8,7 @@ use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::support::read_back::ReadBack;
 use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{COMPACTED, Call, Note, Reply, Value};
+use model::time::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
 const DELETED_KEY: Rule = Rule::new(
@@ -19,12 +20,12 @@ const LIVE_KEY: Rule = Rule::new("live_key", "A key disappears only after a tomb
 /// The state of the `tombstones` checker.
 #[derive(Default)]
 pub struct Tombstones {
-    /// `delete.retention.ms` in nanoseconds, of topics that set it.
-    retention: BTreeMap<String, u64>,
+    /// `delete.retention.ms` of topics that set it.
+    retention: BTreeMap<String, Duration>,
     /// The state of each key, by partition and tombstone value.
     keys: BTreeMap<(TopicPartition, Value), Key>,
     /// The current read-back and its start time.
-    reading: Option<(ReadBack, u64)>,
+    reading: Option<(ReadBack, Instant)>,
 }
 
 /// The state of a key in one partition.
@@ -33,7 +34,7 @@ struct Key {
     /// The acknowledged value and its offset. A duplicate may be acknowledged without an offset.
     written: Option<(Value, Option<i64>)>,
     /// When the tombstone was first sent. Its retention period cannot start earlier.
-    sent_at: Option<u64>,
+    sent_at: Option<Instant>,
     /// Whether the tombstone was acknowledged, and where.
     deleted: Option<Option<i64>>,
     /// The topic's era when the first acknowledged record was sent. An unclean election of the partition
@@ -48,12 +49,12 @@ impl Checker for Tombstones {
         match seen {
             Seen::Invoked(operation) => match &operation.call {
                 Call::CreateTopic { topic, delete_retention_ms: Some(ms), .. } => {
-                    self.retention.insert(topic.clone(), ms.saturating_mul(1_000_000));
+                    self.retention.insert(topic.clone(), Duration::from_millis(*ms));
                 }
                 Call::Produce { topic, partition, values, .. } if topic.starts_with(COMPACTED) => {
                     for value in values.iter().filter(|value| value.tombstone() == Some(**value)) {
                         let key = self.keys.entry(((topic.clone(), *partition), *value)).or_default();
-                        key.sent_at.get_or_insert(context.now);
+                        key.sent_at.get_or_insert(context.now());
                     }
                 }
                 _ => {}
@@ -87,7 +88,9 @@ impl Checker for Tombstones {
                 }
                 _ => {}
             },
-            Seen::Note(Note::ReadAll { round }) => self.reading = Some((ReadBack::new(*round), context.now)),
+            Seen::Note(Note::ReadAll { round }) => {
+                self.reading = Some((ReadBack::new(*round), context.now()))
+            }
             Seen::Note(Note::ReadDone { .. }) => {
                 if let Some((reading, began)) = self.reading.take() {
                     self.check(&reading, began, context, report);
@@ -109,13 +112,13 @@ impl Tombstones {
         }
     }
 
-    fn check(&self, reading: &ReadBack, began: u64, context: &Context, report: &mut Report) {
+    fn check(&self, reading: &ReadBack, began: Instant, context: &Context, report: &mut Report) {
         let found: BTreeSet<(&TopicPartition, Value)> =
             reading.found.iter().flat_map(|(tp, all)| all.values().map(move |it| (tp, *it))).collect();
         for ((tp, tombstone), key) in &self.keys {
             let (topic, partition) = tp;
-            let retention = self.retention.get(topic).copied().unwrap_or(u64::MAX);
-            let has_expired = |since: u64| context.now - since >= retention;
+            let retention = self.retention.get(topic).copied().unwrap_or(Duration::MAX);
+            let has_expired = |since: Instant| context.now() - since >= retention;
             let is_kept = |offset: Option<i64>| offset.unwrap_or(0) >= context.may_begin_at(tp).0;
             if key.era.is_none_or(|era| context.may_have_lost(tp, era)) {
                 continue;

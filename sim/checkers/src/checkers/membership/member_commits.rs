@@ -4,6 +4,7 @@
 use super::deletions::may_have_expired;
 use super::{CommitResult, Deletion, Observed, Partition, observed};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
+use model::Instant;
 use std::collections::BTreeMap;
 
 const LATEST_COMMIT: Rule = Rule::new(
@@ -23,8 +24,8 @@ pub(crate) struct MemberCommits {
 /// A commit, or with the offset -1 a deletion.
 struct Write {
     offset: i64,
-    sent: u64,
-    acknowledged: Option<u64>,
+    sent: Instant,
+    acknowledged: Option<Instant>,
 }
 
 impl Checker for MemberCommits {
@@ -33,7 +34,7 @@ impl Checker for MemberCommits {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         let Some((_, sent, observed)) = observed(seen) else { return };
         let write = |offset, result| {
-            let acknowledged = (result == CommitResult::Acknowledged).then_some(context.now);
+            let acknowledged = (result == CommitResult::Acknowledged).then_some(context.now());
             (result != CommitResult::Rejected).then_some(Write { offset, sent, acknowledged })
         };
         match observed {

@@ -6,6 +6,7 @@ pub(crate) mod one_owner;
 
 use super::Seen;
 use super::audits::{Audited, Observation};
+use model::Instant;
 use std::collections::BTreeSet;
 
 /// A topic and a partition index. Each group has its own topics.
@@ -55,7 +56,7 @@ pub enum CommitResult {
 }
 
 /// The member ID, the time of the request and the contents of an observation.
-fn observed<'a>(seen: &Seen<'a>) -> Option<(&'a str, u64, &'a Observed)> {
+fn observed<'a>(seen: &Seen<'a>) -> Option<(&'a str, Instant, &'a Observed)> {
     match seen {
         Seen::Audited(Audited { began, what: Observation::Membership(member, observed), .. }) => {
             Some((member, *began, observed))

@@ -8,6 +8,7 @@ use super::deletions::Deletions;
 use super::{CommitResult, Observed, Partition, Partitions, observed};
 use crate::checkers::support::leaders::OFFSETS_TOPIC;
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
+use model::Instant;
 use std::collections::BTreeMap;
 
 const ONE_PER_EPOCH: Rule = Rule::new(
@@ -42,7 +43,7 @@ pub(crate) struct OneOwner {
     members: BTreeMap<String, Member>,
     /// The instance ID, or else the member ID, that has got each partition in each epoch, and the time of
     /// its heartbeat.
-    owners: BTreeMap<(Partition, i32), (String, u64)>,
+    owners: BTreeMap<(Partition, i32), (String, Instant)>,
     deletions: Deletions,
 }
 
@@ -55,7 +56,7 @@ struct Member {
     /// The partitions that each lost heartbeat reported. Such a heartbeat may release all others.
     lost: Vec<Partitions>,
     /// When the member gave up the last of them.
-    lost_at: u64,
+    lost_at: Instant,
     /// The partitions that the coordinator may count as the member's, each with the lowest epoch in which
     /// it may have assigned them.
     may_own: BTreeMap<Partition, i32>,
@@ -64,10 +65,10 @@ struct Member {
 }
 
 struct Hold {
-    since: u64,
+    since: Instant,
     epoch: i32,
     /// Another member that has got the partition since then, and when.
-    successor: Option<(String, u64)>,
+    successor: Option<(String, Instant)>,
 }
 
 impl Checker for OneOwner {
@@ -87,12 +88,12 @@ impl Checker for OneOwner {
             }
             Observed::Lost => {
                 member.lost.push(member.reported.clone());
-                member.lost_at = context.now;
+                member.lost_at = context.now();
             }
             Observed::Accepted { instance, epoch, epochs_restart, assigned } => {
                 member.accept(id, *epoch, assigned.as_ref(), sent, context, report);
                 for partition in assigned.iter().flatten() {
-                    let may_restart = |since: u64| {
+                    let may_restart = |since: Instant| {
                         *epochs_restart || self.deletions.is_possible(&partition.0, since.min(sent), context)
                     };
                     let owner = instance.as_deref().unwrap_or(id);
@@ -110,7 +111,7 @@ impl Checker for OneOwner {
                         (!context.had_replaced_leader(OFFSETS_TOPIC, sent), !may_restart(sent));
                     let replaces =
                         |hold: &Hold| hold.since < sent && (is_current || has_order && hold.epoch < *epoch);
-                    self.assign(id, partition, context.now, *epoch, replaces);
+                    self.assign(id, partition, context.now(), *epoch, replaces);
                 }
             }
             Observed::Warmup { task, is_stateful, reports_offsets } => {
@@ -140,7 +141,7 @@ impl Checker for OneOwner {
                     .for_each(|it| report.violation(it));
             }
             Observed::Deleting(deletion) => self.deletions.begin(deletion),
-            Observed::Deleted(_, result) => self.deletions.end(*result, context.now),
+            Observed::Deleted(_, result) => self.deletions.end(*result, context.now()),
             Observed::Commit { .. } | Observed::Fetched { .. } => {}
         }
     }
@@ -152,7 +153,7 @@ impl OneOwner {
         &mut self,
         id: &str,
         partition: &Partition,
-        now: u64,
+        now: Instant,
         epoch: i32,
         replaces: impl Fn(&Hold) -> bool,
     ) {
@@ -173,7 +174,7 @@ impl Member {
         id: &str,
         epoch: i32,
         assigned: Option<&Partitions>,
-        sent: u64,
+        sent: Instant,
         context: &Context,
         report: &mut Report,
     ) {
@@ -197,21 +198,21 @@ impl Member {
     }
 
     /// Whether nothing since `time` lets a coordinator reject the member within its session timeout.
-    fn must_stay(&self, time: u64, context: &Context) -> bool {
+    fn must_stay(&self, time: Instant, context: &Context) -> bool {
         self.lost.is_empty()
             && !context.had_replaced_leader(OFFSETS_TOPIC, time)
             && !context.conditions.drifted_since(time)
     }
 
     /// Ends the exemption for lost heartbeats, if none of them can arrive after `time`.
-    fn expire_lost_heartbeats(&mut self, time: u64, context: &Context) {
+    fn expire_lost_heartbeats(&mut self, time: Instant, context: &Context) {
         if !context.conditions.faults.may_delay(self.lost_at, time) {
             let lost = std::mem::take(&mut self.lost);
             self.holds.retain(|held, _| lost.iter().all(|owned| owned.contains(held)));
         }
     }
 
-    fn check_commit(&self, id: &str, epoch: i32, partition: &Partition, sent: u64) -> Option<String> {
+    fn check_commit(&self, id: &str, epoch: i32, partition: &Partition, sent: Instant) -> Option<String> {
         if self.epoch < 0 && self.lost.is_empty() {
             return Some(format!("{id} committed for {partition:?} after it had left the group"));
         }

@@ -7,10 +7,10 @@
 
 use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::context::Context;
-use crate::checkers::support::conditions::MS;
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
+use crate::time::{Duration, Instant, earlier_by};
 use model::BrokerEpoch;
 use runtime::FencingReason;
 use runtime::internal::Event;
@@ -21,9 +21,8 @@ const NOT_RUNNING: Rule = Rule::new(
     "The controller does not fence a running broker, unless the broker may have been unable to respond.",
 );
 
-/// Grace period, in nanoseconds, in which a process that refuses connections may finish its requests and
-/// close its logs.
-const SHUTDOWN_GRACE_NANOS: u64 = 15_000_000_000;
+/// Grace period in which a process that refuses connections may finish its requests and close its logs.
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(15);
 
 /// The state of the `broker_fencing` checker.
 pub struct BrokerFencing {
@@ -34,7 +33,7 @@ pub struct BrokerFencing {
     /// The broker epoch of each running process. Events with an earlier epoch refer to an earlier process.
     serving: BTreeMap<i32, BrokerEpoch>,
     /// Running brokers that were fenced, with the time and the reason.
-    fenced: BTreeMap<i32, (u64, FencingReason)>,
+    fenced: BTreeMap<i32, (Instant, FencingReason)>,
 }
 
 impl BrokerFencing {
@@ -42,12 +41,13 @@ impl BrokerFencing {
         BrokerFencing { calm, cut_off: None, serving: BTreeMap::new(), fenced: BTreeMap::new() }
     }
 
-    fn check(&mut self, now: u64, report: &mut Report) {
+    fn check(&mut self, now: Instant, report: &mut Report) {
         self.fenced.retain(|broker, (at, sign)| {
-            let in_grace_period = now <= *at + SHUTDOWN_GRACE_NANOS;
+            let in_grace_period = now <= *at + SHUTDOWN_GRACE;
             if !in_grace_period {
                 report.violation(format!(
-                    "broker {broker} was fenced ({sign:?}) at {at} ns but is still running"
+                    "broker {broker} was fenced ({sign:?}) at {} ns but is still running",
+                    at.0
                 ));
             }
             in_grace_period
@@ -57,11 +57,11 @@ impl BrokerFencing {
 
 fn may_have_delayed_heartbeats(context: &Context) -> bool {
     use FaultKind::{ClockDrift, DataLoss, Delay, DiskError, Network};
-    let session = context.conditions.config("broker.session.timeout.ms", 9_000) * MS;
+    let session = context.conditions.duration("broker.session.timeout.ms", 9_000);
     context
         .conditions
         .faults
-        .kinds_since(&[Delay, Network, DiskError, DataLoss, ClockDrift], context.now.saturating_sub(session))
+        .kinds_since(&[Delay, Network, DiskError, DataLoss, ClockDrift], earlier_by(context.now(), session))
 }
 
 impl Checker for BrokerFencing {
@@ -83,13 +83,13 @@ impl Checker for BrokerFencing {
                 let serves = self.serving.get(&broker.0).is_some_and(|serving| epoch >= serving);
                 report.evaluated_if(is_conclusive, NOT_RUNNING);
                 if is_conclusive && serves {
-                    self.fenced.entry(broker.0).or_insert((context.now, *sign));
+                    self.fenced.entry(broker.0).or_insert((context.now(), *sign));
                 }
             }
             Seen::Audited(Audited { what: Observation::LinkCut(voter), .. }) => self.cut_off = *voter,
             _ => {}
         }
-        self.check(context.now, report);
+        self.check(context.now(), report);
     }
 }
 

@@ -5,6 +5,7 @@
 //! with an unknown outcome may take effect at any later time.
 
 use crate::checkers::{Report, Rule};
+use model::Instant;
 use std::collections::BTreeMap;
 
 pub(super) const UNREGISTERED: Rule = Rule::new(
@@ -31,21 +32,21 @@ struct Requests {
     /// The number without a definite outcome.
     open: usize,
     /// The times of the request and of the response, for each that has succeeded.
-    succeeded: Vec<(u64, u64)>,
+    succeeded: Vec<(Instant, Instant)>,
 }
 
 impl Requests {
-    fn succeed(&mut self, began: u64, now: u64) {
+    fn succeed(&mut self, began: Instant, now: Instant) {
         self.open -= 1;
         self.succeeded.push((began, now));
     }
 
     /// When the latest request was sent that had succeeded before `time`.
-    fn last_sent_before(&self, time: u64) -> Option<u64> {
+    fn last_sent_before(&self, time: Instant) -> Option<Instant> {
         self.succeeded.iter().filter(|(_, responded)| *responded < time).map(|(sent, _)| *sent).max()
     }
 
-    fn may_take_effect_after(&self, time: u64) -> bool {
+    fn may_take_effect_after(&self, time: Instant) -> bool {
         self.open > 0 || self.succeeded.iter().any(|(_, responded)| *responded >= time)
     }
 }
@@ -55,7 +56,7 @@ impl Requests {
 pub(super) struct ControllerRegistrations(BTreeMap<i32, (Requests, Requests)>);
 
 impl ControllerRegistrations {
-    pub(super) fn see(&mut self, id: i32, step: Step, began: u64, now: u64, report: &mut Report) {
+    pub(super) fn see(&mut self, id: i32, step: Step, began: Instant, now: Instant, report: &mut Report) {
         let (registrations, removals) = self.0.entry(id).or_default();
         match step {
             Step::Registering => registrations.open += 1,
@@ -64,7 +65,8 @@ impl ControllerRegistrations {
             Step::Unsupported => removals.open -= 1,
             Step::Unregistered => {
                 report.evaluated(UNREGISTERED);
-                if !registrations.may_take_effect_after(removals.last_sent_before(began).unwrap_or(0)) {
+                if !registrations.may_take_effect_after(removals.last_sent_before(began).unwrap_or_default())
+                {
                     report.violation(format!(
                         "controller {id} was unregistered, but should have had no registration"
                     ));

@@ -15,7 +15,7 @@ use super::controller_registrations::{ControllerRegistrations, Step, UNREGISTERE
 use super::voter_files::{Replica, VoterFiles, Voters, is_majority, list};
 use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
-use model::{LeaderEpoch, Offset};
+use model::{Instant, LeaderEpoch, Offset};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -64,7 +64,7 @@ pub(crate) struct VoterSets {
     /// The set with which the nodes were formatted. The first leader appends it after some other records.
     initial: Option<Voters>,
     /// The committed sets by offset, each with the time of its commit.
-    committed: BTreeMap<Offset, (Voters, u64)>,
+    committed: BTreeMap<Offset, (Voters, Instant)>,
     high_watermark: Offset,
     /// The replicas whose removal an operator has requested.
     removals: BTreeSet<Replica>,
@@ -104,7 +104,7 @@ impl Checker for VoterSets {
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
-            Seen::Event { broker, event } => self.event(*broker, event, context.now),
+            Seen::Event { broker, event } => self.event(*broker, event, context.now()),
             Seen::Audited(Audited { began, what: Observation::Voters(observed), .. }) => match observed {
                 Observed::Files(broker, files) => self.files(*broker, files, report),
                 Observed::Changed { replica, added } => self.check_change(*replica, *added, *began, report),
@@ -112,7 +112,7 @@ impl Checker for VoterSets {
                 Observed::Removing(replica) => _ = self.removals.insert(*replica),
                 Observed::AutoJoined(ids) => ids.iter().for_each(|id| self.check_auto_join(*id, report)),
                 Observed::Registration(id, step) => {
-                    self.registrations.see(*id, *step, *began, context.now, report)
+                    self.registrations.see(*id, *step, *began, context.now(), report)
                 }
             },
             _ => {}
@@ -121,7 +121,7 @@ impl Checker for VoterSets {
 }
 
 impl VoterSets {
-    fn event(&mut self, broker: i32, event: &Event, now: u64) {
+    fn event(&mut self, broker: i32, event: &Event, now: Instant) {
         // A static quorum has no nodes here.
         let Some(node) = self.nodes.get_mut(&broker) else { return };
         match event {
@@ -214,7 +214,7 @@ impl VoterSets {
     }
 
     /// A set that was the latest committed one at some time during the request must reflect the change.
-    fn check_change(&self, replica: Replica, added: bool, began: u64, report: &mut Report) {
+    fn check_change(&self, replica: Replica, added: bool, began: Instant, report: &mut Report) {
         report.evaluated(ACKNOWLEDGED);
         for (voters, committed_at) in self.committed.values().rev() {
             if voters.contains(&replica) == added {

@@ -5,6 +5,7 @@ pub(crate) mod subject_versions;
 
 use super::Seen;
 use super::audits::{Audited, Observation};
+use model::Instant;
 use std::collections::BTreeMap;
 
 /// An Avro record of int fields: for each field's name, whether it has a default.
@@ -40,7 +41,7 @@ impl Fields {
 }
 
 /// The client, the time of its request and its observation, if `seen` is about the registry.
-fn observed<'a>(seen: &'a Seen<'_>) -> Option<(&'a str, u64, &'a Observed)> {
+fn observed<'a>(seen: &'a Seen<'_>) -> Option<(&'a str, Instant, &'a Observed)> {
     match seen {
         Seen::Audited(Audited { client, began, what: Observation::Registry(observed) }) => {
             Some((client, *began, observed))

@@ -3,6 +3,7 @@
 
 use super::{Fields, Observed, observed};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
+use model::Instant;
 use std::collections::BTreeMap;
 
 const PERMANENT: Rule = Rule::new("permanent", "An id names one schema for ever, also after a hard delete.");
@@ -13,7 +14,7 @@ const FOUND: Rule = Rule::new("found", "Every broker finds a schema once its reg
 pub(crate) struct SchemaIds {
     schemas: BTreeMap<i64, Fields>,
     /// When each id was first seen in a subject from which no client deletes.
-    kept_since: BTreeMap<i64, u64>,
+    kept_since: BTreeMap<i64, Instant>,
 }
 
 impl Checker for SchemaIds {
@@ -27,7 +28,7 @@ impl Checker for SchemaIds {
         );
         match observed {
             Observed::Registered { is_kept, id, schema, .. } => {
-                self.add(*id, schema, is_kept.then_some(context.now), report);
+                self.add(*id, schema, is_kept.then_some(context.now()), report);
             }
             Observed::ById { id, schema: Some(schema) } => self.add(*id, schema, None, report),
             Observed::ById { id, schema: None } => {
@@ -36,14 +37,14 @@ impl Checker for SchemaIds {
                 }
             }
             Observed::Listed { versions, .. } => {
-                versions.iter().for_each(|it| self.add(it.id, &it.schema, Some(context.now), report));
+                versions.iter().for_each(|it| self.add(it.id, &it.schema, Some(context.now()), report));
             }
         }
     }
 }
 
 impl SchemaIds {
-    fn add(&mut self, id: i64, schema: &Fields, kept_since: Option<u64>, report: &mut Report) {
+    fn add(&mut self, id: i64, schema: &Fields, kept_since: Option<Instant>, report: &mut Report) {
         report.evaluated_if(self.schemas.contains_key(&id), PERMANENT);
         let first = self.schemas.entry(id).or_insert_with(|| schema.clone());
         if first != schema {

@@ -3,6 +3,7 @@
 
 use super::{Fields, Observed, Version, observed};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
+use model::Instant;
 use std::collections::{BTreeMap, BTreeSet};
 
 const COMPATIBLE: Rule = Rule::new(
@@ -23,7 +24,7 @@ struct Subject {
     /// The longest list so far.
     versions: Vec<Version>,
     /// When a client first saw each schema in the subject.
-    seen_since: BTreeMap<Fields, u64>,
+    seen_since: BTreeMap<Fields, Instant>,
 }
 
 impl Checker for SubjectVersions {
@@ -33,7 +34,7 @@ impl Checker for SubjectVersions {
         match observed(seen) {
             Some((_, _, Observed::Registered { subject, is_kept: true, schema, .. })) => {
                 let known = self.subjects.entry(subject.clone()).or_default();
-                known.seen_since.entry(schema.clone()).or_insert(context.now);
+                known.seen_since.entry(schema.clone()).or_insert(context.now());
             }
             Some((client, began, Observed::Listed { subject, versions })) => {
                 let known = self.subjects.entry(subject.clone()).or_default();
@@ -43,7 +44,7 @@ impl Checker for SubjectVersions {
                     report.violation(format!("in the list of {subject} that {client} got, {what}"));
                 }
                 for version in versions.iter().skip(known.versions.len()) {
-                    known.seen_since.entry(version.schema.clone()).or_insert(context.now);
+                    known.seen_since.entry(version.schema.clone()).or_insert(context.now());
                     known.versions.push(version.clone());
                 }
             }
@@ -54,7 +55,7 @@ impl Checker for SubjectVersions {
 
 impl Subject {
     /// Describes how a list that was requested at `began` differs from what clients saw earlier.
-    fn contradiction(&self, versions: &[Version], began: u64) -> Option<String> {
+    fn contradiction(&self, versions: &[Version], began: Instant) -> Option<String> {
         if let Some((old, new)) = self.versions.iter().zip(versions).find(|(old, new)| old != new) {
             return Some(format!("version {} has id {}, but it had id {}", new.version, new.id, old.id));
         }

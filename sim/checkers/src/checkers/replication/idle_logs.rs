@@ -7,10 +7,10 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
-use crate::checkers::support::conditions::{MS, SLACK_MS};
+use crate::checkers::support::conditions::SLACK;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::{Call, Note};
-use model::{LeaderEpoch, Offset, PartitionKey};
+use model::{Instant, LeaderEpoch, Offset, PartitionKey};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,7 +37,7 @@ struct Leader {
     broker: i32,
     committed: Offset,
     /// When it last appended to a log without uncommitted records.
-    waiting_since: Option<u64>,
+    waiting_since: Option<Instant>,
 }
 
 impl Checker for IdleLogs {
@@ -53,7 +53,7 @@ impl Checker for IdleLogs {
                 let name = context.name(*partition);
                 report.violation(format!("{name}: broker {broker} compacted the log up to {to} twice"));
             }
-            Seen::Event { broker, event } => self.event(*broker, event, context.now),
+            Seen::Event { broker, event } => self.event(*broker, event, context.now()),
             Seen::Invoked(operation) => {
                 if let Call::DeleteTopic { topic } = &operation.call {
                     self.deleted.insert(topic.clone());
@@ -66,7 +66,7 @@ impl Checker for IdleLogs {
 }
 
 impl IdleLogs {
-    fn event(&mut self, broker: i32, event: &Event, now: u64) {
+    fn event(&mut self, broker: i32, event: &Event, now: Instant) {
         if let Event::Appended { partition, .. } = event
             && let Some(leader) = self.leaders.get_mut(partition).filter(|leader| leader.broker == broker)
             && self.ends.get(&(broker, *partition)).is_none_or(|end| *end <= leader.committed)
@@ -107,7 +107,7 @@ impl IdleLogs {
             report.evaluated_if(!is_deleted, COMMITTED);
             // The coordinators' timers append without requests, to prune or expire state.
             let is_recent = context.topic(*partition).is_some_and(|topic| topic.starts_with("__"))
-                && waiting_since.is_some_and(|at| context.now < at + SLACK_MS * MS);
+                && waiting_since.is_some_and(|at| context.now() < at + SLACK);
             if *committed < end && !is_deleted && !is_recent {
                 report.violation(format!(
                     "{}: leader {broker} has log end offset {end}, but its high watermark is stuck at \

@@ -9,9 +9,9 @@ use super::observed::{Credential, Login, Observed};
 use super::state::SecurityState;
 use super::tracker::Decider;
 use crate::checkers::context::Context;
-use crate::checkers::support::conditions::MS;
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Checker, Report, Rule, Seen};
+use crate::time::{Instant, whole_ms};
 use sim_scenario::scenario::security::{SESSION_MS, STATIC_PASSWORD};
 
 const ACCEPTED: Rule = Rule::new(
@@ -39,7 +39,7 @@ impl Checker for Authentication {
                 ) =>
             {
                 let (age_ms, limit_ms) =
-                    ((began - request.logged_in) / MS, context.conditions.config(SESSION_MS, 0));
+                    (whole_ms(began - request.logged_in), context.conditions.config(SESSION_MS, 0));
                 if limit_ms > 0 {
                     report.evaluated(SESSION_EXPIRY);
                 }
@@ -54,7 +54,7 @@ impl Checker for Authentication {
     }
 }
 
-fn check_login(login: &Login, began: u64, context: &Context, report: &mut Report) {
+fn check_login(login: &Login, began: Instant, context: &Context, report: &mut Report) {
     let window = context.security.window(Decider::Node(login.node), began);
     // The earliest and the latest time that the node's clock may have shown.
     let (earliest_ms, latest_ms) =

@@ -3,6 +3,7 @@
 use super::*;
 use crate::checkers::security::builder::{cluster, password, scram};
 use crate::checkers::support::faults::FaultKind;
+use crate::time::START;
 
 const VIOLATED: &[&str] = &["authentication"];
 
@@ -57,7 +58,7 @@ fn expired_session_gets_no_response() {
     limited().decided(2, false).assert_violations(&[]);
     limited().later(5).decided(2, false).assert_violations(VIOLATED);
     limited()
-        .under(|run| run.faults.begin("drift", FaultKind::ClockDrift, None, 0))
+        .under(|run| run.faults.begin("drift", FaultKind::ClockDrift, None, START))
         .later(5)
         .decided(2, false)
         .assert_violations(&[]);

@@ -8,6 +8,7 @@ use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::checkers::{Audited, Checkers, Seen, without_events};
 use crate::history::Note;
+use crate::time::{Duration, START};
 use model::security::{AclBinding, AclOperation, PatternType, Permission, ResourceType, ScramMechanism};
 use model::{LeaderEpoch, Offset, Uuid};
 use records::metadata::{
@@ -82,7 +83,8 @@ pub(super) fn scram(password: &str) -> Credential {
 /// A request of alice that needs [`READ`].
 pub(super) fn request(node: i32, permitted: bool) -> Request {
     let (what, needs) = ("Fetch".into(), vec![vec![READ]]);
-    Request { node, what, error_code: 0, forwarded: false, caller: alice(), needs, permitted, logged_in: 0 }
+    let logged_in = START;
+    Request { node, what, error_code: 0, forwarded: false, caller: alice(), needs, permitted, logged_in }
 }
 
 /// Nodes 1 and 2 have started and loaded the empty metadata. Node 1 leads the quorum.
@@ -150,7 +152,8 @@ impl HistoryBuilder {
 
     /// The response to a request that was sent at `began_s`.
     pub(super) fn responded(self, began_s: u64, request: Request) -> HistoryBuilder {
-        let (began, what) = (began_s * 1_000_000_000, Observation::Security(Observed::Request(request)));
+        let (began, what) =
+            (START + Duration::from_secs(began_s), Observation::Security(Observed::Request(request)));
         self.seen(&Seen::Audited(&Audited { client: "alice", began, what }))
     }
 

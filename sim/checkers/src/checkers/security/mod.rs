@@ -13,10 +13,11 @@ pub(crate) mod tracker;
 
 use super::Seen;
 use super::audits::{Audited, Observation};
+use model::Instant;
 use observed::Observed;
 
 /// The client, the start time and the contents of an observation about security.
-pub(super) fn observed<'a>(seen: &Seen<'a>) -> Option<(&'a str, u64, &'a Observed)> {
+pub(super) fn observed<'a>(seen: &Seen<'a>) -> Option<(&'a str, Instant, &'a Observed)> {
     match seen {
         Seen::Audited(Audited { client, began, what: Observation::Security(observed) }) => {
             Some((*client, *began, observed))

@@ -2,8 +2,8 @@
 
 use super::rules::{Access, Caller, Filter};
 use bytes::Bytes;
-use model::Offset;
 use model::security::{AclBinding, ScramMechanism};
+use model::{Instant, Offset};
 use records::metadata::MetadataRecord;
 use std::fmt;
 
@@ -72,8 +72,8 @@ pub struct Request {
     /// The request needs one access of each inner list.
     pub needs: Vec<Vec<Access>>,
     pub permitted: bool,
-    /// When the response to the connection's latest login arrived, in true nanoseconds.
-    pub logged_in: u64,
+    /// When the response to the connection's latest login arrived, on the true clock.
+    pub logged_in: Instant,
 }
 
 /// A change to the security metadata.

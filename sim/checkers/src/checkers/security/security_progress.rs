@@ -33,7 +33,7 @@ impl Checker for SecurityProgress {
             report.evaluated(SERVED);
         }
         if let Some((client, began, Observed::Unserved(what))) = super::observed(seen) {
-            let waited_s = (context.now - began) / 1_000_000_000;
+            let waited_s = (context.now() - began).as_secs();
             report.violation(format!("{client} waited {waited_s} s for {what}, after all faults had healed"));
         }
     }

@@ -9,11 +9,12 @@ use super::state::SecurityState;
 use crate::checkers::Seen;
 use crate::checkers::quorum::committed::METADATA;
 use crate::history::Note;
+use crate::time::{Instant, NEVER};
 use model::Offset;
 use runtime::internal::Event;
 
 /// The end time of something that has not ended.
-const OPEN: u64 = u64::MAX;
+const OPEN: Instant = NEVER;
 
 /// The committed states, and the processes of all nodes. Both grow for the whole run.
 #[derive(Debug)]
@@ -25,17 +26,17 @@ pub(crate) struct Tracker {
     processes: Vec<Process>,
 }
 
-/// One process of a node. Times are true nanoseconds.
+/// One process of a node.
 #[derive(Debug)]
 struct Process {
     node: i32,
-    ended: u64,
+    ended: Instant,
     /// The cluster's high watermark when the process started.
     floor: Offset,
     /// When it applied the metadata below each offset, ascending.
-    applied: Vec<(u64, Offset)>,
+    applied: Vec<(Instant, Offset)>,
     /// When its latest leadership of the quorum ended; `None` if it has had none.
-    led_until: Option<u64>,
+    led_until: Option<Instant>,
 }
 
 /// The nodes that may have decided a request.
@@ -84,7 +85,7 @@ impl Default for Tracker {
 }
 
 impl Tracker {
-    pub(crate) fn observe(&mut self, now: u64, seen: &Seen<'_>) {
+    pub(crate) fn observe(&mut self, now: Instant, seen: &Seen<'_>) {
         match seen {
             Seen::Note(Note::Starting { broker }) => {
                 let (node, floor) = (*broker, self.high_watermark);
@@ -151,14 +152,14 @@ impl Tracker {
 
     /// The window of a change that was sent at `began`. A controller serves a super user before it has loaded
     /// the ACLs, and then has at least the state from the start of its process.
-    pub(crate) fn window_of_change(&self, began: u64) -> Window<'_> {
+    pub(crate) fn window_of_change(&self, began: Instant) -> Window<'_> {
         let leaders = self.processes.iter().filter(|process| process.has_led_since(began));
         let oldest = |process: &Process| process.applied_before(began).unwrap_or(process.floor);
         self.window_from(leaders.map(oldest).min(), false)
     }
 
     /// The window of a request that was sent at `began`, and whose response arrives now.
-    pub(crate) fn window(&self, decider: Decider, began: u64) -> Window<'_> {
+    pub(crate) fn window(&self, decider: Decider, began: Instant) -> Window<'_> {
         let deciders = self.processes.iter().filter(|process| {
             let is_on = |node| process.node == node && process.ended >= began;
             match decider {
@@ -181,12 +182,12 @@ impl Tracker {
 }
 
 impl Process {
-    fn has_led_since(&self, time: u64) -> bool {
+    fn has_led_since(&self, time: Instant) -> bool {
         self.led_until.is_some_and(|until| until.min(self.ended) >= time)
     }
 
     /// The oldest state that the process may use from `time` on, if it had loaded the ACLs before.
-    fn applied_before(&self, time: u64) -> Option<Offset> {
+    fn applied_before(&self, time: Instant) -> Option<Offset> {
         let earlier = &self.applied[..self.applied.partition_point(|(at, _)| *at < time)];
         earlier.last().map(|(_, end)| self.floor.max(*end))
     }

@@ -9,6 +9,7 @@ use crate::checkers::membership::Partition;
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use crate::history::Note;
 use ::records::batch;
+use model::Instant;
 use sim_scenario::scenario::Group;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,7 +41,7 @@ pub(crate) struct DeadLetters {
     /// The number of requests that may have accepted each record.
     accepts: BTreeMap<Position, u32>,
     /// The sender of each request that may have rejected a record, and the time at which the request ended.
-    rejections: BTreeMap<Position, Vec<(Holder, Option<u64>)>>,
+    rejections: BTreeMap<Position, Vec<(Holder, Option<Instant>)>>,
     /// The records that may have been rejected when the harness last read the dead letters.
     rejected: BTreeSet<Position>,
     /// The values of the records that the start offsets have passed.
@@ -53,7 +54,7 @@ impl Checker for DeadLetters {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if let Seen::Note(Note::Killed { broker, .. } | Note::PowerLost { broker }) = seen {
             let requests = self.rejections.values_mut().flatten().filter(|(holder, _)| holder.1 == *broker);
-            requests.for_each(|(_, ended)| _ = ended.get_or_insert(context.now));
+            requests.for_each(|(_, ended)| _ = ended.get_or_insert(context.now()));
         }
         match observed(seen) {
             Some((_, Observed::Reset(..))) => return,
@@ -67,7 +68,7 @@ impl Checker for DeadLetters {
                     report.violation(what);
                 }
             }
-            Some((sent, observed)) => self.apply(observed, sent, context.now),
+            Some((sent, observed)) => self.apply(observed, sent, context.now()),
             None => {}
         }
         self.records.apply(seen, context);
@@ -75,7 +76,7 @@ impl Checker for DeadLetters {
 }
 
 impl DeadLetters {
-    fn apply(&mut self, observed: &Observed, sent: u64, now: u64) {
+    fn apply(&mut self, observed: &Observed, sent: Instant, now: Instant) {
         match observed {
             Observed::Acknowledging(holder, partition, all) => {
                 for (offset, kind) in all {

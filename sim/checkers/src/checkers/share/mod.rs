@@ -8,6 +8,7 @@ pub(crate) mod share_locks;
 use super::Seen;
 use super::audits::{Audited, Observation};
 use super::membership::{Partition, Partitions};
+use model::Instant;
 use std::collections::BTreeMap;
 
 /// Maximum records in a batch of the share group's topics.
@@ -87,7 +88,7 @@ pub enum Observed {
 }
 
 /// The time of the request and the contents of an observation.
-fn observed<'a>(seen: &Seen<'a>) -> Option<(u64, &'a Observed)> {
+fn observed<'a>(seen: &Seen<'a>) -> Option<(Instant, &'a Observed)> {
     match seen {
         Seen::Audited(Audited { began, what: Observation::Share(observed), .. }) => Some((*began, observed)),
         _ => None,

@@ -2,10 +2,11 @@
 
 use super::{AcknowledgeResult, AcknowledgeType, Acknowledgements, Delivery, Holder, Observed, observed};
 use crate::checkers::membership::{Partition, Partitions};
-use crate::checkers::support::conditions::{MS, SLACK_MS};
+use crate::checkers::support::conditions::SLACK;
 use crate::checkers::support::leaders::SHARE_STATE_TOPIC;
 use crate::checkers::{Context, Seen};
 use crate::history::Note;
+use crate::time::{Duration, Instant, NEVER};
 use std::collections::BTreeMap;
 
 /// The records that members have received.
@@ -16,7 +17,7 @@ pub(super) struct Records {
     /// The fetches without a response. Each may have acquired records that no member has seen.
     fetches: Vec<Fetch>,
     /// When each broker's process last ended.
-    ended: BTreeMap<i32, u64>,
+    ended: BTreeMap<i32, Instant>,
 }
 
 #[derive(Default)]
@@ -27,9 +28,9 @@ pub(super) struct Record {
     /// The requests that may have accepted or rejected the record.
     pub(super) completions: u32,
     /// When the first of them succeeded.
-    pub(super) completed_at: Option<u64>,
+    pub(super) completed_at: Option<Instant>,
     /// The time and the delivery count of each successful release.
-    pub(super) releases: Vec<(u64, i16)>,
+    pub(super) releases: Vec<(Instant, i16)>,
 }
 
 /// An acquisition lock, as its member knows it.
@@ -39,11 +40,11 @@ pub(super) struct Lock {
     pub(super) session: u32,
     pub(super) count: i16,
     /// The times of the fetch and of its response.
-    pub(super) sent: u64,
-    pub(super) received: u64,
+    pub(super) sent: Instant,
+    pub(super) received: Instant,
     /// The earliest and the latest time at which the lock expires.
-    pub(super) expiry_min: u64,
-    pub(super) expiry_max: u64,
+    pub(super) expiry_min: Instant,
+    pub(super) expiry_max: Instant,
     /// Whether the member has sent a release that the broker has not rejected.
     pub(super) is_releasing: bool,
     /// The result of the acknowledgement that has or may have ended the lock.
@@ -58,29 +59,29 @@ pub(super) struct Sessions {
     pub(super) closed: Option<u32>,
     pub(super) is_closing: bool,
     /// When the member last closed a connection. A fault delays the time at which the broker notices that.
-    pub(super) disconnected_at: Option<u64>,
+    pub(super) disconnected_at: Option<Instant>,
 }
 
 struct Fetch {
     holder: Holder,
     session: u32,
     partitions: Partitions,
-    sent: u64,
+    sent: Instant,
     /// The fetch acquires nothing after this time.
-    until: u64,
+    until: Instant,
 }
 
 pub(super) fn delivery_limit(context: &Context) -> i16 {
     context.conditions.config("group.share.delivery.count.limit", 5) as i16
 }
 
-pub(super) fn lock_nanos(context: &Context) -> u64 {
-    context.conditions.config("group.share.record.lock.duration.ms", 30_000) * MS
+pub(super) fn lock_duration(context: &Context) -> Duration {
+    context.conditions.duration("group.share.record.lock.duration.ms", 30_000)
 }
 
 /// Whether a partition's leader has kept its locks and delivery counts since `time`. They are only in its
 /// memory, and it loads the partition again after a change of the leader or of the share coordinator.
-pub(super) fn keeps_state((topic, index): &Partition, time: u64, context: &Context) -> bool {
+pub(super) fn keeps_state((topic, index): &Partition, time: Instant, context: &Context) -> bool {
     context.conditions.undisturbed_since(time)
         || !context.leader_changed(topic, Some(*index), time)
             && !context.leader_changed(SHARE_STATE_TOPIC, None, time)
@@ -116,10 +117,10 @@ impl Records {
     pub(super) fn unseen(&self, partition: &Partition, record: &Record, context: &Context) -> usize {
         let may_have_ended = |fetch: &Fetch| {
             !context.conditions.undisturbed_since(fetch.sent)
-                || fetch.sent + lock_nanos(context) <= context.now
+                || fetch.sent + lock_duration(context) <= context.now()
                 || fetch.session < self.sessions(&fetch.holder).current
         };
-        let fetches = self.fetches.iter().filter(|it| record.value <= it.until);
+        let fetches = self.fetches.iter().filter(|it| Instant(record.value) <= it.until);
         fetches.filter(|it| it.partitions.contains(partition) && may_have_ended(it)).count()
     }
 
@@ -137,17 +138,17 @@ impl Records {
 
     pub(super) fn apply(&mut self, seen: &Seen<'_>, context: &Context) {
         if let Seen::Note(Note::Killed { broker, .. } | Note::PowerLost { broker }) = seen {
-            self.ended.insert(*broker, context.now);
-            self.end_fetches(context.now, |fetch| fetch.holder.1 == *broker);
+            self.ended.insert(*broker, context.now());
+            self.end_fetches(context.now(), |fetch| fetch.holder.1 == *broker);
         }
         let Some((began, observed)) = observed(seen) else { return };
         match observed {
             Observed::Fetching(holder, partitions) => {
-                let (sent, session) = (context.now, self.sessions(holder).current);
-                self.end_fetches(sent, |fetch| context.conditions.is_overdue(fetch.sent, SLACK_MS, sent));
+                let (sent, session) = (context.now(), self.sessions(holder).current);
+                self.end_fetches(sent, |fetch| context.conditions.is_overdue(fetch.sent, SLACK, sent));
                 if self.ended.get(&holder.1).is_none_or(|ended| *ended <= began) {
                     let (holder, partitions) = (holder.clone(), partitions.clone());
-                    self.fetches.push(Fetch { holder, session, partitions, sent, until: u64::MAX });
+                    self.fetches.push(Fetch { holder, session, partitions, sent, until: NEVER });
                 }
             }
             Observed::Responded(holder) => {
@@ -176,7 +177,7 @@ impl Records {
                 let sessions = self.sessions.entry(holder.clone()).or_default();
                 match observed {
                     Observed::Closed(_) => sessions.closed = Some(sessions.current),
-                    _ => sessions.disconnected_at = Some(context.now),
+                    _ => sessions.disconnected_at = Some(context.now()),
                 }
                 (sessions.current, sessions.is_closing) = (sessions.current + 1, false);
             }
@@ -185,7 +186,7 @@ impl Records {
         }
     }
 
-    fn end_fetches(&mut self, now: u64, has_ended: impl Fn(&Fetch) -> bool) {
+    fn end_fetches(&mut self, now: Instant, has_ended: impl Fn(&Fetch) -> bool) {
         self.fetches.iter_mut().filter(|it| has_ended(it)).for_each(|it| it.until = it.until.min(now));
     }
 
@@ -204,10 +205,10 @@ impl Records {
         holder: &Holder,
         partition: &Partition,
         all: &[Delivery],
-        sent: u64,
+        sent: Instant,
         context: &Context,
     ) {
-        let (session, duration) = (self.sessions(holder).current, lock_nanos(context));
+        let (session, duration) = (self.sessions(holder).current, lock_duration(context));
         let records = self.partitions.entry(partition.clone()).or_default();
         for delivery in all {
             let record = records.entry(delivery.offset).or_default();
@@ -217,9 +218,9 @@ impl Records {
                 session,
                 count: delivery.count,
                 sent,
-                received: context.now,
+                received: context.now(),
                 expiry_min: sent + duration,
-                expiry_max: context.now + duration,
+                expiry_max: context.now() + duration,
                 is_releasing: false,
                 ended: None,
             });
@@ -233,12 +234,12 @@ fn acknowledge(
     session: u32,
     kind: AcknowledgeType,
     result: AcknowledgeResult,
-    sent: u64,
+    sent: Instant,
     context: &Context,
 ) {
     let has_succeeded = result == AcknowledgeResult::Succeeded;
     if kind.completes() && has_succeeded {
-        record.completed_at.get_or_insert(context.now);
+        record.completed_at.get_or_insert(context.now());
     }
     record.completions -= u32::from(kind.completes() && result == AcknowledgeResult::Rejected);
     let lock = record.locks.iter_mut().rfind(|lock| lock.holder == *holder);
@@ -246,15 +247,15 @@ fn acknowledge(
     if result == AcknowledgeResult::Rejected {
         lock.is_releasing = false;
     } else if kind == AcknowledgeType::Renew {
-        lock.expiry_max = context.now + lock_nanos(context);
+        lock.expiry_max = context.now() + lock_duration(context);
         // A late renewal also succeeds if the record is below the start offset.
-        if has_succeeded && context.now < lock.expiry_min {
-            lock.expiry_min = sent + lock_nanos(context);
+        if has_succeeded && context.now() < lock.expiry_min {
+            lock.expiry_min = sent + lock_duration(context);
         }
     } else {
         lock.ended = Some(result);
         if kind == AcknowledgeType::Release && has_succeeded && lock.session == session {
-            record.releases.push((context.now, lock.count));
+            record.releases.push((context.now(), lock.count));
         }
     }
 }

@@ -5,6 +5,7 @@ use super::records::{Record, Records, delivery_limit, keeps_state};
 use super::{Delivery, Observed, observed};
 use crate::checkers::membership::Partition;
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
+use model::Instant;
 use std::collections::BTreeMap;
 
 const COMPLETED: Rule = Rule::new(
@@ -79,7 +80,7 @@ impl ShareDeliveries {
         &self,
         partition: &Partition,
         &Delivery { offset, count, value }: &Delivery,
-        sent: u64,
+        sent: Instant,
         context: &Context,
         report: &mut Report,
     ) -> Option<String> {

@@ -4,12 +4,12 @@
 //! A lock also ends with its leader epoch and with its connection, which the member notices late. So under
 //! faults a second delivery is a violation only if the first member's connection responds afterwards.
 
-use super::records::{Lock, Record, Records, keeps_state, lock_nanos};
+use super::records::{Lock, Record, Records, keeps_state, lock_duration};
 use super::{AcknowledgeResult, Acknowledgements, BATCH_RECORDS_MAX, Holder, Observed, observed};
 use crate::checkers::membership::Partition;
-use crate::checkers::support::conditions::MS;
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
+use model::time::{Duration, Instant};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -24,16 +24,16 @@ const HOLDER_ACKNOWLEDGES: Rule = Rule::new(
 );
 
 /// Time that a healthy broker may take to end an expired lock.
-const EXPIRY_SLACK: u64 = 100 * MS;
+const EXPIRY_SLACK: Duration = Duration::from_millis(100);
 
 /// The state of the `share_locks` checker.
 #[derive(Default)]
 pub(crate) struct ShareLocks {
     records: Records,
     /// When a broker last became the leader of each partition.
-    elected: BTreeMap<Partition, u64>,
+    elected: BTreeMap<Partition, Instant>,
     /// The time and the description of a delivery that is a violation if the holder's session was open.
-    conflicts: BTreeMap<Holder, (u64, String)>,
+    conflicts: BTreeMap<Holder, (Instant, String)>,
 }
 
 impl Checker for ShareLocks {
@@ -43,7 +43,7 @@ impl Checker for ShareLocks {
         if let Seen::Event { event: Event::BecameLeader { partition, .. }, .. } = seen
             && let Some(topic) = context.topic(*partition)
         {
-            self.elected.insert((topic.to_owned(), partition.index.0), context.now);
+            self.elected.insert((topic.to_owned(), partition.index.0), context.now());
         }
         let violation = match observed(seen) {
             Some((sent, Observed::Delivered(holder, partition, deliveries))) => {
@@ -82,7 +82,7 @@ impl ShareLocks {
         (member, broker): &Holder,
         partition: &Partition,
         offset: i64,
-        sent: u64,
+        sent: Instant,
         context: &Context,
     ) -> Option<String> {
         let lock = self.records.get(partition, offset)?.locks.last()?;
@@ -93,12 +93,12 @@ impl ShareLocks {
         let what = format!("{member} got offset {offset} of {partition:?} while {} held it", lock.holder.0);
         let is_later = lock.received <= sent;
         if context.conditions.undisturbed_since(lock.sent.min(sent)) {
-            return (is_later || context.now < sent + lock_nanos(context)).then_some(what);
+            return (is_later || context.now() < sent + lock_duration(context)).then_some(what);
         }
         let is_same_epoch =
             lock.holder.1 == *broker && self.elected.get(partition).is_none_or(|at| *at < lock.sent);
         if is_later && is_same_epoch && !self.may_close_late(lock, context) {
-            self.conflicts.entry(lock.holder.clone()).or_insert((context.now, what));
+            self.conflicts.entry(lock.holder.clone()).or_insert((context.now(), what));
         }
         None
     }
@@ -121,7 +121,7 @@ impl ShareLocks {
         holder: &Holder,
         partition: &Partition,
         all: &Acknowledgements,
-        sent: u64,
+        sent: Instant,
         context: &Context,
         report: &mut Report,
     ) -> Option<String> {
@@ -170,7 +170,7 @@ impl ShareLocks {
 
     /// Whether a lock has not expired, and its session has not ended as far as the member knows.
     fn is_current(&self, lock: &Lock, context: &Context) -> bool {
-        context.now < lock.expiry_min
+        context.now() < lock.expiry_min
             && self.records.sessions(&lock.holder).current == lock.session
             && !context.conditions.faults.on_broker_since(lock.holder.1, &[FaultKind::ClockDrift], lock.sent)
     }

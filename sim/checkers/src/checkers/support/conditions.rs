@@ -9,15 +9,15 @@ use super::round::Round;
 use super::snapshot_downloads::SnapshotDownloads;
 use crate::checkers::Seen;
 use crate::history::Note;
+use crate::time::{Duration, Instant, START, earlier_by};
 use runtime::internal::Event;
 use sim_runtime::runtime::Scheduler;
 use sim_scenario::scenario::settings::RunSettings;
 use sim_scenario::scenario::{AdminTask, ClientKind, ClientSpec, Scenario};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Nanoseconds per millisecond.
-pub const MS: u64 = 1_000_000;
 /// Time that a broker may take beyond a timeout, for the network, its disk and its scheduler.
+pub const SLACK: Duration = Duration::from_millis(SLACK_MS);
 pub const SLACK_MS: u64 = 3_000;
 
 /// The name of the fault that a scenario's scheduler is, if its delays exceed timeouts.
@@ -52,15 +52,15 @@ pub struct Conditions {
     /// The nodes that have served clients. A node that is only a controller does not report its start.
     brokers: BTreeSet<i32>,
     /// When the last of them first did so.
-    pub(crate) brokers_joined_at: u64,
+    pub(crate) brokers_joined_at: Instant,
     /// The time of the last leader change of any partition.
-    leader_changed_at: u64,
+    leader_changed_at: Instant,
     /// Present if snapshot downloads are slow.
     downloads: Option<SnapshotDownloads>,
     /// Whether the recovery from a fault may take until the long time limit.
     may_recover_slowly: bool,
     /// When the harness has seen the cluster recover.
-    recovered_at: u64,
+    recovered_at: Instant,
 }
 
 impl Conditions {
@@ -70,10 +70,10 @@ impl Conditions {
             |kind: &ClientKind| matches!(kind, ClientKind::Staller { .. } | ClientKind::Hostile { .. });
         let mut faults = Faults::default();
         if scenario.clients.iter().any(|client| overloads(&client.kind)) {
-            faults.begin(OVERLOAD, FaultKind::Overload, None, 0);
+            faults.begin(OVERLOAD, FaultKind::Overload, None, START);
         }
         if scenario.scheduler.is_some_and(Scheduler::may_time_out) {
-            faults.begin(SCHEDULER, FaultKind::Delay, None, 0);
+            faults.begin(SCHEDULER, FaultKind::Delay, None, START);
         }
         Conditions {
             faults,
@@ -96,7 +96,7 @@ impl Conditions {
         if self.config("replica.fetch.response.max.bytes", u64::MAX) <= SLOW_REPLICATION_BYTES_MAX
             && latency_us >= SLOW_REPLICATION_LATENCY_US_MIN
         {
-            self.faults.begin(SLOW_REPLICATION, FaultKind::Delay, None, 0);
+            self.faults.begin(SLOW_REPLICATION, FaultKind::Delay, None, START);
         }
         self
     }
@@ -106,8 +106,13 @@ impl Conditions {
         self.configs.get(key).and_then(|value| value.parse().ok()).unwrap_or(default)
     }
 
+    /// A broker config in milliseconds, or `default_ms` if the scenario does not set it.
+    pub(crate) fn duration(&self, key: &str, default_ms: u64) -> Duration {
+        Duration::from_millis(self.config(key, default_ms))
+    }
+
     /// Follows the processes, the leader changes and the phases.
-    pub(crate) fn observe(&mut self, now: u64, seen: &Seen<'_>) {
+    pub(crate) fn observe(&mut self, now: Instant, seen: &Seen<'_>) {
         let down = |broker: &i32| format!("b{broker} is down");
         if let (Some(downloads), Seen::Event { broker, event }) = (&mut self.downloads, seen) {
             downloads.observe(now, *broker, event, &mut self.faults);
@@ -141,53 +146,53 @@ impl Conditions {
     }
 
     /// Records that the cluster has recovered from all faults at `now`.
-    pub fn recovered(&mut self, now: u64) {
+    pub fn recovered(&mut self, now: Instant) {
         self.faults.end_all(now);
         self.recovered_at = now;
     }
 
     /// Whether upper time limits apply to the period since `time`.
-    pub(crate) fn is_timed_since(&self, time: u64) -> bool {
+    pub(crate) fn is_timed_since(&self, time: Instant) -> bool {
         self.undisturbed_since(time) && !self.may_be_recovering(time)
     }
 
     /// Whether the cluster may still be recovering at `time` from a fault, however long ago it healed.
-    pub(crate) fn may_be_recovering(&self, time: u64) -> bool {
-        let healthy_at = if time < self.recovered_at { 0 } else { self.recovered_at };
+    pub(crate) fn may_be_recovering(&self, time: Instant) -> bool {
+        let healthy_at = if time < self.recovered_at { START } else { self.recovered_at };
         self.may_recover_slowly && self.faults.any_since(healthy_at)
     }
 
     /// Whether no fault has had an effect and no leader has changed since `time`. No exemption from a safety
     /// rule applies to such a period.
-    pub(crate) fn undisturbed_since(&self, time: u64) -> bool {
+    pub(crate) fn undisturbed_since(&self, time: Instant) -> bool {
         self.leader_changed_at <= time && !self.faults.any_since(time)
     }
 
     /// Whether clients may have exhausted a memory pool since `time`.
-    pub(crate) fn overloaded_since(&self, time: u64) -> bool {
+    pub(crate) fn overloaded_since(&self, time: Instant) -> bool {
         self.faults.kinds_since(&[FaultKind::Overload], time)
     }
 
     /// Whether retention and expiry may be late at `time`. A broker ignores a forward jump of its wall clock
     /// for an hour, also the one that ends a backward jump.
-    pub(crate) fn expiry_may_lag(&self, time: u64) -> bool {
-        self.wall_clock_wrong_since(time.saturating_sub(3_600_000 * MS))
+    pub(crate) fn expiry_may_lag(&self, time: Instant) -> bool {
+        self.wall_clock_wrong_since(earlier_by(time, Duration::from_secs(3_600)))
     }
 
     /// Whether a timer may have run fast since `time`.
-    pub(crate) fn drifted_since(&self, time: u64) -> bool {
+    pub(crate) fn drifted_since(&self, time: Instant) -> bool {
         self.faults.kinds_since(&[FaultKind::ClockDrift], time)
     }
 
     /// Whether a wall clock may have been wrong since `time`. A clock keeps the error that a drift has built
     /// up.
-    pub(crate) fn wall_clock_wrong_since(&self, time: u64) -> bool {
-        self.faults.kinds_since(&[FaultKind::ClockJump], time) || self.drifted_since(0)
+    pub(crate) fn wall_clock_wrong_since(&self, time: Instant) -> bool {
+        self.faults.kinds_since(&[FaultKind::ClockJump], time) || self.drifted_since(START)
     }
 
-    /// Whether something that was due at `due` has had `allowed_ms` without a disturbance before `now`.
-    pub(crate) fn is_overdue(&self, due: u64, allowed_ms: u64, now: u64) -> bool {
-        now.checked_sub(allowed_ms * MS).is_some_and(|from| due < from && self.undisturbed_since(from))
+    /// Whether something that was due at `due` has had `allowed` without a disturbance before `now`.
+    pub(crate) fn is_overdue(&self, due: Instant, allowed: Duration, now: Instant) -> bool {
+        due + allowed < now && self.undisturbed_since(earlier_by(now, allowed))
     }
 }
 

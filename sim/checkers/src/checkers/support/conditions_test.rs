@@ -2,10 +2,11 @@
 
 use super::*;
 use crate::checkers::quorum::committed::METADATA;
-use crate::checkers::support::faults::RECOVERY_MS;
+use crate::checkers::support::faults::RECOVERY;
+use crate::time::MILLISECOND;
 use model::{LeaderEpoch, Offset};
 
-const LATER: u64 = 60_000 * MS;
+const LATER: Instant = Instant(Duration::from_secs(60).as_nanos() as u64);
 
 fn limited(key: &str, bytes: u64, latency_us: u64) -> Conditions {
     let configs = BTreeMap::from([(key.to_owned(), bytes.to_string())]);
@@ -16,8 +17,8 @@ fn limited(key: &str, bytes: u64, latency_us: u64) -> Conditions {
 fn only_tight_limits_apply_between_a_fault_and_the_recovery() {
     for may_recover_slowly in [false, true] {
         let mut run = Conditions { may_recover_slowly, ..Conditions::default() };
-        assert!(run.is_timed_since(0));
-        run.faults.packet_lost(MS);
+        assert!(run.is_timed_since(START));
+        run.faults.packet_lost(START + MILLISECOND);
         assert!(run.undisturbed_since(LATER));
         assert_eq!(run.is_timed_since(LATER), !may_recover_slowly);
         run.recovered(LATER);
@@ -31,7 +32,7 @@ fn replication_is_slow_only_with_small_responses_and_a_high_latency() {
         let mut run = limited("replica.fetch.response.max.bytes", bytes, latency_us);
         assert_eq!(run.undisturbed_since(LATER), !is_slow);
         run.observe(LATER, &Seen::Note(&Note::ReadAll { round: 1 }));
-        assert!(run.undisturbed_since(LATER + RECOVERY_MS * MS));
+        assert!(run.undisturbed_since(LATER + RECOVERY));
     }
 }
 
@@ -48,7 +49,7 @@ fn slow_snapshot_download_is_a_fault_until_the_node_has_reached_the_leaders_log(
             (2, installed(19), true),
             (2, installed(20), false),
         ] {
-            run.observe(0, &Seen::Event { broker, event: &event });
+            run.observe(START, &Seen::Event { broker, event: &event });
             assert_eq!(run.faults.any_since(LATER), is_slow && is_behind, "{event:?}");
         }
     }

@@ -3,11 +3,12 @@
 //! An effect outlasts its fault: TCP retransmits after a backoff, requests between brokers reach their
 //! timeouts, and followers catch up.
 
-use super::conditions::{MS, SLACK_MS};
+use super::conditions::SLACK;
+use crate::time::{Duration, Instant, NEVER, START};
 use sim_scenario::scenario::{Action, ClockFault, DiskFault, LinkFault};
 
 /// Time in which a cluster recovers from a fault that has healed.
-pub(crate) const RECOVERY_MS: u64 = 10_000;
+pub(crate) const RECOVERY: Duration = Duration::from_secs(10);
 /// The name of the fault that a throttled connection is.
 const THROTTLING: &str = "throttling";
 /// The longest operation of a healthy disk.
@@ -46,111 +47,108 @@ struct Effect {
     kind: FaultKind,
     /// `None` if the fault affects all brokers.
     broker: Option<i32>,
-    start: u64,
+    start: Instant,
     /// How long the effect lasts after the fault has healed.
-    recovery_ms: u64,
+    recovery: Duration,
     /// `None` until the fault has healed.
-    end: Option<u64>,
+    end: Option<Instant>,
 }
 
 impl Effect {
-    fn end(&self) -> u64 {
-        self.end.unwrap_or(u64::MAX)
+    fn end(&self) -> Instant {
+        self.end.unwrap_or(NEVER)
     }
 
-    fn heal(&mut self, now: u64) {
+    fn heal(&mut self, now: Instant) {
         // The retransmission timeout doubles, so it grows to about the length of the outage.
-        let backoff = if self.kind == FaultKind::Network { now - self.start } else { 0 };
-        self.end.get_or_insert((now + backoff).saturating_add(self.recovery_ms.saturating_mul(MS)));
+        let backoff = if self.kind == FaultKind::Network { now - self.start } else { Duration::ZERO };
+        self.end.get_or_insert(now + backoff + self.recovery);
     }
 }
 
 impl Faults {
     /// Records the start of a fault, unless one of this name has not healed yet.
-    pub fn begin(&mut self, name: &str, kind: FaultKind, broker: Option<i32>, now: u64) {
+    pub fn begin(&mut self, name: &str, kind: FaultKind, broker: Option<i32>, now: Instant) {
         if !self.0.iter().any(|it| it.end.is_none() && it.name == name) {
             let name = name.to_owned();
-            self.0.push(Effect { name, kind, broker, start: now, recovery_ms: RECOVERY_MS, end: None });
+            self.0.push(Effect { name, kind, broker, start: now, recovery: RECOVERY, end: None });
         }
     }
 
     /// Records the start of one of the scenario's faults.
-    pub fn inject(&mut self, name: &str, action: &Action, broker: i32, now: u64) {
+    pub fn inject(&mut self, name: &str, action: &Action, broker: i32, now: Instant) {
         let (kind, further_ms) = classify(action);
         let broker = (!matches!(action, Action::Partition { .. })).then_some(broker);
-        let recovery_ms = RECOVERY_MS.saturating_add(further_ms);
-        self.0.push(Effect { name: name.to_owned(), kind, broker, start: now, recovery_ms, end: None });
+        let recovery = RECOVERY + Duration::from_millis(further_ms);
+        self.0.push(Effect { name: name.to_owned(), kind, broker, start: now, recovery, end: None });
     }
 
     /// Records that a fault has healed.
-    pub fn heal(&mut self, name: &str, now: u64) {
+    pub fn heal(&mut self, name: &str, now: Instant) {
         self.0.iter_mut().filter(|it| it.name == name).for_each(|it| it.heal(now));
     }
 
     /// Records the time at which the network has last lost a packet by chance.
-    pub fn packet_lost(&mut self, at: u64) {
+    pub fn packet_lost(&mut self, at: Instant) {
         const NAME: &str = "packet loss";
-        let end = Some(at + RECOVERY_MS * MS);
+        let end = Some(at + RECOVERY);
         match self.0.iter_mut().rfind(|it| it.name == NAME).filter(|last| last.end() >= at) {
             Some(last) => last.end = end,
             None => {
                 let (name, kind, index) =
                     (NAME.to_owned(), FaultKind::Network, self.0.partition_point(|it| it.start <= at));
-                self.0.insert(
-                    index,
-                    Effect { name, kind, broker: None, start: at, recovery_ms: RECOVERY_MS, end },
-                );
+                self.0.insert(index, Effect { name, kind, broker: None, start: at, recovery: RECOVERY, end });
             }
         }
     }
 
     /// Records that a quota keeps a broker from reading a connection until the time `until`.
-    pub fn throttled(&mut self, now: u64, until: u64) {
-        let end = Some(until + SLACK_MS * MS);
+    pub fn throttled(&mut self, now: Instant, until: Instant) {
+        let end = Some(until + SLACK);
         match self.0.iter_mut().rfind(|it| it.name == THROTTLING).filter(|last| last.end() >= now) {
             Some(last) => last.end = last.end.max(end),
             None => {
                 let (name, kind) = (THROTTLING.to_owned(), FaultKind::Throttle);
-                self.0.push(Effect { name, kind, broker: None, start: now, recovery_ms: SLACK_MS, end });
+                self.0.push(Effect { name, kind, broker: None, start: now, recovery: SLACK, end });
             }
         }
     }
 
     /// The time by which the brokers have handled the requests that quotas have delayed so far.
-    pub fn throttled_until(&self) -> u64 {
-        self.0.iter().rfind(|it| it.name == THROTTLING).map_or(0, Effect::end)
+    pub fn throttled_until(&self) -> Instant {
+        self.0.iter().rfind(|it| it.name == THROTTLING).map_or(START, Effect::end)
     }
 
     /// Ends all effects, because the harness has seen the cluster recover.
-    pub(super) fn end_all(&mut self, now: u64) {
+    pub(super) fn end_all(&mut self, now: Instant) {
         self.0.iter_mut().for_each(|it| it.end = Some(it.end().min(now)));
     }
 
     /// Whether any fault has had an effect since `time`. An overload does not count, because it must delay
     /// only the requests that need the exhausted pool.
-    pub(crate) fn any_since(&self, time: u64) -> bool {
+    pub(crate) fn any_since(&self, time: Instant) -> bool {
         self.since(time).any(|it| it.kind != FaultKind::Overload)
     }
 
     /// Whether a fault of one of these kinds has had an effect since `time`.
-    pub(crate) fn kinds_since(&self, kinds: &[FaultKind], time: u64) -> bool {
+    pub(crate) fn kinds_since(&self, kinds: &[FaultKind], time: Instant) -> bool {
         self.since(time).any(|it| kinds.contains(&it.kind))
     }
 
     /// Like [`Faults::kinds_since`], for the faults of one broker.
-    pub(crate) fn on_broker_since(&self, broker: i32, kinds: &[FaultKind], time: u64) -> bool {
+    pub(crate) fn on_broker_since(&self, broker: i32, kinds: &[FaultKind], time: Instant) -> bool {
         self.since(time).any(|it| kinds.contains(&it.kind) && it.broker.is_none_or(|id| id == broker))
     }
 
     /// Whether consecutive faults may have delayed a request from the time `from` to the time `until`.
-    pub(crate) fn may_delay(&self, from: u64, until: u64) -> bool {
-        let reaches = |end: u64, it: &Effect| {
-            if it.start <= end.saturating_add(SLACK_MS * MS) { end.max(it.end()) } else { end }
+    pub(crate) fn may_delay(&self, from: Instant, until: Instant) -> bool {
+        let reaches = |end: Instant, it: &Effect| {
+            if it.start <= end + SLACK { end.max(it.end()) } else { end }
         };
         self.since(from).fold(from, reaches) > until
     }
 
-    fn since(&self, time: u64) -> impl Iterator<Item = &Effect> {
+    fn since(&self, time: Instant) -> impl Iterator<Item = &Effect> {
         self.0.iter().filter(move |it| it.end() > time)
     }
 }

@@ -2,13 +2,15 @@
 
 use super::*;
 
-const S: u64 = 1_000 * MS;
+fn second(n: u64) -> Instant {
+    START + Duration::from_secs(n)
+}
 
 fn healed(periods: &[(u64, u64)], action: &Action) -> Faults {
     let mut faults = Faults::default();
-    for (start, end) in periods {
-        faults.inject("f", action, 1, start * S);
-        faults.heal("f", end * S);
+    for &(start, end) in periods {
+        faults.inject("f", action, 1, second(start));
+        faults.heal("f", second(end));
     }
     faults
 }
@@ -16,35 +18,35 @@ fn healed(periods: &[(u64, u64)], action: &Action) -> Faults {
 #[test]
 fn effect_has_a_kind_a_target_and_an_end() {
     let faults = healed(&[(5, 7)], &Action::Clock { fault: ClockFault::Jump(9), for_ms: 2_000 });
-    assert!(faults.on_broker_since(1, &[FaultKind::ClockJump], 16 * S));
-    assert!(!faults.on_broker_since(2, &[FaultKind::ClockJump], 16 * S));
-    assert!(!faults.kinds_since(&[FaultKind::DiskError], 0));
-    assert!(!faults.any_since(17 * S));
+    assert!(faults.on_broker_since(1, &[FaultKind::ClockJump], second(16)));
+    assert!(!faults.on_broker_since(2, &[FaultKind::ClockJump], second(16)));
+    assert!(!faults.kinds_since(&[FaultKind::DiskError], START));
+    assert!(!faults.any_since(second(17)));
 }
 
 #[test]
 fn network_fault_lasts_for_its_retransmission_backoff() {
     let faults = healed(&[(0, 20)], &Action::Link { fault: LinkFault::Cut, for_ms: 20_000 });
-    assert_eq!([49, 50].map(|s| faults.any_since(s * S)), [true, false]);
+    assert_eq!([49, 50].map(|s| faults.any_since(second(s))), [true, false]);
 }
 
 #[test]
 fn data_loss_lasts_until_the_cluster_has_recovered() {
     let mut faults = healed(&[(0, 1)], &Action::Wipe { down_ms: 1_000 });
-    assert!(faults.any_since(100 * S));
-    faults.end_all(100 * S);
-    assert!(!faults.any_since(100 * S));
+    assert!(faults.any_since(second(100)));
+    faults.end_all(second(100));
+    assert!(!faults.any_since(second(100)));
 }
 
 #[test]
 fn packet_loss_lasts_from_the_last_lost_packet() {
     let mut faults = Faults::default();
-    [1, 4].into_iter().for_each(|s| faults.packet_lost(s * S));
-    assert_eq!([13, 14].map(|s| faults.any_since(s * S)), [true, false]);
+    [1, 4].into_iter().for_each(|s| faults.packet_lost(second(s)));
+    assert_eq!([13, 14].map(|s| faults.any_since(second(s))), [true, false]);
 }
 
 #[test]
 fn only_consecutive_faults_delay_a_request() {
     let faults = healed(&[(0, 1), (10, 11), (40, 41)], &Action::Pause { for_ms: 1_000 });
-    assert_eq!([20, 21, 41].map(|s| faults.may_delay(S, s * S)), [true, false, false]);
+    assert_eq!([20, 21, 41].map(|s| faults.may_delay(second(1), second(s))), [true, false, false]);
 }

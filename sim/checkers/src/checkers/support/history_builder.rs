@@ -6,6 +6,7 @@ use crate::checkers::support::conditions::Conditions;
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Audited, Checkers, Expected, Seen, Usage};
 use crate::history::{Call, Entry, Note, Reply, Step, Value};
+use crate::time::{Duration, Instant, START};
 use model::{
     BrokerId, DurableEnd, LeaderEpoch, LogEnd, Offset, PartitionEpoch, PartitionIndex, PartitionKey, TopicId,
     Uuid,
@@ -21,7 +22,7 @@ pub const T0: PartitionKey = PartitionKey { topic: TOPIC, index: PartitionIndex(
 /// Feeds synthetic history entries to the checkers. Client `p<n>` is producer `n`.
 pub struct HistoryBuilder {
     checkers: Checkers,
-    time: u64,
+    time: Instant,
     op: u64,
 }
 
@@ -76,12 +77,12 @@ impl HistoryBuilder {
 
     /// An empty history with the given checkers and no topic.
     pub fn with(checkers: Checkers) -> HistoryBuilder {
-        HistoryBuilder { checkers, time: 0, op: 0 }
+        HistoryBuilder { checkers, time: START, op: 0 }
     }
 
     fn line(&mut self, client: &str, op: u64, step: Step) {
-        self.time += 1;
-        self.checkers.entry(&Entry { time: self.time, client: client.into(), op, step });
+        self.time.0 += 1;
+        self.checkers.entry(&Entry { time: self.time.0, client: client.into(), op, step });
     }
 
     /// Begins an operation; `finish` ends it.
@@ -176,13 +177,13 @@ impl HistoryBuilder {
 
     /// Advances the time.
     pub fn later(mut self, seconds: u64) -> HistoryBuilder {
-        self.time += seconds * 1_000_000_000;
+        self.time = self.time + Duration::from_secs(seconds);
         self
     }
 
     /// Passes an observation to the checkers.
     pub fn seen(mut self, seen: &Seen<'_>) -> HistoryBuilder {
-        self.time += 1;
+        self.time.0 += 1;
         self.checkers.observe(self.time, seen);
         self
     }
@@ -190,7 +191,7 @@ impl HistoryBuilder {
     /// An auditor's request takes `took_ms`, and the auditor reports its observation.
     pub(crate) fn audited(mut self, took_ms: u64, what: Observation) -> HistoryBuilder {
         let began = self.time;
-        self.time += took_ms * 1_000_000;
+        self.time = self.time + Duration::from_millis(took_ms);
         self.seen(&Seen::Audited(&Audited { client: "auditor", began, what }))
     }
 

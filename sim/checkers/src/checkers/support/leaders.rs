@@ -4,7 +4,7 @@
 
 use crate::checkers::Seen;
 use crate::history::Note;
-use model::{LeaderEpoch, PartitionIndex, PartitionKey, TopicId};
+use model::{Instant, LeaderEpoch, PartitionIndex, PartitionKey, TopicId};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -23,13 +23,13 @@ pub(crate) struct Leadership {
     epoch: LeaderEpoch,
     /// The brokers that act as the leader, each with its epoch.
     acting: BTreeMap<i32, LeaderEpoch>,
-    changed_at: u64,
+    changed_at: Instant,
     /// When a replaced leader last stopped acting.
-    replaced_until: u64,
+    replaced_until: Instant,
 }
 
 impl Leaders {
-    pub(crate) fn observe(&mut self, now: u64, seen: &Seen<'_>) {
+    pub(crate) fn observe(&mut self, now: Instant, seen: &Seen<'_>) {
         match *seen {
             Seen::Event { broker, event } => {
                 let (partition, epoch) = match *event {
@@ -68,12 +68,12 @@ impl Leaders {
 
 impl Leadership {
     /// Whether a replaced leader has acted since `time`.
-    pub(crate) fn had_replaced_leader(&self, time: u64) -> bool {
+    pub(crate) fn had_replaced_leader(&self, time: Instant) -> bool {
         self.replaced_until > time || self.acting.values().any(|epoch| *epoch < self.epoch)
     }
 
     /// The broker that has been the only leader since `time`, in one epoch.
-    pub(crate) fn stable_leader(&self, time: u64) -> Option<i32> {
+    pub(crate) fn stable_leader(&self, time: Instant) -> Option<i32> {
         self.acting
             .keys()
             .next()
@@ -81,7 +81,7 @@ impl Leadership {
             .filter(|_| self.changed_at <= time && !self.had_replaced_leader(time))
     }
 
-    fn remove(&mut self, broker: i32, now: u64) {
+    fn remove(&mut self, broker: i32, now: Instant) {
         let Some(epoch) = self.acting.remove(&broker) else { return };
         self.changed_at = now;
         if epoch < self.epoch {

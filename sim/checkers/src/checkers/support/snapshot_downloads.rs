@@ -5,7 +5,7 @@
 
 use super::faults::{FaultKind, Faults};
 use crate::checkers::quorum::committed::METADATA;
-use model::Offset;
+use model::{Instant, Offset};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -18,7 +18,7 @@ pub(crate) struct SnapshotDownloads {
 }
 
 impl SnapshotDownloads {
-    pub(super) fn observe(&mut self, now: u64, node: i32, event: &Event, faults: &mut Faults) {
+    pub(super) fn observe(&mut self, now: Instant, node: i32, event: &Event, faults: &mut Faults) {
         let log = self.logs.entry(node).or_default();
         match *event {
             Event::Recovered { partition: METADATA, end, .. }

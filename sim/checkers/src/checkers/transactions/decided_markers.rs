@@ -6,7 +6,7 @@
 
 use super::{BatchKind, Log, Observed, ProducerEpoch, STATE_TOPIC, StateRecord, observed};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
-use model::{LeaderEpoch, PartitionKey};
+use model::{Instant, LeaderEpoch, PartitionKey};
 use runtime::internal::Event;
 use sim_scenario::scenario::transactions::KEPT;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,11 +22,11 @@ pub struct DecidedMarkers {
     /// The epochs in which each broker has led each partition.
     leaderships: BTreeSet<(PartitionKey, LeaderEpoch, i32)>,
     /// The last time at which a leader appended at each offset of a topic with transactions.
-    appended: BTreeMap<(PartitionKey, i64), u64>,
+    appended: BTreeMap<(PartitionKey, i64), Instant>,
     /// Each new maximum of a partition's high watermark, with its time.
-    committed: BTreeMap<PartitionKey, Vec<(i64, u64)>>,
+    committed: BTreeMap<PartitionKey, Vec<(i64, Instant)>>,
     /// When the first decision of each epoch was committed.
-    decided: BTreeMap<ProducerEpoch, u64>,
+    decided: BTreeMap<ProducerEpoch, Instant>,
 }
 
 impl Checker for DecidedMarkers {
@@ -54,7 +54,7 @@ impl DecidedMarkers {
                 if self.leaderships.contains(&(partition, epoch, broker))
                     && context.topic(partition).is_some_and(|topic| topic.contains(KEPT)) =>
             {
-                self.appended.extend((base.0..end.0.0).map(|offset| ((partition, offset), context.now)));
+                self.appended.extend((base.0..end.0.0).map(|offset| ((partition, offset), context.now())));
             }
             // No client may know the name of a new topic yet.
             Event::HighWatermark { partition, to }
@@ -62,7 +62,7 @@ impl DecidedMarkers {
             {
                 let maxima = self.committed.entry(partition).or_default();
                 if maxima.last().is_none_or(|(last, _)| *last < to.0) {
-                    maxima.push((to.0, context.now));
+                    maxima.push((to.0, context.now()));
                 }
             }
             _ => {}
@@ -111,7 +111,7 @@ impl DecidedMarkers {
                      committed",
                     marker.producer,
                     marker.base,
-                    (decided - appended) / 1_000
+                    (*decided - *appended).as_micros()
                 ));
             }
         }

@@ -6,6 +6,7 @@
 
 use super::{Log, Observed, ProducerEpoch, observed};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
+use model::Instant;
 use std::collections::BTreeMap;
 
 const UNIQUE_EPOCH: Rule = Rule::new(
@@ -19,7 +20,7 @@ const LOG_EPOCHS: Rule = Rule::new("log_epochs", "A producer's epochs never decr
 #[derive(Default)]
 pub struct Fencing {
     /// The client that got each epoch, and when.
-    granted: BTreeMap<ProducerEpoch, (String, u64)>,
+    granted: BTreeMap<ProducerEpoch, (String, Instant)>,
     /// The transactional ID of each producer ID.
     owners: BTreeMap<i64, String>,
     /// The successful InitProducerId requests of each transactional ID.
@@ -27,8 +28,8 @@ pub struct Fencing {
 }
 
 struct Init {
-    began: u64,
-    ended: u64,
+    began: Instant,
+    ended: Instant,
     producer: ProducerEpoch,
 }
 
@@ -40,7 +41,8 @@ impl Checker for Fencing {
         match observed {
             Observed::Granted { id, producer, fences } => {
                 report.evaluated(UNIQUE_EPOCH);
-                if let Some((other, _)) = self.granted.insert(*producer, (client.to_string(), context.now)) {
+                if let Some((other, _)) = self.granted.insert(*producer, (client.to_string(), context.now()))
+                {
                     report.violation(format!("{client} got {producer}, which {other} got before"));
                 }
                 if let Some(other) = self.owners.insert(producer.id, id.clone()).filter(|other| other != id) {
@@ -51,7 +53,7 @@ impl Checker for Fencing {
                     report.violation(format!("{client} got {producer}, which cannot be fenced"));
                 }
                 if *fences {
-                    let init = Init { began, ended: context.now, producer: *producer };
+                    let init = Init { began, ended: context.now(), producer: *producer };
                     self.inits.entry(id.clone()).or_default().push(init);
                 }
             }

@@ -25,9 +25,10 @@ pub use observed::{
 
 use super::Seen;
 use super::audits::{Audited, Observation};
+use model::Instant;
 
 /// The observation of a transactional client, with the client's name and the start of its request.
-pub(super) fn observed<'a>(seen: &Seen<'a>) -> Option<(&'a str, u64, &'a Observed)> {
+pub(super) fn observed<'a>(seen: &Seen<'a>) -> Option<(&'a str, Instant, &'a Observed)> {
     match *seen {
         Seen::Audited(Audited { client, began, what: Observation::Transactional(what) }) => {
             Some((client, *began, what))

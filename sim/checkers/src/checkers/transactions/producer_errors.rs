@@ -9,9 +9,9 @@
 //!   `transaction.version` 0, a coordinator that has loaded its state fences a retried InitProducerId.
 
 use super::{Name, Observed, ProducerEpoch, STATE_TOPIC, observed};
-use crate::checkers::support::conditions::MS;
 use crate::checkers::{Checker, Context, Report, Rule, Seen, TopicPartition};
 use model::PartitionKey;
+use model::time::{Duration, Instant};
 use protocol::{ApiKey, ErrorCode};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +27,7 @@ const FENCING_CAUSE: Rule = Rule::new(
 /// The default `transactional.id.expiration.ms`.
 const EXPIRATION_MS: u64 = 7 * 24 * 3_600_000;
 /// The brokers round their times to milliseconds.
-const ROUNDING_MS: u64 = 2;
+const ROUNDING: Duration = Duration::from_millis(2);
 
 /// The state of the `producer_errors` checker.
 #[derive(Default)]
@@ -48,31 +48,31 @@ pub struct ProducerErrors {
 struct Epoch {
     id: String,
     /// When the producer requested it.
-    requested: u64,
+    requested: Instant,
     /// The earliest time at which the coordinator may have created it, which starts the expiry of the ID. If
     /// the previous transaction has timed out, an abort only returns the epoch that the timeout has created.
-    created: u64,
+    created: Instant,
     /// When its last two transactions began. A late request of the earlier one can start the later one's
     /// timeout.
-    began: [u64; 2],
+    began: [Instant; 2],
 }
 
 /// The InitProducerId attempts of one client.
 #[derive(Default)]
 struct Inits {
-    timeout_ms: u64,
+    timeout: Duration,
     /// The attempts without a response, and the time of the last response.
     unanswered: u32,
-    responded: u64,
+    responded: Instant,
     /// The same for attempts that name no epoch. If two of them overlap, the producer may fence itself.
     unnamed: u32,
     overlap: bool,
-    overlap_ended: u64,
+    overlap_ended: Instant,
 }
 
 impl Inits {
     /// Records the response to one request.
-    fn complete(&mut self, names_epoch: bool, now: u64) {
+    fn complete(&mut self, names_epoch: bool, now: Instant) {
         self.responded = now;
         self.unanswered -= 1;
         self.unnamed -= u32::from(!names_epoch);
@@ -93,7 +93,7 @@ impl Checker for ProducerErrors {
         let mut failed = None;
         match observed {
             Observed::Granted { id, producer, .. } => {
-                let timeout = self.inits(id, client).timeout_ms * MS;
+                let timeout = self.inits(id, client).timeout;
                 let previous = self.latest.insert(client.to_owned(), *producer);
                 let created = previous.map_or(began, |it| began.min(self.epochs[&it].began[0] + timeout));
                 self.epochs.insert(
@@ -103,17 +103,19 @@ impl Checker for ProducerErrors {
             }
             Observed::Written { .. } => report.evaluated(NEXT_SEQUENCE),
             Observed::Began { producer, .. } => {
-                self.epochs.entry(*producer).and_modify(|epoch| epoch.began = [epoch.began[1], context.now]);
+                self.epochs
+                    .entry(*producer)
+                    .and_modify(|epoch| epoch.began = [epoch.began[1], context.now()]);
             }
             Observed::InitRequested { id, timeout_ms, names_epoch } => {
                 let inits = self.inits(id, client);
-                inits.timeout_ms = *timeout_ms;
+                inits.timeout = Duration::from_millis(*timeout_ms);
                 inits.unanswered += 1;
                 inits.unnamed += u32::from(!names_epoch);
                 inits.overlap |= inits.unnamed > 1;
             }
             Observed::InitResponded { id, names_epoch } => {
-                self.inits(id, client).complete(*names_epoch, context.now);
+                self.inits(id, client).complete(*names_epoch, context.now());
             }
             Observed::Rejected { producer, api, code, tp } => {
                 let why = match (code, tp) {
@@ -186,11 +188,9 @@ impl ProducerErrors {
     /// Whether a correct broker may consider the epoch, or its transaction, ended.
     fn may_have_lost(&self, client: &str, producer: ProducerEpoch, api: ApiKey, context: &Context) -> bool {
         let Epoch { id, requested, created, began } = &self.epochs[&producer];
-        let has_passed = |since: u64, ms: u64| context.now + ROUNDING_MS * MS >= since + ms * MS;
+        let has_passed = |since: Instant, span: Duration| context.now() + ROUNDING >= since + span;
         let may_end = |(sender, inits): (&String, &Inits)| match sender == client {
-            true => {
-                inits.overlap || inits.overlap_ended >= *requested || has_passed(began[0], inits.timeout_ms)
-            }
+            true => inits.overlap || inits.overlap_ended >= *requested || has_passed(began[0], inits.timeout),
             false => inits.unanswered > 0 || inits.responded >= *requested,
         };
         context.conditions.wall_clock_wrong_since(*created)
@@ -198,7 +198,7 @@ impl ProducerErrors {
             || api == ApiKey::InitProducerId && context.leader_changed(STATE_TOPIC, None, began[0])
             || has_passed(
                 *created,
-                context.conditions.config("transactional.id.expiration.ms", EXPIRATION_MS),
+                context.conditions.duration("transactional.id.expiration.ms", EXPIRATION_MS),
             )
             || self.inits[id].iter().any(may_end)
     }

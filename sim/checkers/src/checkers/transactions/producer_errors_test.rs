@@ -6,6 +6,7 @@ use super::*;
 use crate::checkers::Audited;
 use crate::checkers::audits::Observation;
 use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::time::START;
 
 fn requested(timeout_ms: u64) -> Observed {
     Observed::InitRequested { id: "id".into(), timeout_ms, names_epoch: false }
@@ -50,7 +51,7 @@ fn fencing_needs_a_successor_a_timeout_or_an_expiry() {
     let (fenced, healthy) = (|| rejected(ErrorCode::InvalidProducerEpoch), || initialized(run(), 60_000));
     healthy().saw(fenced()).assert_violations(&["producer_errors"]);
     healthy().later(60).saw(fenced()).assert_violations(&[]);
-    let successor = Audited { client: "other", began: 0, what: Observation::Transactional(requested(1)) };
+    let successor = Audited { client: "other", began: START, what: Observation::Transactional(requested(1)) };
     healthy().seen(&Seen::Audited(&successor)).saw(fenced()).assert_violations(&[]);
     initialized(run().saw(requested(60_000)), 60_000).saw(fenced()).assert_violations(&[]);
     let expiring =

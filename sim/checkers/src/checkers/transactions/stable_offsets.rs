@@ -83,7 +83,7 @@ impl Checker for StableOffsets {
             }
             Observed::Log(log) => self.check_log(log, context, report),
             Observed::Unfinished(what) => {
-                let waited_s = (context.now - began) / 1_000_000_000;
+                let waited_s = (context.now() - began).as_secs();
                 report.violation(format!("after {waited_s} s without faults, {what}"));
             }
             _ => {}

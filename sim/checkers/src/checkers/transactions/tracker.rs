@@ -10,6 +10,7 @@ use super::{BatchKind, Log, Name, Observed, Processed, ProducerEpoch, Read, Read
 use crate::checkers::TopicPartition;
 use crate::checkers::support::allowed_starts::AllowedStarts;
 use crate::history::{COMPACTED, Value};
+use model::Instant;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The transactions and records of a run.
@@ -35,7 +36,7 @@ pub(super) struct Transaction {
     pub(super) input: Option<Processed>,
     pub(super) commit_requested: bool,
     /// When its commit was acknowledged.
-    pub(super) acknowledged: Option<u64>,
+    pub(super) acknowledged: Option<Instant>,
     /// The requests of earlier transactions that may take effect in this one.
     late: BTreeSet<Unsequenced>,
     /// Whether its own offsets may take effect in a later transaction.
@@ -48,7 +49,7 @@ pub(super) struct Transaction {
 /// An observation that shows how a transaction has ended.
 #[derive(Debug)]
 pub(super) struct Evidence {
-    pub(super) time: u64,
+    pub(super) time: Instant,
     pub(super) what: String,
 }
 
@@ -122,7 +123,7 @@ impl Log {
 
 impl Tracker {
     /// Processes an observation, before the checkers do.
-    pub(crate) fn observe(&mut self, now: u64, observed: &Observed, starts: &AllowedStarts) {
+    pub(crate) fn observe(&mut self, now: Instant, observed: &Observed, starts: &AllowedStarts) {
         self.changed.clear();
         self.missing.clear();
         match observed {
@@ -208,7 +209,7 @@ impl Tracker {
         }
     }
 
-    fn read(&mut self, now: u64, Read { tp, read_committed, from, next, records, .. }: &Read) {
+    fn read(&mut self, now: Instant, Read { tp, read_committed, from, next, records, .. }: &Read) {
         let (topic, partition) = tp;
         for (offset, value, how) in records {
             self.locate(tp, *offset, *value);
@@ -233,7 +234,7 @@ impl Tracker {
     }
 
     /// Processes a whole log, in which records below `start_max` may have been deleted.
-    fn log(&mut self, now: u64, log: &Log, start_max: i64) {
+    fn log(&mut self, now: Instant, log: &Log, start_max: i64) {
         let (topic, partition) = &log.tp;
         let mut present = BTreeSet::new();
         for (offset, value) in log.batches.iter().flat_map(|batch| &batch.records) {
@@ -280,7 +281,7 @@ impl Tracker {
         value: Value,
         offset: Option<i64>,
         commit: bool,
-        now: u64,
+        now: Instant,
         what: impl FnOnce() -> String,
     ) {
         // A duplicate is reported by `unique_records`. A commit covers only acknowledged records.
@@ -290,7 +291,7 @@ impl Tracker {
         }
     }
 
-    fn ended(&mut self, name: Name, commit: bool, time: u64, what: impl FnOnce() -> String) {
+    fn ended(&mut self, name: Name, commit: bool, time: Instant, what: impl FnOnce() -> String) {
         let transaction = self.transaction_mut(name);
         let evidence = if commit { &mut transaction.committed } else { &mut transaction.aborted };
         if evidence.is_none() {

@@ -41,7 +41,7 @@ impl Broker {
         }
         let Some(rot) = self.node.disk().rot(&journal_frames::needed(&files)) else { return };
         self.lock().corrupt_journal = Some(rot);
-        let (after, began) = (replay(&self.files()).logs, self.inner.world.now_nanos());
+        let (after, began) = (replay(&self.files()).logs, self.inner.world.now());
         for (partition, before) in replay(&files).logs {
             if after[&partition].end != before.end {
                 let what = Observation::JournalCorrupted { broker: self.id, partition, end: before.end.0 };

@@ -34,7 +34,7 @@ use super::{Client, Session, code};
 use bytes::Bytes;
 use client::Connection;
 use client::single::{self, Topic};
-use model::{PartitionIndex, Timestamp};
+use model::{Instant, PartitionIndex, Timestamp};
 use protocol::Request;
 use protocol::messages::list_offsets::{ListOffsetsPartitionResponse, ListOffsetsRequest};
 use protocol::messages::metadata::MetadataResponse;
@@ -85,9 +85,9 @@ pub(super) async fn run(mut client: Client, audit: Audit, number: u32) {
 }
 
 impl Client {
-    /// The true time, in nanoseconds.
-    pub(super) fn true_now(&self) -> u64 {
-        self.context.world.now_nanos()
+    /// The true time.
+    pub(super) fn true_now(&self) -> Instant {
+        self.context.world.now()
     }
 
     /// Records the outcome of a produce to one partition. Returns the error code and the base offset.
@@ -108,7 +108,7 @@ impl Client {
     }
 
     /// Reports the result of a request that was sent at `began`.
-    pub(super) fn observed(&self, began: u64, what: Observation) {
+    pub(super) fn observed(&self, began: Instant, what: Observation) {
         self.recorder().audited(&Audited { client: &self.name, began, what });
     }
 }

@@ -7,7 +7,7 @@
 use super::{Client, Session, batch_of, call, leader_session, produce};
 use bytes::Bytes;
 use client::single::Topic;
-use model::ProducerId;
+use model::{Instant, ProducerId};
 use protocol::messages::describe_producers::{DescribeProducersRequest, TopicRequest};
 use protocol::messages::init_producer_id::InitProducerIdRequest;
 use records::batch::BatchBuilder;
@@ -69,7 +69,7 @@ pub(super) async fn init_producer_id(client: &mut Client) -> Option<i64> {
 }
 
 /// Reports the producers known to a broker that was the leader after `began`.
-async fn describe(client: &Client, session: &mut Session, topic: &Topic, began: u64) -> Option<()> {
+async fn describe(client: &Client, session: &mut Session, topic: &Topic, began: Instant) -> Option<()> {
     let topics = vec![TopicRequest { name: topic.name.clone(), partition_indexes: vec![0] }];
     let response = call(client, session, 0, &DescribeProducersRequest { topics }).await?;
     let partition =

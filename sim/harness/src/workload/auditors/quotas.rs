@@ -12,6 +12,7 @@ use runtime::Runtime;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::audits::quotas::{Charged, QuotaUse};
 use sim_checkers::history::Value;
+use sim_checkers::time::whole_ms;
 
 const PRODUCER_RATE: &str = "producer_byte_rate";
 const CONSUMER_RATE: &str = "consumer_byte_rate";
@@ -103,7 +104,7 @@ impl Round<'_> {
             }
             (data.map_or(0, |data| data.records.len()), response.throttle_time_ms)
         };
-        let took_ms = (client.true_now() - began) / 1_000_000;
+        let took_ms = whole_ms(client.true_now() - began);
         Some(Charged { bytes: bytes as u64, took_ms, throttle_ms: u64::try_from(throttle_ms).ok()? })
     }
 }

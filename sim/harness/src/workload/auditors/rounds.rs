@@ -8,7 +8,7 @@ use super::{Client, REQUEST_MS, Session, call, leader_session};
 use crate::workload::code;
 use bytes::Bytes;
 use client::single::{self, FetchLimits, Topic};
-use model::{Offset, PartitionIndex, Timestamp};
+use model::{Instant, Offset, PartitionIndex, Timestamp};
 use protocol::ErrorCode;
 use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
 use records::batch::BatchBuilder;
@@ -45,7 +45,7 @@ pub(super) fn verdict(code: i16) -> Option<ErrorCode> {
 /// One round of an auditor.
 #[derive(Clone, Copy)]
 pub(super) struct Round {
-    began: u64,
+    began: Instant,
     assumptions: Assumptions,
 }
 
@@ -85,7 +85,7 @@ impl Round {
 
     /// The same round, for predictions that a request of an earlier round can make wrong. `abandoned_at` is
     /// when a round last ended early.
-    pub(super) fn after(mut self, abandoned_at: Option<u64>) -> Round {
+    pub(super) fn after(mut self, abandoned_at: Option<Instant>) -> Round {
         self.assumptions.abandoned_at = abandoned_at;
         self
     }
@@ -105,7 +105,7 @@ impl Round {
 }
 
 /// The time that a change has to take effect.
-pub(super) struct Timeout(model::time::Instant);
+pub(super) struct Timeout(Instant);
 
 impl Timeout {
     pub(super) fn of_ms(client: &Client, ms: u64) -> Timeout {

@@ -8,7 +8,7 @@ use super::producer_expiry::init_producer_id;
 use super::rounds::{OwnLog, Round, Timeout, verdict};
 use super::{Client, EARLIEST, LATEST, REQUEST_MS, call};
 use crate::workload::{code, config_admin};
-use model::ProducerId;
+use model::{Instant, ProducerId};
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
@@ -174,7 +174,7 @@ impl Audit<'_> {
     }
 
     /// DeleteRecords accepts every offset up to the high watermark, and never moves the log start back.
-    async fn delete_records(&mut self, abandoned_at: Option<u64>) -> Option<()> {
+    async fn delete_records(&mut self, abandoned_at: Option<Instant>) -> Option<()> {
         self.round = self.round.after(abandoned_at);
         let values = self.values(3);
         let batch =

@@ -19,9 +19,10 @@ use protocol::messages::describe_transactions::DescribeTransactionsRequest;
 use runtime::Runtime;
 use sim_checkers::checkers::TopicPartition;
 use sim_checkers::checkers::audits::responses::Assumptions;
-use sim_checkers::checkers::support::conditions::{MS, SLACK_MS};
+use sim_checkers::checkers::support::conditions::SLACK_MS;
 use sim_checkers::checkers::transactions::{ProducerEpoch, ReadAs};
 use sim_checkers::history::Value;
+use sim_checkers::time::{Duration, Instant, MILLISECOND};
 use sim_scenario::scenario::transactions::LATEST_VERSION;
 use sim_scenario::scenario::{RECREATED, TopicSpec};
 use std::sync::Arc;
@@ -212,7 +213,7 @@ impl Audit<'_> {
     }
 
     /// Lets a transaction time out while a fetch waits for it. Returns a time before the abort.
-    async fn time_out(&mut self) -> Option<u64> {
+    async fn time_out(&mut self) -> Option<Instant> {
         let began = self.client.true_now();
         let (base, _) = self.write().await?;
         let wait_ms = SHORT_MS + INTERVAL_MS_MAX + SLACK_MS;
@@ -226,13 +227,13 @@ impl Audit<'_> {
         self.round.expect(
             self.client,
             "the fetch waited for the timeout",
-            now - began >= (SHORT_MS - 1) * MS,
+            now - began >= Duration::from_millis(SHORT_MS - 1),
             true,
         )?;
         self.round.timed().expect(
             self.client,
             "the timeout ended the fetch",
-            now - written < wait_ms * MS,
+            now - written < Duration::from_millis(wait_ms),
             true,
         )?;
         let expected = [
@@ -241,11 +242,11 @@ impl Audit<'_> {
             Failure::Rejected(ErrorCode::InvalidProducerIdMapping),
         ];
         self.expect_failure("a commit after the timeout", self.identity.end(true), &expected).await?;
-        Some(began + (SHORT_MS - 1) * MS)
+        Some(began + Duration::from_millis(SHORT_MS - 1))
     }
 
     /// Waits until the transactional ID expires, if the brokers' expiration is short.
-    async fn expire(&mut self, last_used: u64) -> Option<()> {
+    async fn expire(&mut self, last_used: Instant) -> Option<()> {
         let expiration_ms = self.expiration_ms().await?;
         if expiration_ms > EXPIRATION_MS_MAX {
             return Some(());
@@ -256,7 +257,7 @@ impl Audit<'_> {
             state = self.described_state().await?;
         }
         self.round.timed().expect(self.client, "the state of an expired transactional ID", state, None)?;
-        let is_due = self.client.true_now() + MS >= last_used + expiration_ms * MS;
+        let is_due = self.client.true_now() + MILLISECOND >= last_used + Duration::from_millis(expiration_ms);
         self.round.expect(self.client, "the transactional ID was idle for its expiration", is_due, true)
     }
 

@@ -17,7 +17,7 @@ mod owed;
 mod writes;
 
 use super::{Client, Created, Session, create};
-use model::time::{Duration, Instant};
+use model::time::Duration;
 use protocol::messages::describe_topic_partitions::{
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponseTopic,
 };
@@ -122,7 +122,7 @@ impl Majority {
 
     /// Repeats a step until it succeeds. After the time limit, returns why the last attempt failed.
     async fn demand(&mut self, step: &Step) -> Result<(), String> {
-        let deadline = Instant(self.client.true_now()) + self.demands.limit;
+        let deadline = self.client.true_now() + self.demands.limit;
         loop {
             let result = match step {
                 Step::Commit => {
@@ -136,7 +136,7 @@ impl Majority {
                     self.run_group(group).await.map_err(|why| format!("group {group} {why}"))
                 }
             };
-            if result.is_ok() || Instant(self.client.true_now()) >= deadline {
+            if result.is_ok() || self.client.true_now() >= deadline {
                 return result;
             }
             self.client.rest_ms(RETRY_MS).await;

@@ -5,6 +5,7 @@ use super::router::{REQUEST_MS, Router, Target};
 use crate::workload::{Client, Session, coordinators};
 use bytes::Bytes;
 use client::single::FetchLimits;
+use model::Instant;
 use protocol::ErrorCode;
 use protocol::messages::heartbeat::HeartbeatRequest;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
@@ -174,7 +175,7 @@ impl Pipeline {
     /// Joins the group. Returns the generation, and whether the leader has chosen this member as the owner.
     async fn join(&mut self, client: &mut Client, session: &mut Session) -> Option<(i32, bool)> {
         // New metadata starts a rebalance.
-        let metadata = Bytes::from(client.true_now().to_string());
+        let metadata = Bytes::from(client.true_now().0.to_string());
         let join = JoinGroupRequest {
             group_id: self.input.group.clone(),
             session_timeout_ms: SESSION_MS,
@@ -240,7 +241,7 @@ async fn fetch_offset(
     client: &Client,
     session: &mut Session,
     Input { group, partition, .. }: &Input,
-    current_since: Option<u64>,
+    current_since: Option<Instant>,
 ) -> Option<Option<i64>> {
     let (began, is_current) = (current_since.unwrap_or(client.true_now()), current_since.is_some());
     let (code, offset, metadata) =

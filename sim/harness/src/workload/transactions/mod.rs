@@ -19,7 +19,7 @@ pub(crate) use setup::{prepare, transaction_version};
 use super::{Client, reassigner, record_deleter};
 use bytes::Bytes;
 use client::single;
-use model::{PartitionIndex, Timestamp};
+use model::{Instant, PartitionIndex, Timestamp};
 use protocol::messages::produce::ProduceRequest;
 use records::batch::{BatchBuilder, Compression};
 use router::{REQUEST_MS, Router, Target};
@@ -59,7 +59,7 @@ impl Client {
     }
 
     /// Reports the result of a request that was first sent at `began`.
-    fn report_since(&self, began: u64, observed: Observed) {
+    fn report_since(&self, began: Instant, observed: Observed) {
         self.recorder().transactional(&self.name, began, observed);
     }
 

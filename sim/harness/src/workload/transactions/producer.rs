@@ -12,6 +12,7 @@ use super::setup::transaction_version;
 use super::{batch_of, late_marker};
 use crate::workload::Client;
 use client::single;
+use model::Instant;
 use protocol::{ApiKey, ErrorCode};
 use sim_checkers::checkers::TopicPartition;
 use sim_checkers::checkers::transactions::{Name, Observed, Processed, ProducerEpoch};
@@ -185,7 +186,7 @@ impl Producer {
         Ok(())
     }
 
-    fn adopt(&mut self, client: &Client, began: u64, producer: ProducerEpoch, fences: bool) {
+    fn adopt(&mut self, client: &Client, began: Instant, producer: ProducerEpoch, fences: bool) {
         client.report_since(began, Observed::Granted { id: self.spec.id.clone(), producer, fences });
         self.epoch = Some(producer);
         self.sequences.clear();

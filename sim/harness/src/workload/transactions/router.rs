@@ -225,7 +225,7 @@ impl Router {
             let deadline = at + Duration::from_millis(REQUEST_MS);
             let is_answered = session.connection.call(version, &request, deadline).await.is_ok();
             if let Some(responded) = responded.filter(|_| is_answered) {
-                context.recorder.transactional(&name, context.world.now_nanos(), responded);
+                context.recorder.transactional(&name, context.world.now(), responded);
             }
         }));
         client.runtime.sleep_until(continues_at).await;

@@ -39,7 +39,7 @@ impl OffsetMember {
         topic: String,
     ) -> Option<OffsetMember> {
         let protocol = [Protocol::Classic, Protocol::Consumer, Protocol::Streams][client.stream.index(3)];
-        let id = format!("writer-{}", client.true_now());
+        let id = format!("writer-{}", client.true_now().0);
         let instance = client.random_flag().then(|| id.clone());
         let mut member = OffsetMember { protocol, group: group.into(), id, instance, epoch: 0 };
         member.epoch = match protocol {

@@ -11,6 +11,7 @@ use crate::workload::transactions::input::offset_fetch;
 use crate::workload::transactions::requests::{self, Identity};
 use crate::workload::transactions::router::{Router, Target};
 use crate::workload::transactions::transaction_version;
+use model::Instant;
 use protocol::ErrorCode;
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -120,12 +121,12 @@ impl OffsetWriter {
         Target::GroupCoordinator(self.group.clone())
     }
 
-    fn report(&self, began: u64, group: &str, step: Step) {
+    fn report(&self, began: Instant, group: &str, step: Step) {
         self.client.observed(began, Observation::Admin(Observed::Offsets(group.into(), step)));
     }
 
     /// Returns `None` if the outcome is unknown.
-    fn report_write(&self, began: u64, write: Write) -> Option<()> {
+    fn report_write(&self, began: Instant, write: Write) -> Option<()> {
         let is_known = write.result != CommitResult::Unknown;
         self.report(began, &self.group, Step::Wrote(write));
         is_known.then_some(())

@@ -10,6 +10,7 @@ use crate::workload::coordinators;
 use crate::workload::transactions::consumer::{ABORT_KEY, list_offset};
 use bytes::Bytes;
 use client::single::{self, FetchLimits, Topic};
+use model::time::Duration;
 use model::{Offset, PartitionIndex};
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::list_groups::ListGroupsRequest;
@@ -23,7 +24,8 @@ use sim_checkers::checkers::admin::share_reads::{FetchedLog, ShareRead};
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::membership::{CommitResult, Partition};
 use sim_checkers::checkers::share::AcknowledgeType;
-use sim_checkers::checkers::support::conditions::{MS, SLACK_MS};
+use sim_checkers::checkers::support::conditions::SLACK_MS;
+use sim_checkers::time::START;
 use std::collections::BTreeSet;
 
 /// The start offset that leaves the choice to `share.auto.offset.reset`.
@@ -34,7 +36,7 @@ const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_byte
 /// Maximum number of responses with records in one read.
 const DELIVERIES_MAX: u32 = 6;
 /// How long the consumer waits for a record that is in the log.
-const WAIT_MS: u64 = 2 * SLACK_MS;
+const WAIT: Duration = Duration::from_millis(2 * SLACK_MS);
 
 /// A connection to the leader of a partition.
 struct Reader {
@@ -49,7 +51,7 @@ pub(super) async fn read(client: &mut Client, session: &mut Session) -> Option<(
     let (name, index) = choose_partition(client, session).await?;
     let (session, topic) = leader_session(client, &name, index).await?;
     let (began, read_committed) = (client.true_now(), client.stream.chance(700_000));
-    let group = format!("readers-{}", began / 1_000);
+    let group = format!("readers-{}", (began - START).as_micros());
     let read = Reader { session, topic, index, group: group.clone(), read_committed }.run(client).await?;
     client.observed(began, Observation::Admin(Observed::ShareRead(read)));
     // The remaining groups keep their state through restarts and the deletion of their topics.
@@ -119,7 +121,7 @@ impl Reader {
             {
                 break;
             }
-            if client.true_now() > delivered_at + WAIT_MS * MS {
+            if client.true_now() > delivered_at + WAIT {
                 read.awaited = Some(last);
                 break;
             }

@@ -6,11 +6,11 @@ use super::heartbeats::{Heartbeat, Response};
 use super::warmups::Warmups;
 use super::{Group, Subscription, streams};
 use crate::workload::{code, coordinators};
+use model::time::{Duration, Instant};
 use protocol::ErrorCode;
 use protocol::messages::offset_commit::OffsetCommitRequest;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::membership::{CommitResult, Observed, Partition, Partitions};
-use sim_checkers::checkers::support::conditions::MS;
 use sim_scenario::scenario::MEMBER_SESSION_MS_MIN;
 use std::collections::BTreeMap;
 
@@ -42,7 +42,7 @@ pub(crate) struct Member {
     sends_all: bool,
     sends_owned: bool,
     /// When the member sent the last successful heartbeat after which it had nothing to release.
-    reconciled_at: Option<u64>,
+    reconciled_at: Option<Instant>,
     coordinator: Option<Session>,
 }
 
@@ -181,7 +181,7 @@ impl Member {
     }
 
     /// Sends a heartbeat. Returns the time of the request, and the response.
-    async fn exchange(&mut self, client: &mut Client, epoch: i32) -> Option<(u64, Response)> {
+    async fn exchange(&mut self, client: &mut Client, epoch: i32) -> Option<(Instant, Response)> {
         let mut session = self.session(client).await?;
         // A failed heartbeat leaves the flag set.
         let sends_all =
@@ -228,7 +228,7 @@ impl Member {
         !self.sends_all
     }
 
-    fn accepted(&mut self, client: &Client, began: u64, Response { epoch, assigned, .. }: Response) {
+    fn accepted(&mut self, client: &Client, began: Instant, Response { epoch, assigned, .. }: Response) {
         if epoch != self.epoch || assigned.as_ref().is_some_and(|assigned| *assigned != self.assigned) {
             client.recorder().remark(format!("{} is in epoch {epoch}, and got {assigned:?}", self.id));
         }
@@ -263,7 +263,7 @@ impl Member {
 
     /// Reports that the coordinator has rejected the member, unless one of its timeouts may have expired.
     fn report_if_healthy(&self, client: &Client) {
-        let is_recent = |at: &u64| client.true_now() < at + MEMBER_SESSION_MS_MIN * MS;
+        let is_recent = |at: &Instant| client.true_now() < *at + Duration::from_millis(MEMBER_SESSION_MS_MIN);
         if let Some(at) = self.reconciled_at.filter(is_recent) {
             self.report(client, at, Observed::Fenced);
         }
@@ -290,7 +290,7 @@ impl Member {
         result
     }
 
-    fn report(&self, client: &Client, began: u64, observed: Observed) {
+    fn report(&self, client: &Client, began: Instant, observed: Observed) {
         client.observed(began, Observation::Membership(self.id.clone(), observed));
     }
 }

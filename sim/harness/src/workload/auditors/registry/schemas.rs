@@ -2,6 +2,7 @@
 
 use super::http::Http;
 use crate::workload::Client;
+use model::Instant;
 use serde_json::{Value, json};
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::registry::{Fields, Observed, Version};
@@ -93,7 +94,7 @@ fn fields(entry: &Value) -> Fields {
 }
 
 impl Client {
-    fn report_registry(&self, began: u64, observed: Observed) {
+    fn report_registry(&self, began: Instant, observed: Observed) {
         self.recorder().registry(&self.name, began, observed);
     }
 }

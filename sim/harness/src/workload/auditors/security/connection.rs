@@ -4,6 +4,7 @@
 use super::salted_passwords;
 use crate::workload::auditors::{Client, REQUEST_MS};
 use client::Connection;
+use model::Instant;
 use model::security::{ScramMechanism, Secret};
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
@@ -11,6 +12,7 @@ use protocol::{ErrorCode, Request};
 use runtime::Runtime;
 use sasl::{ClientCredentials, ClientStep, SaslClient};
 use sim_checkers::checkers::security::observed::{Credential, Login, Observed};
+use sim_checkers::time::START;
 use sim_runtime::runtime::SimRuntime;
 use std::net::SocketAddr;
 
@@ -42,8 +44,8 @@ impl Listener {
 pub(super) struct UserConnection {
     connection: Connection<SimRuntime>,
     pub(super) listener: Listener,
-    /// When the latest login was accepted, in true nanoseconds.
-    pub(super) logged_in: u64,
+    /// When the latest login was accepted, on the true clock.
+    pub(super) logged_in: Instant,
     /// The topic, the ID and the next epoch of the open fetch session.
     pub(super) fetch_session: Option<(&'static str, i32, i32)>,
 }
@@ -53,7 +55,7 @@ impl UserConnection {
         let deadline = client.after_ms(OPEN_MS);
         let connection =
             Connection::open(&client.runtime, listener.addr, &client.name, deadline).await.ok()?;
-        Some(UserConnection { connection, listener, logged_in: 0, fetch_session: None })
+        Some(UserConnection { connection, listener, logged_in: START, fetch_session: None })
     }
 
     /// Sends a request in a random version from `version_min` on. Returns `None` without a response.

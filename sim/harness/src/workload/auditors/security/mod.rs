@@ -14,6 +14,7 @@ pub(crate) use recovery::Recovery;
 pub(crate) use setup::{fill_topics, grant_workload};
 
 use super::Client;
+use model::Instant;
 use sim_checkers::checkers::security::observed::Observed;
 use sim_runtime::random::Stream;
 use sim_scenario::scenario::security::RESTRICTED;
@@ -22,7 +23,7 @@ use sim_scenario::scenario::security::RESTRICTED;
 const PASSWORDS: [&str; 3] = ["password-1", "password-2", "password-3"];
 
 impl Client {
-    pub(super) fn report_security(&self, began: u64, observed: Observed) {
+    pub(super) fn report_security(&self, began: Instant, observed: Observed) {
         self.recorder().security(&self.name, began, observed);
     }
 

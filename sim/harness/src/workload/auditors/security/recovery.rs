@@ -7,7 +7,7 @@ use super::user::User;
 use super::{acls, one_of};
 use crate::workload::auditors::{Client, Session};
 use model::security::ScramMechanism;
-use model::time::Duration;
+use model::time::{Duration, Instant};
 use sim_checkers::checkers::security::observed::{Credential, Observed};
 use sim_checkers::checkers::security::rules::{self, Access};
 use sim_checkers::checkers::security::state::SecurityState;
@@ -32,14 +32,14 @@ pub(crate) struct Recovery {
 
 /// The wait for one login or request.
 struct Wait {
-    began: u64,
+    began: Instant,
     limit: Duration,
 }
 
 impl Wait {
     /// Pauses before the next attempt. At the time limit, reports `what` and returns `None`.
     async fn retry(&self, client: &mut Client, what: impl FnOnce() -> String) -> Option<()> {
-        if client.true_now() - self.began > self.limit.as_nanos() as u64 {
+        if client.true_now() - self.began > self.limit {
             client.report_security(self.began, Observed::Unserved(what()));
             return None;
         }

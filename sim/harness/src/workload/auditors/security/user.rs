@@ -7,10 +7,10 @@ use super::{PASSWORDS, one_of, percent};
 use crate::workload::auditors::{Client, Session};
 use client::single::Topic;
 use model::security::ScramMechanism;
+use model::time::Duration;
 use protocol::messages::create_delegation_token::{CreatableRenewers, CreateDelegationTokenRequest};
 use sim_checkers::checkers::security::observed::{Change, Credential, Observed, Request};
 use sim_checkers::checkers::security::rules::Caller;
-use sim_checkers::checkers::support::conditions::MS;
 use sim_checkers::history::Value;
 use sim_scenario::scenario::security::{ADMIN, RESOURCES, SESSION_MS, STATIC_PASSWORD};
 use std::collections::BTreeMap;
@@ -20,10 +20,10 @@ const REQUESTS_MAX: u64 = 40;
 /// Maximum number of tokens that a user creates. Each node runs PBKDF2 for each token that logs in.
 const TOKENS_MAX: usize = 2;
 /// A user who waits for a node to start tries to connect for this long, at this interval.
-const CONNECT_FOR_MS: u64 = 3_000;
+const CONNECT_FOR: Duration = Duration::from_millis(3_000);
 const CONNECT_EVERY_MS: u64 = 10;
 /// Kafka rejects a re-authentication within a second of the previous one.
-const REAUTHENTICATION_AFTER_MS: u64 = 1_100;
+const REAUTHENTICATION_AFTER: Duration = Duration::from_millis(1_100);
 const WRONG_PASSWORD: &str = "wrong-password";
 
 /// A restricted user's state.
@@ -79,7 +79,7 @@ impl User {
         let may_create_token =
             !connection.listener.is_controller && !matches!(credential, Credential::Token { .. });
         for _ in 0..self.client.stream.between(1, REQUESTS_MAX) {
-            let is_due = self.client.true_now() > connection.logged_in + REAUTHENTICATION_AFTER_MS * MS;
+            let is_due = self.client.true_now() > connection.logged_in + REAUTHENTICATION_AFTER;
             if reauthenticates && is_due {
                 connection.log_in(&mut self.client, &credential).await.then_some(())?;
             }
@@ -101,7 +101,7 @@ impl User {
         let is_controller = client.brokers() > 1 && percent(&mut client.stream, 35);
         let index = client.stream.index(client.brokers());
         let listener = Listener::of(client, index, is_controller);
-        let until = client.true_now() + CONNECT_FOR_MS * MS;
+        let until = client.true_now() + CONNECT_FOR;
         let waits = percent(&mut client.stream, 50);
         loop {
             let connection = UserConnection::open(client, listener).await;

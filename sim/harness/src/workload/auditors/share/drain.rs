@@ -46,7 +46,7 @@ pub(crate) async fn leave_in_flight(client: &mut Client) {
 /// then resets start offsets and accepts those records again. Each of the two passes has the client's whole
 /// time limit. The error says what is missing.
 pub(crate) async fn drain(client: &mut Client, resets: bool) -> Result<(), String> {
-    let time_limit = client.context.until.saturating_sub(client.true_now());
+    let time_limit = client.context.until - client.true_now();
     let logs = loop {
         match read_logs(client).await {
             Some(logs) => break logs,

@@ -20,14 +20,15 @@ pub(super) use topics::{produce, run_transactions};
 use super::Client;
 use super::membership::{Member, Subscription, change_topics};
 use consumer::Consumer;
+use model::time::{Duration, Instant};
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::share::Observed;
-use sim_checkers::checkers::support::conditions::MS;
+use sim_checkers::time::START;
 use sim_scenario::scenario::Group;
 
 const GROUP: Group = Group::Share;
 /// Minimum interval between the heartbeats of a member.
-const HEARTBEAT_INTERVAL: u64 = 300 * MS;
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(300);
 
 pub(super) async fn run(mut client: Client, number: u32) {
     for incarnation in 0.. {
@@ -48,7 +49,7 @@ pub(super) async fn run(mut client: Client, number: u32) {
 
 /// Takes random steps until the member ends.
 async fn act(client: &mut Client, member: &mut Member, consumer: &mut Consumer) {
-    let mut next_heartbeat = 0;
+    let mut next_heartbeat = START;
     while !client.over() {
         client.next_operation().await;
         if client.true_now() >= next_heartbeat {
@@ -70,7 +71,7 @@ async fn act(client: &mut Client, member: &mut Member, consumer: &mut Consumer) 
 }
 
 /// Passes an observation to the checkers, and adds it to the trace.
-fn report(client: &Client, began: u64, observed: Observed) {
+fn report(client: &Client, began: Instant, observed: Observed) {
     let remark = match &observed {
         Observed::Delivered((member, broker), (topic, index), all) => {
             let all: Vec<_> = all.iter().map(|it| (it.offset, it.count)).collect();

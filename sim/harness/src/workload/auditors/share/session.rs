@@ -4,6 +4,7 @@ use super::super::{Client, Session};
 use super::report;
 use super::requests::{Fetch, Request, Response};
 use crate::workload::code;
+use model::Instant;
 use protocol::ErrorCode;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::membership::{Partition, Partitions};
@@ -19,7 +20,7 @@ const FINAL_EPOCH: i32 = -1;
 /// Methods that send a request return `None` if the caller must [disconnect](ShareSession::disconnect).
 pub(super) struct ShareSession {
     pub(super) connection: Session,
-    connected_at: u64,
+    connected_at: Instant,
     holder: Holder,
     /// The epoch of the next request.
     epoch: i32,

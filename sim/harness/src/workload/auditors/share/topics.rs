@@ -97,7 +97,7 @@ async fn run_producer_epoch(client: &mut Client, router: &mut Router) -> Option<
 /// Builds a batch whose values are distinct true times just before now.
 fn fill(client: &Client, mut builder: BatchBuilder, records: u64) -> Bytes {
     let (now, timestamp) = (client.true_now(), Timestamp(client.runtime.wall_ms()));
-    (0..records).for_each(|n| builder.push(timestamp, None, Some(&(now - n).to_be_bytes())));
+    (0..records).for_each(|n| builder.push(timestamp, None, Some(&(now.0 - n).to_be_bytes())));
     builder.build()
 }
 

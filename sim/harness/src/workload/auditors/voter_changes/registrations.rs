@@ -4,7 +4,7 @@
 use super::{Client, REQUEST_MS, Session, call, connect_to_controller, controllers};
 use crate::workload::code;
 use client::Connection;
-use model::Uuid;
+use model::{Instant, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::controller_registration::{ControllerRegistrationRequest, Feature};
@@ -114,6 +114,6 @@ async fn unregister(client: &Client, leader: &mut Connection<SimRuntime>, id: i3
     Some(())
 }
 
-fn report(client: &Client, began: u64, id: i32, step: Step) {
+fn report(client: &Client, began: Instant, id: i32, step: Step) {
     client.observed(began, Observation::Voters(Observed::Registration(id, step)));
 }
