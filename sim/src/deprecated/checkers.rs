@@ -6,7 +6,7 @@ pub use sim_checkers::checkers::{
 };
 
 use crate::history::{Entry, Note};
-use model::{Instant, Offset, PartitionKey, TopicId};
+use model::{BrokerId, Instant, Offset, PartitionKey, TopicId};
 use runtime::Event;
 use sim_checkers::checkers as inner;
 use std::collections::BTreeMap;
@@ -154,19 +154,27 @@ impl Checkers {
     /// Processes an observation, made at `now`, that is not a history entry.
     pub fn observe(&mut self, now: u64, seen: &Seen<'_>) {
         let seen = match *seen {
-            Seen::Event { broker, event } => inner::Seen::Event { broker, event: &event.clone().into() },
-            Seen::Scrubbed { broker, rubbish } => inner::Seen::Scrubbed { broker, inconsistent: rubbish },
+            Seen::Event { broker, event } => {
+                inner::Seen::Event { broker: BrokerId(broker), event: &event.clone().into() }
+            }
+            Seen::Scrubbed { broker, rubbish } => {
+                inner::Seen::Scrubbed { broker: BrokerId(broker), inconsistent: rubbish }
+            }
             Seen::Invoked(operation) => inner::Seen::Invoked(operation),
             Seen::Done(operation, outcome) => inner::Seen::Done(operation, outcome),
             Seen::Note(note) => inner::Seen::Note(note),
             Seen::Topic { id, name } => inner::Seen::Topic { id, name },
-            Seen::Replayed { broker, logs, metadata } => inner::Seen::Replayed { broker, logs, metadata },
-            Seen::Snapshotted { broker, metadata } => inner::Seen::Snapshotted { broker, metadata },
+            Seen::Replayed { broker, logs, metadata } => {
+                inner::Seen::Replayed { broker: BrokerId(broker), logs, metadata }
+            }
+            Seen::Snapshotted { broker, metadata } => {
+                inner::Seen::Snapshotted { broker: BrokerId(broker), metadata }
+            }
             Seen::Trimmed { broker, partition, start, stored, now_ms } => {
-                inner::Seen::Trimmed { broker, partition, start, stored, now_ms }
+                inner::Seen::Trimmed { broker: BrokerId(broker), partition, start, stored, now_ms }
             }
             Seen::Stuck { what } => inner::Seen::Stuck { what },
-            Seen::Usage { broker, usage } => inner::Seen::Usage { broker, usage },
+            Seen::Usage { broker, usage } => inner::Seen::Usage { broker: BrokerId(broker), usage },
             Seen::Probed(probed) => inner::Seen::Probed(probed),
             Seen::Audited(audited) => inner::Seen::Audited(audited),
             Seen::Liveness(finding) => inner::Seen::Liveness(finding),

@@ -11,7 +11,7 @@ use crate::runtime::{NodeId, SimRuntime, World, WorldParams};
 use crate::scenario::{Fault, Scenario};
 use crate::timeline::Timeline;
 use crate::trace::TraceHash;
-use model::TopicId;
+use model::{BrokerId, TopicId};
 use replay::Replay;
 use sim_harness::harness::{self as inner, MachineInspector, Triggers};
 use sim_scenario::scenario::old_keys::PREFIX;
@@ -105,7 +105,7 @@ impl Recorder {
 
     /// Registers a broker's machine and the callbacks that inspect it.
     pub fn name_broker(&self, node: NodeId, broker: i32, inspector: MachineInspector) {
-        self.0.name_broker(node, broker, inspector)
+        self.0.name_broker(node, BrokerId(broker), inspector)
     }
 
     /// Passes the machines' names to the counts and the timeline.
@@ -115,7 +115,7 @@ impl Recorder {
 
     /// Records that a fault was injected into `broker`, which arms the faults that wait for that.
     pub fn injected(&self, fault: &str, broker: i32) {
-        self.0.injected(fault, broker)
+        self.0.injected(fault, BrokerId(broker))
     }
 
     /// Records that a fault has healed, which arms the faults that wait for that.
@@ -160,17 +160,17 @@ impl Recorder {
 
     /// Reports the contents of a broker's disk just before it starts.
     pub fn replayed(&self, broker: i32, replay: &Replay) {
-        self.0.replayed(broker, replay)
+        self.0.replayed(BrokerId(broker), replay)
     }
 
     /// Reports a broker's inconsistent files.
     pub fn scrubbed(&self, broker: i32, inconsistent: &[InconsistentFile]) {
-        self.0.scrubbed(broker, inconsistent)
+        self.0.scrubbed(BrokerId(broker), inconsistent)
     }
 
     /// Reports a sample of a broker's resource usage.
     pub fn usage(&self, broker: i32, usage: &Usage) {
-        self.0.usage(broker, usage)
+        self.0.usage(BrokerId(broker), usage)
     }
 
     /// Reports that a phase failed or timed out.

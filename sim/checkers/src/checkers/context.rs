@@ -30,7 +30,7 @@ pub struct Context {
     /// Partitions of which some broker has removed or repaired a replica.
     pub(super) left: BTreeSet<TopicPartition>,
     /// The offset at which each follower has last begun again with an empty log.
-    started_over: BTreeMap<(i32, PartitionKey), Offset>,
+    started_over: BTreeMap<(BrokerId, PartitionKey), Offset>,
     /// For each partition: the highest of those offsets among the followers that then became its leader.
     skipped_by_leader: BTreeMap<TopicPartition, Offset>,
     /// Topic names by ID.
@@ -137,7 +137,7 @@ impl Context {
         self.skipped_by_leader.get(tp).is_some_and(|start| offset < start.0)
     }
 
-    pub(super) fn track_skipped_batches(&mut self, broker: i32, event: &Event) {
+    pub(super) fn track_skipped_batches(&mut self, broker: BrokerId, event: &Event) {
         match *event {
             Event::Truncated { partition, end } if Some(end.0) <= self.may_begin(partition) => {
                 self.started_over.insert((broker, partition), end.0);
@@ -155,7 +155,7 @@ impl Context {
         }
     }
 
-    pub(super) fn track_unclean_elections(&mut self, broker: i32, event: &Event) {
+    pub(super) fn track_unclean_elections(&mut self, broker: BrokerId, event: &Event) {
         if let Some(key) = self.unclean.as_mut().and_then(|unclean| unclean.observe(broker, event))
             && let Some(topic) = self.topic(key)
         {
@@ -200,13 +200,13 @@ impl Context {
     }
 
     /// Records that a broker has lost, or may have lost, its page cache.
-    pub(super) fn cache_lost(&mut self, broker: i32) {
+    pub(super) fn cache_lost(&mut self, broker: BrokerId) {
         let Context { names, durable, replicated, exposure, unclean, .. } = self;
         let min = |topic| names.get(&topic).and_then(|name| replicated.get(name)).copied();
         exposure.cache_lost(broker, |topic| min(topic).unwrap_or(1));
         if let Some(unclean) = unclean {
             let is_durable = |topic| names.get(&topic).and_then(|name| durable.get(name)) != Some(&false);
-            unclean.cache_lost(BrokerId(broker), is_durable);
+            unclean.cache_lost(broker, is_durable);
         }
     }
 

@@ -57,7 +57,7 @@ use crate::oracle::data_dir::power_loss::{FileKind, SurvivingLog};
 use crate::oracle::data_dir::reports::Verdict;
 #[cfg(test)]
 use list::{with_events, without_events};
-use model::{Instant, Offset, PartitionKey, TopicId};
+use model::{BrokerId, Instant, Offset, PartitionKey, TopicId};
 use runtime::OfflineReason;
 use runtime::internal::Event;
 use std::collections::BTreeMap;
@@ -95,14 +95,14 @@ pub enum Seen<'a> {
     /// A broker emitted an event.
     Event {
         /// Broker ID.
-        broker: i32,
+        broker: BrokerId,
         /// The event.
         event: &'a Event,
     },
     /// The contents of a broker's disk just before the broker starts, as read by the simulator's own parser.
     Replayed {
         /// Broker ID.
-        broker: i32,
+        broker: BrokerId,
         /// The log of each partition.
         logs: &'a BTreeMap<PartitionKey, Replayed>,
         /// The cluster metadata on the disk.
@@ -111,14 +111,14 @@ pub enum Seen<'a> {
     /// A broker has just reported that a metadata snapshot is durable.
     Snapshotted {
         /// Broker ID.
-        broker: i32,
+        broker: BrokerId,
         /// The cluster metadata now on its disk.
         metadata: &'a Metadata,
     },
     /// A broker has just advanced a log start offset.
     Trimmed {
         /// Broker ID.
-        broker: i32,
+        broker: BrokerId,
         /// The partition.
         partition: PartitionKey,
         /// The new log start offset.
@@ -131,14 +131,14 @@ pub enum Seen<'a> {
     /// Each file on a broker's disk was compared with its expected contents.
     Scrubbed {
         /// Broker ID.
-        broker: i32,
+        broker: BrokerId,
         /// The files that differ.
         inconsistent: &'a [InconsistentFile],
     },
     /// A broker has just removed, renamed or truncated a file of a log.
     FileRemoved {
         /// Broker ID.
-        broker: i32,
+        broker: BrokerId,
         /// A description of the file operation.
         operation: &'a str,
         /// The kind of file.
@@ -147,7 +147,7 @@ pub enum Seen<'a> {
         log: &'a SurvivingLog,
     },
     /// The files of this broker were compared with an event that it reported.
-    FilesCompared(i32, &'a [Verdict]),
+    FilesCompared(BrokerId, &'a [Verdict]),
     /// The cluster did not recover in time after all faults had healed.
     Stuck {
         /// A description of the step that did not complete.
@@ -156,7 +156,7 @@ pub enum Seen<'a> {
     /// A sample of a broker's resource usage.
     Usage {
         /// Broker ID.
-        broker: i32,
+        broker: BrokerId,
         /// The sample.
         usage: &'a Usage,
     },
@@ -387,7 +387,7 @@ impl Checkers {
             Step::Note { note } => {
                 if let Note::PowerLost { broker } = note {
                     self.context.power_losses += 1;
-                    self.context.cache_lost(*broker);
+                    self.context.cache_lost(BrokerId(*broker));
                 }
                 self.see(&Seen::Note(note));
             }
@@ -425,7 +425,7 @@ impl Checkers {
                 event: Event::InSync { partition, epoch, partition_epoch, members },
                 ..
             } => {
-                let members = members.iter().map(|id| id.0);
+                let members = members.iter().copied();
                 context.exposure.in_sync(*partition, *broker, *epoch, *partition_epoch, members);
             }
             Seen::Event {

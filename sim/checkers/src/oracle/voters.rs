@@ -4,7 +4,7 @@ use super::data_dir::Files;
 use super::metadata::snapshot_id;
 use crate::checkers::quorum::voter_files::{VoterFiles, Voters};
 use bytes::Bytes;
-use model::{LeaderEpoch, Offset};
+use model::{BrokerId, LeaderEpoch, Offset};
 use records::batch::{BatchHeader, records, split};
 use records::control::ControlRecord;
 
@@ -40,7 +40,8 @@ fn voter_sets(bytes: &Bytes) -> Vec<(Offset, Voters)> {
         let Some(header) = BatchHeader::parse(&batch).ok().filter(BatchHeader::is_control) else { continue };
         for (offset, record) in (header.base_offset.0..).zip(records(&batch).map_while(Result::ok)) {
             if let Ok(ControlRecord::Voters(record)) = ControlRecord::decode(&record) {
-                let voters = record.voters.iter().map(|voter| (voter.voter_id, voter.voter_directory_id));
+                let voters =
+                    record.voters.iter().map(|voter| (BrokerId(voter.voter_id), voter.voter_directory_id));
                 sets.push((Offset(offset), voters.collect()));
             }
         }
@@ -48,8 +49,8 @@ fn voter_sets(bytes: &Bytes) -> Vec<(Offset, Voters)> {
     sets
 }
 
-fn vote(quorum_state: &[u8]) -> Option<(LeaderEpoch, i32)> {
+fn vote(quorum_state: &[u8]) -> Option<(LeaderEpoch, BrokerId)> {
     let state: serde_json::Value = serde_json::from_slice(quorum_state).ok()?;
     let number = |key| i32::try_from(state.get(key)?.as_i64()?).ok().filter(|number| *number >= 0);
-    Some((LeaderEpoch(number("leaderEpoch")?), number("votedId")?))
+    Some((LeaderEpoch(number("leaderEpoch")?), BrokerId(number("votedId")?)))
 }

@@ -2,7 +2,7 @@
 
 use super::responses::{Response, Responses};
 use super::{Category, Counts, Effects, names};
-use model::TopicId;
+use model::{BrokerId, TopicId};
 use runtime::internal::Event;
 use sim_checkers::checkers::RuleCount;
 use sim_checkers::time::{Instant, whole_ms};
@@ -108,7 +108,7 @@ impl Counter {
     /// Counts a broker's event. `also` is its second kind, and `phase_began` is set in the fault phase.
     pub(crate) fn event(
         &mut self,
-        (node, broker): (NodeId, i32),
+        (node, broker): (NodeId, BrokerId),
         event: &Event,
         also: Option<EventKind>,
         now: Instant,
@@ -123,7 +123,7 @@ impl Counter {
                 }
                 let nth = &mut machine.in_millisecond[kind as usize];
                 *nth += 1;
-                machine.last_event = Some((EventPosition { broker, kind, at_ms, nth: *nth }, now));
+                machine.last_event = Some((EventPosition { broker: broker.0, kind, at_ms, nth: *nth }, now));
             }
             let count = match event {
                 Event::Fenced(reason) => self.rare_events.entry(format!("fenced/{reason:?}")).or_default(),

@@ -5,6 +5,7 @@
 
 use super::{NEVER, Phase, PhaseResult, Run};
 use crate::workload::{self, Client};
+use model::BrokerId;
 use model::time::Duration;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::oracle::cleanup::Rules;
@@ -65,7 +66,7 @@ impl Run {
             .collect();
         for broker in &self.brokers {
             let undone = || {
-                let cleaned = |partition| self.recorder.cleaned(broker.id, partition);
+                let cleaned = |partition| self.recorder.cleaned(BrokerId(broker.id), partition);
                 data_dir::summaries(&broker.files(), cleaned).iter().find_map(|log| {
                     let (topic, _) = log.dir.rsplit_once('-')?;
                     let (_, rules) = rules.iter().find(|(name, _)| *name == topic)?;

@@ -3,8 +3,8 @@
 mod corruption;
 
 use crate::recorder::{MachineInspector, Recorder};
-use model::PartitionKey;
 use model::time::{Duration, Instant};
+use model::{BrokerId, PartitionKey};
 use sim_checkers::history::Note;
 use sim_checkers::oracle::data_dir::{
     Files, LOG_STARTS, is_of, replay, replay_with_topics, scrub_at, stored,
@@ -138,8 +138,8 @@ impl Broker {
             }),
         };
         let id = spec.id;
-        recorder.name_broker(node.id(), id, inspector);
-        recorder.observe_broker(&node, id);
+        recorder.name_broker(node.id(), BrokerId(id), inspector);
+        recorder.observe_broker(&node, BrokerId(id));
         let inner = Inner {
             world: world.clone(),
             recorder: recorder.clone(),
@@ -312,9 +312,10 @@ impl Broker {
         let files = self.files();
         if files.contains_key(CLEAN_SHUTDOWN) {
             // After a clean shutdown, every file must be consistent.
-            self.inner.recorder.scrubbed(self.id, &scrub_at(&files, self.node.clock().wall_ms()));
+            self.inner.recorder.scrubbed(BrokerId(self.id), &scrub_at(&files, self.node.clock().wall_ms()));
         }
-        self.inner.recorder.replayed(self.id, &replay_with_topics(&files, &self.inner.recorder.topic_ids()));
+        let replay = replay_with_topics(&files, &self.inner.recorder.topic_ids());
+        self.inner.recorder.replayed(BrokerId(self.id), &replay);
         let (stop, stop_requested) = watch::channel(false);
         let (heals, wiped) = {
             let mut state = self.lock();

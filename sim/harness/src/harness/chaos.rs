@@ -5,6 +5,7 @@
 
 use super::broker::Broker;
 use crate::recorder::Recorder;
+use model::BrokerId;
 use model::time::Duration;
 use sim_runtime::disk::DiskParams;
 use sim_runtime::net::{LinkParams, Traffic};
@@ -116,7 +117,7 @@ impl Chaos {
     /// Injects a fault now, also after the fault phase. The next `heal` ends it.
     pub fn apply(self: &Arc<Chaos>, fault: &Fault) {
         let Some(broker) = self.brokers.iter().find(|b| b.id == fault.broker) else { return };
-        let controller = self.recorder.last_controller();
+        let controller = self.recorder.last_controller().map(|id| id.0);
         let what = match &fault.action {
             Action::Partition { partition, .. } => {
                 format!("Partition {{ {} }}", partition.placed(fault.broker, controller))
@@ -124,10 +125,11 @@ impl Chaos {
             // The note is part of the trace hash, so journal corruption keeps its released text.
             action => format!("{action:?}").replace("CorruptJournal", "Rots"),
         };
-        self.recorder.faults(|faults, now| faults.inject(&fault.name, &fault.action, fault.broker, now));
+        self.recorder
+            .faults(|faults, now| faults.inject(&fault.name, &fault.action, BrokerId(fault.broker), now));
         self.injected.lock().unwrap_or_else(PoisonError::into_inner).push(fault.name.clone());
         self.recorder.remark(format!("fault {}: {what} of b{}", fault.name, fault.broker));
-        self.recorder.injected(&fault.name, fault.broker);
+        self.recorder.injected(&fault.name, BrokerId(fault.broker));
         match &fault.action {
             Action::Kill { down_ms } => broker.kill(*down_ms, &fault.name),
             Action::PowerLoss { down_ms } => broker.power_loss(*down_ms, &fault.name),

@@ -3,6 +3,7 @@
 use super::chaos::Chaos;
 use super::{Broker, Phase, PhaseResult, Run};
 use crate::workload::{self, CLIENT_GRACE_PERIOD, Created, Session};
+use model::BrokerId;
 use model::time::{Duration, Instant};
 use sim_checkers::checkers::Usage;
 use sim_checkers::checkers::audits::Observation;
@@ -146,7 +147,7 @@ impl Run {
                 .iter()
                 .find(|id| !self.voters().contains(id))
                 .unwrap_or(&topology.brokers[0]);
-            self.observe(self.now(), Observation::ShutdownRequested(*first));
+            self.observe(self.now(), Observation::ShutdownRequested(BrokerId(*first)));
         }
     }
 
@@ -159,8 +160,8 @@ impl Run {
             if !broker.stopped().await {
                 return Err(self.stuck(format!("broker {} did not shut down", broker.id)));
             }
-            self.recorder
-                .scrubbed(broker.id, &data_dir::scrub_at(&broker.files(), broker.node.clock().wall_ms()));
+            let inconsistent = data_dir::scrub_at(&broker.files(), broker.node.clock().wall_ms());
+            self.recorder.scrubbed(BrokerId(broker.id), &inconsistent);
         }
         Ok(())
     }
@@ -182,7 +183,7 @@ impl Run {
                         tasks: tasks.get(&broker.node.name()).copied().unwrap_or(0) as u64,
                         disk_bytes: disk.used_bytes(),
                     };
-                    recorder.usage(broker.id, &usage);
+                    recorder.usage(BrokerId(broker.id), &usage);
                 }
             }
         });

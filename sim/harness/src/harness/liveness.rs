@@ -11,6 +11,7 @@ use super::chaos::Chaos;
 use super::{NEVER, Run};
 use crate::workload::Client;
 use crate::workload::majority::{self, Demands, Scope};
+use model::BrokerId;
 use model::config::BrokerSettings;
 use model::time::Duration;
 use runtime::Task;
@@ -52,7 +53,7 @@ impl Run {
     pub(super) async fn begin_outage(&self, chaos: &Arc<Chaos>) -> Option<ActiveOutage> {
         let phase = self.scenario.liveness.as_ref()?;
         self.world.sleep(Duration::from_millis(phase.after_ms)).await;
-        let phase = phase.placed(self.recorder.last_controller());
+        let phase = phase.placed(self.recorder.last_controller().map(|id| id.0));
         let topology = &self.scenario.topology;
         let configs = self.scenario.brokers.configs.clone();
         let (settings, _) =
@@ -161,9 +162,9 @@ impl Run {
         let limit = self.limit_or(Duration::from_millis(tight_ms));
         let (deadline, for_ms) = (self.now() + limit, limit.as_millis() as u64);
         self.world.spawn(async move {
-            let Some(epoch) = recorder.quorum_leadership(broker) else { return };
+            let Some(epoch) = recorder.quorum_leadership(BrokerId(broker)) else { return };
             recorder.attempted(Attempt::Resignation);
-            while recorder.quorum_leadership(broker) == Some(epoch) {
+            while recorder.quorum_leadership(BrokerId(broker)) == Some(epoch) {
                 if world.now() > deadline {
                     return recorder.found(&Finding::StillLeads { broker, epoch, for_ms });
                 }

@@ -2,6 +2,7 @@
 //! idle. The other voters still follow the leader, so they must not help to replace it (KIP-996).
 
 use super::{Phase, PhaseResult, Round, Run};
+use model::BrokerId;
 use model::time::Duration;
 use sim_checkers::checkers::audits::Observation;
 use sim_runtime::net::Traffic;
@@ -34,10 +35,10 @@ impl Run {
             || self.recorder.last_controller().map(|id| (id, self.recorder.quorum_leadership(id)));
         let before = leadership();
         let Some((leader, Some(_))) = before else { return };
-        let followers: Vec<i32> = voters.iter().copied().filter(|id| *id != leader).collect();
+        let followers: Vec<_> = voters.iter().copied().map(BrokerId).filter(|id| *id != leader).collect();
         let voter = followers[stream.index(followers.len())];
-        let node = |id: i32| {
-            self.brokers.iter().find(|broker| broker.id == id).expect("a voter is a broker").node.id()
+        let node = |id: BrokerId| {
+            self.brokers.iter().find(|broker| broker.id == id.0).expect("a voter is a broker").node.id()
         };
         self.world.note(format!("cutting the link from b{voter} to the quorum leader b{leader}"));
         let began = self.now();

@@ -2,7 +2,7 @@
 //! and the comparisons of its events with its files.
 
 use super::Recorder;
-use model::Instant;
+use model::{BrokerId, Instant};
 use runtime::internal::Event;
 use sim_checkers::checkers::Seen;
 use sim_checkers::oracle::data_dir::power_loss::{self, FileKind};
@@ -12,7 +12,7 @@ use sim_runtime::runtime::{MachineObserver, NodeHandle};
 use std::sync::{Arc, Weak};
 
 struct BrokerObserver {
-    broker: i32,
+    broker: BrokerId,
     /// Weak, because the world owns the observer.
     recorder: Weak<Recorder>,
     reports: Reports,
@@ -20,7 +20,7 @@ struct BrokerObserver {
 
 impl Recorder {
     /// Starts to observe a broker's machine, before its first process.
-    pub(crate) fn observe_broker(self: &Arc<Recorder>, node: &NodeHandle, broker: i32) {
+    pub(crate) fn observe_broker(self: &Arc<Recorder>, node: &NodeHandle, broker: BrokerId) {
         node.set_observer(BrokerObserver {
             broker,
             recorder: Arc::downgrade(self),

@@ -4,8 +4,8 @@ use super::{Inner, Recorder};
 use crate::wire::fields::{self, Scalar};
 use crate::wire::frames::{Frame, Frames};
 use bytes::Bytes;
-use model::TopicId;
 use model::time::{Duration, Instant};
+use model::{BrokerId, TopicId};
 use protocol::{ApiKey, ErrorCode, RequestHeader};
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::audits::error_causes::{ErrorResponse, RequestFields, Topic};
@@ -107,7 +107,12 @@ fn request_fields(frame: Bytes) -> Option<RequestFields> {
 }
 
 /// The errors and the throttle time of a response. An error belongs to the partition whose index precedes it.
-fn errors(broker: i32, request: &RequestFields, version: i16, frame: Bytes) -> (Vec<ErrorResponse>, u64) {
+fn errors(
+    broker: BrokerId,
+    request: &RequestFields,
+    version: i16,
+    frame: Bytes,
+) -> (Vec<ErrorResponse>, u64) {
     let mut throttle_ms = 0;
     let (mut errors, mut topic, mut index) = (Vec::new(), None, None);
     // In these responses, the index follows the error code.

@@ -1,6 +1,6 @@
 //! Recognizes the appends of leaders and coordinators that can trigger a fault in a transaction.
 
-use model::{LeaderEpoch, PartitionKey, TopicId};
+use model::{BrokerId, LeaderEpoch, PartitionKey, TopicId};
 use runtime::internal::Event;
 use sim_checkers::checkers::transactions::{Observed, STATE_TOPIC, Unsequenced};
 use sim_scenario::scenario::EventKind;
@@ -13,7 +13,7 @@ pub(super) struct LeaderAppends {
     /// The event that an append to each such topic is.
     kinds: BTreeMap<TopicId, EventKind>,
     /// The latest epoch of each partition, with its leader.
-    leaders: BTreeMap<PartitionKey, (LeaderEpoch, i32)>,
+    leaders: BTreeMap<PartitionKey, (LeaderEpoch, BrokerId)>,
     /// Whether a client has sent a commit since the last append of a transaction coordinator.
     commit_sent: bool,
 }
@@ -34,7 +34,7 @@ impl LeaderAppends {
     }
 
     /// Processes a broker's event. Returns the kind that it has besides [`EventKind::of`].
-    pub(super) fn event(&mut self, broker: i32, event: &Event) -> Option<EventKind> {
+    pub(super) fn event(&mut self, broker: BrokerId, event: &Event) -> Option<EventKind> {
         match event {
             Event::BecameLeader { partition, epoch } => {
                 let latest = self.leaders.entry(*partition).or_insert((*epoch, broker));

@@ -16,7 +16,7 @@ mod voters;
 use crate::counts::{Counter, Effects};
 use crate::timeline::Timeline;
 use leader_appends::LeaderAppends;
-use model::{Offset, PartitionKey, TopicId, Uuid};
+use model::{BrokerId, Offset, PartitionKey, TopicId, Uuid};
 use quorum_leaders::QuorumLeaders;
 use records::metadata::MetadataRecord;
 use runtime::internal::Event;
@@ -54,7 +54,7 @@ struct Inner {
     hasher: TraceHasher,
     client_errors: client_errors::ClientErrors,
     timeline: Option<Timeline>,
-    brokers: BTreeMap<NodeId, i32>,
+    brokers: BTreeMap<NodeId, BrokerId>,
     inspectors: BTreeMap<NodeId, MachineInspector>,
     operations: u64,
     /// Topic deletions that are in flight or have an unknown outcome. These topics may disappear.
@@ -62,7 +62,7 @@ struct Inner {
     /// Topics whose configs a client has changed or tried to change.
     reconfigured: BTreeSet<String>,
     /// The offset up to which each broker last compacted each log.
-    cleaned: BTreeMap<(i32, PartitionKey), Offset>,
+    cleaned: BTreeMap<(BrokerId, PartitionKey), Offset>,
     /// The latest ID of each topic name.
     topic_ids: BTreeMap<String, TopicId>,
     /// The offset below which the security checkers have got the committed metadata records.
@@ -159,7 +159,7 @@ impl Recorder {
     }
 
     /// Registers a broker's machine and the callbacks that inspect it.
-    pub fn name_broker(&self, node: NodeId, broker: i32, inspector: MachineInspector) {
+    pub fn name_broker(&self, node: NodeId, broker: BrokerId, inspector: MachineInspector) {
         let mut inner = self.lock();
         inner.brokers.insert(node, broker);
         inner.inspectors.insert(node, inspector);
@@ -191,10 +191,10 @@ impl Recorder {
     }
 
     /// Records that a fault was injected into `broker`, which arms the faults that wait for that.
-    pub fn injected(&self, fault: &str, broker: i32) {
+    pub fn injected(&self, fault: &str, broker: BrokerId) {
         let mut inner = self.lock();
         inner.counter.injected(fault);
-        inner.triggers.injected(fault, broker);
+        inner.triggers.injected(fault, broker.0);
     }
 
     /// Records that a fault has healed, which arms the faults that wait for that.
@@ -254,13 +254,13 @@ impl Recorder {
     }
 
     /// The offset up to which a broker last compacted a log; 0 if it never did.
-    pub(crate) fn cleaned(&self, broker: i32, partition: PartitionKey) -> Offset {
+    pub(crate) fn cleaned(&self, broker: BrokerId, partition: PartitionKey) -> Offset {
         self.lock().cleaned.get(&(broker, partition)).copied().unwrap_or_default()
     }
 
     /// The offsets up to which a broker has compacted its other logs.
-    pub(crate) fn cleaned_except(&self, broker: i32, partition: PartitionKey) -> Vec<Offset> {
-        let is_other = |(id, key): &(i32, PartitionKey)| *id == broker && *key != partition;
+    pub(crate) fn cleaned_except(&self, broker: BrokerId, partition: PartitionKey) -> Vec<Offset> {
+        let is_other = |(id, key): &(BrokerId, PartitionKey)| *id == broker && *key != partition;
         self.lock().cleaned.iter().filter_map(|(log, to)| is_other(log).then_some(*to)).collect()
     }
 
@@ -294,17 +294,17 @@ impl Recorder {
     }
 
     /// Reports the contents of a broker's disk just before it starts.
-    pub fn replayed(&self, broker: i32, Replay { logs, metadata }: &Replay) {
+    pub fn replayed(&self, broker: BrokerId, Replay { logs, metadata }: &Replay) {
         self.observe(&Seen::Replayed { broker, logs, metadata });
     }
 
     /// Reports a broker's inconsistent files.
-    pub fn scrubbed(&self, broker: i32, inconsistent: &[InconsistentFile]) {
+    pub fn scrubbed(&self, broker: BrokerId, inconsistent: &[InconsistentFile]) {
         self.observe(&Seen::Scrubbed { broker, inconsistent });
     }
 
     /// Reports a sample of a broker's resource usage.
-    pub fn usage(&self, broker: i32, usage: &Usage) {
+    pub fn usage(&self, broker: BrokerId, usage: &Usage) {
         {
             let peak = &mut self.lock().peak;
             *peak = peak.max(usage);
@@ -329,12 +329,12 @@ impl Recorder {
     }
 
     /// The broker that was elected last as leader of the metadata quorum. It may have resigned or died since.
-    pub(crate) fn last_controller(&self) -> Option<i32> {
+    pub(crate) fn last_controller(&self) -> Option<BrokerId> {
         self.lock().quorum_leaders.latest()
     }
 
     /// The epoch in which a broker acts as leader of the metadata quorum, if it does.
-    pub(crate) fn quorum_leadership(&self, broker: i32) -> Option<model::LeaderEpoch> {
+    pub(crate) fn quorum_leadership(&self, broker: BrokerId) -> Option<model::LeaderEpoch> {
         self.lock().quorum_leaders.epoch_of(broker)
     }
 
@@ -484,6 +484,19 @@ impl Inner {
         self.entry(Entry { time: time.0, client: "harness".into(), op: 0, step: Step::Note { note } });
     }
 
+    /// Reports a change of a broker's process to the checkers.
+    fn process_event(&mut self, now: Instant, broker: BrokerId, event: ProcessEvent) {
+        let what = match event {
+            ProcessEvent::Booted => return self.note(now, Note::Starting { broker: broker.0 }),
+            ProcessEvent::Exited => return self.note(now, Note::Stopped { broker: broker.0 }),
+            ProcessEvent::Killed => return self.note(now, Note::Killed { broker: broker.0 }),
+            ProcessEvent::PowerLost => return self.note(now, Note::PowerLost { broker: broker.0 }),
+            ProcessEvent::Paused => Observation::Paused(broker),
+            ProcessEvent::Resumed => Observation::Resumed(broker),
+        };
+        self.checkers.observe(now, &Seen::Audited(&Audited { client: "harness", began: now, what }));
+    }
+
     /// Processes a trace record and returns the faults that it triggers.
     fn record(&mut self, record: &Record) -> Vec<Fault> {
         if let Some(timeline) = &mut self.timeline {
@@ -505,25 +518,16 @@ impl Inner {
                 match (EventKind::of(event), &self.inject) {
                     (Some(kind), Some(_)) => {
                         let at_ms = whole_ms(now - self.chaos_began);
-                        let mut due = self.triggers.event(broker, kind, at_ms);
+                        let mut due = self.triggers.event(broker.0, kind, at_ms);
                         due.extend(
-                            also.into_iter().flat_map(|kind| self.triggers.event(broker, kind, at_ms)),
+                            also.into_iter().flat_map(|kind| self.triggers.event(broker.0, kind, at_ms)),
                         );
                         return due;
                     }
                     _ => return Vec::new(),
                 }
             }
-            RecordKind::Process(ProcessEvent::Booted) => self.note(now, Note::Starting { broker }),
-            RecordKind::Process(ProcessEvent::Exited) => self.note(now, Note::Stopped { broker }),
-            RecordKind::Process(ProcessEvent::Killed) => self.note(now, Note::Killed { broker }),
-            RecordKind::Process(ProcessEvent::PowerLost) => self.note(now, Note::PowerLost { broker }),
-            RecordKind::Process(event @ (ProcessEvent::Paused | ProcessEvent::Resumed)) => {
-                let is_paused = matches!(event, ProcessEvent::Paused);
-                let what = if is_paused { Observation::Paused(broker) } else { Observation::Resumed(broker) };
-                let audited = Audited { client: "harness", began: now, what };
-                self.checkers.observe(now, &Seen::Audited(&audited));
-            }
+            RecordKind::Process(event) => self.process_event(now, broker, *event),
             RecordKind::Wire(_) | RecordKind::Note(_) => {}
         }
         Vec::new()

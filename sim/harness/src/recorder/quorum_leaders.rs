@@ -1,6 +1,6 @@
 //! Tracks which brokers act as leader of the metadata quorum, for faults and checks that concern that role.
 
-use model::LeaderEpoch;
+use model::{BrokerId, LeaderEpoch};
 use runtime::internal::Event;
 use sim_checkers::checkers::quorum::committed::METADATA;
 use sim_runtime::trace::{ProcessEvent, RecordKind};
@@ -10,13 +10,13 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub(super) struct QuorumLeaders {
     /// The epoch of each broker that was elected, and has neither resigned nor died.
-    acting: BTreeMap<i32, LeaderEpoch>,
+    acting: BTreeMap<BrokerId, LeaderEpoch>,
     /// The highest epoch that had a leader, and that leader.
-    latest: Option<(LeaderEpoch, i32)>,
+    latest: Option<(LeaderEpoch, BrokerId)>,
 }
 
 impl QuorumLeaders {
-    pub(super) fn record(&mut self, broker: i32, what: &RecordKind) {
+    pub(super) fn record(&mut self, broker: BrokerId, what: &RecordKind) {
         match what {
             RecordKind::Event(Event::BecameLeader { partition: METADATA, epoch }) => {
                 self.acting.insert(broker, *epoch);
@@ -30,11 +30,11 @@ impl QuorumLeaders {
         }
     }
 
-    pub(super) fn latest(&self) -> Option<i32> {
+    pub(super) fn latest(&self) -> Option<BrokerId> {
         self.latest.map(|(_, broker)| broker)
     }
 
-    pub(super) fn epoch_of(&self, broker: i32) -> Option<LeaderEpoch> {
+    pub(super) fn epoch_of(&self, broker: BrokerId) -> Option<LeaderEpoch> {
         self.acting.get(&broker).copied()
     }
 }

@@ -2,6 +2,7 @@
 //! the voters, whenever that may have changed.
 
 use super::{Inner, MachineInspector, Recorder};
+use model::BrokerId;
 use runtime::internal::Event;
 use sim_checkers::checkers::Audited;
 use sim_checkers::checkers::audits::Observation;
@@ -10,7 +11,7 @@ use sim_checkers::checkers::quorum::voter_sets::Observed;
 use sim_runtime::trace::RecordKind;
 
 impl Recorder {
-    pub(super) fn read_voter_files(&self, broker: i32, inspector: &MachineInspector) {
+    pub(super) fn read_voter_files(&self, broker: BrokerId, inspector: &MachineInspector) {
         let what = Observation::Voters(Observed::Files(broker, (inspector.voter_files)()));
         self.audited(&Audited { client: "harness", began: self.world.now(), what });
     }

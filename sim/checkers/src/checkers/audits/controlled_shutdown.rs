@@ -22,7 +22,7 @@ pub struct ControlledShutdown {
     /// The latest ISR that a leader has applied.
     in_sync: BTreeMap<PartitionKey, (PartitionEpoch, Vec<BrokerId>)>,
     /// The broker that reported it.
-    leaders: BTreeMap<PartitionKey, i32>,
+    leaders: BTreeMap<PartitionKey, BrokerId>,
     /// Topics whose deletion was requested. A broker that was killed meanwhile reports no removal.
     deleted: BTreeSet<String>,
     /// The broker that is shutting down, and the partitions whose ISR still has it.
@@ -35,20 +35,19 @@ impl Checker for ControlledShutdown {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Audited(Audited { what: Observation::ShutdownRequested(id), .. }) => {
-                let id = BrokerId(*id);
                 let exists = |key| context.topic(key).is_none_or(|topic| !self.deleted.contains(topic));
                 let shared = self
                     .in_sync
                     .iter()
-                    .filter(|(key, (_, isr))| isr.len() > 1 && isr.contains(&id) && exists(**key));
-                self.stopping = Some((id, shared.map(|(partition, _)| *partition).collect()));
+                    .filter(|(key, (_, isr))| isr.len() > 1 && isr.contains(id) && exists(**key));
+                self.stopping = Some((*id, shared.map(|(partition, _)| *partition).collect()));
             }
             Seen::Invoked(Operation { call: Call::DeleteTopic { topic }, .. }) => {
                 _ = self.deleted.insert(topic.clone())
             }
             // The next leader reports the ISR again, unless the topic is deleted meanwhile.
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker }) => {
-                self.in_sync.retain(|key, _| self.leaders.get(key) != Some(broker));
+                self.in_sync.retain(|key, _| self.leaders.get(key) != Some(&BrokerId(*broker)));
             }
             Seen::Event { broker, event } => self.event(*broker, event, context, report),
             _ => {}
@@ -57,7 +56,7 @@ impl Checker for ControlledShutdown {
 }
 
 impl ControlledShutdown {
-    fn event(&mut self, reporter: i32, event: &Event, context: &Context, report: &mut Report) {
+    fn event(&mut self, reporter: BrokerId, event: &Event, context: &Context, report: &mut Report) {
         match event {
             Event::InSync { partition, partition_epoch, members, .. }
                 if self.in_sync.get(partition).is_none_or(|(known, _)| known <= partition_epoch) =>

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::checkers::Checkers;
-use crate::checkers::support::history_builder::{HistoryBuilder, T0, in_sync};
+use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, in_sync};
 use model::{BrokerEpoch, LeaderEpoch};
 use runtime::FencingReason;
 
@@ -11,9 +11,9 @@ fn broker_leaves_a_shared_isr_before_it_stops() {
     let requested = |members: &[i32]| {
         HistoryBuilder::with(Checkers::only(ControlledShutdown::default()))
             .event(in_sync(1, members))
-            .audited(0, Observation::ShutdownRequested(1))
+            .audited(0, Observation::ShutdownRequested(B1))
     };
-    let stopped = || Event::Stopped { broker: BrokerId(1) };
+    let stopped = || Event::Stopped { broker: B1 };
     let (epoch, partition_epoch) = (LeaderEpoch(2), PartitionEpoch(2));
     let shrunk = Event::IsrWritten { partition: T0, epoch, partition_epoch, members: vec![BrokerId(2)] };
     requested(&[1]).event(stopped()).assert_violations(&[]);
@@ -29,7 +29,7 @@ fn isr_of_a_killed_leader_counts_only_if_it_is_reported_again() {
             .note(Note::Killed { broker: 1 })
     };
     let stop = |history: HistoryBuilder| {
-        history.audited(0, Observation::ShutdownRequested(1)).event(Event::Stopped { broker: BrokerId(1) })
+        history.audited(0, Observation::ShutdownRequested(B1)).event(Event::Stopped { broker: B1 })
     };
     stop(killed()).assert_violations(&[]);
     stop(killed().event(in_sync(2, &[1, 2]))).assert_violations(&["controlled_shutdown"]);
@@ -39,7 +39,7 @@ fn isr_of_a_killed_leader_counts_only_if_it_is_reported_again() {
 fn stopping_broker_is_not_fenced_as_dead() {
     let fenced = |id| {
         HistoryBuilder::with(Checkers::only(ControlledShutdown::default()))
-            .audited(0, Observation::ShutdownRequested(1))
+            .audited(0, Observation::ShutdownRequested(B1))
             .event(Event::BrokerFenced {
                 broker: BrokerId(id),
                 epoch: BrokerEpoch(1),

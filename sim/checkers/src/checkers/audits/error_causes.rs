@@ -11,7 +11,7 @@ use crate::checkers::support::leaders::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 use crate::checkers::transactions::STATE_TOPIC;
 use crate::checkers::{Checker, Context, Outcome, Report, Rule, Seen, TopicPartition, share};
 use crate::time::{Duration, Instant, START, earlier_by, whole_ms};
-use model::TopicId;
+use model::{BrokerId, TopicId};
 use protocol::{ApiKey, ErrorCode};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -60,7 +60,7 @@ const OUTAGES: [FaultKind; 6] = {
 /// One error code of a response.
 #[derive(Clone, Debug)]
 pub struct ErrorResponse {
-    pub broker: i32,
+    pub broker: BrokerId,
     pub request: RequestFields,
     pub code: ErrorCode,
     pub partition: Option<(Topic, i32)>,

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::checkers::Checkers;
-use crate::checkers::support::history_builder::{HistoryBuilder, fetch};
+use crate::checkers::support::history_builder::{B1, HistoryBuilder, fetch};
 use crate::history::Step;
 
 /// Broker 1 has led `t-0` and coordinated all groups for a minute.
@@ -14,7 +14,8 @@ fn stable() -> HistoryBuilder {
 fn check(history: HistoryBuilder, broker: i32, code: ErrorCode, has_cause: bool) {
     let api = if code == ErrorCode::NotCoordinator { ApiKey::OffsetCommit } else { ApiKey::Fetch };
     let request = RequestFields { groups: vec!["g".into()], ..RequestFields::of(api) };
-    let error = ErrorResponse { broker, request, code, partition: Some((Topic::Name("t".into()), 0)) };
+    let partition = Some((Topic::Name("t".into()), 0));
+    let error = ErrorResponse { broker: BrokerId(broker), request, code, partition };
     history
         .audited(1, Observation::Error(error))
         .audited(2_000, Observation::WorkDone)
@@ -55,7 +56,7 @@ fn controller_election_explains_only_a_missing_producer_id() {
         stable()
             .elected(METADATA_TOPIC, 1, 1)
             .later(seconds)
-            .audited(1, Observation::Error(ErrorResponse { broker: 1, request, code, partition: None }))
+            .audited(1, Observation::Error(ErrorResponse { broker: B1, request, code, partition: None }))
             .audited(2_000, Observation::WorkDone)
             .assert_violations(expected);
     }
@@ -71,7 +72,7 @@ fn new_group_coordinator_delays_only_a_deletion_of_share_state() {
         let (request, code) = (RequestFields::of(api), ErrorCode::CoordinatorLoadInProgress);
         let history = stable().elected(SHARE_STATE_TOPIC, 1, 0).elected(OFFSETS_TOPIC, 1, 1).later(seconds);
         history
-            .audited(1, Observation::Error(ErrorResponse { broker: 1, request, code, partition: None }))
+            .audited(1, Observation::Error(ErrorResponse { broker: B1, request, code, partition: None }))
             .audited(2_000, Observation::WorkDone)
             .assert_violations(expected);
     }
@@ -98,7 +99,7 @@ fn timeout_or_short_isr_needs_a_fault() {
 fn voter_change_may_be_rejected_at_once_but_not_time_out() {
     for (took_ms, expected) in [(1, &[][..]), (5_000, &["error_causes"])] {
         let request = RequestFields::of(ApiKey::AddRaftVoter);
-        let error = ErrorResponse { broker: 1, request, code: ErrorCode::RequestTimedOut, partition: None };
+        let error = ErrorResponse { broker: B1, request, code: ErrorCode::RequestTimedOut, partition: None };
         stable()
             .audited(took_ms, Observation::Error(error))
             .audited(2_000, Observation::WorkDone)
@@ -110,7 +111,7 @@ fn voter_change_may_be_rejected_at_once_but_not_time_out() {
 fn share_partition_without_a_delivery_may_lack_state() {
     let partition = Some((Topic::Name("t".into()), 0));
     let request = RequestFields::of(ApiKey::ShareFetch);
-    let error = ErrorResponse { broker: 1, request, code: ErrorCode::UnknownServerError, partition };
+    let error = ErrorResponse { broker: B1, request, code: ErrorCode::UnknownServerError, partition };
     for (delivered_from, expected) in [(1, &[][..]), (0, &["error_causes"])] {
         let delivered = BTreeMap::from([(("t".to_owned(), delivered_from), START)]);
         HistoryBuilder::with(Checkers::only(ErrorCauses { delivered, ..ErrorCauses::default() }))

@@ -13,7 +13,7 @@ pub mod quotas;
 pub mod responses;
 pub(crate) mod same_state;
 
-use model::{Instant, Offset, PartitionKey};
+use model::{BrokerId, Instant, Offset, PartitionKey};
 
 /// An observation of an auditor or of the harness. All times are on the true clock.
 #[derive(Clone, Debug)]
@@ -53,17 +53,17 @@ pub enum Observation {
     /// OffsetFetch told whether a group has an offset.
     OffsetFetched { group: String, found: bool },
     /// The harness asked a broker to shut down while all others were running.
-    ShutdownRequested(i32),
+    ShutdownRequested(BrokerId),
     /// This broker's process was paused.
-    Paused(i32),
+    Paused(BrokerId),
     /// This broker's process has resumed.
-    Resumed(i32),
+    Resumed(BrokerId),
     /// The harness has started a test of the liveness phase.
     Liveness(super::Attempt),
     /// The harness has cut the link from this voter to the quorum leader, or with `None` restored it.
-    LinkCut(Option<i32>),
+    LinkCut(Option<BrokerId>),
     /// The quorum leader lost its leadership while only this voter could not reach it.
-    LeaderReplaced { leader: i32, voter: i32 },
+    LeaderReplaced { leader: BrokerId, voter: BrokerId },
     /// The harness stopped waiting for the work that this text describes.
     Overdue(String),
     /// The periodic work that the harness waited for is done.
@@ -89,7 +89,7 @@ pub enum Observation {
     /// The schema registry has responded.
     Registry(super::registry::Observed),
     /// The harness has corrupted the journal of a stopped broker. Before that, the log ended at `end`.
-    JournalCorrupted { broker: i32, partition: PartitionKey, end: Offset },
+    JournalCorrupted { broker: BrokerId, partition: PartitionKey, end: Offset },
     /// The harness or an operator has observed the voters of a dynamic quorum.
     Voters(super::quorum::voter_sets::Observed),
     /// This member of a consumer, share or streams group has sent or received something.

@@ -8,7 +8,7 @@
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
-use model::{Offset, PartitionKey};
+use model::{BrokerId, Offset, PartitionKey};
 use runtime::Acks;
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,9 +22,9 @@ const FSYNCED: Rule = Rule::new(
 #[derive(Default)]
 pub struct AckedSynced {
     /// Per broker and partition: the durable end offset reported by the current incarnation.
-    synced: BTreeMap<(i32, PartitionKey), Offset>,
+    synced: BTreeMap<(BrokerId, PartitionKey), Offset>,
     /// The partitions that each broker leads.
-    leads: BTreeSet<(i32, PartitionKey)>,
+    leads: BTreeSet<(BrokerId, PartitionKey)>,
     /// Possible violations in topics whose name, and therefore durability, is not known yet.
     pending: BTreeMap<PartitionKey, String>,
 }
@@ -35,8 +35,8 @@ impl Checker for AckedSynced {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.synced.retain(|(id, _), _| id != broker);
-                self.leads.retain(|(id, _)| id != broker);
+                self.synced.retain(|(id, _), _| id.0 != *broker);
+                self.leads.retain(|(id, _)| id.0 != *broker);
             }
             Seen::Event { broker, event } => self.event(*broker, event, context, report),
             _ => {}
@@ -45,7 +45,7 @@ impl Checker for AckedSynced {
 }
 
 impl AckedSynced {
-    fn event(&mut self, broker: i32, event: &Event, context: &Context, report: &mut Report) {
+    fn event(&mut self, broker: BrokerId, event: &Event, context: &Context, report: &mut Report) {
         let (partition, end, what) = match event {
             Event::Synced { partition, end } => {
                 let synced = self.synced.entry((broker, *partition)).or_default();

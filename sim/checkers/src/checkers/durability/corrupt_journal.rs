@@ -5,7 +5,7 @@
 use crate::checkers::audits::Observation;
 use crate::checkers::context::Context;
 use crate::checkers::{Audited, Checker, Report, Rule, Seen};
-use model::{Offset, PartitionKey};
+use model::{BrokerId, Offset, PartitionKey};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -19,9 +19,9 @@ const DETECTED: Rule = Rule::new(
 #[derive(Default)]
 pub struct CorruptJournal {
     /// The durable end that each replica last reported.
-    synced: BTreeMap<(i32, PartitionKey), Offset>,
+    synced: BTreeMap<(BrokerId, PartitionKey), Offset>,
     /// The end that each log must reach whose records were corrupted since it was last opened.
-    required: BTreeMap<(i32, PartitionKey), Offset>,
+    required: BTreeMap<(BrokerId, PartitionKey), Offset>,
 }
 
 impl Checker for CorruptJournal {

@@ -2,14 +2,14 @@
 
 use super::*;
 use crate::checkers::Checkers;
-use crate::checkers::support::history_builder::{HistoryBuilder, T0, recovered, synced};
+use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, recovered, synced};
 
 #[test]
 fn log_must_be_complete_or_given_up() {
     let corrupted = || {
         HistoryBuilder::with(Checkers::only(CorruptJournal::default()))
             .event(synced(10))
-            .audited(0, Observation::JournalCorrupted { broker: 1, partition: T0, end: Offset(12) })
+            .audited(0, Observation::JournalCorrupted { broker: B1, partition: T0, end: Offset(12) })
     };
     corrupted().event(recovered(0, 9)).assert_violations(&["corrupt_journal"]);
     corrupted().event(recovered(0, 10)).assert_violations(&[]);

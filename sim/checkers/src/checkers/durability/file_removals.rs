@@ -11,7 +11,7 @@ use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use crate::oracle::data_dir::power_loss::{FileKind, SurvivingLog};
-use model::{Instant, Offset, PartitionKey};
+use model::{BrokerId, Instant, Offset, PartitionKey};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ const KEYS: Rule = Rule::new(
 /// The state of the `file_removals` checker.
 #[derive(Default)]
 pub struct FileRemovals {
-    replicas: BTreeMap<(i32, PartitionKey), Replica>,
+    replicas: BTreeMap<(BrokerId, PartitionKey), Replica>,
     /// The start of the idle phase.
     idle_since: Instant,
 }
@@ -82,7 +82,7 @@ impl Checker for FileRemovals {
                 *replica = Replica { start, synced, ..Replica::default() };
                 true
             }),
-            Seen::Note(Note::DiskLied { broker }) => self.replicas.retain(|(id, _), _| id != broker),
+            Seen::Note(Note::DiskLied { broker }) => self.replicas.retain(|(id, _), _| id.0 != *broker),
             Seen::Note(Note::RestBegins) => self.idle_since = context.now(),
             Seen::Note(Note::RestEnds) => {
                 let losses =
@@ -97,7 +97,7 @@ impl Checker for FileRemovals {
 }
 
 impl FileRemovals {
-    fn event(&mut self, broker: i32, event: &Event, report: &mut Report) {
+    fn event(&mut self, broker: BrokerId, event: &Event, report: &mut Report) {
         let (partition, start, truncated_to) = match *event {
             Event::Synced { partition, end } => {
                 let replica = self.replicas.entry((broker, partition)).or_default();

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::checkers::Checkers;
-use crate::checkers::support::history_builder::{HistoryBuilder, T0, synced};
+use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, synced};
 use model::LogEnd;
 
 const FIRES: &[&str] = &["file_removals"];
@@ -17,7 +17,7 @@ fn removal(log: SurvivingLog) -> HistoryBuilder {
     let operation = "removed a file".to_owned();
     HistoryBuilder::with(Checkers::only(FileRemovals::default()))
         .event(Event::Synced { partition: log.partition, end: model::DurableEnd(Offset(10)) })
-        .seen(&Seen::FileRemoved { broker: 1, operation: &operation, kind: FileKind::Segment, log: &log })
+        .seen(&Seen::FileRemoved { broker: B1, operation: &operation, kind: FileKind::Segment, log: &log })
 }
 
 #[test]

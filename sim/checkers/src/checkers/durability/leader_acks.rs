@@ -3,7 +3,7 @@
 
 use crate::checkers::{Context, Operation, Outcome, Seen};
 use crate::history::{Call, Reply};
-use model::{Instant, PartitionIndex, PartitionKey};
+use model::{BrokerId, Instant, PartitionIndex, PartitionKey};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ pub(super) struct LeaderAcks {
     /// The partition and the start time of each open operation.
     open: BTreeMap<u64, (PartitionKey, Instant)>,
     uncommitted: BTreeMap<PartitionKey, Vec<AckedBatch>>,
-    high_watermarks: BTreeMap<(i32, PartitionKey), i64>,
+    high_watermarks: BTreeMap<(BrokerId, PartitionKey), i64>,
 }
 
 pub(super) struct AckedBatch {

@@ -1,7 +1,6 @@
 //! Tests that `log_dir_failures` reports a log directory failure on a healthy disk, unless the cause is not
 //! the disk.
 
-use crate::checkers::Seen;
 use crate::checkers::support::history_builder::HistoryBuilder;
 use runtime::OfflineReason;
 use runtime::internal::Event;
@@ -19,8 +18,6 @@ fn log_dir_failure_on_healthy_disk_is_reported() {
         (false, OfflineReason::WriteFailed, &[]),
     ] {
         let event = Event::Fenced(fence);
-        HistoryBuilder::on_disks(sound)
-            .seen(&Seen::Event { broker: 1, event: &event })
-            .assert_violations(fires);
+        HistoryBuilder::on_disks(sound).event(event).assert_violations(fires);
     }
 }

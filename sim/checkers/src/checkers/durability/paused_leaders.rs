@@ -11,7 +11,7 @@ use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Audited, Checker, Context, Report, Rule, Seen};
 use crate::history::Note;
 use crate::time::{Duration, Instant, whole_ms};
-use model::{LeaderEpoch, Offset, PartitionKey};
+use model::{BrokerId, LeaderEpoch, Offset, PartitionKey};
 use runtime::Acks;
 use runtime::internal::Event;
 use std::collections::BTreeMap;
@@ -31,13 +31,13 @@ const APPLIES_FOR: Duration = Duration::from_millis(8_000);
 /// The state of the `paused_leaders` checker.
 #[derive(Default)]
 pub(crate) struct PausedLeaders {
-    paused_at: BTreeMap<i32, Instant>,
+    paused_at: BTreeMap<BrokerId, Instant>,
     /// The last pause of each running process.
-    pauses: BTreeMap<i32, Range<Instant>>,
+    pauses: BTreeMap<BrokerId, Range<Instant>>,
     /// The latest epoch of each partition, and when its leader began.
     elected: BTreeMap<PartitionKey, (LeaderEpoch, Instant)>,
     /// The state of each broker in its last leadership of a partition.
-    leaders: BTreeMap<(i32, PartitionKey), Leader>,
+    leaders: BTreeMap<(BrokerId, PartitionKey), Leader>,
 }
 
 struct Leader {
@@ -63,8 +63,8 @@ impl Checker for PausedLeaders {
                 }
             }
             Seen::Note(Note::Starting { broker }) => {
-                self.paused_at.remove(broker);
-                self.pauses.remove(broker);
+                self.paused_at.remove(&BrokerId(*broker));
+                self.pauses.remove(&BrokerId(*broker));
             }
             Seen::Event { broker, event } => self.event(*broker, event, context, report),
             _ => {}
@@ -73,7 +73,7 @@ impl Checker for PausedLeaders {
 }
 
 impl PausedLeaders {
-    fn event(&mut self, broker: i32, event: &Event, context: &Context, report: &mut Report) {
+    fn event(&mut self, broker: BrokerId, event: &Event, context: &Context, report: &mut Report) {
         match event {
             Event::BecameLeader { partition, epoch } => {
                 let latest = self.elected.entry(*partition).or_insert((*epoch, context.now()));

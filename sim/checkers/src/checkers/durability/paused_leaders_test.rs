@@ -2,17 +2,17 @@
 
 use super::*;
 use crate::checkers::Checkers;
-use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_watermark};
+use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, high_watermark};
 use model::LogEnd;
 
 /// Broker 1 leads, is paused, and appends offset 5 afterwards.
 fn after_pause(is_replaced: bool) -> HistoryBuilder {
     let history = HistoryBuilder::with(Checkers::only(PausedLeaders::default()));
-    let paused = history.elected("t", 1, 0).audited(0, Observation::Paused(1)).later(2);
+    let paused = history.elected("t", 1, 0).audited(0, Observation::Paused(B1)).later(2);
     let paused = if is_replaced { paused.elected("t", 2, 1) } else { paused };
     let (epoch, base, end) = (LeaderEpoch(0), Offset(5), LogEnd(Offset(6)));
     let appended = Event::Appended { partition: T0, epoch, base, end, crc: 0 };
-    paused.audited(1000, Observation::Resumed(1)).event(appended)
+    paused.audited(1000, Observation::Resumed(B1)).event(appended)
 }
 
 fn acknowledged(base: i64) -> Event {

@@ -11,7 +11,7 @@ use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Batch, Checker, Report, Rule, Seen, Sequenced};
 use crate::history::Note;
 use crate::time::START;
-use model::{LogEnd, Offset, PartitionKey};
+use model::{BrokerId, LogEnd, Offset, PartitionKey};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,11 +50,11 @@ pub struct InconsistentFile {
 #[derive(Default)]
 pub struct Recovered {
     /// Each log's start and end offsets on disk.
-    expected: BTreeMap<(i32, PartitionKey), (Offset, LogEnd)>,
+    expected: BTreeMap<(BrokerId, PartitionKey), (Offset, LogEnd)>,
     /// Brokers whose disks have ignored fsyncs.
-    lying_disks: BTreeSet<i32>,
+    lying_disks: BTreeSet<BrokerId>,
     /// Replicas that were given up after a disk fault. They may continue from a prefix, which I108 checks.
-    repaired: BTreeSet<(i32, PartitionKey)>,
+    repaired: BTreeSet<(BrokerId, PartitionKey)>,
 }
 
 impl Checker for Recovered {
@@ -62,7 +62,7 @@ impl Checker for Recovered {
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
-            Seen::Note(Note::DiskLied { broker }) => _ = self.lying_disks.insert(*broker),
+            Seen::Note(Note::DiskLied { broker }) => _ = self.lying_disks.insert(BrokerId(*broker)),
             Seen::Scrubbed { broker, .. } if self.lying_disks.contains(broker) => {}
             Seen::Replayed { broker, logs, .. } => {
                 self.expected.retain(|(id, _), _| id != broker);

@@ -1,6 +1,6 @@
 //! Tests that `recovered` reports a recovery that keeps more or less than the disk holds.
 
-use crate::checkers::support::history_builder::{HistoryBuilder, T0, recovered};
+use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, recovered};
 use crate::checkers::{InconsistentFile, Metadata, Replayed, Seen};
 use model::{LogEnd, Offset};
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ fn disk(start: i64, end: i64) -> HistoryBuilder {
         },
     )]);
     HistoryBuilder::topic(true).seen(&Seen::Replayed {
-        broker: 1,
+        broker: B1,
         logs: &logs,
         metadata: &Metadata::default(),
     })
@@ -45,6 +45,6 @@ fn inconsistent_file_is_reported() {
     let inconsistent =
         [InconsistentFile { path: "t-0/00000000000000000000.index".into(), why: "points nowhere".into() }];
     HistoryBuilder::topic(true)
-        .seen(&Seen::Scrubbed { broker: 1, inconsistent: &inconsistent })
+        .seen(&Seen::Scrubbed { broker: B1, inconsistent: &inconsistent })
         .assert_violations(&["recovered"]);
 }

@@ -12,6 +12,6 @@ fn only_a_difference_is_reported() {
             ReplayCheck { owner: StateOwner::Groups, partition: T0, source: ReplaySource::Log, result };
         let history = HistoryBuilder::with(Checkers::only(ReplayedState)).power_lost();
         let event = &Event::ReplayChecked(Box::new(check));
-        history.seen(&Seen::Event { broker: 1, event }).assert_violations(fires);
+        history.event(event.clone()).assert_violations(fires);
     }
 }

@@ -1,6 +1,6 @@
 //! Tests that `bounded` checks each resource limit separately.
 
-use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::checkers::support::history_builder::{B1, HistoryBuilder};
 use crate::checkers::{Seen, Usage};
 
 #[test]
@@ -8,7 +8,7 @@ fn exceeding_any_limit_is_reported() {
     let fine = Usage { memory_bytes: 10, descriptors: 10, tasks: 10, disk_bytes: 10 };
     let assert_violations = |usage: Usage, expected: &[&str]| {
         HistoryBuilder::topic(true)
-            .seen(&Seen::Usage { broker: 1, usage: &usage })
+            .seen(&Seen::Usage { broker: B1, usage: &usage })
             .assert_violations(expected);
     };
     assert_violations(fine, &[]);
@@ -24,7 +24,7 @@ fn each_produced_record_adds_to_the_memory_budget() {
         let usage = Usage { memory_bytes, ..Usage::default() };
         HistoryBuilder::topic(true)
             .rejected(1, &[0, 1])
-            .seen(&Seen::Usage { broker: 1, usage: &usage })
+            .seen(&Seen::Usage { broker: B1, usage: &usage })
             .assert_violations(expected);
     }
 }

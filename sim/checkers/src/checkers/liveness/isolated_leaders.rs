@@ -23,7 +23,7 @@ const NO_ACKNOWLEDGEMENT: Rule = Rule::new(
 #[derive(Default)]
 pub struct IsolatedLeaders {
     /// The ISR that each broker applied last as a partition's leader.
-    in_sync: BTreeMap<(i32, PartitionKey), Vec<BrokerId>>,
+    in_sync: BTreeMap<(BrokerId, PartitionKey), Vec<BrokerId>>,
 }
 
 impl Checker for IsolatedLeaders {
@@ -41,7 +41,7 @@ impl Checker for IsolatedLeaders {
                  the voters has reached it for {for_ms} ms"
             )),
             Seen::Liveness(Finding::Acknowledged { broker, partition, request, healthy }) => {
-                let mut members = self.in_sync.get(&(*broker, *partition)).into_iter().flatten();
+                let mut members = self.in_sync.get(&(BrokerId(*broker), *partition)).into_iter().flatten();
                 if let Some(member) = members.find(|member| healthy.contains(&member.0)) {
                     report.violation(format!(
                         "{}: broker {broker} acknowledged {request} while it was cut off from its in-sync \

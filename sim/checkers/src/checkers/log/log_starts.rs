@@ -25,17 +25,17 @@ const DURABLE: Rule = Rule::new(
 #[derive(Default)]
 pub struct LogStarts {
     /// The log start offset that each broker has reported.
-    reported: BTreeMap<(i32, PartitionKey), Offset>,
+    reported: BTreeMap<(BrokerId, PartitionKey), Offset>,
     /// The replicas that a requested reassignment or cancellation may remove.
-    requested: BTreeSet<(i32, PartitionKey)>,
+    requested: BTreeSet<(BrokerId, PartitionKey)>,
     /// Those whose removal may have begun, because they were outside the ISR while their broker ran. A broker
     /// drops a log's checkpoints before it renames the directory, so a crash in between leaves the log
     /// without its start offset. The exemption ends when the replica is removed or is in the ISR again.
-    leaving: BTreeSet<(i32, PartitionKey)>,
+    leaving: BTreeSet<(BrokerId, PartitionKey)>,
     /// The latest ISR of each partition.
     isrs: BTreeMap<PartitionKey, (PartitionEpoch, Vec<BrokerId>)>,
     /// The brokers that have stopped, and have not served clients since.
-    down: BTreeSet<i32>,
+    down: BTreeSet<BrokerId>,
     /// The highest high watermark ever reported for each partition.
     committed: BTreeMap<PartitionKey, Offset>,
 }
@@ -46,13 +46,13 @@ impl Checker for LogStarts {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Note(Note::Wiped { broker } | Note::DiskLied { broker }) => {
-                self.reported.retain(|(id, _), _| id != broker);
+                self.reported.retain(|(id, _), _| id.0 != *broker);
             }
             Seen::Invoked(operation) => {
                 if let Call::MovePartition { topic, partition, brokers } = &operation.call {
-                    let is_removed = |(broker, key): &&(i32, PartitionKey)| {
+                    let is_removed = |(broker, key): &&(BrokerId, PartitionKey)| {
                         (context.topic(*key), key.index.0) == (Some(topic.as_str()), *partition)
-                            && brokers.as_ref().is_none_or(|brokers| !brokers.contains(broker))
+                            && brokers.as_ref().is_none_or(|brokers| !brokers.contains(&broker.0))
                     };
                     self.requested.extend(self.reported.keys().filter(is_removed));
                     self.update_leaving();
@@ -60,9 +60,9 @@ impl Checker for LogStarts {
             }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
                 // A broker also removes replicas while it starts.
-                self.down.remove(broker);
+                self.down.remove(&BrokerId(*broker));
                 self.update_leaving();
-                self.down.insert(*broker);
+                self.down.insert(BrokerId(*broker));
             }
             Seen::Event { broker, event: Event::Started { .. } } => {
                 self.down.remove(broker);
@@ -106,7 +106,7 @@ impl Checker for LogStarts {
 impl LogStarts {
     fn check_recovery(
         &mut self,
-        replica: (i32, PartitionKey),
+        replica: (BrokerId, PartitionKey),
         start: Offset,
         end: Offset,
         context: &Context,
@@ -131,7 +131,7 @@ impl LogStarts {
 
     fn check_advance(
         &self,
-        (broker, partition): (i32, PartitionKey),
+        (broker, partition): (BrokerId, PartitionKey),
         start: Offset,
         context: &Context,
         report: &mut Report,
@@ -157,7 +157,7 @@ impl LogStarts {
 
     fn update_leaving(&mut self) {
         for replica @ (broker, key) in &self.requested {
-            if self.isrs.get(key).is_none_or(|(_, isr)| isr.contains(&BrokerId(*broker))) {
+            if self.isrs.get(key).is_none_or(|(_, isr)| isr.contains(broker)) {
                 self.leaving.remove(replica);
             } else if !self.down.contains(broker) {
                 self.leaving.insert(*replica);

@@ -1,7 +1,7 @@
 //! Tests that `log_starts` reports a log start offset that advances too far or moves back.
 
 use super::LogStarts;
-use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_watermark, in_sync, recovered};
+use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, high_watermark, in_sync, recovered};
 use crate::checkers::{Checkers, Seen};
 use crate::history::{Call, Note, Reply, Step};
 use model::{LogEnd, Offset};
@@ -14,7 +14,7 @@ fn deleted(to: i64) -> HistoryBuilder {
 }
 
 fn advance_log_start(builder: HistoryBuilder, start: i64) -> HistoryBuilder {
-    builder.seen(&Seen::Trimmed { broker: 1, partition: T0, start: Offset(start), stored: &[], now_ms: 0 })
+    builder.seen(&Seen::Trimmed { broker: B1, partition: T0, start: Offset(start), stored: &[], now_ms: 0 })
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Tests that `sequences` reports duplicate batches and batches from a stale producer epoch.
 
 use super::*;
-use crate::checkers::support::history_builder::{HistoryBuilder, T0};
+use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0};
 use crate::checkers::{Checkers, Metadata, Replayed};
 use model::LogEnd;
 
@@ -20,7 +20,7 @@ fn log(batches: &[(i64, i16, i32, i32)], fires: &[&str]) {
         .collect();
     let end = LogEnd(Offset(sequenced.len() as i64));
     let logs = BTreeMap::from([(T0, Replayed { start: Offset::ZERO, end, batches: Vec::new(), sequenced })]);
-    let seen = Seen::Replayed { broker: 1, logs: &logs, metadata: &Metadata::default() };
+    let seen = Seen::Replayed { broker: B1, logs: &logs, metadata: &Metadata::default() };
     HistoryBuilder::with(Checkers::only(Sequences)).created(true, 1).seen(&seen).assert_violations(fires);
 }
 

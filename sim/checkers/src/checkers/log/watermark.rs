@@ -10,7 +10,7 @@
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Note, Reply};
-use model::{Offset, PartitionKey};
+use model::{BrokerId, Offset, PartitionKey};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,7 @@ pub struct Watermark {
     /// Clients and partitions of replicated topics for which an `Assign` was seen.
     assigned: BTreeSet<(String, TopicPartition)>,
     /// Per broker and partition: the high watermark reported by the current incarnation, and its era.
-    own: BTreeMap<(i32, PartitionKey), (Offset, u32)>,
+    own: BTreeMap<(BrokerId, PartitionKey), (Offset, u32)>,
 }
 
 impl Checker for Watermark {
@@ -77,7 +77,7 @@ impl Checker for Watermark {
                 *received = (*high_watermark, era);
             }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.own.retain(|(id, _), _| id != broker);
+                self.own.retain(|(id, _), _| id.0 != *broker);
             }
             Seen::Event { broker, event } => self.event(*broker, event, context, report),
             _ => {}
@@ -86,7 +86,7 @@ impl Checker for Watermark {
 }
 
 impl Watermark {
-    fn event(&mut self, broker: i32, event: &Event, context: &Context, report: &mut Report) {
+    fn event(&mut self, broker: BrokerId, event: &Event, context: &Context, report: &mut Report) {
         match event {
             Event::HighWatermark { partition, to } => {
                 let era = context.era_by_id(*partition).unwrap_or_default();

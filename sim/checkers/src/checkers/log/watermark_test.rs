@@ -2,8 +2,8 @@
 //! events.
 
 use super::Watermark;
+use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_watermark, in_sync, synced};
-use crate::checkers::{Checkers, Seen};
 use crate::history::{Call, Note, Reply, Step};
 use model::Offset;
 use runtime::internal::Event;
@@ -51,11 +51,11 @@ fn serving_beyond_own_high_watermark_is_reported() {
 fn follower_high_watermark_may_decrease_after_leader_loses_page_cache() {
     let goes_back = |durable, power_lost| {
         let mut builder = HistoryBuilder::with(Checkers::only(Watermark::default())).created(durable, 2);
-        builder = builder.event(in_sync(0, &[1])).seen(&Seen::Event { broker: 2, event: &high_watermark(5) });
+        builder = builder.event(in_sync(0, &[1])).event_of(2, high_watermark(5));
         if power_lost {
             builder = builder.note(Note::PowerLost { broker: 1 });
         }
-        builder.seen(&Seen::Event { broker: 2, event: &high_watermark(4) })
+        builder.event_of(2, high_watermark(4))
     };
     goes_back(false, true).assert_violations(&[]);
     goes_back(false, false).assert_violations(&["watermark"]);

@@ -11,7 +11,7 @@ use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use crate::time::{Duration, Instant, earlier_by};
-use model::BrokerEpoch;
+use model::{BrokerEpoch, BrokerId};
 use runtime::FencingReason;
 use runtime::internal::Event;
 use std::collections::BTreeMap;
@@ -29,11 +29,11 @@ pub struct BrokerFencing {
     /// Whether a broker can be unresponsive only because its process is dead.
     calm: bool,
     /// The broker whose link to the active controller the harness has cut.
-    cut_off: Option<i32>,
+    cut_off: Option<BrokerId>,
     /// The broker epoch of each running process. Events with an earlier epoch refer to an earlier process.
-    serving: BTreeMap<i32, BrokerEpoch>,
+    serving: BTreeMap<BrokerId, BrokerEpoch>,
     /// Running brokers that were fenced, with the time and the reason.
-    fenced: BTreeMap<i32, (Instant, FencingReason)>,
+    fenced: BTreeMap<BrokerId, (Instant, FencingReason)>,
 }
 
 impl BrokerFencing {
@@ -70,20 +70,20 @@ impl Checker for BrokerFencing {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Event { event: Event::Started { broker, epoch }, .. } => {
-                self.serving.insert(broker.0, *epoch);
+                self.serving.insert(*broker, *epoch);
             }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.serving.remove(broker);
-                self.fenced.remove(broker);
+                self.serving.remove(&BrokerId(*broker));
+                self.fenced.remove(&BrokerId(*broker));
             }
             Seen::Event { event: Event::BrokerFenced { broker, epoch, sign }, .. } => {
                 let is_conclusive = *sign == FencingReason::Refused
                     || ((self.calm || !may_have_delayed_heartbeats(context))
-                        && self.cut_off != Some(broker.0));
-                let serves = self.serving.get(&broker.0).is_some_and(|serving| epoch >= serving);
+                        && self.cut_off != Some(*broker));
+                let serves = self.serving.get(broker).is_some_and(|serving| epoch >= serving);
                 report.evaluated_if(is_conclusive, NOT_RUNNING);
                 if is_conclusive && serves {
-                    self.fenced.entry(broker.0).or_insert((context.now(), *sign));
+                    self.fenced.entry(*broker).or_insert((context.now(), *sign));
                 }
             }
             Seen::Audited(Audited { what: Observation::LinkCut(voter), .. }) => self.cut_off = *voter,

@@ -1,16 +1,15 @@
 //! Tests that `broker_fencing` reports the fencing of a live broker, but not of a dead or stopping one.
 
-use crate::checkers::Seen;
 use crate::checkers::support::faults::FaultKind;
-use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::checkers::support::history_builder::{B1, HistoryBuilder};
 use crate::history::Note;
 use model::{BrokerEpoch, BrokerId};
 use runtime::FencingReason;
 use runtime::internal::Event;
 
 fn serves_as(builder: HistoryBuilder, epoch: i64) -> HistoryBuilder {
-    let event = Event::Started { broker: BrokerId(1), epoch: BrokerEpoch(epoch) };
-    builder.seen(&Seen::Event { broker: 1, event: &event })
+    let event = Event::Started { broker: B1, epoch: BrokerEpoch(epoch) };
+    builder.event(event)
 }
 
 fn serves(builder: HistoryBuilder) -> HistoryBuilder {
@@ -18,8 +17,8 @@ fn serves(builder: HistoryBuilder) -> HistoryBuilder {
 }
 
 fn fenced(builder: HistoryBuilder, sign: FencingReason) -> HistoryBuilder {
-    let event = Event::BrokerFenced { broker: BrokerId(1), epoch: BrokerEpoch(7), sign };
-    builder.seen(&Seen::Event { broker: 2, event: &event })
+    let event = Event::BrokerFenced { broker: B1, epoch: BrokerEpoch(7), sign };
+    builder.event_of(2, event)
 }
 
 /// Advances past the grace period and triggers the check.
@@ -62,7 +61,8 @@ fn fencing_dead_or_stopping_broker_passes() {
 fn only_the_broker_with_a_cut_link_may_be_fenced() {
     use crate::checkers::audits::Observation::LinkCut;
     for (cut, fires) in [(Some(1), &[][..]), (Some(3), &["broker_fencing"]), (None, &["broker_fencing"])] {
-        let builder = serves(HistoryBuilder::topic_in_scenario(true, true)).audited(0, LinkCut(cut));
+        let builder =
+            serves(HistoryBuilder::topic_in_scenario(true, true)).audited(0, LinkCut(cut.map(BrokerId)));
         after_grace_period(fenced(builder, FencingReason::Unanswered)).assert_violations(fires);
     }
 }

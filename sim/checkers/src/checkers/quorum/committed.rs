@@ -19,7 +19,7 @@ use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
-use model::{LeaderEpoch, Offset, PartitionIndex, PartitionKey, TopicId, Uuid};
+use model::{BrokerId, LeaderEpoch, Offset, PartitionIndex, PartitionKey, TopicId, Uuid};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,15 +70,15 @@ struct Log {
 pub struct Committed {
     /// Size of a majority of the voters.
     majority: usize,
-    logs: BTreeMap<i32, Log>,
+    logs: BTreeMap<BrokerId, Log>,
     /// Logs of replaced disks. The leader may still count an acknowledgement that was valid before the
     /// replacement.
-    replaced: Vec<(i32, Log)>,
+    replaced: Vec<(BrokerId, Log)>,
     committed: Vec<Batch>,
     /// The end of the committed log when each epoch last extended it.
     committed_in: BTreeMap<LeaderEpoch, Offset>,
     /// The epoch of the leader that each broker last followed.
-    follows: BTreeMap<i32, LeaderEpoch>,
+    follows: BTreeMap<BrokerId, LeaderEpoch>,
 }
 
 impl Committed {
@@ -124,7 +124,7 @@ impl Log {
     /// Reports a violation if truncating to `end` would remove a committed batch.
     fn check_truncation(
         &mut self,
-        broker: i32,
+        broker: BrokerId,
         end: Offset,
         committed: &[Batch],
         how: &str,
@@ -167,7 +167,8 @@ impl Checker for Committed {
                 return;
             }
             Seen::Note(Note::Wiped { broker } | Note::DiskLied { broker }) => {
-                self.replaced.extend(self.logs.remove(broker).map(|log| (*broker, log)));
+                self.replaced
+                    .extend(self.logs.remove(&BrokerId(*broker)).map(|log| (BrokerId(*broker), log)));
                 return;
             }
             _ => return,
@@ -217,7 +218,7 @@ impl Checker for Committed {
 }
 
 impl Committed {
-    fn check_recovery(&mut self, broker: i32, start: Offset, end: Offset, report: &mut Report) {
+    fn check_recovery(&mut self, broker: BrokerId, start: Offset, end: Offset, report: &mut Report) {
         let log = self.logs.entry(broker).or_default();
         log.first_mismatch(&self.committed);
         let safe = log.batches[..log.matched].iter().rposition(|batch| batch.end <= log.durable);
@@ -240,7 +241,7 @@ impl Committed {
         }
     }
 
-    fn install_snapshot(&mut self, broker: i32, end: Offset, epoch: LeaderEpoch, report: &mut Report) {
+    fn install_snapshot(&mut self, broker: BrokerId, end: Offset, epoch: LeaderEpoch, report: &mut Report) {
         let Some(below) = self.check_snapshot(broker, end, epoch, report) else { return };
         let log = self.logs.entry(broker).or_default();
         log.check_truncation(broker, end, &self.committed, "installed a snapshot that ends", report);
@@ -254,7 +255,7 @@ impl Committed {
     /// them.
     fn check_snapshot(
         &self,
-        broker: i32,
+        broker: BrokerId,
         end: Offset,
         epoch: LeaderEpoch,
         report: &mut Report,
@@ -270,7 +271,7 @@ impl Committed {
         below.map(<[Batch]>::to_vec)
     }
 
-    fn advance(&mut self, broker: i32, to: Offset, report: &mut Report) {
+    fn advance(&mut self, broker: BrokerId, to: Offset, report: &mut Report) {
         let log = self.logs.get_mut(&broker).expect("the caller inserted the log");
         let differs = log.first_mismatch(&self.committed);
         report.evaluated(IDENTICAL);

@@ -1,7 +1,7 @@
 //! Tests that `committed` reports committed metadata that changes or is durable on too few brokers.
 
 use super::*;
-use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::checkers::support::history_builder::{B1, HistoryBuilder};
 use crate::checkers::{Checkers, Metadata};
 use model::{DurableEnd, LogEnd};
 
@@ -14,7 +14,7 @@ impl Quorum {
     }
 
     fn seen(self, broker: i32, event: Event) -> Quorum {
-        Quorum(self.0.seen(&Seen::Event { broker, event: &event }))
+        Quorum(self.0.event_of(broker, event))
     }
 
     /// One record at `base`, in an epoch.
@@ -44,7 +44,7 @@ impl Quorum {
             batches: (start..).zip(epochs).map(batch).collect(),
             ..Metadata::default()
         };
-        let seen = Seen::Replayed { broker, logs: &BTreeMap::new(), metadata: &metadata };
+        let seen = Seen::Replayed { broker: BrokerId(broker), logs: &BTreeMap::new(), metadata: &metadata };
         let end = start + epochs.len() as i64;
         let (start, log_end) = (Offset(start), LogEnd(Offset(end)));
         let event =
@@ -190,11 +190,7 @@ fn wiped_broker_has_empty_log() {
 #[test]
 fn only_a_deposed_leader_may_truncate_what_a_later_epoch_committed() {
     for (epoch, expected) in [(2, &[][..]), (3, &["committed"])] {
-        let follows = Event::BecameFollower {
-            partition: METADATA,
-            epoch: LeaderEpoch(epoch),
-            leader: model::BrokerId(1),
-        };
+        let follows = Event::BecameFollower { partition: METADATA, epoch: LeaderEpoch(epoch), leader: B1 };
         let mut quorum = Quorum::new().agreed(&[1]).appended(3, 0, 1).appended(3, 1, 1).synced(3, 2);
         for broker in [1, 2] {
             quorum = quorum.appended(broker, 1, 1).appended(broker, 2, 3).synced(broker, 3);

@@ -5,7 +5,7 @@
 //! with an unknown outcome may take effect at any later time.
 
 use crate::checkers::{Report, Rule};
-use model::Instant;
+use model::{BrokerId, Instant};
 use std::collections::BTreeMap;
 
 pub(super) const UNREGISTERED: Rule = Rule::new(
@@ -53,10 +53,17 @@ impl Requests {
 
 /// The registrations and the unregistrations of each controller.
 #[derive(Default)]
-pub(super) struct ControllerRegistrations(BTreeMap<i32, (Requests, Requests)>);
+pub(super) struct ControllerRegistrations(BTreeMap<BrokerId, (Requests, Requests)>);
 
 impl ControllerRegistrations {
-    pub(super) fn see(&mut self, id: i32, step: Step, began: Instant, now: Instant, report: &mut Report) {
+    pub(super) fn see(
+        &mut self,
+        id: BrokerId,
+        step: Step,
+        began: Instant,
+        now: Instant,
+        report: &mut Report,
+    ) {
         let (registrations, removals) = self.0.entry(id).or_default();
         match step {
             Step::Registering => registrations.open += 1,

@@ -14,7 +14,7 @@
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Metadata, Report, Rule, Seen};
 use ::controller::ClusterImage;
-use model::{ClusterId, Offset};
+use model::{BrokerId, ClusterId, Offset};
 use records::metadata::MetadataRecord;
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ const REPLAY: Rule = Rule::new("replay", "A snapshot equals a replay of the prev
 #[derive(Default)]
 pub struct Image {
     /// The first snapshot seen at each end offset, and its broker.
-    first: BTreeMap<Offset, (i32, Vec<MetadataRecord>)>,
+    first: BTreeMap<Offset, (BrokerId, Vec<MetadataRecord>)>,
     /// End offsets of snapshots that a replay has verified. Other snapshots at these offsets are only
     /// compared.
     confirmed: BTreeMap<Offset, ()>,

@@ -1,7 +1,7 @@
 //! Tests that `image` reports snapshots that have missing or extra records, or that differ between nodes.
 
 use super::*;
-use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::checkers::support::history_builder::{B1, HistoryBuilder};
 use crate::checkers::{Batch, Checkers, Snapshot};
 use model::{LeaderEpoch, Uuid};
 use records::metadata::TopicRecord;
@@ -35,9 +35,8 @@ fn disk(start: i64, topics: &[u8], snapshots: &[(i64, &[u8])]) -> Metadata {
 #[track_caller]
 fn assert_violations(disks: &[Metadata], expected: &[&str]) {
     let builder = HistoryBuilder::with(Checkers::only(Image::default()));
-    let seen = (1..).zip(disks).fold(builder, |builder, (broker, metadata)| {
-        builder.seen(&Seen::Replayed { broker, logs: &BTreeMap::new(), metadata })
-    });
+    let seen =
+        (1..).zip(disks).fold(builder, |builder, (broker, metadata)| builder.replayed(broker, metadata));
     seen.assert_violations(expected);
 }
 
@@ -69,5 +68,5 @@ fn different_snapshots_at_same_offset_are_reported() {
 fn snapshot_is_checked_when_taken() {
     let metadata = disk(0, &[1, 2, 3], &[(3, &[1, 3])]);
     let builder = HistoryBuilder::with(Checkers::only(Image::default()));
-    builder.seen(&Seen::Snapshotted { broker: 1, metadata: &metadata }).assert_violations(&["image"]);
+    builder.seen(&Seen::Snapshotted { broker: B1, metadata: &metadata }).assert_violations(&["image"]);
 }

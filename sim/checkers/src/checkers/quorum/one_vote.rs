@@ -12,7 +12,7 @@ const ONE_CANDIDATE: Rule =
 /// The state of the `one_vote` checker.
 #[derive(Default)]
 pub struct OneVote {
-    votes: BTreeMap<(PartitionKey, LeaderEpoch, i32), BrokerId>,
+    votes: BTreeMap<(PartitionKey, LeaderEpoch, BrokerId), BrokerId>,
 }
 
 impl Checker for OneVote {

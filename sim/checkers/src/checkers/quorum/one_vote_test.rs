@@ -1,6 +1,5 @@
 //! Tests that `one_vote` reports two votes in one epoch, even with a restart between them.
 
-use crate::checkers::Seen;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0};
 use model::{BrokerId, LeaderEpoch};
 use runtime::internal::Event;
@@ -12,7 +11,7 @@ fn vote(votes: &[(i32, i32)], fires: &[&str]) {
     for (epoch, candidate) in votes {
         let (epoch, candidate) = (LeaderEpoch(*epoch), BrokerId(*candidate));
         let event = Event::Voted { partition: T0, epoch, candidate };
-        builder = builder.power_lost().seen(&Seen::Event { broker: 1, event: &event });
+        builder = builder.power_lost().event(event);
     }
     builder.assert_violations(fires);
 }

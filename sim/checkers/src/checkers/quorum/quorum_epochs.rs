@@ -10,7 +10,7 @@ use super::committed::METADATA;
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
-use model::{LeaderEpoch, Offset};
+use model::{BrokerId, LeaderEpoch, Offset};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ const HIGH_WATERMARK: Rule =
 /// The state of the `quorum_epochs` checker.
 #[derive(Default)]
 pub struct QuorumEpochs {
-    nodes: BTreeMap<i32, Node>,
+    nodes: BTreeMap<BrokerId, Node>,
     /// The high watermark that the leader of each epoch has reported.
     committed: BTreeMap<LeaderEpoch, Offset>,
 }
@@ -62,7 +62,9 @@ impl Checker for QuorumEpochs {
                     leading: None,
                 };
             }
-            Seen::Note(Note::Wiped { broker } | Note::DiskLied { broker }) => _ = self.nodes.remove(broker),
+            Seen::Note(Note::Wiped { broker } | Note::DiskLied { broker }) => {
+                _ = self.nodes.remove(&BrokerId(*broker))
+            }
             Seen::Event { broker, event } => self.event(*broker, event, report),
             _ => {}
         }
@@ -70,7 +72,7 @@ impl Checker for QuorumEpochs {
 }
 
 impl QuorumEpochs {
-    fn event(&mut self, broker: i32, event: &Event, report: &mut Report) {
+    fn event(&mut self, broker: BrokerId, event: &Event, report: &mut Report) {
         let node = self.nodes.entry(broker).or_default();
         let (epoch, durable) = match event {
             Event::BecameLeader { partition: METADATA, epoch }

@@ -3,31 +3,26 @@
 
 use super::*;
 use crate::checkers::support::history_builder::HistoryBuilder;
-use crate::checkers::{Checkers, Metadata, Seen};
+use crate::checkers::{Checkers, Metadata};
 use model::BrokerId;
-use std::collections::BTreeMap;
 
 fn starts(builder: HistoryBuilder, broker: i32, epoch: Option<i32>) -> HistoryBuilder {
     let metadata = Metadata { epoch: epoch.map(LeaderEpoch), ..Metadata::default() };
-    builder.seen(&Seen::Replayed { broker, logs: &BTreeMap::new(), metadata: &metadata })
-}
-
-fn emit(builder: HistoryBuilder, broker: i32, event: Event) -> HistoryBuilder {
-    builder.seen(&Seen::Event { broker, event: &event })
+    builder.replayed(broker, &metadata)
 }
 
 fn voted(builder: HistoryBuilder, epoch: i32) -> HistoryBuilder {
     let event = Event::Voted { partition: METADATA, epoch: LeaderEpoch(epoch), candidate: BrokerId(2) };
-    emit(builder, 1, event)
+    builder.event(event)
 }
 
 fn follows(builder: HistoryBuilder, epoch: i32) -> HistoryBuilder {
     let event = Event::BecameFollower { partition: METADATA, epoch: LeaderEpoch(epoch), leader: BrokerId(2) };
-    emit(builder, 1, event)
+    builder.event(event)
 }
 
 fn leads(builder: HistoryBuilder, broker: i32, epoch: i32) -> HistoryBuilder {
-    emit(builder, broker, Event::BecameLeader { partition: METADATA, epoch: LeaderEpoch(epoch) })
+    builder.event_of(broker, Event::BecameLeader { partition: METADATA, epoch: LeaderEpoch(epoch) })
 }
 
 /// Runs only this checker, so that high watermarks need no matching log.
@@ -36,7 +31,7 @@ fn only_epochs() -> HistoryBuilder {
 }
 
 fn committed(builder: HistoryBuilder, broker: i32, to: i64) -> HistoryBuilder {
-    emit(builder, broker, Event::HighWatermark { partition: METADATA, to: Offset(to) })
+    builder.event_of(broker, Event::HighWatermark { partition: METADATA, to: Offset(to) })
 }
 
 #[test]

@@ -10,7 +10,7 @@ use super::committed::METADATA;
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
-use model::{LeaderEpoch, Offset};
+use model::{BrokerId, LeaderEpoch, Offset};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ const FOLLOWERS_ONLY: Rule = Rule::new("followers_only", "The quorum's leader in
 /// The state of the `snapshot_below` checker.
 #[derive(Default)]
 pub struct SnapshotBelow {
-    leading: BTreeMap<i32, LeaderEpoch>,
+    leading: BTreeMap<BrokerId, LeaderEpoch>,
 }
 
 impl Checker for SnapshotBelow {
@@ -41,7 +41,7 @@ impl Checker for SnapshotBelow {
                 }
             }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.leading.remove(broker);
+                self.leading.remove(&BrokerId(*broker));
             }
             Seen::Event { broker, event } => match event {
                 Event::BecameLeader { partition: METADATA, epoch } => {

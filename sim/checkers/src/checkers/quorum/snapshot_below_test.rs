@@ -4,7 +4,6 @@
 use super::*;
 use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::checkers::{Checkers, Metadata, Snapshot};
-use std::collections::BTreeMap;
 
 fn only() -> HistoryBuilder {
     HistoryBuilder::with(Checkers::only(SnapshotBelow::default()))
@@ -14,7 +13,7 @@ fn starts(start: i64, snapshots: &[i64]) -> HistoryBuilder {
     let snapshot = |end: &i64| Snapshot { end: Offset(*end), epoch: LeaderEpoch(1), records: Vec::new() };
     let snapshots = snapshots.iter().map(snapshot).collect();
     let metadata = Metadata { start: Offset(start), snapshots, ..Metadata::default() };
-    only().seen(&Seen::Replayed { broker: 1, logs: &BTreeMap::new(), metadata: &metadata })
+    only().replayed(1, &metadata)
 }
 
 #[test]

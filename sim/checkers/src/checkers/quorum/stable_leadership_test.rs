@@ -1,7 +1,7 @@
 //! Tests that `stable_leadership` reports leadership changes only during the idle phase.
 
 use crate::checkers::quorum::committed::METADATA;
-use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::checkers::support::history_builder::{B1, HistoryBuilder};
 use crate::history::Note;
 use model::{BrokerId, LeaderEpoch};
 use runtime::internal::Event;
@@ -40,6 +40,6 @@ fn leadership_change_outside_idle_phase_passes() {
 
 #[test]
 fn leader_that_one_voter_has_replaced_is_reported() {
-    let replaced = crate::checkers::audits::Observation::LeaderReplaced { leader: 1, voter: 2 };
+    let replaced = crate::checkers::audits::Observation::LeaderReplaced { leader: B1, voter: BrokerId(2) };
     HistoryBuilder::topic(true).audited(4_000, replaced).assert_violations(&["stable_leadership"]);
 }

@@ -13,7 +13,7 @@ use super::committed::METADATA;
 use crate::checkers::context::Context;
 use crate::checkers::{Batch, Checker, Metadata, Report, Rule, Seen};
 use crate::history::Note;
-use model::{LeaderEpoch, Offset, Uuid};
+use model::{BrokerId, LeaderEpoch, Offset, Uuid};
 use records::metadata::MetadataRecord;
 use runtime::internal::Event;
 use std::collections::BTreeMap;
@@ -31,9 +31,9 @@ const BROKER_EPOCHS: Rule = Rule::new(
 #[derive(Default)]
 pub struct StaleEpochs {
     /// The epoch that each broker leads now.
-    leading: BTreeMap<i32, LeaderEpoch>,
+    leading: BTreeMap<BrokerId, LeaderEpoch>,
     /// The leader of each epoch.
-    leaders: BTreeMap<LeaderEpoch, i32>,
+    leaders: BTreeMap<LeaderEpoch, BrokerId>,
     /// The batches written, by epoch and base offset.
     written: BTreeMap<(LeaderEpoch, Offset), Batch>,
 }
@@ -53,7 +53,7 @@ impl Checker for StaleEpochs {
                 check_registrations(*broker, metadata, report);
             }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.leading.remove(broker);
+                self.leading.remove(&BrokerId(*broker));
             }
             _ => {}
         }
@@ -61,7 +61,7 @@ impl Checker for StaleEpochs {
 }
 
 impl StaleEpochs {
-    fn event(&mut self, broker: i32, event: &Event, report: &mut Report) {
+    fn event(&mut self, broker: BrokerId, event: &Event, report: &mut Report) {
         match event {
             Event::BecameLeader { partition: METADATA, epoch } => {
                 self.leading.insert(broker, *epoch);
@@ -81,7 +81,7 @@ impl StaleEpochs {
     }
 
     /// Checks a batch in a broker's log. `own` is whether the broker may have written it as leader.
-    fn check_batch(&mut self, broker: i32, batch: Batch, own: bool, report: &mut Report) {
+    fn check_batch(&mut self, broker: BrokerId, batch: Batch, own: bool, report: &mut Report) {
         let Batch { epoch, base, .. } = batch;
         report.evaluated(BATCHES);
         match self.written.get(&(epoch, base)) {
@@ -92,7 +92,7 @@ impl StaleEpochs {
             )),
             None if own => _ = self.written.insert((epoch, base), batch),
             None => {
-                let leader = self.leaders.get(&epoch);
+                let leader = self.leaders.get(&epoch).map(|id| id.0);
                 report.violation(format!(
                     "broker {broker} has {batch:?}, which the leader of epoch {epoch} ({leader:?}) did \
                      not write"
@@ -104,7 +104,7 @@ impl StaleEpochs {
 
 /// Checks the broker epochs in a metadata log, starting from its first snapshot if the log does not start at
 /// 0.
-fn check_registrations(broker: i32, metadata: &Metadata, report: &mut Report) {
+fn check_registrations(broker: BrokerId, metadata: &Metadata, report: &mut Report) {
     let first = metadata.snapshots.iter().find(|snapshot| snapshot.end >= metadata.start);
     let first = first.filter(|_| metadata.start > Offset::ZERO);
     let (from, base) = first.map_or((metadata.start, &[][..]), |first| (first.end, &first.records));

@@ -10,23 +10,19 @@ fn only() -> HistoryBuilder {
     HistoryBuilder::with(Checkers::only(StaleEpochs::default()))
 }
 
-fn emit(builder: HistoryBuilder, broker: i32, event: Event) -> HistoryBuilder {
-    builder.seen(&Seen::Event { broker, event: &event })
-}
-
 fn leads(builder: HistoryBuilder, broker: i32, epoch: i32) -> HistoryBuilder {
-    emit(builder, broker, Event::BecameLeader { partition: METADATA, epoch: LeaderEpoch(epoch) })
+    builder.event_of(broker, Event::BecameLeader { partition: METADATA, epoch: LeaderEpoch(epoch) })
 }
 
 fn appended(builder: HistoryBuilder, broker: i32, epoch: i32, crc: u32) -> HistoryBuilder {
     let (epoch, end) = (LeaderEpoch(epoch), LogEnd(Offset(1)));
-    emit(builder, broker, Event::Appended { partition: METADATA, epoch, base: Offset(0), end, crc })
+    builder.event_of(broker, Event::Appended { partition: METADATA, epoch, base: Offset(0), end, crc })
 }
 
 fn starts(builder: HistoryBuilder, broker: i32, epoch: i32, crc: u32) -> HistoryBuilder {
     let batch = Batch { base: Offset(0), end: Offset(1), epoch: LeaderEpoch(epoch), crc };
     let metadata = Metadata { batches: vec![batch], records: vec![Vec::new()], ..Metadata::default() };
-    builder.seen(&Seen::Replayed { broker, logs: &BTreeMap::new(), metadata: &metadata })
+    builder.replayed(broker, &metadata)
 }
 
 #[test]
@@ -45,9 +41,9 @@ fn followers_may_have_only_batches_written_by_leader() {
 fn append_by_former_leader_is_reported() {
     let led = || leads(only(), 1, 3);
     let event = Event::Resigned { partition: METADATA, epoch: LeaderEpoch(3) };
-    appended(emit(led(), 1, event), 1, 3, 7).assert_violations(&["stale_epochs"]);
+    appended(led().event(event), 1, 3, 7).assert_violations(&["stale_epochs"]);
     let event = Event::BecameFollower { partition: METADATA, epoch: LeaderEpoch(4), leader: BrokerId(2) };
-    appended(emit(led(), 1, event), 1, 3, 7).assert_violations(&["stale_epochs"]);
+    appended(led().event(event), 1, 3, 7).assert_violations(&["stale_epochs"]);
     appended(led().note(Note::Killed { broker: 1 }), 1, 3, 7).assert_violations(&["stale_epochs"]);
     appended(led(), 2, 3, 7).assert_violations(&["stale_epochs"]);
     appended(led(), 1, 4, 7).assert_violations(&["stale_epochs"]);
@@ -88,9 +84,7 @@ fn log(snapshot: Option<MetadataRecord>, records: Vec<MetadataRecord>, fires: &[
         ..Metadata::default()
     };
     let builder = leads(only(), 1, 3);
-    builder
-        .seen(&Seen::Replayed { broker: 1, logs: &BTreeMap::new(), metadata: &metadata })
-        .assert_violations(fires);
+    builder.replayed(1, &metadata).assert_violations(fires);
 }
 
 #[test]

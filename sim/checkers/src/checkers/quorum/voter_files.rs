@@ -1,10 +1,10 @@
 //! What a node's disk says about the voters of a dynamic quorum (KIP-853).
 
-use model::{LeaderEpoch, Offset, Uuid};
+use model::{BrokerId, LeaderEpoch, Offset, Uuid};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A node ID and a directory ID. A node with a replaced disk is another replica.
-pub type Replica = (i32, Uuid);
+pub type Replica = (BrokerId, Uuid);
 /// A voter set.
 pub type Voters = BTreeSet<Replica>;
 
@@ -13,7 +13,7 @@ pub type Voters = BTreeSet<Replica>;
 pub struct VoterFiles {
     pub directory: Option<Uuid>,
     /// The epoch and the candidate in `quorum-state`.
-    pub vote: Option<(LeaderEpoch, i32)>,
+    pub vote: Option<(LeaderEpoch, BrokerId)>,
     /// The end offset and the voters of the latest snapshot. The initial voters are in one that ends at 0.
     pub snapshot: Option<(Offset, Voters)>,
     /// The voter sets that follow the snapshot, by offset.

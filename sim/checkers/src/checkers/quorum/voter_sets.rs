@@ -15,7 +15,7 @@ use super::controller_registrations::{ControllerRegistrations, Step, UNREGISTERE
 use super::voter_files::{Replica, VoterFiles, Voters, is_majority, list};
 use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
-use model::{Instant, LeaderEpoch, Offset};
+use model::{BrokerId, Instant, LeaderEpoch, Offset};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,7 +42,7 @@ const AUTO_JOINED: Rule = Rule::new(
 #[derive(Clone, Debug)]
 pub enum Observed {
     /// A node's files, after one of its events.
-    Files(i32, VoterFiles),
+    Files(BrokerId, VoterFiles),
     /// AddRaftVoter or RemoveRaftVoter has succeeded.
     Changed { replica: Replica, added: bool },
     /// DescribeQuorum has returned these voters, and no change was in progress.
@@ -50,17 +50,17 @@ pub enum Observed {
     /// An operator is about to send RemoveRaftVoter.
     Removing(Replica),
     /// These controllers have auto-join, and the operator has waited for them without adding any.
-    AutoJoined(Vec<i32>),
+    AutoJoined(Vec<BrokerId>),
     /// An operator changes the registration of this controller, which does not run.
-    Registration(i32, Step),
+    Registration(BrokerId, Step),
 }
 
 /// The state of the `voter_sets` checker.
 #[derive(Default)]
 pub(crate) struct VoterSets {
-    nodes: BTreeMap<i32, Node>,
+    nodes: BTreeMap<BrokerId, Node>,
     /// The replicas that have voted for each candidate of each epoch.
-    votes: BTreeMap<(LeaderEpoch, i32), BTreeSet<Replica>>,
+    votes: BTreeMap<(LeaderEpoch, BrokerId), BTreeSet<Replica>>,
     /// The set with which the nodes were formatted. The first leader appends it after some other records.
     initial: Option<Voters>,
     /// The committed sets by offset, each with the time of its commit.
@@ -121,13 +121,13 @@ impl Checker for VoterSets {
 }
 
 impl VoterSets {
-    fn event(&mut self, broker: i32, event: &Event, now: Instant) {
+    fn event(&mut self, broker: BrokerId, event: &Event, now: Instant) {
         // A static quorum has no nodes here.
         let Some(node) = self.nodes.get_mut(&broker) else { return };
         match event {
             Event::Voted { partition: METADATA, epoch, candidate } => {
                 let replica = node.files.directory.map(|directory| (broker, directory));
-                self.votes.entry((*epoch, candidate.0)).or_default().extend(replica);
+                self.votes.entry((*epoch, *candidate)).or_default().extend(replica);
             }
             Event::BecameLeader { partition: METADATA, epoch } => {
                 (node.elected, node.leadership) = (Some(*epoch), Some(Leadership::default()));
@@ -158,7 +158,7 @@ impl VoterSets {
         self.committed.range(..end).next_back().map(|(_, (voters, _))| voters).or(self.initial.as_ref())
     }
 
-    fn files(&mut self, broker: i32, files: &VoterFiles, report: &mut Report) {
+    fn files(&mut self, broker: BrokerId, files: &VoterFiles, report: &mut Report) {
         // A process may have died between persisting a vote and reporting it.
         if let Some((vote, directory)) = files.vote.zip(files.directory) {
             self.votes.entry(vote).or_default().insert((broker, directory));
@@ -228,7 +228,7 @@ impl VoterSets {
         report.violation(format!("the {change} of voter {} was acknowledged, but not committed", replica.0));
     }
 
-    fn check_auto_join(&self, id: i32, report: &mut Report) {
+    fn check_auto_join(&self, id: BrokerId, report: &mut Report) {
         report.evaluated(AUTO_JOINED);
         let replica = self.nodes.get(&id).and_then(|node| Some((id, node.files.directory?)));
         let is_in = |set: &Voters| replica.is_some_and(|replica| set.contains(&replica));

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::checkers::quorum::committed::Committed;
-use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::checkers::support::history_builder::{B1, HistoryBuilder};
 use crate::checkers::{Checkers, with_events};
 use model::{BrokerId, DurableEnd, LogEnd, Uuid};
 
@@ -10,7 +10,7 @@ const EPOCH: LeaderEpoch = LeaderEpoch(1);
 const BROKEN: [&str; 1] = ["voter_sets"];
 
 fn replica(id: i32) -> Replica {
-    (id, Uuid([id as u8; 16]))
+    (BrokerId(id), Uuid([id as u8; 16]))
 }
 
 fn set(ids: &[i32]) -> Voters {
@@ -27,7 +27,7 @@ impl Quorum {
     fn elected_by(voters: &[i32]) -> Quorum {
         let checkers = vec![with_events(VoterSets::default()), with_events(Committed::new(3))];
         let quorum = Quorum { history: HistoryBuilder::with(Checkers::with(checkers)), log: BTreeMap::new() };
-        let vote = Event::Voted { partition: METADATA, epoch: EPOCH, candidate: BrokerId(1) };
+        let vote = Event::Voted { partition: METADATA, epoch: EPOCH, candidate: B1 };
         let quorum = voters.iter().fold((1..=5).fold(quorum, Quorum::files), |it, id| it.event(*id, &vote));
         quorum.event(1, &Event::BecameLeader { partition: METADATA, epoch: EPOCH }).files(1)
     }
@@ -38,7 +38,7 @@ impl Quorum {
     }
 
     fn event(self, broker: i32, event: &Event) -> Quorum {
-        Quorum { history: self.history.seen(&Seen::Event { broker, event }), ..self }
+        Quorum { history: self.history.event_of(broker, event.clone()), ..self }
     }
 
     fn observed(self, observed: Observed) -> Quorum {
@@ -53,7 +53,7 @@ impl Quorum {
         let (directory, snapshot) = (Some(replica(broker).1), Some((Offset::ZERO, set(&[1, 2, 3]))));
         let mut files = VoterFiles { directory, vote: None, snapshot, log: self.log.clone() };
         edit(&mut files);
-        self.observed(Observed::Files(broker, files))
+        self.observed(Observed::Files(BrokerId(broker), files))
     }
 
     /// All nodes append a voter set.
@@ -141,7 +141,9 @@ fn responses_reflect_the_committed_voters() {
 
 #[test]
 fn auto_join_adds_every_controller_and_removes_none() {
-    let joined = |quorum: Quorum, ids: &[i32]| quorum.observed(Observed::AutoJoined(ids.to_vec()));
+    let joined = |quorum: Quorum, ids: &[i32]| {
+        quorum.observed(Observed::AutoJoined(ids.iter().copied().map(BrokerId).collect()))
+    };
     joined(Quorum::running(), &[1, 2, 3]).violates(&[]);
     joined(Quorum::running(), &[4]).violates(&BROKEN);
     let replaced = Quorum::running().files_with(3, |files| files.directory = Some(Uuid([9; 16])));
@@ -158,7 +160,9 @@ fn registration_lasts_exactly_until_it_is_removed() {
     use Step::*;
     let after_registration = |steps: &[Step]| {
         let steps = [Registering, Registered, Unregistering].iter().chain(steps);
-        steps.fold(Quorum::running(), |quorum, step| quorum.observed(Observed::Registration(9, *step)))
+        steps.fold(Quorum::running(), |quorum, step| {
+            quorum.observed(Observed::Registration(BrokerId(9), *step))
+        })
     };
     after_registration(&[Unregistered, Unregistering, NotRegistered]).violates(&[]);
     after_registration(&[Unregistered, Unregistering, Unregistered]).violates(&BROKEN);

@@ -7,7 +7,7 @@
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
-use model::{LeaderEpoch, Offset, PartitionKey};
+use model::{BrokerId, LeaderEpoch, Offset, PartitionKey};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -18,8 +18,8 @@ const COMMITTED_RECORDS: Rule =
 #[derive(Default)]
 pub struct CompleteLeader {
     /// Each replica's log end offset, as reported by the current incarnation.
-    ends: BTreeMap<(i32, PartitionKey), Offset>,
-    leads: BTreeMap<(i32, PartitionKey), LeaderEpoch>,
+    ends: BTreeMap<(BrokerId, PartitionKey), Offset>,
+    leads: BTreeMap<(BrokerId, PartitionKey), LeaderEpoch>,
     /// Per partition: the era, and the highest high watermark of each leader epoch in it.
     committed: BTreeMap<PartitionKey, (u32, BTreeMap<LeaderEpoch, Offset>)>,
 }
@@ -30,8 +30,8 @@ impl Checker for CompleteLeader {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         match seen {
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.ends.retain(|(id, _), _| id != broker);
-                self.leads.retain(|(id, _), _| id != broker);
+                self.ends.retain(|(id, _), _| id.0 != *broker);
+                self.leads.retain(|(id, _), _| id.0 != *broker);
             }
             Seen::Event { broker, event } => self.event(*broker, event, context, report),
             _ => {}
@@ -40,7 +40,7 @@ impl Checker for CompleteLeader {
 }
 
 impl CompleteLeader {
-    fn event(&mut self, broker: i32, event: &Event, context: &Context, report: &mut Report) {
+    fn event(&mut self, broker: BrokerId, event: &Event, context: &Context, report: &mut Report) {
         match event {
             Event::Recovered { partition, end, .. }
             | Event::Appended { partition, end, .. }

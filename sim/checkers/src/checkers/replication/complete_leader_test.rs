@@ -1,8 +1,8 @@
 //! Tests that `complete_leader` reports a leader that lacks committed records.
 
 use super::CompleteLeader;
+use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0, in_sync};
-use crate::checkers::{Checkers, Seen};
 use model::{LeaderEpoch, LogEnd, Offset};
 use runtime::internal::Event;
 
@@ -14,7 +14,7 @@ impl Fixture {
     }
 
     fn event(self, broker: i32, event: Event) -> Fixture {
-        Fixture(self.0.seen(&Seen::Event { broker, event: &event }))
+        Fixture(self.0.event_of(broker, event))
     }
 
     fn recovers(self, broker: i32, end: i64) -> Fixture {

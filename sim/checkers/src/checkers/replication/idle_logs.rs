@@ -10,7 +10,7 @@ use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::support::conditions::SLACK;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::{Call, Note};
-use model::{Instant, LeaderEpoch, Offset, PartitionKey};
+use model::{BrokerId, Instant, LeaderEpoch, Offset, PartitionKey};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,10 +23,10 @@ const COMPACTION_ENDS: Rule =
 #[derive(Default)]
 pub struct IdleLogs {
     /// Each replica's log end offset.
-    ends: BTreeMap<(i32, PartitionKey), Offset>,
+    ends: BTreeMap<(BrokerId, PartitionKey), Offset>,
     leaders: BTreeMap<PartitionKey, Leader>,
     /// The offset up to which the current process last compacted each replica.
-    cleaned: BTreeMap<(i32, PartitionKey), Offset>,
+    cleaned: BTreeMap<(BrokerId, PartitionKey), Offset>,
     /// Topics whose deletion was requested. Their remaining records may never be committed.
     deleted: BTreeSet<String>,
 }
@@ -34,7 +34,7 @@ pub struct IdleLogs {
 /// The latest leader and its high watermark.
 struct Leader {
     epoch: LeaderEpoch,
-    broker: i32,
+    broker: BrokerId,
     committed: Offset,
     /// When it last appended to a log without uncommitted records.
     waiting_since: Option<Instant>,
@@ -66,7 +66,7 @@ impl Checker for IdleLogs {
 }
 
 impl IdleLogs {
-    fn event(&mut self, broker: i32, event: &Event, now: Instant) {
+    fn event(&mut self, broker: BrokerId, event: &Event, now: Instant) {
         if let Event::Appended { partition, .. } = event
             && let Some(leader) = self.leaders.get_mut(partition).filter(|leader| leader.broker == broker)
             && self.ends.get(&(broker, *partition)).is_none_or(|end| *end <= leader.committed)

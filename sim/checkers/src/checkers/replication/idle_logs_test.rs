@@ -1,9 +1,9 @@
 //! Tests that `idle_logs` reports a leader that never commits its records.
 
 use super::IdleLogs;
+use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_watermark, recovered};
 use crate::checkers::support::leaders::SHARE_STATE_TOPIC;
-use crate::checkers::{Checkers, Seen};
 use crate::history::{Call, Note};
 use model::{LeaderEpoch, LogEnd, Offset};
 use runtime::internal::Event;
@@ -42,10 +42,7 @@ fn only_a_recent_append_of_a_coordinator_may_be_uncommitted() {
 
 #[test]
 fn follower_high_watermark_may_lag() {
-    commits(5)
-        .seen(&Seen::Event { broker: 2, event: &high_watermark(4) })
-        .note(Note::RestEnds)
-        .assert_violations(&[]);
+    commits(5).event_of(2, high_watermark(4)).note(Note::RestEnds).assert_violations(&[]);
 }
 
 #[test]

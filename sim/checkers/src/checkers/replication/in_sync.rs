@@ -41,27 +41,27 @@ struct ReplicaOffsets {
 /// The state of the `in_sync` checker.
 #[derive(Default)]
 pub struct InSync {
-    replicas: BTreeMap<(i32, PartitionKey), ReplicaOffsets>,
+    replicas: BTreeMap<(BrokerId, PartitionKey), ReplicaOffsets>,
     members: BTreeMap<PartitionKey, LeaderIsr>,
     written: BTreeMap<PartitionKey, ControllerIsr>,
     /// The highest offset that any leader has committed, and its era.
     committed: BTreeMap<PartitionKey, (Offset, u32)>,
     /// Replicas whose logs were removed or given up as corrupt.
-    left: BTreeSet<(i32, PartitionKey)>,
+    left: BTreeSet<(BrokerId, PartitionKey)>,
     /// Replicas that have been recreated since, and the leader epoch in which they were.
-    recreated: BTreeMap<(i32, PartitionKey), LeaderEpoch>,
+    recreated: BTreeMap<(BrokerId, PartitionKey), LeaderEpoch>,
     /// Brokers that have lost fsynced data, because their disk ignored fsyncs or was replaced.
-    lost_synced_data: BTreeSet<i32>,
+    lost_synced_data: BTreeSet<BrokerId>,
 }
 
 /// The ISR as reported by the leader of the latest epoch. Late reports from earlier leaders are ignored.
 struct LeaderIsr {
     epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
-    leader: i32,
-    members: BTreeSet<i32>,
+    leader: BrokerId,
+    members: BTreeSet<BrokerId>,
     /// Members that have lost data, although the leader does not know it yet.
-    lost_data: BTreeSet<i32>,
+    lost_data: BTreeSet<BrokerId>,
 }
 
 /// The ISR as written by the controller.
@@ -69,7 +69,7 @@ struct ControllerIsr {
     epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
     /// The members, excluding those that have since lost data and must leave the ISR.
-    members: BTreeSet<i32>,
+    members: BTreeSet<BrokerId>,
 }
 
 impl Checker for InSync {
@@ -77,16 +77,16 @@ impl Checker for InSync {
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if let Seen::Note(Note::DiskLied { broker } | Note::Wiped { broker }) = seen {
-            self.lost_synced_data.insert(*broker);
+            self.lost_synced_data.insert(BrokerId(*broker));
         }
         match seen {
             Seen::Note(Note::PowerLost { broker } | Note::Wiped { broker }) => {
-                self.replicas.retain(|(id, _), _| id != broker);
-                for isr in self.members.values_mut().filter(|isr| isr.members.contains(broker)) {
-                    isr.lost_data.insert(*broker);
+                self.replicas.retain(|(id, _), _| id.0 != *broker);
+                for isr in self.members.values_mut().filter(|isr| isr.members.contains(&BrokerId(*broker))) {
+                    isr.lost_data.insert(BrokerId(*broker));
                 }
                 for written in self.written.values_mut() {
-                    written.members.remove(broker);
+                    written.members.remove(&BrokerId(*broker));
                 }
             }
             Seen::Event { broker, event } => self.event(*broker, event, context, report),
@@ -96,7 +96,7 @@ impl Checker for InSync {
 }
 
 impl InSync {
-    fn event(&mut self, broker: i32, event: &Event, context: &Context, report: &mut Report) {
+    fn event(&mut self, broker: BrokerId, event: &Event, context: &Context, report: &mut Report) {
         match event {
             Event::Recovered { partition, end, .. } => {
                 self.replicas
@@ -159,7 +159,7 @@ impl InSync {
 
     /// A replica's durable end offset if `durable`, otherwise its log end offset; `None` if it has reported
     /// nothing.
-    fn end_offset(&self, broker: i32, partition: PartitionKey, durable: bool) -> Option<Offset> {
+    fn end_offset(&self, broker: BrokerId, partition: PartitionKey, durable: bool) -> Option<Offset> {
         let ends = self.replicas.get(&(broker, partition))?;
         Some(if durable { ends.synced } else { ends.log })
     }
@@ -167,7 +167,7 @@ impl InSync {
     /// Checks a replica that was recreated after its log was removed.
     fn check_recreated(
         &mut self,
-        broker: i32,
+        broker: BrokerId,
         partition: PartitionKey,
         epoch: LeaderEpoch,
         context: &Context,
@@ -188,7 +188,7 @@ impl InSync {
     }
 
     /// Whether a report from `epoch` refers to the replica's current log.
-    fn refers_to_current_log(&self, broker: i32, partition: PartitionKey, epoch: LeaderEpoch) -> bool {
+    fn refers_to_current_log(&self, broker: BrokerId, partition: PartitionKey, epoch: LeaderEpoch) -> bool {
         self.recreated.get(&(broker, partition)).is_none_or(|recreated_in| *recreated_in <= epoch)
     }
 
@@ -196,7 +196,7 @@ impl InSync {
     fn check_isr(&self, partition: PartitionKey, isr: &LeaderIsr, context: &Context, report: &mut Report) {
         let Some(durable) = context.durable_by_id(partition) else { return };
         let bound = self.committed_offset(partition, context);
-        let is_current = |member: &&i32| self.refers_to_current_log(**member, partition, isr.epoch);
+        let is_current = |member: &&BrokerId| self.refers_to_current_log(**member, partition, isr.epoch);
         for member in isr.members.difference(&isr.lost_data).filter(is_current) {
             report.evaluated(MEMBERS);
             if let Some(has) = self.end_offset(*member, partition, durable).filter(|has| *has < bound) {
@@ -214,7 +214,7 @@ impl InSync {
     /// Checks a truncation.
     fn check_truncation(
         &self,
-        broker: i32,
+        broker: BrokerId,
         partition: PartitionKey,
         end: Offset,
         context: &Context,
@@ -238,7 +238,7 @@ impl InSync {
     /// Checks a new high watermark.
     fn committed(
         &mut self,
-        broker: i32,
+        broker: BrokerId,
         partition: PartitionKey,
         to: Offset,
         context: &Context,
@@ -252,7 +252,7 @@ impl InSync {
             return;
         }
         // A power loss discards the page cache, but fsynced data survives unless the disk ignored fsyncs.
-        let counts = |member: &&i32| {
+        let counts = |member: &&BrokerId| {
             self.refers_to_current_log(**member, partition, isr.epoch)
                 && (durable && !self.lost_synced_data.contains(*member) || !isr.lost_data.contains(*member))
         };
@@ -289,8 +289,8 @@ impl InSync {
     }
 }
 
-fn ids(members: &[BrokerId]) -> BTreeSet<i32> {
-    members.iter().map(|id| id.0).collect()
+fn ids(members: &[BrokerId]) -> BTreeSet<BrokerId> {
+    members.iter().copied().collect()
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! Tests that `in_sync` reports an ISR member that lacks committed records.
 
 use super::InSync;
-use crate::checkers::support::history_builder::{HistoryBuilder, T0, in_sync};
-use crate::checkers::{Checkers, Seen};
+use crate::checkers::Checkers;
+use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, in_sync};
 use crate::history::Note;
 use model::{BrokerId, DurableEnd, LeaderEpoch, LogEnd, Offset, PartitionEpoch};
 use runtime::internal::Event;
@@ -15,7 +15,7 @@ fn fixture(durable: bool, (log, synced): (i64, i64)) -> HistoryBuilder {
         let recovered = Event::Recovered { partition: T0, start, end, truncated_bytes: 0, clean: true };
         let synced = Event::Synced { partition: T0, end: DurableEnd(Offset(synced)) };
         for event in [recovered, synced] {
-            builder = builder.seen(&Seen::Event { broker, event: &event });
+            builder = builder.event_of(broker, event);
         }
     }
     builder
@@ -47,8 +47,7 @@ fn replica_outside_isr_may_lack_records() {
 #[test]
 fn truncation_lowers_tracked_offsets() {
     let truncation = Event::Truncated { partition: T0, end: LogEnd(Offset(3)) };
-    let builder =
-        reports_isr(fixture(true, (5, 5)), &[1, 2]).seen(&Seen::Event { broker: 2, event: &truncation });
+    let builder = reports_isr(fixture(true, (5, 5)), &[1, 2]).event_of(2, truncation);
     commits(builder, 5).assert_violations(&["in_sync"]);
 }
 
@@ -65,7 +64,7 @@ fn fsynced_records_must_survive_power_loss_unless_disk_ignored_fsync() {
         let builder = reports_isr(fixture(true, (5, 5)), &[1, 2]).note(Note::PowerLost { broker: 2 });
         let builder = if lied { builder.note(Note::DiskLied { broker: 2 }) } else { builder };
         let synced = Event::Synced { partition: T0, end: DurableEnd(Offset::ZERO) };
-        commits(builder.seen(&Seen::Event { broker: 2, event: &synced }), 5)
+        commits(builder.event_of(2, synced), 5)
     };
     back(false).assert_violations(&["in_sync"]);
     back(true).assert_violations(&[]);
@@ -77,9 +76,9 @@ fn member_added_by_controller_must_have_committed_records() {
     // ISR.
     let written = |log, epoch, partition_epoch| {
         let (epoch, partition_epoch) = (LeaderEpoch(epoch), PartitionEpoch(partition_epoch));
-        let members = vec![BrokerId(1), BrokerId(2)];
+        let members = vec![B1, BrokerId(2)];
         let event = Event::IsrWritten { partition: T0, epoch, partition_epoch, members };
-        reports_isr(fixture(true, (log, log)), &[1]).seen(&Seen::Event { broker: 3, event: &event })
+        reports_isr(fixture(true, (log, log)), &[1]).event_of(3, event)
     };
     commits(written(5, 0, 1), 5).assert_violations(&[]);
     commits(written(4, 0, 1), 5).assert_violations(&["in_sync"]);
@@ -94,11 +93,11 @@ fn member_added_by_controller_must_have_committed_records() {
 #[test]
 fn isr_from_stale_leader_is_ignored() {
     let report_isr = |builder: HistoryBuilder, broker, epoch, members: &[i32]| {
-        builder.seen(&Seen::Event { broker, event: &in_sync(epoch, members) })
+        builder.event_of(broker, in_sync(epoch, members))
     };
     let commit = |builder: HistoryBuilder, broker| {
         let event = Event::HighWatermark { partition: T0, to: Offset(5) };
-        builder.seen(&Seen::Event { broker, event: &event })
+        builder.event_of(broker, event)
     };
     // Broker 2 lacks a record, but it learns the high watermark only as a follower.
     let late = report_isr(report_isr(fixture(true, (5, 4)), 1, 2, &[1]), 2, 1, &[2]);
@@ -115,7 +114,7 @@ fn after_commit(event: Event, broker: i32, before: Option<Note>) -> HistoryBuild
     if let Some(note) = before {
         builder = builder.note(note);
     }
-    builder.seen(&Seen::Event { broker, event: &event })
+    builder.event_of(broker, event)
 }
 
 #[test]
@@ -148,11 +147,11 @@ fn recreated(members: &[i32]) -> HistoryBuilder {
     let events = [
         Event::Left { partition: T0 },
         Event::Recovered { partition: T0, start, end, truncated_bytes: 0, clean: false },
-        Event::BecameFollower { partition: T0, epoch, leader: BrokerId(1) },
+        Event::BecameFollower { partition: T0, epoch, leader: B1 },
     ];
     let builder = commits(reports_isr(fixture(true, (5, 5)), &[1, 2]), 5);
-    let builder = builder.seen(&Seen::Event { broker: 3, event: &written });
-    events.iter().fold(builder, |builder, event| builder.seen(&Seen::Event { broker: 2, event }))
+    let builder = builder.event_of(3, written);
+    events.iter().fold(builder, |builder, event| builder.event_of(2, event.clone()))
 }
 
 #[test]

@@ -9,7 +9,7 @@
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::oracle::data_dir::is_compacted;
-use model::{LeaderEpoch, Offset, PartitionKey};
+use model::{BrokerId, LeaderEpoch, Offset, PartitionKey};
 use sim_runtime::trace::TraceHasher;
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ const SAME_BATCHES: Rule = Rule::new(
 /// A batch as seen on the first replica that had it.
 #[derive(Clone, Copy)]
 struct FirstSeen {
-    broker: i32,
+    broker: BrokerId,
     end: Offset,
     crc: u32,
     /// Hash of all batches from offset 0 through this one; `None` if the log starts later.

@@ -3,7 +3,7 @@
 use super::LogMatching;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0, in_sync};
 use crate::checkers::{Batch, Checkers, Metadata, Replayed, Seen};
-use model::{LeaderEpoch, LogEnd, Offset};
+use model::{BrokerId, LeaderEpoch, LogEnd, Offset};
 use std::collections::BTreeMap;
 
 /// Replays one log per broker, each a list of single-record batches (base offset, epoch, checksum). Broker 1,
@@ -26,7 +26,9 @@ fn logs(durable: bool, replicas: i16, logs: &[&[(i64, i32, u32)]], fires: &[&str
         let end = LogEnd(batches.last().map_or(Offset::ZERO, |batch| batch.end));
         let logs = BTreeMap::from([(T0, Replayed { start, end, batches, sequenced: Vec::new() })]);
         let metadata = Metadata::default();
-        builder = builder.seen(&Seen::Replayed { broker, logs: &logs, metadata: &metadata }).power_lost();
+        builder = builder
+            .seen(&Seen::Replayed { broker: BrokerId(broker), logs: &logs, metadata: &metadata })
+            .power_lost();
     }
     builder.assert_violations(fires);
 }

@@ -6,7 +6,7 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
-use model::{LeaderEpoch, PartitionKey, TopicId, Uuid};
+use model::{BrokerId, LeaderEpoch, PartitionKey, TopicId, Uuid};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -17,9 +17,9 @@ const INCREASING: Rule = Rule::new("increasing", "The epochs in which a broker l
 #[derive(Default)]
 pub struct OneLeader {
     /// The leader of each epoch.
-    leaders: BTreeMap<(PartitionKey, LeaderEpoch), i32>,
+    leaders: BTreeMap<(PartitionKey, LeaderEpoch), BrokerId>,
     /// The latest epoch that each broker has led in.
-    latest: BTreeMap<(PartitionKey, i32), LeaderEpoch>,
+    latest: BTreeMap<(PartitionKey, BrokerId), LeaderEpoch>,
 }
 
 impl Checker for OneLeader {

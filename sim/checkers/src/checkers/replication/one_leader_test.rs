@@ -1,8 +1,8 @@
 //! Tests that `one_leader` reports two leaders in one epoch, and decreasing epochs.
 
 use super::OneLeader;
+use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0};
-use crate::checkers::{Checkers, Seen};
 use model::{LeaderEpoch, PartitionIndex, PartitionKey, TopicId, Uuid};
 use runtime::internal::Event;
 
@@ -14,7 +14,7 @@ fn lead(partition: PartitionKey, leaders: &[(i32, i32)], fires: &[&str]) {
     let mut builder = HistoryBuilder::with(Checkers::only(OneLeader::default()));
     for (broker, epoch) in leaders {
         let event = Event::BecameLeader { partition, epoch: LeaderEpoch(*epoch) };
-        builder = builder.power_lost().seen(&Seen::Event { broker: *broker, event: &event });
+        builder = builder.power_lost().event_of(*broker, event);
     }
     builder.assert_violations(fires);
 }

@@ -9,7 +9,7 @@ use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
-use model::{LeaderEpoch, Offset, PartitionKey};
+use model::{BrokerId, LeaderEpoch, Offset, PartitionKey};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -22,9 +22,9 @@ const OWN_EPOCH: Rule = Rule::new(
 #[derive(Default)]
 pub struct PartitionEpochs {
     /// The partitions that each broker leads, with the epoch.
-    leading: BTreeMap<(i32, PartitionKey), LeaderEpoch>,
+    leading: BTreeMap<(BrokerId, PartitionKey), LeaderEpoch>,
     /// The leader of each epoch.
-    leaders: BTreeMap<(PartitionKey, LeaderEpoch), i32>,
+    leaders: BTreeMap<(PartitionKey, LeaderEpoch), BrokerId>,
     /// The highest end offset written in each epoch.
     written: BTreeMap<(PartitionKey, LeaderEpoch), Offset>,
 }
@@ -58,7 +58,7 @@ impl Checker for PartitionEpochs {
                          offset written in that epoch is {:?} (leader {:?})",
                         name(),
                         self.written.get(&(*partition, *epoch)),
-                        self.leaders.get(&(*partition, *epoch)),
+                        self.leaders.get(&(*partition, *epoch)).map(|id| id.0),
                     )),
                 }
             }
@@ -72,7 +72,7 @@ impl Checker for PartitionEpochs {
                 }
             }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.leading.retain(|(id, _), _| id != broker);
+                self.leading.retain(|(id, _), _| id.0 != *broker);
             }
             _ => {}
         }

@@ -9,22 +9,18 @@ fn only() -> HistoryBuilder {
     HistoryBuilder::with(Checkers::only(PartitionEpochs::default())).created(true, 3)
 }
 
-fn emit(builder: HistoryBuilder, broker: i32, event: Event) -> HistoryBuilder {
-    builder.seen(&Seen::Event { broker, event: &event })
-}
-
 fn leads(builder: HistoryBuilder, broker: i32, epoch: i32) -> HistoryBuilder {
-    emit(builder, broker, Event::BecameLeader { partition: T0, epoch: LeaderEpoch(epoch) })
+    builder.event_of(broker, Event::BecameLeader { partition: T0, epoch: LeaderEpoch(epoch) })
 }
 
 fn follows(builder: HistoryBuilder, broker: i32, epoch: i32, leader: i32) -> HistoryBuilder {
     let (epoch, leader) = (LeaderEpoch(epoch), BrokerId(leader));
-    emit(builder, broker, Event::BecameFollower { partition: T0, epoch, leader })
+    builder.event_of(broker, Event::BecameFollower { partition: T0, epoch, leader })
 }
 
 fn appended(builder: HistoryBuilder, broker: i32, epoch: i32, end: i64) -> HistoryBuilder {
     let (epoch, base, end) = (LeaderEpoch(epoch), Offset(end - 1), LogEnd(Offset(end)));
-    emit(builder, broker, Event::Appended { partition: T0, epoch, base, end, crc: 7 })
+    builder.event_of(broker, Event::Appended { partition: T0, epoch, base, end, crc: 7 })
 }
 
 fn starts(builder: HistoryBuilder, broker: i32, epoch: i32, end: i64) -> HistoryBuilder {
@@ -32,7 +28,7 @@ fn starts(builder: HistoryBuilder, broker: i32, epoch: i32, end: i64) -> History
     let batches = vec![Batch { base, end, epoch: LeaderEpoch(epoch), crc: 7 }];
     let log = Replayed { start: base, end: LogEnd(end), batches, sequenced: Vec::new() };
     let logs = BTreeMap::from([(T0, log)]);
-    builder.seen(&Seen::Replayed { broker, logs: &logs, metadata: &Metadata::default() })
+    builder.seen(&Seen::Replayed { broker: BrokerId(broker), logs: &logs, metadata: &Metadata::default() })
 }
 
 #[test]

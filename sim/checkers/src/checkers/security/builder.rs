@@ -10,7 +10,7 @@ use crate::checkers::{Audited, Checkers, Seen, without_events};
 use crate::history::Note;
 use crate::time::{Duration, START};
 use model::security::{AclBinding, AclOperation, PatternType, Permission, ResourceType, ScramMechanism};
-use model::{LeaderEpoch, Offset, Uuid};
+use model::{BrokerId, LeaderEpoch, Offset, Uuid};
 use records::metadata::{
     AccessControlEntryRecord, DelegationTokenRecord, MetadataRecord, RemoveAccessControlEntryRecord,
     RemoveUserScramCredentialRecord, UserScramCredentialRecord,
@@ -83,7 +83,7 @@ pub(super) fn scram(password: &str) -> Credential {
 /// A request of alice that needs [`READ`].
 pub(super) fn request(node: i32, permitted: bool) -> Request {
     let (what, needs) = ("Fetch".into(), vec![vec![READ]]);
-    let logged_in = START;
+    let (node, logged_in) = (BrokerId(node), START);
     Request { node, what, error_code: 0, forwarded: false, caller: alice(), needs, permitted, logged_in }
 }
 
@@ -138,7 +138,7 @@ impl HistoryBuilder {
     }
 
     pub(super) fn applied(self, broker: i32, end: i64) -> HistoryBuilder {
-        self.seen(&Seen::Event { broker, event: &Event::AclsApplied { end: Offset(end) } })
+        self.event_of(broker, Event::AclsApplied { end: Offset(end) })
     }
 
     pub(super) fn restarted(self, broker: i32) -> HistoryBuilder {
@@ -159,6 +159,7 @@ impl HistoryBuilder {
 
     /// Node 2 responds to a login while the wall clock shows 1,000 ms.
     pub(super) fn login(self, credential: Credential, accepted: bool) -> HistoryBuilder {
-        self.security(Observed::Login(Login { node: 2, credential, accepted, wall_ms: (1_000, 1_000) }))
+        let login = Login { node: BrokerId(2), credential, accepted, wall_ms: (1_000, 1_000) };
+        self.security(Observed::Login(login))
     }
 }

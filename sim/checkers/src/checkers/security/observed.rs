@@ -3,7 +3,7 @@
 use super::rules::{Access, Caller, Filter};
 use bytes::Bytes;
 use model::security::{AclBinding, ScramMechanism};
-use model::{Instant, Offset};
+use model::{BrokerId, Instant, Offset};
 use records::metadata::MetadataRecord;
 use std::fmt;
 
@@ -23,7 +23,7 @@ pub enum Observed {
     /// The change was denied, so it must have no effect.
     Denied(Change),
     /// A node listed all ACLs. They are sorted.
-    Listed { node: i32, acls: Vec<AclBinding> },
+    Listed { node: BrokerId, acls: Vec<AclBinding> },
     /// The healed cluster did not serve what this text describes within the time limit.
     Unserved(String),
 }
@@ -31,7 +31,7 @@ pub enum Observed {
 /// The result of a login.
 #[derive(Clone, Debug)]
 pub struct Login {
-    pub node: i32,
+    pub node: BrokerId,
     pub credential: Credential,
     pub accepted: bool,
     /// The client's wall clock before and after the login, in milliseconds since the epoch.
@@ -61,7 +61,7 @@ pub enum Credential {
 #[derive(Clone, Debug)]
 pub struct Request {
     /// The node that received it.
-    pub node: i32,
+    pub node: BrokerId,
     /// Its description, for messages.
     pub what: String,
     /// The response's error code, for messages.

@@ -14,8 +14,8 @@ use super::state::SecurityState;
 use super::tracker::{Decider, Tracker};
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Metadata, Report, Rule, Seen};
-use model::Offset;
 use model::security::{AclBinding, ScramMechanism};
+use model::{BrokerId, Offset};
 use records::metadata::MetadataRecord;
 
 const COMMITTED: Rule = Rule::new("committed", "An acknowledged change is committed.");
@@ -125,7 +125,7 @@ fn has_taken_effect(change: &Change, state: &SecurityState) -> bool {
     }
 }
 
-fn check_snapshots(broker: i32, metadata: &Metadata, tracker: &Tracker, report: &mut Report) {
+fn check_snapshots(broker: BrokerId, metadata: &Metadata, tracker: &Tracker, report: &mut Report) {
     // A snapshot at offset 0 holds the bootstrap records, which are not committed yet.
     for snapshot in metadata.snapshots.iter().filter(|snapshot| snapshot.end > Offset::ZERO) {
         let (found, committed) = (SecurityState::of(&snapshot.records), tracker.at(snapshot.end));

@@ -39,7 +39,7 @@ fn snapshot_must_have_the_state_at_its_offset() {
     let snapshotted = |end, records| {
         let snapshots = vec![Snapshot { end: Offset(end), epoch: LeaderEpoch(1), records }];
         let metadata = &Metadata { snapshots, ..Metadata::default() };
-        cluster().granted().revoked().seen(&Seen::Snapshotted { broker: 2, metadata })
+        cluster().granted().revoked().seen(&Seen::Snapshotted { broker: BrokerId(2), metadata })
     };
     snapshotted(20, vec![acl_created()]).assert_violations(&[]);
     snapshotted(20, vec![]).assert_violations(VIOLATED);
@@ -48,7 +48,7 @@ fn snapshot_must_have_the_state_at_its_offset() {
 
 #[test]
 fn node_must_list_the_acls_that_it_has_applied() {
-    let none = || Observed::Listed { node: 2, acls: Vec::new() };
+    let none = || Observed::Listed { node: BrokerId(2), acls: Vec::new() };
     cluster().granted().security(none()).assert_violations(&[]);
     cluster().granted().applied(2, 11).security(none()).assert_violations(VIOLATED);
 }

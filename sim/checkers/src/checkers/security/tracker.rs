@@ -10,7 +10,7 @@ use crate::checkers::Seen;
 use crate::checkers::quorum::committed::METADATA;
 use crate::history::Note;
 use crate::time::{Instant, NEVER};
-use model::Offset;
+use model::{BrokerId, Offset};
 use runtime::internal::Event;
 
 /// The end time of something that has not ended.
@@ -29,7 +29,7 @@ pub(crate) struct Tracker {
 /// One process of a node.
 #[derive(Debug)]
 struct Process {
-    node: i32,
+    node: BrokerId,
     ended: Instant,
     /// The cluster's high watermark when the process started.
     floor: Offset,
@@ -42,11 +42,11 @@ struct Process {
 /// The nodes that may have decided a request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Decider {
-    Node(i32),
+    Node(BrokerId),
     /// Every node that has led the quorum since the request was sent.
     Controller,
     /// The same, and the node that forwarded the request.
-    ControllerOr(i32),
+    ControllerOr(BrokerId),
 }
 
 /// The states with which a request may have been decided.
@@ -88,7 +88,7 @@ impl Tracker {
     pub(crate) fn observe(&mut self, now: Instant, seen: &Seen<'_>) {
         match seen {
             Seen::Note(Note::Starting { broker }) => {
-                let (node, floor) = (*broker, self.high_watermark);
+                let (node, floor) = (BrokerId(*broker), self.high_watermark);
                 self.processes.push(Process {
                     node,
                     ended: OPEN,
@@ -98,7 +98,7 @@ impl Tracker {
                 });
             }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.running(*broker, |process| process.ended = now);
+                self.running(BrokerId(*broker), |process| process.ended = now);
             }
             Seen::Event { broker, event } => match event {
                 Event::HighWatermark { partition: METADATA, to } => {
@@ -125,7 +125,7 @@ impl Tracker {
         }
     }
 
-    fn running(&mut self, node: i32, change: impl FnOnce(&mut Process)) {
+    fn running(&mut self, node: BrokerId, change: impl FnOnce(&mut Process)) {
         let latest = self.processes.iter_mut().rfind(|process| process.node == node);
         if let Some(process) = latest.filter(|process| process.ended == OPEN) {
             change(process);

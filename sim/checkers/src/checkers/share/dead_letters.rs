@@ -9,7 +9,7 @@ use crate::checkers::membership::Partition;
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use crate::history::Note;
 use ::records::batch;
-use model::Instant;
+use model::{BrokerId, Instant};
 use sim_scenario::scenario::Group;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,7 +53,8 @@ impl Checker for DeadLetters {
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if let Seen::Note(Note::Killed { broker, .. } | Note::PowerLost { broker }) = seen {
-            let requests = self.rejections.values_mut().flatten().filter(|(holder, _)| holder.1 == *broker);
+            let requests =
+                self.rejections.values_mut().flatten().filter(|(holder, _)| holder.1 == BrokerId(*broker));
             requests.for_each(|(_, ended)| _ = ended.get_or_insert(context.now()));
         }
         match observed(seen) {

@@ -8,7 +8,7 @@ pub(crate) mod share_locks;
 use super::Seen;
 use super::audits::{Audited, Observation};
 use super::membership::{Partition, Partitions};
-use model::Instant;
+use model::{BrokerId, Instant};
 use std::collections::BTreeMap;
 
 /// Maximum records in a batch of the share group's topics.
@@ -19,7 +19,7 @@ pub const MARKER: u64 = 0;
 pub const DEAD_LETTER_PARTITIONS: i32 = 2;
 
 /// A member ID and the ID of the broker at which the member has a share session.
-pub type Holder = (String, i32);
+pub type Holder = (String, BrokerId);
 /// The acknowledgements of one partition, by offset.
 pub type Acknowledgements = BTreeMap<i64, AcknowledgeType>;
 

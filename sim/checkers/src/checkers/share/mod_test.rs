@@ -4,7 +4,7 @@ use super::AcknowledgeResult::{Rejected, Succeeded, Unknown};
 use super::AcknowledgeType::{Accept, Reject, Release, Renew};
 use super::*;
 use crate::checkers::support::faults::FaultKind;
-use crate::checkers::support::history_builder::HistoryBuilder;
+use crate::checkers::support::history_builder::{B1, HistoryBuilder};
 
 type Steps = Vec<Observed>;
 
@@ -17,7 +17,7 @@ fn partition() -> Partition {
 }
 
 fn holder(member: &str) -> Holder {
-    (member.into(), 1)
+    (member.into(), B1)
 }
 
 fn deliver(member: &str, offset: i64, count: i16) -> Steps {

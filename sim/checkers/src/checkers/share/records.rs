@@ -7,6 +7,7 @@ use crate::checkers::support::leaders::SHARE_STATE_TOPIC;
 use crate::checkers::{Context, Seen};
 use crate::history::Note;
 use crate::time::{Duration, Instant, NEVER};
+use model::BrokerId;
 use std::collections::BTreeMap;
 
 /// The records that members have received.
@@ -17,7 +18,7 @@ pub(super) struct Records {
     /// The fetches without a response. Each may have acquired records that no member has seen.
     fetches: Vec<Fetch>,
     /// When each broker's process last ended.
-    ended: BTreeMap<i32, Instant>,
+    ended: BTreeMap<BrokerId, Instant>,
 }
 
 #[derive(Default)]
@@ -138,8 +139,8 @@ impl Records {
 
     pub(super) fn apply(&mut self, seen: &Seen<'_>, context: &Context) {
         if let Seen::Note(Note::Killed { broker, .. } | Note::PowerLost { broker }) = seen {
-            self.ended.insert(*broker, context.now());
-            self.end_fetches(context.now(), |fetch| fetch.holder.1 == *broker);
+            self.ended.insert(BrokerId(*broker), context.now());
+            self.end_fetches(context.now(), |fetch| fetch.holder.1 == BrokerId(*broker));
         }
         let Some((began, observed)) = observed(seen) else { return };
         match observed {

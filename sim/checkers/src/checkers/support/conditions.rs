@@ -10,6 +10,7 @@ use super::snapshot_downloads::SnapshotDownloads;
 use crate::checkers::Seen;
 use crate::history::Note;
 use crate::time::{Duration, Instant, START, earlier_by};
+use model::BrokerId;
 use runtime::internal::Event;
 use sim_runtime::runtime::Scheduler;
 use sim_scenario::scenario::settings::RunSettings;
@@ -48,9 +49,9 @@ pub struct Conditions {
     pub administrators: BTreeSet<AdminTask>,
     pub faults: Faults,
     /// The epoch in which each broker has last started.
-    pub broker_epochs: BTreeMap<i32, i64>,
+    pub broker_epochs: BTreeMap<BrokerId, i64>,
     /// The nodes that have served clients. A node that is only a controller does not report its start.
-    brokers: BTreeSet<i32>,
+    brokers: BTreeSet<BrokerId>,
     /// When the last of them first did so.
     pub(crate) brokers_joined_at: Instant,
     /// The time of the last leader change of any partition.
@@ -119,9 +120,9 @@ impl Conditions {
         }
         match seen {
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.faults.begin(&down(broker), FaultKind::Process, Some(*broker), now);
+                self.faults.begin(&down(broker), FaultKind::Process, Some(BrokerId(*broker)), now);
             }
-            Seen::Note(Note::Starting { broker }) if !self.brokers.contains(broker) => {
+            Seen::Note(Note::Starting { broker }) if !self.brokers.contains(&BrokerId(*broker)) => {
                 self.faults.heal(&down(broker), now)
             }
             Seen::Event { broker, event: Event::Started { epoch, .. } } => {
@@ -129,7 +130,7 @@ impl Conditions {
                 if self.brokers.insert(*broker) {
                     self.brokers_joined_at = now;
                 }
-                self.faults.heal(&down(broker), now);
+                self.faults.heal(&down(&broker.0), now);
             }
             Seen::Event {
                 event: Event::BecameLeader { epoch, .. } | Event::BecameFollower { epoch, .. },

@@ -49,7 +49,7 @@ fn slow_snapshot_download_is_a_fault_until_the_node_has_reached_the_leaders_log(
             (2, installed(19), true),
             (2, installed(20), false),
         ] {
-            run.observe(START, &Seen::Event { broker, event: &event });
+            run.observe(START, &Seen::Event { broker: BrokerId(broker), event: &event });
             assert_eq!(run.faults.any_since(LATER), is_slow && is_behind, "{event:?}");
         }
     }

@@ -5,6 +5,7 @@
 
 use super::conditions::SLACK;
 use crate::time::{Duration, Instant, NEVER, START};
+use model::BrokerId;
 use sim_scenario::scenario::{Action, ClockFault, DiskFault, LinkFault};
 
 /// Time in which a cluster recovers from a fault that has healed.
@@ -46,7 +47,7 @@ struct Effect {
     name: String,
     kind: FaultKind,
     /// `None` if the fault affects all brokers.
-    broker: Option<i32>,
+    broker: Option<BrokerId>,
     start: Instant,
     /// How long the effect lasts after the fault has healed.
     recovery: Duration,
@@ -68,7 +69,7 @@ impl Effect {
 
 impl Faults {
     /// Records the start of a fault, unless one of this name has not healed yet.
-    pub fn begin(&mut self, name: &str, kind: FaultKind, broker: Option<i32>, now: Instant) {
+    pub fn begin(&mut self, name: &str, kind: FaultKind, broker: Option<BrokerId>, now: Instant) {
         if !self.0.iter().any(|it| it.end.is_none() && it.name == name) {
             let name = name.to_owned();
             self.0.push(Effect { name, kind, broker, start: now, recovery: RECOVERY, end: None });
@@ -76,7 +77,7 @@ impl Faults {
     }
 
     /// Records the start of one of the scenario's faults.
-    pub fn inject(&mut self, name: &str, action: &Action, broker: i32, now: Instant) {
+    pub fn inject(&mut self, name: &str, action: &Action, broker: BrokerId, now: Instant) {
         let (kind, further_ms) = classify(action);
         let broker = (!matches!(action, Action::Partition { .. })).then_some(broker);
         let recovery = RECOVERY + Duration::from_millis(further_ms);
@@ -136,7 +137,7 @@ impl Faults {
     }
 
     /// Like [`Faults::kinds_since`], for the faults of one broker.
-    pub(crate) fn on_broker_since(&self, broker: i32, kinds: &[FaultKind], time: Instant) -> bool {
+    pub(crate) fn on_broker_since(&self, broker: BrokerId, kinds: &[FaultKind], time: Instant) -> bool {
         self.since(time).any(|it| kinds.contains(&it.kind) && it.broker.is_none_or(|id| id == broker))
     }
 

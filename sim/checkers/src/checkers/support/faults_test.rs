@@ -9,7 +9,7 @@ fn second(n: u64) -> Instant {
 fn healed(periods: &[(u64, u64)], action: &Action) -> Faults {
     let mut faults = Faults::default();
     for &(start, end) in periods {
-        faults.inject("f", action, 1, second(start));
+        faults.inject("f", action, BrokerId(1), second(start));
         faults.heal("f", second(end));
     }
     faults
@@ -18,8 +18,8 @@ fn healed(periods: &[(u64, u64)], action: &Action) -> Faults {
 #[test]
 fn effect_has_a_kind_a_target_and_an_end() {
     let faults = healed(&[(5, 7)], &Action::Clock { fault: ClockFault::Jump(9), for_ms: 2_000 });
-    assert!(faults.on_broker_since(1, &[FaultKind::ClockJump], second(16)));
-    assert!(!faults.on_broker_since(2, &[FaultKind::ClockJump], second(16)));
+    assert!(faults.on_broker_since(BrokerId(1), &[FaultKind::ClockJump], second(16)));
+    assert!(!faults.on_broker_since(BrokerId(2), &[FaultKind::ClockJump], second(16)));
     assert!(!faults.kinds_since(&[FaultKind::DiskError], START));
     assert!(!faults.any_since(second(17)));
 }

@@ -4,7 +4,7 @@
 use crate::checkers::audits::Observation;
 use crate::checkers::support::conditions::Conditions;
 use crate::checkers::support::faults::FaultKind;
-use crate::checkers::{Audited, Checkers, Expected, Seen, Usage};
+use crate::checkers::{Audited, Checkers, Expected, Metadata, Seen, Usage};
 use crate::history::{Call, Entry, Note, Reply, Step, Value};
 use crate::time::{Duration, Instant, START};
 use model::{
@@ -18,6 +18,8 @@ use runtime::internal::Event;
 pub const TOPIC: TopicId = TopicId(Uuid([7; 16]));
 /// Partition 0 of topic `t`.
 pub const T0: PartitionKey = PartitionKey { topic: TOPIC, index: PartitionIndex(0) };
+/// The broker of most tests.
+pub const B1: BrokerId = BrokerId(1);
 
 /// Feeds synthetic history entries to the checkers. Client `p<n>` is producer `n`.
 pub struct HistoryBuilder {
@@ -210,7 +212,7 @@ impl HistoryBuilder {
     /// Broker 1 gets a fault, which does not heal.
     pub(crate) fn fault(self, kind: FaultKind) -> HistoryBuilder {
         let now = self.time;
-        self.under(|run| run.faults.begin(&format!("{kind:?}"), kind, Some(1), now))
+        self.under(|run| run.faults.begin(&format!("{kind:?}"), kind, Some(BrokerId(1)), now))
     }
 
     /// A broker becomes the leader of partition 0 of a topic, whose ID depends on the length of its name.
@@ -219,12 +221,22 @@ impl HistoryBuilder {
         let id = if topic == "t" { TOPIC } else { TopicId(Uuid(from_name)) };
         let event =
             Event::BecameLeader { partition: PartitionKey { topic: id, ..T0 }, epoch: LeaderEpoch(epoch) };
-        self.named(id, topic).seen(&Seen::Event { broker, event: &event })
+        self.named(id, topic).event_of(broker, event)
+    }
+
+    /// A broker is about to start with this metadata and no logs on its disk.
+    pub fn replayed(self, broker: i32, metadata: &Metadata) -> HistoryBuilder {
+        self.seen(&Seen::Replayed { broker: BrokerId(broker), logs: &Default::default(), metadata })
     }
 
     /// Broker 1 emits an event.
     pub fn event(self, event: Event) -> HistoryBuilder {
-        self.seen(&Seen::Event { broker: 1, event: &event })
+        self.event_of(1, event)
+    }
+
+    /// A broker emits an event.
+    pub fn event_of(self, broker: i32, event: Event) -> HistoryBuilder {
+        self.seen(&Seen::Event { broker: BrokerId(broker), event: &event })
     }
 
     /// Asserts that exactly the `expected` checkers reported violations.

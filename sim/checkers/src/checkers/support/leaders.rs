@@ -4,7 +4,7 @@
 
 use crate::checkers::Seen;
 use crate::history::Note;
-use model::{Instant, LeaderEpoch, PartitionIndex, PartitionKey, TopicId};
+use model::{BrokerId, Instant, LeaderEpoch, PartitionIndex, PartitionKey, TopicId};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ pub(crate) struct Leadership {
     /// The latest epoch that a controller or a replica has reported.
     epoch: LeaderEpoch,
     /// The brokers that act as the leader, each with its epoch.
-    acting: BTreeMap<i32, LeaderEpoch>,
+    acting: BTreeMap<BrokerId, LeaderEpoch>,
     changed_at: Instant,
     /// When a replaced leader last stopped acting.
     replaced_until: Instant,
@@ -53,7 +53,7 @@ impl Leaders {
                 }
             }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
-                self.0.values_mut().for_each(|leadership| leadership.remove(*broker, now));
+                self.0.values_mut().for_each(|leadership| leadership.remove(BrokerId(*broker), now));
             }
             _ => {}
         }
@@ -73,7 +73,7 @@ impl Leadership {
     }
 
     /// The broker that has been the only leader since `time`, in one epoch.
-    pub(crate) fn stable_leader(&self, time: Instant) -> Option<i32> {
+    pub(crate) fn stable_leader(&self, time: Instant) -> Option<BrokerId> {
         self.acting
             .keys()
             .next()
@@ -81,7 +81,7 @@ impl Leadership {
             .filter(|_| self.changed_at <= time && !self.had_replaced_leader(time))
     }
 
-    fn remove(&mut self, broker: i32, now: Instant) {
+    fn remove(&mut self, broker: BrokerId, now: Instant) {
         let Some(epoch) = self.acting.remove(&broker) else { return };
         self.changed_at = now;
         if epoch < self.epoch {

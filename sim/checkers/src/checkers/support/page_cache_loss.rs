@@ -10,7 +10,7 @@
 //! whatever was lost before. A leader may report an ISR late, so an ISR decided before a broker lost data
 //! does not show that the broker has caught up. No loss is counted until a leader has reported an ISR.
 
-use model::{LeaderEpoch, PartitionEpoch, PartitionKey, TopicId};
+use model::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionKey, TopicId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The records that a loss of page caches may have destroyed.
@@ -25,13 +25,13 @@ pub(crate) struct Exposure {
 struct Copies {
     /// The epoch of the leader that reported the ISR.
     epoch: LeaderEpoch,
-    in_sync: BTreeSet<i32>,
+    in_sync: BTreeSet<BrokerId>,
     /// ISR members that have lost their unsynced data.
-    lost_data: BTreeSet<i32>,
+    lost_data: BTreeSet<BrokerId>,
     /// The latest known partition epoch.
     decided: PartitionEpoch,
     /// Per broker: the latest known partition epoch when it last lost data.
-    lost_at: BTreeMap<i32, PartitionEpoch>,
+    lost_at: BTreeMap<BrokerId, PartitionEpoch>,
 }
 
 impl Exposure {
@@ -45,10 +45,10 @@ impl Exposure {
     pub(crate) fn in_sync(
         &mut self,
         partition: PartitionKey,
-        leader: i32,
+        leader: BrokerId,
         epoch: LeaderEpoch,
         as_of: PartitionEpoch,
-        members: impl Iterator<Item = i32>,
+        members: impl IntoIterator<Item = BrokerId>,
     ) {
         self.decided(partition, as_of);
         let copies = self.partitions.entry(partition).or_default();
@@ -56,9 +56,9 @@ impl Exposure {
             return;
         }
         copies.epoch = epoch;
-        let members: BTreeSet<i32> = members.collect();
+        let members = BTreeSet::from_iter(members);
         copies.lost_data.retain(|broker| members.contains(broker) && copies.in_sync.contains(broker));
-        let lost = |broker: &&i32| copies.lost_at.get(broker).is_some_and(|at| *at >= as_of);
+        let lost = |broker: &&BrokerId| copies.lost_at.get(broker).is_some_and(|at| *at >= as_of);
         copies.lost_data.extend(members.iter().filter(lost));
         copies.lost_data.remove(&leader);
         copies.in_sync = members;
@@ -66,7 +66,7 @@ impl Exposure {
 
     /// Records that a broker has lost, or may have lost, its page cache. `min` returns a topic's
     /// `min.insync.replicas`.
-    pub(crate) fn cache_lost(&mut self, broker: i32, min: impl Fn(TopicId) -> usize) {
+    pub(crate) fn cache_lost(&mut self, broker: BrokerId, min: impl Fn(TopicId) -> usize) {
         self.partitions.values_mut().for_each(|copies| _ = copies.lost_at.insert(broker, copies.decided));
         let of_broker = |(_, copies): &(&PartitionKey, &mut Copies)| copies.in_sync.contains(&broker);
         for (key, copies) in self.partitions.iter_mut().filter(of_broker) {

@@ -2,7 +2,7 @@
 //! time.
 
 use super::*;
-use crate::checkers::support::history_builder::T0;
+use crate::checkers::support::history_builder::{B1, T0};
 
 /// Applies ISR reports (`Ok`, leader first) and broker power losses (`Err`) in order, then checks the loss
 /// count.
@@ -12,9 +12,10 @@ fn losses(steps: &[Result<&[i32], i32>], expected: u32) {
     for (step, at) in steps.iter().zip(0..) {
         match step {
             Ok(members) => {
-                exposure.in_sync(T0, members[0], LeaderEpoch(1), PartitionEpoch(at), members.iter().copied());
+                let ids = members.iter().copied().map(BrokerId);
+                exposure.in_sync(T0, BrokerId(members[0]), LeaderEpoch(1), PartitionEpoch(at), ids);
             }
-            Err(broker) => exposure.cache_lost(*broker, |_| 2),
+            Err(broker) => exposure.cache_lost(BrokerId(*broker), |_| 2),
         }
     }
     assert_eq!(exposure.losses(T0.topic), expected, "{steps:?}");
@@ -52,9 +53,9 @@ fn broker_that_lost_data_is_still_not_a_copy_after_counted_loss() {
 fn isr_from_earlier_leader_epoch_is_ignored() {
     for (late, expected) in [(LeaderEpoch(0), 1), (LeaderEpoch(1), 0), (LeaderEpoch(2), 0)] {
         let mut exposure = Exposure::default();
-        exposure.in_sync(T0, 1, LeaderEpoch(1), PartitionEpoch(0), [1].into_iter());
-        exposure.in_sync(T0, 2, late, PartitionEpoch(1), [2].into_iter());
-        exposure.cache_lost(1, |_| 1);
+        exposure.in_sync(T0, B1, LeaderEpoch(1), PartitionEpoch(0), [1].map(BrokerId));
+        exposure.in_sync(T0, BrokerId(2), late, PartitionEpoch(1), [2].map(BrokerId));
+        exposure.cache_lost(B1, |_| 1);
         assert_eq!(exposure.losses(T0.topic), expected, "{late:?}");
     }
 }
@@ -63,11 +64,11 @@ fn isr_from_earlier_leader_epoch_is_ignored() {
 fn isr_decided_before_loss_does_not_restore_copy() {
     for (decided, expected) in [(PartitionEpoch(1), 1), (PartitionEpoch(2), 0)] {
         let mut exposure = Exposure::default();
-        exposure.in_sync(T0, 1, LeaderEpoch(1), PartitionEpoch(0), [1].into_iter());
+        exposure.in_sync(T0, B1, LeaderEpoch(1), PartitionEpoch(0), [1].map(BrokerId));
         exposure.decided(T0, PartitionEpoch(1));
-        exposure.cache_lost(2, |_| 2);
-        exposure.in_sync(T0, 1, LeaderEpoch(1), decided, [1, 2].into_iter());
-        exposure.cache_lost(1, |_| 2);
+        exposure.cache_lost(BrokerId(2), |_| 2);
+        exposure.in_sync(T0, B1, LeaderEpoch(1), decided, [1, 2].map(BrokerId));
+        exposure.cache_lost(B1, |_| 2);
         assert_eq!(exposure.losses(T0.topic), expected, "{decided:?}");
     }
 }

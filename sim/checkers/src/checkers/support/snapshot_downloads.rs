@@ -5,7 +5,7 @@
 
 use super::faults::{FaultKind, Faults};
 use crate::checkers::quorum::committed::METADATA;
-use model::{Instant, Offset};
+use model::{BrokerId, Instant, Offset};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -13,12 +13,12 @@ use std::ops::Range;
 /// The offsets in each node's metadata log, and the quorum's latest leader.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SnapshotDownloads {
-    logs: BTreeMap<i32, Range<Offset>>,
-    leader: Option<i32>,
+    logs: BTreeMap<BrokerId, Range<Offset>>,
+    leader: Option<BrokerId>,
 }
 
 impl SnapshotDownloads {
-    pub(super) fn observe(&mut self, now: Instant, node: i32, event: &Event, faults: &mut Faults) {
+    pub(super) fn observe(&mut self, now: Instant, node: BrokerId, event: &Event, faults: &mut Faults) {
         let log = self.logs.entry(node).or_default();
         match *event {
             Event::Recovered { partition: METADATA, end, .. }

@@ -29,7 +29,7 @@ struct Partition {
     /// The leader epoch of the latest unclean election.
     unclean_epoch: Option<LeaderEpoch>,
     /// The brokers that act as leader, each with its epoch.
-    leaders: BTreeMap<i32, LeaderEpoch>,
+    leaders: BTreeMap<BrokerId, LeaderEpoch>,
     /// The members of the latest ISR that have lost unsynced records, and have not become leader since.
     lost_cache: BTreeSet<BrokerId>,
 }
@@ -55,7 +55,7 @@ impl Partition {
 
 impl UncleanElections {
     /// Processes an event of `broker`. Returns its partition if that may have lost records.
-    pub(crate) fn observe(&mut self, broker: i32, event: &Event) -> Option<PartitionKey> {
+    pub(crate) fn observe(&mut self, broker: BrokerId, event: &Event) -> Option<PartitionKey> {
         let (Event::IsrWritten { partition: key, .. }
         | Event::InSync { partition: key, .. }
         | Event::BecameLeader { partition: key, .. }
@@ -67,7 +67,7 @@ impl UncleanElections {
             return None;
         };
         let partition = self.partitions.entry(*key).or_default();
-        let is_replaced = |leaders: &BTreeMap<i32, LeaderEpoch>, unclean: Option<LeaderEpoch>| {
+        let is_replaced = |leaders: &BTreeMap<BrokerId, LeaderEpoch>, unclean: Option<LeaderEpoch>| {
             leaders.get(&broker).is_some_and(|epoch| Some(*epoch) < unclean)
         };
         let mut may_lose = is_replaced(&partition.leaders, partition.unclean_epoch);
@@ -80,10 +80,9 @@ impl UncleanElections {
                 partition.leaders.insert(broker, *epoch);
                 // The leader reports its ISR only after this event.
                 let latest = partition.isrs.values().rfind(|(known, _)| known <= epoch);
-                let id = BrokerId(broker);
-                let is_outside = latest.is_some_and(|(known, isr)| known < epoch && !isr.contains(&id));
-                let is_last_member = latest.is_some_and(|(_, isr)| *isr == [id]);
-                let lost_cache = partition.lost_cache.remove(&id);
+                let is_outside = latest.is_some_and(|(known, isr)| known < epoch && !isr.contains(&broker));
+                let is_last_member = latest.is_some_and(|(_, isr)| *isr == [broker]);
+                let lost_cache = partition.lost_cache.remove(&broker);
                 if is_outside || (is_last_member && lost_cache) {
                     may_lose = true;
                     partition.unclean_epoch = partition.unclean_epoch.max(Some(*epoch));

@@ -3,6 +3,10 @@
 use super::*;
 use model::{Offset, PartitionIndex};
 
+const B1: BrokerId = BrokerId(1);
+const B2: BrokerId = BrokerId(2);
+const B3: BrokerId = BrokerId(3);
+
 fn key() -> PartitionKey {
     PartitionKey { topic: TopicId::default(), index: PartitionIndex(0) }
 }
@@ -31,7 +35,7 @@ fn applied(epoch: i32, leader: i32) -> Event {
 fn only_an_election_outside_the_isr_and_its_replaced_leader_may_lose_records() {
     let mut elections = UncleanElections::default();
     let mut losses_after = |broker, event| {
-        elections.observe(broker, &event);
+        elections.observe(BrokerId(broker), &event);
         elections.losses().values().sum::<u32>()
     };
     let leads = |epoch| Event::BecameLeader { partition: key(), epoch: LeaderEpoch(epoch) };
@@ -48,8 +52,9 @@ fn only_an_election_outside_the_isr_and_its_replaced_leader_may_lose_records() {
 fn an_unreported_election_loses_records_only_if_the_leader_is_outside_the_isr() {
     for (leader, epoch, losses) in [(3, 1, 1), (2, 1, 0), (3, 0, 0)] {
         let mut elections = UncleanElections::default();
-        elections.observe(1, &isr(0, &[1, 2]));
-        elections.observe(leader, &Event::BecameLeader { partition: key(), epoch: LeaderEpoch(epoch) });
+        elections.observe(B1, &isr(0, &[1, 2]));
+        elections
+            .observe(BrokerId(leader), &Event::BecameLeader { partition: key(), epoch: LeaderEpoch(epoch) });
         assert_eq!(elections.losses().values().sum::<u32>(), losses, "broker {leader} in epoch {epoch}");
     }
 }
@@ -59,8 +64,8 @@ fn the_first_election_loses_records_only_if_the_leader_is_outside_the_initial_is
     let initial = applied(0, 1);
     for (leader, lost) in [(1, None), (2, Some(key()))] {
         let mut elections = UncleanElections::default();
-        assert_eq!([elections.observe(1, &initial), elections.observe(3, &isr(1, &[]))], [None, None]);
-        assert_eq!(elections.observe(3, &isr(2, &[leader])), lost, "broker {leader}");
+        assert_eq!([elections.observe(B1, &initial), elections.observe(B3, &isr(1, &[]))], [None, None]);
+        assert_eq!(elections.observe(B3, &isr(2, &[leader])), lost, "broker {leader}");
     }
 }
 
@@ -68,9 +73,9 @@ fn the_first_election_loses_records_only_if_the_leader_is_outside_the_initial_is
 fn an_election_is_compared_with_an_isr_that_only_the_leader_reported() {
     for (before, leader, lost) in [(&[2][..], 2, Some(key())), (&[1, 2], 2, Some(key())), (&[2], 1, None)] {
         let mut elections = UncleanElections::default();
-        elections.observe(3, &isr(0, before));
-        elections.observe(1, &applied(1, 1));
-        assert_eq!(elections.observe(3, &isr(2, &[leader])), lost, "broker {leader} after {before:?}");
+        elections.observe(B3, &isr(0, before));
+        elections.observe(B1, &applied(1, 1));
+        assert_eq!(elections.observe(B3, &isr(2, &[leader])), lost, "broker {leader} after {before:?}");
     }
 }
 
@@ -78,7 +83,7 @@ fn an_election_is_compared_with_an_isr_that_only_the_leader_reported() {
 fn a_late_report_reveals_an_unclean_election_once() {
     let mut elections = UncleanElections::default();
     let events = [isr(0, &[1, 2]), isr(2, &[2]), applied(1, 1), applied(1, 1)];
-    assert_eq!(events.map(|event| elections.observe(1, &event)), [None, None, Some(key()), None]);
+    assert_eq!(events.map(|event| elections.observe(B1, &event)), [None, None, Some(key()), None]);
 }
 
 #[test]
@@ -93,12 +98,12 @@ fn the_last_isr_member_loses_records_once_if_it_has_lost_its_page_cache() {
         (&never_removed, false, None),
     ] {
         let mut elections = UncleanElections::default();
-        elections.observe(3, &isr(0, &[1, 2]));
+        elections.observe(B3, &isr(0, &[1, 2]));
         elections.cache_lost(BrokerId(2), |_| is_durable);
         for change in changes {
-            assert_eq!(elections.observe(3, change), None);
+            assert_eq!(elections.observe(B3, change), None);
         }
         let leads = |epoch| Event::BecameLeader { partition: key(), epoch: LeaderEpoch(epoch) };
-        assert_eq!([3, 4].map(|epoch| elections.observe(2, &leads(epoch))), [lost, None], "{changes:?}");
+        assert_eq!([3, 4].map(|epoch| elections.observe(B2, &leads(epoch))), [lost, None], "{changes:?}");
     }
 }

@@ -6,7 +6,7 @@
 
 use super::{BatchKind, Log, Observed, ProducerEpoch, STATE_TOPIC, StateRecord, observed};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
-use model::{Instant, LeaderEpoch, PartitionKey};
+use model::{BrokerId, Instant, LeaderEpoch, PartitionKey};
 use runtime::internal::Event;
 use sim_scenario::scenario::transactions::KEPT;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +20,7 @@ const AFTER_DECISION: Rule = Rule::new(
 #[derive(Default)]
 pub struct DecidedMarkers {
     /// The epochs in which each broker has led each partition.
-    leaderships: BTreeSet<(PartitionKey, LeaderEpoch, i32)>,
+    leaderships: BTreeSet<(PartitionKey, LeaderEpoch, BrokerId)>,
     /// The last time at which a leader appended at each offset of a topic with transactions.
     appended: BTreeMap<(PartitionKey, i64), Instant>,
     /// Each new maximum of a partition's high watermark, with its time.
@@ -45,7 +45,7 @@ impl Checker for DecidedMarkers {
 }
 
 impl DecidedMarkers {
-    fn event(&mut self, broker: i32, event: &Event, context: &Context) {
+    fn event(&mut self, broker: BrokerId, event: &Event, context: &Context) {
         match *event {
             Event::BecameLeader { partition, epoch } => {
                 _ = self.leaderships.insert((partition, epoch, broker))

@@ -10,8 +10,8 @@
 
 use super::{Name, Observed, ProducerEpoch, STATE_TOPIC, observed};
 use crate::checkers::{Checker, Context, Report, Rule, Seen, TopicPartition};
-use model::PartitionKey;
 use model::time::{Duration, Instant};
+use model::{BrokerId, PartitionKey};
 use protocol::{ApiKey, ErrorCode};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,7 +40,7 @@ pub struct ProducerErrors {
     /// The InitProducerId attempts, by transactional ID and client.
     inits: BTreeMap<String, BTreeMap<String, Inits>>,
     /// The brokers that have led each partition.
-    leaders: BTreeMap<PartitionKey, BTreeSet<i32>>,
+    leaders: BTreeMap<PartitionKey, BTreeSet<BrokerId>>,
     /// The partitions of which a broker has truncated, removed or reopened a replica.
     rebuilt: BTreeSet<PartitionKey>,
 }
@@ -157,7 +157,7 @@ impl Checker for ProducerErrors {
 }
 
 impl ProducerErrors {
-    fn event(&mut self, broker: i32, event: &Event) {
+    fn event(&mut self, broker: BrokerId, event: &Event) {
         match event {
             Event::BecameLeader { partition, .. } => {
                 _ = self.leaders.entry(*partition).or_default().insert(broker)

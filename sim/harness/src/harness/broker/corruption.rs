@@ -2,6 +2,7 @@
 //! `corrupt_journal` flips one in the journal after a power loss.
 
 use super::Broker;
+use model::BrokerId;
 use model::time::Duration;
 use sim_checkers::checkers::Audited;
 use sim_checkers::checkers::audits::Observation;
@@ -44,7 +45,8 @@ impl Broker {
         let (after, began) = (replay(&self.files()).logs, self.inner.world.now());
         for (partition, before) in replay(&files).logs {
             if after[&partition].end != before.end {
-                let what = Observation::JournalCorrupted { broker: self.id, partition, end: before.end.0 };
+                let what =
+                    Observation::JournalCorrupted { broker: BrokerId(self.id), partition, end: before.end.0 };
                 self.inner.recorder.audited(&Audited { client: "harness", began, what });
             }
         }

@@ -3,7 +3,7 @@
 
 use super::Client;
 use super::rounds::{OwnLog, Round, Timeout};
-use model::{Offset, PartitionIndex, PartitionKey};
+use model::{BrokerId, Offset, PartitionIndex, PartitionKey};
 use records::batch::BatchBuilder;
 use runtime::Runtime;
 use sim_checkers::checkers::audits::responses::Assumptions;
@@ -96,7 +96,7 @@ impl CleanerProgress {
         let (leader, _) = node.expect("the session is with a node");
         let topic = client.recorder().topic_ids().remove(&log.topic.name).unwrap_or(log.topic.id);
         let partition = PartitionKey { topic, index: PartitionIndex(0) };
-        let other_logs = client.recorder().cleaned_except(leader, partition);
+        let other_logs = client.recorder().cleaned_except(BrokerId(leader), partition);
         CleanerProgress {
             leader,
             partition,
@@ -109,7 +109,7 @@ impl CleanerProgress {
 
     /// Records a write. Returns whether a cleaning that began after the tombstone's expiry has ended.
     fn has_cleaned_after_expiry(&mut self, client: &Client, written: i64) -> bool {
-        let cleaned = client.recorder().cleaned(self.leader, self.partition).0;
+        let cleaned = client.recorder().cleaned(BrokerId(self.leader), self.partition).0;
         cleaned > self.tombstone
             && client.runtime.now() >= *self.expired_at.get_or_insert(client.after_ms(EXPIRED_MS))
             && cleaned > *self.written_after_expiry.get_or_insert(written)
@@ -117,7 +117,7 @@ impl CleanerProgress {
 
     /// Whether the cleaner has compacted another log since the last call.
     fn has_cleaned_other_logs(&mut self, client: &Client) -> bool {
-        let now = client.recorder().cleaned_except(self.leader, self.partition);
+        let now = client.recorder().cleaned_except(BrokerId(self.leader), self.partition);
         std::mem::replace(&mut self.other_logs, now) != self.other_logs
     }
 }

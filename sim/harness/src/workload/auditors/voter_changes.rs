@@ -5,6 +5,7 @@ mod registrations;
 
 use super::{Client, REQUEST_MS, Session, call, connect_to_controller};
 use crate::workload::code;
+use model::BrokerId;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
 use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, ReplicaState, RequestedPartitionData, RequestedTopicData,
@@ -93,7 +94,7 @@ pub(crate) async fn settle_voters(mut client: Client, makes_changes: bool) -> Re
         }
         // A removal that returned an error may have left one voter, which cannot be removed.
         must_add |= must_remove && quorum.voters.len() == 1;
-        let is_lost = |voter: &Replica| client.context.wiped.contains(&voter.0);
+        let is_lost = |voter: &Replica| client.context.wiped.contains(&voter.0.0);
         let lost = quorum.lagging.iter().copied().find(is_lost).filter(|_| makes_changes && !auto_joins);
         let (adds, choices) = match lost {
             Some(lost) => (false, vec![lost]),
@@ -108,10 +109,11 @@ pub(crate) async fn settle_voters(mut client: Client, makes_changes: bool) -> Re
             None if must_add && quorum.voters.len() < controllers(&client).len() => (true, quorum.spares),
             None if must_add || must_remove => (false, removable(&client, &quorum)),
             None => {
-                let ids = quorum.voters.iter().map(|(id, _)| *id).collect();
+                let ids = quorum.voters.iter().map(|(id, _)| id.0).collect();
                 client.observed(began, Observation::Voters(Observed::Described(quorum.voters)));
                 if auto_joins {
-                    client.observed(began, Observation::Voters(Observed::AutoJoined(controllers(&client))));
+                    let joined = controllers(&client).into_iter().map(BrokerId).collect();
+                    client.observed(began, Observation::Voters(Observed::AutoJoined(joined)));
                 }
                 return Ok(ids);
             }
@@ -140,7 +142,7 @@ fn has_auto_join(client: &Client) -> bool {
 fn removable(client: &Client, quorum: &Quorum) -> Vec<Replica> {
     let (ids, wiped) = (controllers(client), &client.context.wiped);
     let kept = ids.iter().filter(|id| !wiped.contains(id)).take(if wiped.is_empty() { 0 } else { 2 });
-    quorum.voters.iter().copied().filter(|(id, _)| kept.clone().all(|kept| kept != id)).collect()
+    quorum.voters.iter().copied().filter(|(id, _)| kept.clone().all(|kept| *kept != id.0)).collect()
 }
 
 async fn describe(client: &mut Client) -> Option<(Session, Quorum)> {
@@ -149,13 +151,13 @@ async fn describe(client: &mut Client) -> Option<(Session, Quorum)> {
     let topics = vec![RequestedTopicData { topic_name: "__cluster_metadata".into(), partitions }];
     let response = call(client, &mut session, DIRECTORIES_FROM, &DescribeQuorumRequest { topics }).await?;
     let state = response.topics.first()?.partitions.first().filter(|state| state.error_code == 0)?;
-    let key = |replica: &ReplicaState| (replica.replica_id, replica.replica_directory_id);
+    let key = |replica: &ReplicaState| (BrokerId(replica.replica_id), replica.replica_directory_id);
     let (voters, controllers) = (state.current_voters.iter(), controllers(client));
     let quorum = Quorum {
         leader: state.leader_id,
         epoch: state.leader_epoch,
         voters: voters.clone().map(key).collect(),
-        spares: state.observers.iter().map(key).filter(|(id, _)| controllers.contains(id)).collect(),
+        spares: state.observers.iter().map(key).filter(|(id, _)| controllers.contains(&id.0)).collect(),
         has_uncommitted: voters.clone().any(|voter| voter.log_end_offset > state.high_watermark),
         lagging: voters.filter(|voter| voter.log_end_offset < state.high_watermark).map(key).collect(),
     };
@@ -165,7 +167,7 @@ async fn describe(client: &mut Client) -> Option<(Session, Quorum)> {
 /// Gives a voter a second listener, to which no node connects. The leader writes a new voter set, and does
 /// not wait for its commit.
 async fn update(client: &mut Client, quorum: &Quorum) -> Option<()> {
-    let (voter_id, voter_directory_id) = **client.stream.pick(&Vec::from_iter(&quorum.voters))?;
+    let (BrokerId(voter_id), voter_directory_id) = **client.stream.pick(&Vec::from_iter(&quorum.voters))?;
     let (_, node) = client.nodes().into_iter().find(|(id, _)| *id == voter_id)?;
     let mut listeners = [("CONTROLLER", CONTROLLER_PORT), ("UNUSED", client.stream.between(1, 1_000) as u16)]
         .map(|(name, port)| update_raft_voter::Listener {
@@ -195,7 +197,7 @@ async fn change(
     adds: bool,
     waits: bool,
 ) -> Option<bool> {
-    let ((voter_id, voter_directory_id), began) = (replica, client.true_now());
+    let ((BrokerId(voter_id), voter_directory_id), began) = (replica, client.true_now());
     let waits = waits || !adds || session.version::<AddRaftVoterRequest>() < EARLY_RESPONSE_FROM;
     let error_code = if adds {
         let (_, node) = client.nodes().into_iter().find(|(id, _)| *id == voter_id)?;

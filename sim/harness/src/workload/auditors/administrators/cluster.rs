@@ -1,6 +1,7 @@
 //! The administrators' requests for nodes, at the listeners of brokers and of controllers.
 
 use super::super::{Client, REQUEST_MS, Session, call, connect_to_controller};
+use model::BrokerId;
 use protocol::ErrorCode;
 use protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
@@ -92,7 +93,8 @@ pub(super) async fn query_controller(client: &mut Client) -> Option<()> {
         expect_from_controller(client, "AssignReplicasToDirs", code, ErrorCode::StaleBrokerEpoch);
     }
     // Without directories, the request changes nothing in the right epoch either.
-    let broker_epoch = client.recorder().conditions(|run| run.broker_epochs.get(&broker_id).copied())?;
+    let broker_epoch =
+        client.recorder().conditions(|run| run.broker_epochs.get(&BrokerId(broker_id)).copied())?;
     connection
         .call(0, &AssignReplicasToDirsRequest { broker_epoch, ..request }, deadline)
         .await

@@ -3,6 +3,7 @@
 
 use super::{PASSWORDS, acls, one_of, percent, salted_passwords};
 use crate::workload::auditors::{Client, Session, call};
+use model::BrokerId;
 use model::security::ScramMechanism;
 use protocol::Request;
 use protocol::messages::alter_user_scram_credentials::{
@@ -64,7 +65,7 @@ async fn change_acls(client: &mut Client, session: &mut Session, users: &[(Strin
     let began = client.true_now();
     let existing = acls::list(client, session).await?;
     let node = client.context.ids[client.context.brokers.iter().position(|addr| *addr == session.addr())?];
-    client.report_security(began, Observed::Listed { node, acls: existing.clone() });
+    client.report_security(began, Observed::Listed { node: BrokerId(node), acls: existing.clone() });
     let stream = &mut client.stream;
     if stream.below(ACLS_MAX) < existing.len() as u64 {
         let chosen = one_of(stream, &existing);

@@ -4,8 +4,8 @@
 use super::salted_passwords;
 use crate::workload::auditors::{Client, REQUEST_MS};
 use client::Connection;
-use model::Instant;
 use model::security::{ScramMechanism, Secret};
+use model::{BrokerId, Instant};
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use protocol::{ErrorCode, Request};
@@ -86,7 +86,8 @@ impl UserConnection {
         let Some(accepted) = self.exchange(client, credential).await else { return false };
         let (node, credential) = (self.listener.node, credential.clone());
         let wall_ms = (began_ms, client.runtime.wall_ms());
-        client.report_security(began, Observed::Login(Login { node, credential, accepted, wall_ms }));
+        let login = Login { node: BrokerId(node), credential, accepted, wall_ms };
+        client.report_security(began, Observed::Login(login));
         self.logged_in = client.true_now();
         accepted
     }

@@ -6,6 +6,7 @@ use super::requests::{self, Attempt, Kind, ON_ACTIVE_CONTROLLER, ON_BROKERS, ON_
 use super::{PASSWORDS, one_of, percent};
 use crate::workload::auditors::{Client, Session};
 use client::single::Topic;
+use model::BrokerId;
 use model::security::ScramMechanism;
 use model::time::Duration;
 use protocol::messages::create_delegation_token::{CreatableRenewers, CreateDelegationTokenRequest};
@@ -160,7 +161,7 @@ impl User {
         let Listener { node, is_controller, .. } = connection.listener;
         let listener = if is_controller { "controller" } else { "broker" };
         let request = Request {
-            node,
+            node: BrokerId(node),
             what: format!("{:?} on a {listener} listener", attempt.kind),
             error_code: code,
             forwarded: attempt.is_forwarded() && !is_controller,

@@ -4,7 +4,7 @@ use super::super::{Client, Session};
 use super::report;
 use super::requests::{Fetch, Request, Response};
 use crate::workload::code;
-use model::Instant;
+use model::{BrokerId, Instant};
 use protocol::ErrorCode;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::membership::{Partition, Partitions};
@@ -39,7 +39,7 @@ impl ShareSession {
         Some(ShareSession {
             connection: Session::open_at(client, addr).await?,
             connected_at: client.true_now(),
-            holder: (member.to_owned(), broker),
+            holder: (member.to_owned(), BrokerId(broker)),
             epoch: INITIAL_EPOCH,
             partitions: Partitions::new(),
             held: BTreeSet::new(),

@@ -4,7 +4,7 @@
 use super::{Client, REQUEST_MS, Session, call, connect_to_controller, controllers};
 use crate::workload::code;
 use client::Connection;
-use model::{Instant, Uuid};
+use model::{BrokerId, Instant, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::controller_registration::{ControllerRegistrationRequest, Feature};
@@ -115,5 +115,5 @@ async fn unregister(client: &Client, leader: &mut Connection<SimRuntime>, id: i3
 }
 
 fn report(client: &Client, began: Instant, id: i32, step: Step) {
-    client.observed(began, Observation::Voters(Observed::Registration(id, step)));
+    client.observed(began, Observation::Voters(Observed::Registration(BrokerId(id), step)));
 }
