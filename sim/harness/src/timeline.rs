@@ -67,7 +67,6 @@ impl Timeline {
     }
 
     /// Creates a timeline that passes the lines of a saved trace to `write`.
-    #[doc(hidden)]
     pub fn of_lines(write: impl FnMut(Line) + Send + 'static) -> Timeline {
         Timeline {
             write: Box::new(write),
@@ -316,7 +315,6 @@ impl Timeline {
 }
 
 /// The event that stands for a violation among the other events.
-#[doc(hidden)]
 pub fn violation_event(violation: &Violation) -> TraceEvent {
     let (Violation { invariant, time, what, .. }, checker) = (violation, violation.checker_name());
     let text =

@@ -8,5 +8,4 @@
 mod report;
 mod runner;
 
-#[doc(hidden)]
 pub use runner::{SeedResult, main, printable, read_scenario, render_report, run_extended};

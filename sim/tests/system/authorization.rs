@@ -13,6 +13,7 @@ mod registry;
 mod requests;
 mod share_requests;
 
+use crate::admin_requests::set_configs;
 use ::client::single;
 use fixture::{CONTROLLER, FOLLOWER, LEADER, errors, run};
 use model::security::AclOperation::{Create, Delete, Describe, IdempotentWrite, Read, Write};
@@ -83,7 +84,7 @@ fn cve_2026_112375_configs_are_authorized_before_they_are_validated() {
             for broker in ["", "1", "2", "not a number"] {
                 for (key, value) in [(keystore, "/no/such/keystore"), ("log.retention.ms", "invalid")] {
                     let response =
-                        fixture.user.call(listener, 1, requests::set_config((4, broker), key, value)).await;
+                        fixture.user.call(listener, 1, set_configs((4, broker), &[(key, value)])).await;
                     let (code, message) =
                         (response.responses[0].error_code, &response.responses[0].error_message);
                     assert_eq!(code, ClusterAuthorizationFailed as i16, "{response:?}");

@@ -7,6 +7,7 @@ mod full_disk;
 mod share_truncation;
 
 use super::retention::{Fixture, SMALL, run, topic};
+use crate::admin_requests;
 use ::runtime::Runtime;
 use model::time::Duration;
 use protocol::ErrorCode;
@@ -32,8 +33,7 @@ const TRIES: usize = 600;
 impl Fixture {
     pub(super) async fn create_topic(&self, topic: CreatableTopic) {
         let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-        let soon = self.client.now() + Duration::from_secs(60);
-        let response = self.connect(0).await.call(CREATE, &request, soon).await.unwrap();
+        let response = self.call(0, CREATE, &request).await;
         assert_eq!(ErrorCode::from_code(response.topics[0].error_code), ErrorCode::None);
     }
 
@@ -41,8 +41,7 @@ impl Fixture {
     async fn delete_topic(&self) {
         let topic_names = vec![topic().name];
         let request = DeleteTopicsRequest { topic_names, timeout_ms: 10_000, ..Default::default() };
-        let soon = self.client.now() + Duration::from_secs(60);
-        let response = self.connect(0).await.call(DELETE, &request, soon).await.unwrap();
+        let response = self.call(0, DELETE, &request).await;
         assert_eq!(ErrorCode::from_code(response.responses[0].error_code), ErrorCode::None);
     }
 
@@ -75,8 +74,7 @@ impl Fixture {
 
     /// Like `commit`, but sends one request to one node.
     async fn commit_once(&self, node: usize, group: &str, offset: i64) -> ErrorCode {
-        let soon = self.client.now() + Duration::from_secs(60);
-        let response = self.connect(node).await.call(COMMIT, &commit(group, offset), soon).await.unwrap();
+        let response = self.call(node, COMMIT, &commit(group, offset)).await;
         ErrorCode::from_code(code(&response))
     }
 
@@ -97,14 +95,9 @@ impl Fixture {
 
 /// The offsets topic, with one partition and the given `min.insync.replicas`.
 pub(super) fn offsets(min_insync: &str) -> CreatableTopic {
-    let (name, value) = ("min.insync.replicas".to_owned(), Some(min_insync.to_owned()));
-    CreatableTopic {
-        name: "__consumer_offsets".to_owned(),
-        num_partitions: 1,
-        replication_factor: 3,
-        configs: vec![CreatableTopicConfig { name, value }],
-        ..CreatableTopic::default()
-    }
+    admin_requests::create("__consumer_offsets", 1, 3, &[("min.insync.replicas", min_insync)])
+        .topics
+        .remove(0)
 }
 
 pub(super) fn commit(group: &str, offset: i64) -> OffsetCommitRequest {

@@ -1,13 +1,12 @@
 //! Tests a new topic whose leader takes longer to open the log than another broker takes to respond.
 
 use super::retention::{Fixture, PARTITION, PRODUCE, run};
+use crate::admin_requests;
 use crate::net::Latency;
 use ::client::single::{self, Topic};
 use ::runtime::Runtime;
-use model::time::Duration;
-use model::{Instant, Timestamp, TopicId, Uuid};
+use model::{Timestamp, TopicId, Uuid};
 use protocol::ErrorCode;
-use protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest};
 use records::batch::BatchBuilder;
 
 /// Versions that identify topics by name.
@@ -32,22 +31,10 @@ impl Fixture {
         self.nodes[LEADER.0].disk().adjust(|params| params.sync = Latency::fixed(SYNC_US));
     }
 
-    fn deadline(&self) -> Instant {
-        self.client.now() + Duration::from_secs(60)
-    }
-
     /// Creates, through another broker, a topic whose only replica is on `LEADER`.
     async fn create_on_slow_leader(&self, name: &str) {
-        let replicas = CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![LEADER.1] };
-        let topic = CreatableTopic {
-            name: name.to_owned(),
-            num_partitions: -1,
-            replication_factor: -1,
-            assignments: vec![replicas],
-            ..CreatableTopic::default()
-        };
-        let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-        let response = self.connect(0).await.call(CREATE, &request, self.deadline()).await.unwrap();
+        let request = admin_requests::create_on(name, vec![LEADER.1]);
+        let response = self.call(0, CREATE, &request).await;
         assert_eq!(ErrorCode::from_code(response.topics[0].error_code), ErrorCode::None);
     }
 }
@@ -64,7 +51,7 @@ fn produce_succeeds_immediately_after_topic_creation() {
                 let topic = Topic { name: name.to_owned(), id: TopicId(Uuid::ZERO) };
                 let request = single::produce(&topic, PARTITION, -1, 30_000, batch.build());
                 let mut leader = fixture.connect(LEADER.0).await;
-                let response = leader.call(PRODUCE, &request, fixture.deadline()).await.unwrap();
+                let response = leader.call(PRODUCE, &request, fixture.soon()).await.unwrap();
                 let code = ErrorCode::from_code(single::produced(&response).unwrap().error_code);
                 assert_eq!(code, ErrorCode::None, "topic {name}");
             }
@@ -80,8 +67,7 @@ fn leader_returns_metadata_immediately_after_topic_creation() {
             for name in ["a", "b", "c"] {
                 fixture.create_on_slow_leader(name).await;
                 let mut leader = fixture.connect(LEADER.0).await;
-                let response =
-                    leader.call(METADATA, &single::one_topic(name), fixture.deadline()).await.unwrap();
+                let response = leader.call(METADATA, &single::one_topic(name), fixture.soon()).await.unwrap();
                 let topic = &response.topics[0];
                 assert_eq!(ErrorCode::from_code(topic.error_code), ErrorCode::None, "topic {name}");
                 assert_eq!(topic.partitions[0].leader_id, LEADER.1);

@@ -5,6 +5,7 @@ mod disks;
 mod replaced_leaders;
 
 use super::*;
+use crate::admin_requests;
 use crate::runtime::{NodeHandle, World};
 use crate::trace::RecordKind;
 use ::client::Connection;
@@ -14,8 +15,6 @@ use ::runtime::{FencingReason, Runtime};
 use model::time::Duration;
 use model::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, Uuid};
 use protocol::ErrorCode;
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
-use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use records::batch::BatchBuilder;
 use std::sync::{Arc, Mutex};
 
@@ -129,14 +128,7 @@ impl Fixture {
 
     /// Creates a topic of one partition with three replicas.
     async fn create_replicated(&self, name: &str) {
-        let topic = CreatableTopic {
-            name: name.to_owned(),
-            num_partitions: 1,
-            replication_factor: 3,
-            ..CreatableTopic::default()
-        };
-        let request =
-            CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..CreateTopicsRequest::default() };
+        let request = admin_requests::create(name, 1, 3, &[]);
         let soon = self.client.now() + Duration::from_secs(10);
         let response = self.connect(0).await.call(CREATE, &request, soon).await.unwrap();
         assert_eq!(response.topics[0].error_code, 0);
@@ -173,12 +165,7 @@ impl Fixture {
         connection: &mut Connection<SimRuntime>,
         topic: &str,
     ) -> (usize, Vec<i32>) {
-        let topic = MetadataRequestTopic { name: Some(topic.to_owned()), ..MetadataRequestTopic::default() };
-        let request = MetadataRequest {
-            topics: Some(vec![topic]),
-            allow_auto_topic_creation: false,
-            ..MetadataRequest::default()
-        };
+        let request = single::one_topic(topic);
         let soon = self.client.now() + Duration::from_secs(10);
         let response = connection.call(METADATA, &request, soon).await.unwrap();
         let mut brokers: Vec<i32> = response.brokers.iter().map(|broker| broker.node_id).collect();

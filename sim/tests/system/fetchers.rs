@@ -23,7 +23,7 @@ impl Fixture {
         let topic = Topic { name: name.to_owned(), ..topic() };
         let request = single::produce(&topic, PartitionIndex(index), -1, 5000, batch);
         for node in (0..3).cycle().take(30) {
-            let response = self.connect(node).await.call(PRODUCE, &request, self.soon()).await.unwrap();
+            let response = self.call(node, PRODUCE, &request).await;
             if single::produced(&response).unwrap().error_code == 0 {
                 return;
             }

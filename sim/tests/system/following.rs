@@ -22,8 +22,7 @@ impl Fixture {
         let partitions = vec![ReassignablePartition { partition_index: 0, replicas: Some(vec![2, 3]) }];
         let topics = vec![ReassignableTopic { name: topic().name, partitions }];
         let request = AlterPartitionReassignmentsRequest { topics, ..Default::default() };
-        let soon = self.client.now() + Duration::from_secs(60);
-        let response = self.connect(0).await.call(MOVE, &request, soon).await.unwrap();
+        let response = self.call(0, MOVE, &request).await;
         let moved = &response.responses[0].partitions[0];
         assert_eq!(ErrorCode::from_code(moved.error_code), ErrorCode::None, "{:?}", moved.error_message);
         self.in_sync(2).await;

@@ -30,7 +30,7 @@ impl Fixture {
     async fn coordinator(&self) -> usize {
         self.committed(NODES, "g").await;
         for node in 0..3 {
-            let response = self.connect(node).await.call(7, &commit("g", 5), self.soon()).await.unwrap();
+            let response = self.call(node, 7, &commit("g", 5)).await;
             if code(&response) == 0 {
                 return node;
             }
@@ -40,12 +40,16 @@ impl Fixture {
 }
 
 fn join(group: &str, member: &str) -> JoinGroupRequest {
+    JoinGroupRequest { member_id: member.to_owned(), ..first_join(group, "any", 300_000) }
+}
+
+/// The JoinGroup request of a new member with one protocol.
+pub(super) fn first_join(group: &str, protocol_type: &str, timeout_ms: i32) -> JoinGroupRequest {
     JoinGroupRequest {
         group_id: group.to_owned(),
-        member_id: member.to_owned(),
-        session_timeout_ms: 300_000,
-        rebalance_timeout_ms: 300_000,
-        protocol_type: "any".to_owned(),
+        session_timeout_ms: timeout_ms,
+        rebalance_timeout_ms: timeout_ms,
+        protocol_type: protocol_type.to_owned(),
         protocols: vec![JoinGroupRequestProtocol { name: "range".to_owned(), metadata: Bytes::new() }],
         ..JoinGroupRequest::default()
     }

@@ -2,6 +2,7 @@
 //! metadata.
 
 use super::retention::{FETCH, Fixture, PARTITION, PRODUCE, run, topic};
+use crate::group_versions::first_join;
 use crate::runtime::SimRuntime;
 use ::client::Connection;
 use ::client::single::{self, FetchLimits};
@@ -11,7 +12,6 @@ use model::time::Duration;
 use model::{Offset, Timestamp};
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
-use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use protocol::messages::produce::ProduceRequest;
 use protocol::{ErrorCode, Frame, Request};
 use records::batch::BatchBuilder;
@@ -181,20 +181,12 @@ fn an_oversized_join_gets_message_too_large_and_members_count_as_group_metadata(
     run(134, &[], |fixture| async move {
         let find = FindCoordinatorRequest { key: "g".into(), ..Default::default() };
         let join = async |bytes| loop {
-            let found = fixture.connect(0).await.call(2, &find, fixture.soon()).await.unwrap();
+            let found = fixture.call(0, 2, &find).await;
             if found.error_code == 0 {
-                let protocol =
-                    JoinGroupRequestProtocol { name: "range".into(), metadata: vec![0; bytes].into() };
-                let request = JoinGroupRequest {
-                    group_id: "g".into(),
-                    session_timeout_ms: 10_000,
-                    rebalance_timeout_ms: 10_000,
-                    protocol_type: "consumer".into(),
-                    protocols: vec![protocol],
-                    ..Default::default()
-                };
+                let mut request = first_join("g", "consumer", 10_000);
+                request.protocols[0].metadata = vec![0; bytes].into();
                 let node = found.node_id as usize - 1;
-                let joined = fixture.connect(node).await.call(3, &request, fixture.soon()).await.unwrap();
+                let joined = fixture.call(node, 3, &request).await;
                 match ErrorCode::from_code(joined.error_code) {
                     ErrorCode::NotCoordinator | ErrorCode::CoordinatorLoadInProgress => {}
                     code => break (code, fixture.metric(node, "tidemark_group_metadata_bytes").await),

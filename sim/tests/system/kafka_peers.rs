@@ -5,6 +5,7 @@
 //! broker under test, and reaches node 1 through the proxy only.
 
 use super::*;
+use crate::admin_requests;
 use crate::runtime::{NodeHandle, World};
 use ::client::Connection;
 use ::client::single::{self, Topic};
@@ -15,7 +16,7 @@ use model::{PartitionIndex, Timestamp, TopicId, Uuid};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use protocol::messages::broker_registration::BrokerRegistrationRequest;
-use protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest};
+use protocol::messages::create_topics::CreateTopicsRequest;
 use protocol::messages::envelope::EnvelopeRequest;
 use protocol::messages::list_partition_reassignments::ListPartitionReassignmentsRequest;
 use protocol::{ApiKey, Frame, Request, RequestHeader};
@@ -122,11 +123,8 @@ impl Fixture {
 
     /// Creates, through node 2, a topic that node 1 leads and node 2 follows.
     async fn create(&self, name: &str) {
-        let assignments = vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![1, 2] }];
-        let (name, num_partitions, replication_factor) = (name.to_owned(), -1, -1);
-        let topic =
-            CreatableTopic { name, num_partitions, replication_factor, assignments, ..Default::default() };
-        let request = CreateTopicsRequest { topics: vec![topic], ..Default::default() };
+        let request =
+            CreateTopicsRequest { timeout_ms: 60_000, ..admin_requests::create_on(name, vec![1, 2]) };
         assert_eq!(self.call(1, BROKER_PORT, 2, &request).await.topics[0].error_code, 0);
     }
 

@@ -3,12 +3,12 @@
 
 use super::failovers::{DEFAULT_LAYOUT, Fixture, run};
 use crate::runtime::SimRuntime;
-use ::client::Connection;
+use ::client::{Connection, single};
 use ::runtime::Runtime;
 use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
-use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use protocol::messages::metadata::MetadataRequest;
 
 /// A Metadata version without topic IDs, and a FindCoordinator version that takes one group.
 const METADATA: i16 = 9;
@@ -19,12 +19,7 @@ const AT_ONCE: u64 = 100_000_000;
 impl Fixture {
     /// Requests metadata for a topic, with automatic creation allowed.
     async fn request_auto_creation(&self, connection: &mut Connection<SimRuntime>, topic: &str) -> ErrorCode {
-        let topic = MetadataRequestTopic { name: Some(topic.to_owned()), ..MetadataRequestTopic::default() };
-        let request = MetadataRequest {
-            topics: Some(vec![topic]),
-            allow_auto_topic_creation: true,
-            ..MetadataRequest::default()
-        };
+        let request = MetadataRequest { allow_auto_topic_creation: true, ..single::one_topic(topic) };
         let soon = self.client.now() + Duration::from_secs(60);
         let response = connection.call(METADATA, &request, soon).await.unwrap();
         ErrorCode::from_code(response.topics[0].error_code)

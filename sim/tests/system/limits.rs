@@ -182,7 +182,7 @@ fn error_message_quoting_longest_name_fits_in_response() {
     run(128, &[], |fixture| async move {
         let topic = CreatableTopic { name: "é".repeat(16_383), num_partitions: 1, ..Default::default() };
         let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-        let response = fixture.connect(0).await.call(2, &request, fixture.soon()).await.unwrap();
+        let response = fixture.call(0, 2, &request).await;
         assert_eq!(response.topics[0].error_code, ErrorCode::InvalidTopicException as i16);
         assert!(response.topics[0].error_message.as_ref().unwrap().len() > 32_760);
     });

@@ -2,6 +2,7 @@
 //!
 //! Broker 1 leads the topic. HTTP clients use broker 2, which relays their requests.
 
+use crate::group_versions::first_join;
 use crate::runtime::{NodeHandle, SimRuntime, World};
 use crate::{BrokerSettings, CONTROLLER_PORT, cluster, cluster::CLUSTER_ID};
 use ::client::Connection;
@@ -14,7 +15,7 @@ use protocol::Request;
 use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
-use protocol::messages::{create_topics, find_coordinator, join_group, sasl_authenticate, sasl_handshake};
+use protocol::messages::{create_topics, find_coordinator, sasl_authenticate, sasl_handshake};
 use std::net::{IpAddr, SocketAddr};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -200,15 +201,7 @@ fn fetch_does_not_respond_long_after_its_session() {
         let find = find_coordinator::FindCoordinatorRequest { key: "g".to_owned(), ..Default::default() };
         let coordinator = fixture.call(3, find).await.node_id as usize - 1;
         fixture.world.sleep(Duration::from_secs(5)).await;
-        let protocol = join_group::JoinGroupRequestProtocol { name: "range".into(), ..Default::default() };
-        let join = join_group::JoinGroupRequest {
-            group_id: "g".into(),
-            session_timeout_ms: 60_000,
-            rebalance_timeout_ms: 60_000,
-            protocol_type: "test".into(),
-            protocols: vec![protocol],
-            ..Default::default()
-        };
+        let join = first_join("g", "test", 60_000);
         let mut connection = fixture.log_in(coordinator).await;
         let (joined, fetched) =
             (connection.send(3, &join).await.unwrap(), connection.send(12, &fetch).await.unwrap());

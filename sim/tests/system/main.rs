@@ -7,6 +7,7 @@
 // The simulator itself runs outside the simulation, so it uses real threads, files and time.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod admin_requests;
 mod authorization;
 mod batches;
 mod cluster;

@@ -68,7 +68,7 @@ impl Fixture {
             vec![alter::AlterShareGroupOffsetsRequestTopic { topic_name: "t".to_owned(), partitions }];
         let request = alter::AlterShareGroupOffsetsRequest { group_id: "queue".to_owned(), topics };
         for node in (0..3).cycle().take(600) {
-            let response = self.connect(node).await.call(0, &request, self.soon()).await.unwrap();
+            let response = self.call(node, 0, &request).await;
             if response.error_code == 0 && response.responses[0].partitions[0].error_code == 0 {
                 return;
             }
@@ -94,8 +94,7 @@ impl Fixture {
             ..Default::default()
         };
         for node in (0..3).cycle().take(600) {
-            let soon = self.client.now() + Duration::from_secs(60);
-            let response = self.connect(node).await.call(COMMIT, &request, soon).await.unwrap();
+            let response = self.call(node, COMMIT, &request).await;
             if response.topics[0].partitions.iter().all(|partition| partition.error_code == 0) {
                 return node;
             }
@@ -180,7 +179,7 @@ fn requests_and_errors_are_counted_once_also_when_forwarded() {
         // The active controller serves one request itself, and gets the other two in envelopes.
         for node in 0..3 {
             let request = single::create_topic("t", 1, &[], 10_000);
-            fixture.connect(node).await.call(CREATE, &request, fixture.soon()).await.unwrap();
+            fixture.call(node, CREATE, &request).await;
         }
         let errors = "kafka_network_requestmetrics_errors_total";
         for (series, expected) in [
@@ -215,7 +214,7 @@ fn only_an_unclean_election_is_counted_as_one() {
         request.topics[0].assignments =
             vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![2, 3] }];
         request.topics[0].replication_factor = -1;
-        let response = fixture.connect(0).await.call(CREATE, &request, fixture.soon()).await.unwrap();
+        let response = fixture.call(0, CREATE, &request).await;
         assert_eq!(single::created(&response).unwrap().error_code, 0);
         for node in [1, 2] {
             fixture.nodes[node].power_loss();

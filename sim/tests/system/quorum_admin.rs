@@ -1,8 +1,6 @@
 //! Tests DescribeQuorum and UpdateFeatures at every version.
 
 use crate::retention::run;
-use ::runtime::Runtime;
-use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use protocol::messages::describe_quorum::{
@@ -19,8 +17,7 @@ fn describe_quorum_works_at_every_version() {
         let topic = RequestedTopicData { topic_name: "__cluster_metadata".to_owned(), partitions };
         let request = DescribeQuorumRequest { topics: vec![topic] };
         for version in 0..=2 {
-            let soon = fixture.client.now() + Duration::from_secs(60);
-            let response = fixture.connect(1).await.call(version, &request, soon).await.unwrap();
+            let response = fixture.call(1, version, &request).await;
             let partition = &response.topics[0].partitions[0];
             let actual = (partition.leader_id, partition.current_voters.len(), partition.observers.len());
             assert_eq!((response.error_code, actual), (0, (1, 1, 2)), "version {version}");
@@ -41,8 +38,7 @@ fn feature_downgrade_and_upgrade_work_at_every_version() {
                 upgrade_type: if version > 0 && level == 0 { 2 } else { 1 },
             };
             let request = UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() };
-            let soon = fixture.client.now() + Duration::from_secs(60);
-            let response = fixture.connect(1).await.call(version, &request, soon).await.unwrap();
+            let response = fixture.call(1, version, &request).await;
             let actual = (response.error_code, response.error_message, response.results.len());
             assert_eq!(actual, (0, None, usize::from(version < 2)), "version {version}, level {level}");
         }
@@ -62,14 +58,14 @@ fn disabled_group_protocol_is_unsupported_without_a_message() {
         };
         let feature_updates = vec![disable("group.version"), disable("share.version")];
         let request = UpdateFeaturesRequest { feature_updates, ..Default::default() };
-        assert_eq!(fixture.connect(1).await.call(2, &request, fixture.soon()).await.unwrap().error_code, 0);
+        assert_eq!(fixture.call(1, 2, &request).await.error_code, 0);
         fixture.seconds(1).await;
         let expected = (ErrorCode::UnsupportedVersion as i16, None::<String>);
         let request = ConsumerGroupHeartbeatRequest::default();
-        let response = fixture.connect(1).await.call(1, &request, fixture.soon()).await.unwrap();
+        let response = fixture.call(1, 1, &request).await;
         assert_eq!((response.error_code, response.error_message), expected);
         let request = ShareGroupHeartbeatRequest::default();
-        let response = fixture.connect(1).await.call(1, &request, fixture.soon()).await.unwrap();
+        let response = fixture.call(1, 1, &request).await;
         assert_eq!((response.error_code, response.error_message), expected);
     });
 }

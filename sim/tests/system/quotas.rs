@@ -5,13 +5,12 @@ use super::retention::{Fixture, PARTITION, PRODUCE, run, topic};
 use crate::runtime::SimRuntime;
 use ::client::{Connection, single};
 use ::runtime::Runtime;
+use model::Timestamp;
 use model::time::Duration;
-use model::{Instant, Timestamp};
 use protocol::ErrorCode;
 use protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, EntityData, OpData, RequestedEntryData,
 };
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use records::batch::BatchBuilder;
 
 const ALTER: i16 = 1;
@@ -19,10 +18,6 @@ const METADATA: i16 = 9;
 /// CreateTopics versions that do and do not support `THROTTLING_QUOTA_EXCEEDED`.
 const STRICT: i16 = 7;
 const PERMISSIVE: i16 = 2;
-
-fn soon(fixture: &Fixture) -> Instant {
-    fixture.client.now() + Duration::from_secs(60)
-}
 
 /// Sets a quota for the test client, or the default connection rate per IP. `node` has applied it on return.
 pub(super) async fn limit(fixture: &Fixture, node: usize, quota: &str, per_second: f64) {
@@ -34,7 +29,7 @@ pub(super) async fn limit(fixture: &Fixture, node: usize, quota: &str, per_secon
     let ops = vec![OpData { key: quota.to_owned(), value: per_second, remove: false }];
     let entries = vec![RequestedEntryData { entity, ops }];
     let request = AlterClientQuotasRequest { entries, validate_only: false };
-    let response = fixture.connect(node).await.call(ALTER, &request, soon(fixture)).await.unwrap();
+    let response = fixture.call(node, ALTER, &request).await;
     assert_eq!(ErrorCode::from_code(response.entries[0].error_code), ErrorCode::None);
 }
 
@@ -45,14 +40,8 @@ async fn create(
     version: i16,
     name: &str,
 ) -> (ErrorCode, Duration) {
-    let topic = CreatableTopic {
-        name: name.to_owned(),
-        num_partitions: 10,
-        replication_factor: 1,
-        ..CreatableTopic::default()
-    };
-    let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-    let response = connection.call(version, &request, soon(fixture)).await.unwrap();
+    let request = single::create_topic(name, 10, &[], 10_000);
+    let response = connection.call(version, &request, fixture.soon()).await.unwrap();
     let wait = Duration::from_millis(response.throttle_time_ms as u64);
     (ErrorCode::from_code(response.topics[0].error_code), wait)
 }
@@ -95,7 +84,7 @@ fn producer_byte_quota_throttles_client() {
         let mut connection = fixture.connect(leader).await;
         let (begun, mut waits) = (fixture.client.now(), Vec::new());
         for _ in 0..3 {
-            let response = connection.call(PRODUCE, &request, soon(&fixture)).await.unwrap();
+            let response = connection.call(PRODUCE, &request, fixture.soon()).await.unwrap();
             assert_eq!(
                 ErrorCode::from_code(single::produced(&response).unwrap().error_code),
                 ErrorCode::None
@@ -118,7 +107,7 @@ fn connections_beyond_ip_rate_are_closed_after_delay() {
         }
         let (begun, mut served) = (fixture.client.now(), 0);
         for connection in &mut connections {
-            let response = connection.call(METADATA, &single::one_topic("t"), soon(&fixture)).await;
+            let response = connection.call(METADATA, &single::one_topic("t"), fixture.soon()).await;
             served += usize::from(response.is_ok());
         }
         // The quota allows a burst of ten seconds, and one more connection on credit.
@@ -126,7 +115,7 @@ fn connections_beyond_ip_rate_are_closed_after_delay() {
         assert!(fixture.client.now().since(begun) < Duration::from_secs(2));
         fixture.seconds(2).await;
         let mut connection = fixture.connect(1).await;
-        assert!(connection.call(METADATA, &single::one_topic("t"), soon(&fixture)).await.is_ok());
+        assert!(connection.call(METADATA, &single::one_topic("t"), fixture.soon()).await.is_ok());
     });
 }
 
@@ -141,7 +130,7 @@ fn connection_is_muted_for_a_throttle_time_of_several_minutes() {
         let request = single::produce(&topic(), PARTITION, -1, 30_000, batch.build());
         let mut connection = fixture.connect(leader).await;
         let begun = fixture.client.now();
-        let response = connection.call(PRODUCE, &request, soon(&fixture)).await.unwrap();
+        let response = connection.call(PRODUCE, &request, fixture.soon()).await.unwrap();
         assert_eq!(response.throttle_time_ms / 1000, 120);
         connection.call(METADATA, &single::one_topic("t"), begun + Duration::from_secs(130)).await.unwrap();
         assert_eq!(fixture.client.now().since(begun).as_secs(), 120);

@@ -36,7 +36,7 @@ impl Fixture {
     async fn fetch_in_rack(&self, node: usize, from: i64) -> Result<Option<usize>, ErrorCode> {
         let request =
             FetchRequest { rack_id: "a".into(), ..single::fetch(&topic(), PARTITION, Offset(from), LIMITS) };
-        let response = self.connect(node).await.call(FETCH, &request, self.soon()).await.unwrap();
+        let response = self.call(node, FETCH, &request).await;
         let result = single::fetched(&response).unwrap();
         match ErrorCode::from_code(result.error_code) {
             ErrorCode::None => Ok(usize::try_from(result.preferred_read_replica - 1).ok()),
@@ -47,8 +47,7 @@ impl Fixture {
     /// The latest offset that `node` returns for a ListOffsets request with this replica ID.
     async fn end(&self, node: usize, replica_id: i32) -> Result<i64, ErrorCode> {
         let request = ListOffsetsRequest { replica_id, ..single::list_offsets(&topic(), PARTITION, LATEST) };
-        let soon = self.client.now() + Duration::from_secs(60);
-        let response = self.connect(node).await.call(LIST, &request, soon).await.unwrap();
+        let response = self.call(node, LIST, &request).await;
         let result = single::listed(&response).unwrap();
         match ErrorCode::from_code(result.error_code) {
             ErrorCode::None => Ok(result.offset),
@@ -158,7 +157,7 @@ fn backlog_on_disk_in_many_partitions_comes_in_one_response_without_a_wait() {
     run(58, &[], |fixture| async move {
         let cold = single::Topic { name: "cold".into(), ..topic() };
         let create = single::create_topic(&cold.name, PARTITIONS, &[], 10_000);
-        fixture.connect(0).await.call(2, &create, fixture.soon()).await.unwrap();
+        fixture.call(0, 2, &create).await;
         fixture.seconds(5).await;
         let mut led = Vec::new();
         let mut connection = fixture.connect(0).await;

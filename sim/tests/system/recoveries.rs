@@ -2,8 +2,6 @@
 //! the most records becomes leader (KIP-966).
 
 use super::retention::{Fixture, LATEST, run};
-use ::runtime::Runtime;
-use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::elect_leaders::ElectLeadersRequest;
 
@@ -61,8 +59,7 @@ fn requested_unclean_election_picks_most_complete_available_replica() {
             fixture.black_out([0, 1]).await;
             let request =
                 ElectLeadersRequest { election_type: UNCLEAN, topic_partitions: None, ..Default::default() };
-            let soon = fixture.client.now() + Duration::from_secs(60);
-            let response = fixture.connect(0).await.call(ELECT, &request, soon).await.unwrap();
+            let response = fixture.call(0, ELECT, &request).await;
             let elected = &response.replica_election_results[0].partition_result[0];
             assert_eq!(ErrorCode::from_code(elected.error_code), ErrorCode::None, "seed {seed}");
             fixture.in_sync(2).await;

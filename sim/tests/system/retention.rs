@@ -1,18 +1,15 @@
 //! Tests retention and DeleteRecords on a replicated partition, checking every replica's disk.
 
 use super::*;
+use crate::admin_requests;
 use crate::runtime::{NodeHandle, World};
 use ::client::Connection;
 use ::client::single::{self, FetchLimits, Topic};
 use ::runtime::Runtime;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionIndex, Timestamp, TopicId, Uuid};
-use protocol::ErrorCode;
-use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
-use protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
+use protocol::{ErrorCode, Request};
 use records::batch::BatchBuilder;
 
 /// Versions that identify topics by name.
@@ -104,40 +101,26 @@ impl Fixture {
         self.world.sleep(Duration::from_secs(seconds)).await;
     }
 
+    /// Sends a request on a new connection.
+    pub(super) async fn call<Q: Request>(&self, node: usize, version: i16, request: &Q) -> Q::Response {
+        self.connect(node).await.call(version, request, self.soon()).await.unwrap()
+    }
+
     pub(super) async fn connect(&self, node: usize) -> Connection<SimRuntime> {
         cluster::connect(&self.world, &self.client, (self.nodes[node].ip(), 9092).into()).await
     }
 
     /// Creates a topic with a replica of each partition on every node.
     pub(super) async fn create(&self, name: &str, partitions: i32, configs: &[(&str, &str)]) {
-        let config = |(name, value): &(&str, &str)| CreatableTopicConfig {
-            name: name.to_string(),
-            value: Some(value.to_string()),
-        };
-        let topic = CreatableTopic {
-            name: name.to_owned(),
-            num_partitions: partitions,
-            replication_factor: 3,
-            configs: configs.iter().map(config).collect(),
-            ..CreatableTopic::default()
-        };
-        let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-        let response = self.connect(0).await.call(CREATE, &request, self.soon()).await.unwrap();
+        let request = admin_requests::create(name, partitions, 3, configs);
+        let response = self.call(0, CREATE, &request).await;
         assert_eq!(ErrorCode::from_code(response.topics[0].error_code), ErrorCode::None);
     }
 
     /// Sets cluster-wide broker configs and waits for them to propagate.
     pub(super) async fn configure(&self, configs: &[(&str, &str)]) {
-        let config = |(name, value): &(&str, &str)| AlterableConfig {
-            name: name.to_string(),
-            config_operation: 0,
-            value: Some(value.to_string()),
-        };
-        let configs = configs.iter().map(config).collect();
-        let resources =
-            vec![AlterConfigsResource { resource_type: 4, resource_name: String::new(), configs }];
-        let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
-        let response = self.connect(0).await.call(1, &request, self.soon()).await.unwrap();
+        let request = admin_requests::set_configs((4, ""), configs);
+        let response = self.call(0, 1, &request).await;
         assert_eq!(response.responses[0].error_code, 0, "{response:?}");
         self.seconds(1).await;
     }
@@ -146,7 +129,7 @@ impl Fixture {
     /// leader.
     async fn wait_for_brokers(&self) {
         let request = single::one_topic(NAME);
-        while self.connect(0).await.call(METADATA, &request, self.soon()).await.unwrap().brokers.len() < 3 {
+        while self.call(0, METADATA, &request).await.brokers.len() < 3 {
             self.seconds(1).await;
         }
     }
@@ -155,7 +138,7 @@ impl Fixture {
     pub(super) async fn leader(&self) -> (usize, usize) {
         loop {
             let request = single::one_topic(NAME);
-            let response = self.connect(0).await.call(METADATA, &request, self.soon()).await.unwrap();
+            let response = self.call(0, METADATA, &request).await;
             let partition = &response.topics[0].partitions[0];
             if partition.leader_id > 0 {
                 return (partition.leader_id as usize - 1, partition.isr_nodes.len());
@@ -232,7 +215,7 @@ impl Fixture {
     /// Fetches from `node` at offset `from`, and returns the error code.
     pub(super) async fn fetch_at(&self, node: usize, from: i64) -> ErrorCode {
         let request = single::fetch(&topic(), PARTITION, Offset(from), LIMITS);
-        let response = self.connect(node).await.call(FETCH, &request, self.soon()).await.unwrap();
+        let response = self.call(node, FETCH, &request).await;
         ErrorCode::from_code(single::fetched(&response).unwrap().error_code)
     }
 
@@ -241,7 +224,7 @@ impl Fixture {
         let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset: to }];
         let topics = vec![DeleteRecordsTopic { name: NAME.to_owned(), partitions }];
         let request = DeleteRecordsRequest { topics, timeout_ms: 5000 };
-        let response = self.connect(node).await.call(DELETE_RECORDS, &request, self.soon()).await.unwrap();
+        let response = self.call(node, DELETE_RECORDS, &request).await;
         let result = &response.topics[0].partitions[0];
         match ErrorCode::from_code(result.error_code) {
             ErrorCode::None => Ok(result.low_watermark),

@@ -14,8 +14,7 @@ impl Fixture {
         let mut batch = BatchBuilder::produced().producer(ProducerId(producer), 0, sequence);
         batch.push(Timestamp(self.client.wall_ms()), None, Some(b"value"));
         let request = single::produce(&topic(), PARTITION, -1, 30_000, batch.build());
-        let soon = self.client.now() + Duration::from_secs(60);
-        let response = self.connect(node).await.call(PRODUCE, &request, soon).await.unwrap();
+        let response = self.call(node, PRODUCE, &request).await;
         ErrorCode::from_code(single::produced(&response).unwrap().error_code)
     }
 }

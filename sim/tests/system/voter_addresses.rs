@@ -2,8 +2,7 @@
 
 use super::*;
 use crate::runtime::{NodeHandle, World};
-use ::client::Connection;
-use ::client::single;
+use ::client::{Connection, single};
 use ::runtime::Runtime;
 use model::Uuid;
 use model::time::Duration;

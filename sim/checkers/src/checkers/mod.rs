@@ -41,7 +41,6 @@ pub mod transactions;
 pub use audits::Audited;
 pub use context::{Context, TopicPartition};
 pub use durability::recovered::{InconsistentFile, Replayed};
-#[doc(hidden)]
 pub use liveness::Attempt;
 pub use liveness::Finding;
 pub use liveness::isolation::Probed;
@@ -339,13 +338,11 @@ impl Checkers {
     }
 
     /// The conditions that decide whether time limits apply.
-    #[doc(hidden)]
     pub fn conditions(&mut self) -> &mut support::conditions::Conditions {
         &mut self.context.conditions
     }
 
     /// The latest committed ACLs, credentials and tokens, if the run tracks them.
-    #[doc(hidden)]
     pub fn committed_security(&self) -> &security::state::SecurityState {
         self.context.security.latest()
     }

@@ -6,10 +6,8 @@ pub mod cleanup;
 mod compaction;
 pub mod data_dir;
 mod journal;
-#[doc(hidden)]
 pub mod metadata;
 #[doc(hidden)]
 pub mod producers;
 mod transactions;
-#[doc(hidden)]
 pub mod voters;

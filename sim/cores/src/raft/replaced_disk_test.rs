@@ -2,8 +2,7 @@
 
 use super::cluster::{Cluster, Message};
 use model::time::Duration;
-use raft::Failure;
-use raft::Request;
+use raft::{Failure, Request};
 use raft::{Quorum, RoleName};
 
 /// Whether the message is a Vote request.

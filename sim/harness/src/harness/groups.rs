@@ -5,22 +5,19 @@
 
 use super::{Phase, PhaseResult, Round, Run};
 use crate::workload::{
-    Client, ClientContext, MemberProgress, Session, cluster, config, consumer_config, durable,
-    fetch_all_committed, group_name,
+    Client, ClientContext, EARLIEST, LATEST, MemberProgress, Session, cluster, config, consumer_config,
+    durable, fetch_all_committed, group_name,
 };
 use client::group::{Assignor, Change, GroupConfig, Member, Polled, TopicPartition};
 use model::time::Duration;
 use runtime::Runtime;
 use sim_runtime::runtime::SimRuntime;
-use sim_scenario::scenario::AdminTask;
-use sim_scenario::scenario::{ClientKind, ClientSpec, Scenario};
+use sim_scenario::scenario::{AdminTask, ClientKind, ClientSpec, Scenario};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Number of members that join each group.
 const MEMBERS: usize = 2;
-const LATEST: i64 = -1;
-const EARLIEST: i64 = -2;
 /// Interval between lookups of the log start offsets.
 const STARTS_EVERY_MS: u64 = 2_000;
 /// Timeout of one poll.

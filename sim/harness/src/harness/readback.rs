@@ -7,18 +7,17 @@
 
 use super::{Phase, PhaseFailed, PhaseResult, Round, Run};
 use crate::workload::share::DEAD_LETTER_TOPIC;
-use crate::workload::{Client, ClientContext, Created, Poll, Session, create, describe_configs, topics};
+use crate::workload::{
+    Client, ClientContext, Created, EARLIEST, LATEST, Poll, Session, create, describe_configs, topics,
+};
 use client::single::FetchLimits;
 use protocol::messages::metadata::{MetadataResponse, MetadataResponsePartition, MetadataResponseTopic};
 use runtime::Runtime;
 use sim_checkers::history::{Call, Note, Reply};
 use sim_runtime::runtime::SimRuntime;
-use sim_scenario::scenario::RECREATED;
 use sim_scenario::scenario::transactions::KEPT;
-use sim_scenario::scenario::{Group, TopicSpec};
+use sim_scenario::scenario::{Group, RECREATED, TopicSpec};
 
-const EARLIEST: i64 = -2;
-const LATEST: i64 = -1;
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 << 20 };
 
 /// Partitions per reader. With more than this, the read-back uses parallel readers.

@@ -6,10 +6,8 @@
 
 use super::Client;
 use client::consumer::{ConsumeErrorKind, Consumed, Consumer, ConsumerConfig, Reset, Start};
-use client::{ClusterConfig, Endpoint};
 use model::time::Duration;
-use sim_checkers::history::OUT_OF_RANGE;
-use sim_checkers::history::{Call, Reply, Value};
+use sim_checkers::history::{Call, OUT_OF_RANGE, Reply, Value};
 use sim_scenario::scenario::{ClientKind, TopicSpec};
 use std::collections::BTreeMap;
 
@@ -22,14 +20,7 @@ pub(super) async fn run(mut client: Client, kind: &ClientKind) {
     };
     let topics: Vec<TopicSpec> =
         client.context.topics.iter().filter(|topic| topic.durable).cloned().collect();
-    let endpoint = |addr: &std::net::SocketAddr| Endpoint { host: addr.ip().to_string(), port: addr.port() };
-    let bootstrap = client.context.brokers.iter().map(endpoint).collect();
-    let cluster = ClusterConfig {
-        setup_timeout: Duration::from_secs(3),
-        request_timeout: Duration::from_secs(5),
-        create_topics: false,
-        ..ClusterConfig::new(bootstrap, &client.name)
-    };
+    let cluster = super::cluster(&client);
     let config = ConsumerConfig {
         reset: Reset::Error,
         max_wait: Duration::from_millis(u64::from(*max_wait_ms)),

@@ -2,7 +2,7 @@
 //! guarantees. The variant that changes one config once is for handwritten scenarios.
 
 use super::topic_admin::initial_configs;
-use super::{Client, Session, code};
+use super::{Client, Session, TOPIC_CONFIGS, code};
 use client::CallError;
 use protocol::messages::alter_configs::{self, AlterConfigsRequest};
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
@@ -15,8 +15,6 @@ use sim_runtime::random::Stream;
 use sim_scenario::scenario::TopicSpec;
 use std::collections::BTreeMap;
 
-/// `ConfigResource.Type`: a topic.
-const TOPIC: i8 = 2;
 /// `ConfigSource`: a topic-level override.
 const DYNAMIC_TOPIC_CONFIG: i8 = 1;
 /// `AlterConfigOp`.
@@ -99,13 +97,12 @@ pub(super) async fn replace(client: &mut Client, session: &mut Session, topic: &
     });
     let config = |(name, value)| alter_configs::AlterableConfig { name, value: Some(value) };
     let resource = alter_configs::AlterConfigsResource {
-        resource_type: TOPIC,
+        resource_type: TOPIC_CONFIGS,
         resource_name: topic.name.clone(),
         configs: configs.into_iter().map(config).collect(),
     };
     let request = AlterConfigsRequest { resources: vec![resource], validate_only };
-    let version = session.version::<AlterConfigsRequest>();
-    let response = session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await;
+    let response = session.call(client, &request, REQUEST_TIMEOUT_MS).await;
     let error_code = response.ok().and_then(|it| Some(it.responses.first()?.error_code));
     for op in ops {
         match error_code {
@@ -126,10 +123,9 @@ async fn set(
     name: &str,
     value: Option<String>,
 ) -> Result<bool, CallError> {
-    let request = alter_request(TOPIC, topic, &[(name, value.as_deref())]);
+    let request = alter_request(TOPIC_CONFIGS, topic, &[(name, value.as_deref())]);
     let op = client.invoke(Call::SetConfig { topic: topic.into(), name: name.into(), value });
-    let version = session.version::<IncrementalAlterConfigsRequest>();
-    let outcome = session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await;
+    let outcome = session.call(client, &request, REQUEST_TIMEOUT_MS).await;
     let response = outcome.inspect_err(|error| client.info(op, error.to_string()))?;
     let result = response.responses.first().map(|result| result.error_code);
     match result {
@@ -142,9 +138,8 @@ async fn set(
 /// Describes a topic's config overrides and records the operation. Returns whether it succeeded.
 pub(crate) async fn describe_configs(client: &Client, session: &mut Session, topic: &str) -> bool {
     let op = client.invoke(Call::Configs { topic: topic.to_owned() });
-    let request = describe_request(TOPIC, topic, None);
-    let version = session.version::<DescribeConfigsRequest>();
-    match session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await {
+    let request = describe_request(TOPIC_CONFIGS, topic, None);
+    match session.call(client, &request, REQUEST_TIMEOUT_MS).await {
         Ok(response) => match response.results.into_iter().next() {
             Some(result) if result.error_code == 0 => {
                 let own =

@@ -65,6 +65,13 @@ use sim_scenario::scenario::{ClientKind, ClientSpec, TopicSpec};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+/// The special timestamps of ListOffsets.
+pub(crate) const LATEST: i64 = -1;
+pub(crate) const EARLIEST: i64 = -2;
+/// `ConfigResource.Type`.
+const TOPIC_CONFIGS: i8 = 2;
+const BROKER_CONFIGS: i8 = 4;
+
 /// Number of random partitions that a client tries before it looks for another broker.
 const PICKS_MAX: u32 = 16;
 

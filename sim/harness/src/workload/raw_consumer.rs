@@ -2,16 +2,13 @@
 //! then switches to others.
 
 use super::session::Poll;
-use super::{Client, Session};
+use super::{Client, EARLIEST, LATEST, Session};
 use client::several::TopicPartition;
 use client::single::{FetchLimits, Topic};
 use model::{Offset, PartitionIndex};
 use protocol::messages::fetch::FetchRequest;
 use sim_checkers::history::{Call, Reply};
 use sim_scenario::scenario::StartAt;
-
-const LATEST: i64 = -1;
-const EARLIEST: i64 = -2;
 
 /// The first Fetch version that lets consumers fetch from followers (KIP-392).
 const ANY_REPLICA_FROM: i16 = 11;

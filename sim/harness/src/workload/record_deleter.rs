@@ -1,11 +1,9 @@
 //! Clients that send DeleteRecords at every version, for offsets up to the leader's high watermark.
 
-use super::{Client, Session, code};
+use super::{Client, EARLIEST, LATEST, Session, code};
 use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
 use sim_checkers::history::{Call, Reply};
 
-const LATEST: i64 = -1;
-const EARLIEST: i64 = -2;
 /// Request timeout, in milliseconds.
 const DELETE_MS: u64 = 3_000;
 
@@ -45,8 +43,7 @@ pub(super) async fn delete_before(
     let partitions = vec![DeleteRecordsPartition { partition_index: partition, offset: to }];
     let topics = vec![DeleteRecordsTopic { name, partitions }];
     let request = DeleteRecordsRequest { topics, timeout_ms: DELETE_MS as i32 };
-    let version = session.version::<DeleteRecordsRequest>();
-    match session.connection.call(version, &request, client.after_ms(DELETE_MS + 500)).await {
+    match session.call(client, &request, DELETE_MS + 500).await {
         Ok(response) => match response.topics.first().and_then(|topic| topic.partitions.first()) {
             Some(result) if result.error_code == 0 => {
                 client.ok(op, Reply::Offset { offset: result.low_watermark });

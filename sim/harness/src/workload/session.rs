@@ -195,6 +195,16 @@ impl Session {
         self.versions.get(&(Q::KEY as i16)).copied().unwrap_or(Q::SCHEMA.versions.min)
     }
 
+    /// Sends a request in the session's version, and waits up to `ms` for the response.
+    pub(super) async fn call<Q: Request>(
+        &mut self,
+        client: &Client,
+        request: &Q,
+        ms: u64,
+    ) -> Result<Q::Response, CallError> {
+        self.connection.call(self.version::<Q>(), request, client.after_ms(ms)).await
+    }
+
     /// Makes the session use at least this version of an API.
     pub(super) fn raise_version<Q: Request>(&mut self, version_min: i16) {
         self.versions.insert(Q::KEY as i16, self.version::<Q>().max(version_min));

@@ -4,7 +4,7 @@ use super::{Client, Session, code};
 use client::single;
 use protocol::ErrorCode;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
-use protocol::messages::create_topics::{CreatableReplicaAssignment, CreateTopicsRequest};
+use protocol::messages::create_topics::CreatableReplicaAssignment;
 use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use sim_checkers::history::{Call, Reply};
 use sim_scenario::scenario::TopicSpec;
@@ -101,8 +101,7 @@ pub(super) async fn grow(client: &Client, session: &mut Session, name: &str, par
         timeout_ms: CREATE_MS as i32,
         ..CreatePartitionsRequest::default()
     };
-    let version = session.version::<CreatePartitionsRequest>();
-    let result = session.connection.call(version, &request, client.after_ms(CREATE_MS + 500)).await;
+    let result = session.call(client, &request, CREATE_MS + 500).await;
     record_result(client, op, result.map(|result| result.results.first().map(|result| result.error_code)))
 }
 
@@ -180,8 +179,7 @@ pub async fn create(client: &Client, session: &mut Session, spec: &TopicSpec) ->
         };
         topic.assignments = (0..).zip(placed).map(tp).collect();
     }
-    let version = session.version::<CreateTopicsRequest>();
-    let response = match session.connection.call(version, &request, client.after_ms(CREATE_MS + 500)).await {
+    let response = match session.call(client, &request, CREATE_MS + 500).await {
         Ok(response) => response,
         Err(e) => {
             client.info(op, e.to_string());

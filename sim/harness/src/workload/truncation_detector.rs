@@ -5,7 +5,7 @@
 //! requests from the leader the end offset of the epoch of its last record, and seeks there if that is below
 //! its position. So it continues only where the log has everything that it has read.
 
-use super::{Client, Session, code};
+use super::{Client, EARLIEST, Session, code};
 use client::several::{self, TopicPartition};
 use client::single::FetchLimits;
 use model::{Offset, PartitionIndex};
@@ -20,7 +20,6 @@ use sim_checkers::history::{Call, Reply};
 
 /// The last Fetch version in which only leaders serve consumers. A follower may not have truncated yet.
 const FETCH: i16 = 10;
-const EARLIEST: i64 = -2;
 /// No epoch.
 const UNKNOWN: i32 = -1;
 /// The replica ID of a consumer.

@@ -49,8 +49,7 @@ async fn join_leave_commit(client: &mut Client, group: String, topic: &TopicSpec
     leave(client, &mut session, &membership).await?;
     if client.stream.chance(700_000) {
         let request = DeleteGroupsRequest { groups_names: vec![membership.group.clone()] };
-        let version = session.version::<DeleteGroupsRequest>();
-        session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await.ok()?;
+        session.call(client, &request, REQUEST_TIMEOUT_MS).await.ok()?;
     }
     for _ in 0..client.stream.between(1, COMMITS_MAX) {
         if client.stream.chance(500_000) {
@@ -97,9 +96,7 @@ async fn join(client: &Client, session: &mut Session, group: String) -> Option<M
         assignments: vec![assignment],
         ..SyncGroupRequest::default()
     };
-    let version = session.version::<SyncGroupRequest>();
-    let synced =
-        session.connection.call(version, &request, client.after_ms(REQUEST_TIMEOUT_MS)).await.ok()?;
+    let synced = session.call(client, &request, REQUEST_TIMEOUT_MS).await.ok()?;
     (synced.error_code == 0).then_some(Membership { group, member, generation })
 }
 

@@ -14,7 +14,6 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 /// Runs the command that the process's arguments name. `broker` is the system under test.
-#[doc(hidden)]
 pub fn main(broker: Main) -> ExitCode {
     let result = match Command::try_parse() {
         Ok(Command::Run(arguments)) => run(arguments, broker),

@@ -138,19 +138,10 @@ struct Fixture {
     model: Model,
 }
 
-fn boot(node: &NodeHandle) -> SimRuntime {
-    let mut runtime = None;
-    node.boot(|rt| {
-        runtime = Some(rt);
-        std::future::pending()
-    });
-    runtime.unwrap()
-}
-
 impl Fixture {
     async fn new(world: &World) -> Fixture {
         let node = world.node("b1");
-        let rt = boot(&node);
+        let rt = node.boot_idle();
         rt.disk().create_dir(Path::new("d")).await.unwrap();
         rt.disk().sync_dir(Path::new("")).await.unwrap();
         let model = Model { names: vec![BTreeMap::new()], ..Model::default() };
@@ -226,7 +217,7 @@ impl Fixture {
             }
             Step::Kill => {
                 self.node.kill();
-                self.rt = boot(&self.node);
+                self.rt = self.node.boot_idle();
             }
             Step::PowerLoss => {
                 self.node.power_loss();
@@ -238,7 +229,7 @@ impl Fixture {
                 );
                 self.model.check(&found);
                 self.model.restart(&found);
-                self.rt = boot(&self.node);
+                self.rt = self.node.boot_idle();
             }
             _ => {}
         }

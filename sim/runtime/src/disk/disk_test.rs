@@ -11,15 +11,6 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use tokio::sync::oneshot;
 
-fn boot(node: &NodeHandle) -> SimRuntime {
-    let mut runtime = None;
-    node.boot(|rt| {
-        runtime = Some(rt);
-        std::future::pending()
-    });
-    runtime.unwrap()
-}
-
 pub(super) fn run<T, F, Fut>(seed: u64, main: F) -> T
 where
     F: FnOnce(World, NodeHandle, SimRuntime) -> Fut + Send + 'static,
@@ -28,7 +19,7 @@ where
 {
     let finished = run_seed(seed, WorldParams::default(), |world| async move {
         let node = world.node("b1");
-        let rt = boot(&node);
+        let rt = node.boot_idle();
         main(world, node, rt).await
     });
     finished.unwrap_or_else(|failure| panic!("{failure}")).value
@@ -337,7 +328,7 @@ fn hung_fsync_completes_when_fault_clears() {
         world.sleep(Duration::from_secs(1)).await;
         node.power_loss();
         node.disk().adjust(|params| params.hung_sync = false);
-        boot(&node);
+        node.boot_idle();
     });
 }
 
@@ -451,7 +442,7 @@ fn lock_is_released_when_process_dies() {
         let again = rt.disk().lock(path(".lock")).await.err().unwrap();
         assert_eq!(again.kind, DiskErrorKind::Locked);
         node.kill();
-        let rt = boot(&node);
+        let rt = node.boot_idle();
         rt.disk().lock(path(".lock")).await.unwrap();
     });
 }
@@ -472,7 +463,7 @@ fn disk_can_be_wiped_and_copied_to_another_node() {
         let other = world.node("b2");
         other.disk().load(&disk);
         assert_eq!(other.disk().durable(), disk);
-        let rt = boot(&other);
+        let rt = other.boot_idle();
         let file = rt.disk().open(path("d/g"), OpenMode::Read).await.unwrap();
         assert_eq!(file.read_at(0, 9).await.unwrap(), "b");
     });

@@ -22,11 +22,8 @@ mod view;
 pub use adapter::{SimDisk, SimFile, SimLock};
 pub use control::{DiskControl, Rot, Snapshot};
 pub use params::{DiskOp, DiskParams, NextFailure};
-#[doc(hidden)]
 pub use removal::Removal;
-#[doc(hidden)]
 pub use restriction::Restriction;
-#[doc(hidden)]
 pub use view::DiskView;
 
 pub(crate) use state::DiskState;

@@ -26,7 +26,6 @@ pub use stream::{SimReader, SimStream, SimWriter};
 pub use traffic::Traffic;
 
 pub(crate) use fabric::{Fabric, NetDue};
-#[doc(hidden)]
 pub use tap::{SocketCall, Transfer};
 
 #[cfg(test)]

@@ -36,20 +36,10 @@ where
     change(&mut params.net);
     let finished = run_seed(1, params, |world| async move {
         let (a, b) = (world.node("a"), world.node("b"));
-        let (at_a, at_b) = (process(&a), process(&b));
+        let (at_a, at_b) = (a.boot_idle(), b.boot_idle());
         test(Pair { world: world.clone(), a, b, at_a, at_b }).await;
     });
     finished.unwrap_or_else(|failure| panic!("{failure}"));
-}
-
-/// Boots an idle process and returns its runtime.
-fn process(node: &NodeHandle) -> SimRuntime {
-    let mut runtime = None;
-    node.boot(|rt| {
-        runtime = Some(rt);
-        std::future::pending()
-    });
-    runtime.unwrap()
 }
 
 impl Pair {
@@ -429,7 +419,7 @@ fn peer_without_power_is_silent_until_reboot() {
             assert_eq!(pair.within(600, read(&mut near)).await, None);
             write(&mut near, b"is it up").await.unwrap();
             assert_eq!(pair.within(10, read(&mut near)).await, None);
-            process(&pair.b);
+            pair.b.boot_idle();
             // The rebooted kernel does not know the connection and resets it at the next retransmission.
             assert_eq!(pair.within(60, read(&mut near)).await, Some(Err(ErrorKind::ConnectionReset)));
             drop(near);
@@ -487,7 +477,7 @@ fn unsent_data_of_dead_process_is_discarded() {
                     pair.b.kill()
                 }
                 pair.world.net().heal();
-                process(&pair.b);
+                pair.b.boot_idle();
                 assert_eq!(pair.within(300, read(&mut near)).await, None);
             },
         );

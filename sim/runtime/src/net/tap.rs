@@ -32,7 +32,6 @@ pub enum Transfer<'a> {
 
 impl World {
     /// Passes every later socket call to `tap`.
-    #[doc(hidden)]
     pub fn tap_sockets(&self, tap: impl FnMut(&SocketCall<'_>) + Send + 'static) {
         self.shared.lock().net.tap = Some(Box::new(tap));
     }

@@ -9,9 +9,7 @@ mod sleep;
 mod state;
 mod world;
 
-#[doc(hidden)]
 pub use observer::MachineObserver;
-#[doc(hidden)]
 pub use process::Boxed;
 pub use process::{SimRuntime, SimTask};
 pub use scheduler::Scheduler;

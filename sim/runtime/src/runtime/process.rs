@@ -21,7 +21,6 @@ use std::task::{Context, Poll};
 
 /// A boxed future. Without boxing, madsim's task code would be compiled for each of about a hundred task
 /// types.
-#[doc(hidden)]
 pub type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// Boxes a future before it is spawned.

@@ -351,6 +351,17 @@ impl NodeHandle {
         incarnation
     }
 
+    /// Boots an idle process and returns its runtime.
+    #[cfg(test)]
+    pub(crate) fn boot_idle(&self) -> SimRuntime {
+        let mut idle = None;
+        self.boot(|runtime| {
+            idle = Some(runtime);
+            std::future::pending()
+        });
+        idle.expect("the process has booted")
+    }
+
     /// Creates the machine's next process and returns it with the node on which its tasks run.
     fn begin(&self) -> (Process, madsim::runtime::NodeHandle) {
         let executor = &self.world.shared.executor;

@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 use sim_runtime::random::Stream;
 
 /// The start of the names of the auditors of topic recreation, and of their topics.
-#[doc(hidden)]
 pub const RECREATED: &str = "recreated";
 
 /// Auditors' producer numbers begin here, above those of all other producers.
@@ -195,13 +194,11 @@ fn configure(audit: Audit, scenario: &mut Scenario, stream: &mut Stream) {
 
 impl Scenario {
     /// Whether no fault makes a clock jump or drift.
-    #[doc(hidden)]
     pub fn has_steady_clocks(&self) -> bool {
         !self.faults.iter().any(|fault| matches!(fault.action, Action::Clock { .. }))
     }
 
     /// Whether the scenario has an auditor of this kind.
-    #[doc(hidden)]
     pub fn audits(&self, wanted: Audit) -> bool {
         let is_wanted =
             |kind: &ClientKind| matches!(kind, ClientKind::Auditor { audit, .. } if *audit == wanted);
@@ -210,7 +207,6 @@ impl Scenario {
 
     /// The topics that belong to auditors. Most have their auditor's name, and no other client writes to
     /// them.
-    #[doc(hidden)]
     pub fn auditor_topics(&self) -> Vec<TopicSpec> {
         let replicas = self.broker_ids().len().min(3) as i16;
         let topic = |client: &ClientSpec| {

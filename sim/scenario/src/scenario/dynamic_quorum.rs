@@ -8,20 +8,17 @@
 use super::{Audit, Scenario};
 
 /// The config with which controllers add themselves to the voters. The harness gives it only to them.
-#[doc(hidden)]
 pub const AUTO_JOIN: &str = "controller.quorum.auto.join.enable";
 /// The number of nodes after the initial voters that are controllers too. The rest are only brokers.
 const SPARE_CONTROLLERS: usize = 2;
 
 impl Scenario {
     /// Whether the voters are in the metadata log.
-    #[doc(hidden)]
     pub fn has_dynamic_quorum(&self) -> bool {
         self.topology.brokers.len() > 1 && self.audits(Audit::VoterChanges)
     }
 
     /// The nodes that can become voters; none if the quorum is static.
-    #[doc(hidden)]
     pub fn dynamic_controllers(&self) -> Vec<i32> {
         let count =
             if self.has_dynamic_quorum() { self.topology.voters().len() + SPARE_CONTROLLERS } else { 0 };

@@ -223,6 +223,25 @@ pub enum Action {
     },
 }
 
+impl Action {
+    /// A fault's duration, in milliseconds.
+    pub(crate) fn duration_ms_mut(&mut self) -> &mut u64 {
+        match self {
+            Action::Kill { down_ms }
+            | Action::PowerLoss { down_ms }
+            | Action::Wipe { down_ms }
+            | Action::Stop { down_ms } => down_ms,
+            Action::Pause { for_ms }
+            | Action::Clock { for_ms, .. }
+            | Action::Disk { for_ms, .. }
+            | Action::Fail { for_ms, .. }
+            | Action::Link { for_ms, .. }
+            | Action::Peers { for_ms, .. }
+            | Action::Partition { for_ms, .. } => for_ms,
+        }
+    }
+}
+
 /// A clock fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::VariantNames)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]

@@ -4,7 +4,6 @@ use super::distribution::Range;
 use super::{Audit, Scenario, TopicSpec};
 
 /// The shortest session timeout that a scenario gives the members.
-#[doc(hidden)]
 pub const MEMBER_SESSION_MS_MIN: u64 = 1_500;
 
 /// A group that all auditors of one kind share.
@@ -113,7 +112,6 @@ impl Group {
 
 impl Scenario {
     /// The groups that have members.
-    #[doc(hidden)]
     pub fn heartbeat_groups(&self) -> impl Iterator<Item = Group> + use<'_> {
         MEMBERS.into_iter().filter(|(audit, _)| self.audits(*audit)).map(|(_, group)| group)
     }

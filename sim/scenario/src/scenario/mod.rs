@@ -11,7 +11,6 @@
 pub mod administrators;
 mod audits;
 pub mod distribution;
-#[doc(hidden)]
 pub mod dynamic_quorum;
 mod environment;
 mod event_rates;
@@ -41,11 +40,9 @@ pub mod workload;
 
 pub use administrators::AdminTask;
 pub use audits::Audit;
-#[doc(hidden)]
 pub use audits::RECREATED;
 pub use extremes::Extremes;
 pub use fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};
-#[doc(hidden)]
 pub use heartbeat_groups::{Group, MEMBER_SESSION_MS_MIN};
 pub use transactions::Transactions;
 pub use workload::{ClientKind, ClientSpec, Codec, Hostility, Stall, StartAt};

@@ -25,7 +25,6 @@ pub const ADMIN: &str = "admin";
 /// The user of all other workloads. Its rights come from ACLs. It is a super user if a client changes ACLs.
 pub const WORKLOAD: &str = "workload";
 /// The user whose ACLs the conformance models set.
-#[doc(hidden)]
 pub const UNPRIVILEGED: &str = "unprivileged";
 /// The start of the names of restricted users. Each has the name of its client.
 pub const RESTRICTED: &str = "user";
@@ -88,7 +87,6 @@ pub fn allows_if_no_acl(configs: &Configs) -> bool {
 
 impl Scenario {
     /// Whether the scenario has a security administrator or a restricted user.
-    #[doc(hidden)]
     pub fn audits_security(&self) -> bool {
         self.audits(Audit::SecurityAdmin) || self.audits(Audit::RestrictedUser)
     }
@@ -106,7 +104,6 @@ impl Scenario {
     }
 
     /// The broker configs that secure every listener; none if the scenario is not secured.
-    #[doc(hidden)]
     pub fn security_configs(&self) -> Configs {
         let Some(mechanism) = self.brokers.configs.get(MECHANISM) else { return Configs::new() };
         let mut super_users = format!("User:{NODE};User:{ADMIN}");
@@ -150,7 +147,6 @@ impl Scenario {
     }
 
     /// The topics of the restricted users.
-    #[doc(hidden)]
     pub fn secured_topics(&self) -> Vec<TopicSpec> {
         let replicas = self.broker_ids().len().min(3) as i16;
         let configs = [

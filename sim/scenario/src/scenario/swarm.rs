@@ -7,9 +7,8 @@
 
 mod selection;
 
-use super::Scenario;
 use super::distribution::{Distribution, Range};
-use super::swarm_faults;
+use super::{Scenario, swarm_faults};
 use serde::Deserialize;
 use sim_runtime::random::Stream;
 use std::collections::{BTreeMap, BTreeSet};

@@ -276,19 +276,7 @@ pub(super) fn downtime_ms(action: &Action) -> Option<u64> {
 }
 
 fn duration_ms(action: &Action) -> u64 {
-    match *action {
-        Action::Kill { down_ms }
-        | Action::PowerLoss { down_ms }
-        | Action::Wipe { down_ms }
-        | Action::Stop { down_ms } => down_ms,
-        Action::Pause { for_ms }
-        | Action::Clock { for_ms, .. }
-        | Action::Disk { for_ms, .. }
-        | Action::Fail { for_ms, .. }
-        | Action::Link { for_ms, .. }
-        | Action::Peers { for_ms, .. }
-        | Action::Partition { for_ms, .. } => for_ms,
-    }
+    *action.clone().duration_ms_mut()
 }
 
 #[cfg(test)]

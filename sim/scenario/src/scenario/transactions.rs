@@ -301,7 +301,6 @@ fn topics(brokers: usize, stream: &mut Stream) -> Vec<TopicSpec> {
 impl Scenario {
     /// The topics of the transactional clients. The shrinker may have removed brokers since they were
     /// sampled.
-    #[doc(hidden)]
     pub fn transactional_topics(&self) -> Vec<TopicSpec> {
         let brokers = self.broker_ids().len() as i16;
         let topics = self.transactions.iter().flat_map(|transactions| &transactions.topics);
@@ -309,7 +308,6 @@ impl Scenario {
     }
 
     /// The transactional producers.
-    #[doc(hidden)]
     pub fn transactional_producers(&self) -> impl Iterator<Item = &TransactionalProducer> {
         self.clients.iter().filter_map(|client| match &client.kind {
             ClientKind::Transactional(TransactionalClient::Producer(producer)) => Some(producer),

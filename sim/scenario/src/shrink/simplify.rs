@@ -274,7 +274,7 @@ impl Edits<'_> {
 
     fn fault(&mut self, index: usize) {
         let fault = &self.scenario.faults[index];
-        self.lower("fault duration", move |s| duration_of(&mut s.faults[index].action), 1);
+        self.lower("fault duration", move |s| s.faults[index].action.duration_ms_mut(), 1);
         if let Action::Partition { .. } = fault.action {
             self.links(move |s| match &mut s.faults[index].action {
                 Action::Partition { partition, .. } => &mut partition.links,
@@ -296,23 +296,6 @@ impl Edits<'_> {
             self.lower("nth", of!(nth), 1);
             self.lower("after_us", of!(after_us), 0);
         }
-    }
-}
-
-/// A fault's duration, in milliseconds.
-fn duration_of(action: &mut Action) -> &mut u64 {
-    match action {
-        Action::Kill { down_ms }
-        | Action::PowerLoss { down_ms }
-        | Action::Wipe { down_ms }
-        | Action::Stop { down_ms } => down_ms,
-        Action::Pause { for_ms }
-        | Action::Clock { for_ms, .. }
-        | Action::Disk { for_ms, .. }
-        | Action::Fail { for_ms, .. }
-        | Action::Link { for_ms, .. }
-        | Action::Peers { for_ms, .. }
-        | Action::Partition { for_ms, .. } => for_ms,
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::fixture::{CONTROLLER, FOLLOWER, Fixture, LEADER, Listener, errors, run};
 use super::requests::{self, Names};
+use crate::admin_requests::set_configs;
 use crate::runtime::SimRuntime;
 use ::client::{Connection, single};
 use bytes::Bytes;
@@ -302,7 +303,7 @@ fn admin_cases(key: ApiKey, version: i16, on_controller: bool, names: &Names) ->
             configs.map(|it| case(it.0, requests::replace_configs(it.1, it.2, it.3))).into()
         }
         ApiKey::IncrementalAlterConfigs => {
-            configs.map(|it| case(it.0, requests::set_config(it.1, it.2, it.3))).into()
+            configs.map(|it| case(it.0, set_configs(it.1, &[(it.2, it.3)]))).into()
         }
         ApiKey::CreateTopics => vec![case(TOPIC, single::create_topic(&topic, 1, &[], 10_000))],
         ApiKey::DeleteTopics => {

@@ -2,6 +2,7 @@
 
 use super::fixture::{CONTROLLER, Client, FOLLOWER, Fixture, LEADER, Listener, run};
 use super::requests::{self, Names};
+use crate::admin_requests::set_configs;
 use ::client::single;
 use model::security::AclOperation::{All, Create, Delete, Describe, Read};
 use model::security::CLUSTER_NAME;
@@ -94,7 +95,7 @@ fn wildcards_cannot_read_or_change_the_registry_topic_but_a_literal_acl_can() {
             let request = new!(create_partitions::CreatePartitionsRequest { topics: vec![topic] });
             assert_eq!(user.errors(listener, 3, request).await, DENIED);
             let (resource, key) = ((2, SCHEMAS), "cleanup.policy");
-            assert_eq!(user.errors(listener, 1, requests::set_config(resource, key, "delete")).await, DENIED);
+            assert_eq!(user.errors(listener, 1, set_configs(resource, &[(key, "delete")])).await, DENIED);
             assert_eq!(
                 user.errors(listener, 2, requests::replace_configs(resource, key, "delete")).await,
                 DENIED
@@ -133,8 +134,7 @@ fn referenced_schema_is_not_revealed_by_rest_or_by_validation() {
         let (admin, user, names) = (&fixture.admin, &fixture.user, &fixture.existing);
         register_payroll(&fixture).await;
         assert_eq!(register(admin, "secret-topic-value", "Order", "clerk", false).await, 200);
-        let validation =
-            requests::set_config((2, names.topic), "tidemark.value.schema.validation", "payload");
+        let validation = set_configs((2, names.topic), &[("tidemark.value.schema.validation", "payload")]);
         admin.expect(LEADER, 1, validation).await;
         admin.expect(LEADER, 9, produce_framed(names, 2, 1)).await;
         fixture.grant(All, Topic, names.topic).await;

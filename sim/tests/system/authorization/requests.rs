@@ -1,7 +1,7 @@
 //! Requests that would take effect, or reveal something, if their client had the rights.
 
+use crate::group_versions::first_join;
 use ::client::single::{self, FetchLimits, Topic};
-use bytes::Bytes;
 use model::{Offset, PartitionIndex, ProducerId, Timestamp, TopicId, Uuid};
 use protocol::messages::*;
 use records::batch::BatchBuilder;
@@ -40,19 +40,7 @@ pub fn delete_all_acls() -> delete_acls::DeleteAclsRequest {
     delete_acls::DeleteAclsRequest { filters: vec![any] }
 }
 
-/// Sets one config of a resource, whose `kind` is its `ConfigResource.Type`.
-pub fn set_config(
-    (kind, name): (i8, &str),
-    key: &str,
-    value: &str,
-) -> incremental_alter_configs::IncrementalAlterConfigsRequest {
-    use incremental_alter_configs::*;
-    let configs = vec![AlterableConfig { name: key.into(), config_operation: 0, value: Some(value.into()) }];
-    let resources = vec![AlterConfigsResource { resource_type: kind, resource_name: name.into(), configs }];
-    IncrementalAlterConfigsRequest { resources, validate_only: false }
-}
-
-/// As [`set_config`], with the API that replaces all configs.
+/// Replaces all configs of a resource, whose `kind` is its `ConfigResource.Type`, with one.
 pub fn replace_configs(
     (kind, name): (i8, &str),
     key: &str,
@@ -118,14 +106,10 @@ impl Names {
     }
 
     pub fn join_group(&self) -> join_group::JoinGroupRequest {
-        let protocol = join_group::JoinGroupRequestProtocol { name: "range".into(), metadata: Bytes::new() };
-        new!(join_group::JoinGroupRequest {
-            group_id: self.group.into(),
+        join_group::JoinGroupRequest {
             session_timeout_ms: 1_800_000,
-            rebalance_timeout_ms: 30_000,
-            protocol_type: "test".into(),
-            protocols: vec![protocol],
-        })
+            ..first_join(self.group, "test", 30_000)
+        }
     }
 
     pub fn sync_group(&self) -> sync_group::SyncGroupRequest {

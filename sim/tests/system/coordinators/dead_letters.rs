@@ -2,6 +2,7 @@
 //! tests them under faults.
 
 use super::share_truncation::describe;
+use crate::admin_requests;
 use crate::kafka_files::{Fixture, run};
 use crate::retention::{FETCH, topic};
 use crate::share_added_partitions::{GROUP, SETTINGS, fetch, wait_assigned};
@@ -10,7 +11,6 @@ use bytes::Bytes;
 use model::time::Duration;
 use model::{Offset, PartitionIndex};
 use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
-use protocol::messages::incremental_alter_configs::*;
 use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use records::batch::{records, split};
 
@@ -27,24 +27,12 @@ async fn configure(fixture: &Fixture, dead_letter_topic: &str) {
         ("errors.deadletterqueue.copy.record.enable", "true"),
         ("errors.deadletterqueue.topic.name", dead_letter_topic),
     ];
-    let configs = configs.map(|(name, value)| AlterableConfig {
-        name: name.into(),
-        config_operation: 0,
-        value: Some(value.into()),
-    });
-    let resources = vec![AlterConfigsResource {
-        resource_type: 32,
-        resource_name: GROUP.into(),
-        configs: configs.into(),
-    }];
-    let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
+    let request = admin_requests::set_configs((32, GROUP), &configs);
     assert_eq!(fixture.call(9092, 1, &request).await.responses[0].error_code, 0);
 }
 
 async fn create(fixture: &Fixture, name: &str, configs: &[(&str, &str)]) {
-    let configs = Vec::from_iter(configs.iter().map(|(name, value)| (name.to_string(), value.to_string())));
-    let mut request = single::create_topic(name, 1, &configs, 10_000);
-    request.topics[0].replication_factor = 1;
+    let request = admin_requests::create(name, 1, 1, configs);
     assert_eq!(fixture.call(9092, 2, &request).await.topics[0].error_code, 0);
 }
 

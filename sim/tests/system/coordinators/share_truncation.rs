@@ -1,5 +1,6 @@
 //! Tests a share group whose start offset is beyond the end of the log.
 
+use crate::admin_requests;
 use crate::kafka_files::{Fixture, run};
 use crate::retention::topic;
 use crate::share_added_partitions::{GROUP, SETTINGS, fetch, wait_assigned};
@@ -7,13 +8,10 @@ use model::time::Duration;
 use protocol::messages::alter_share_group_offsets::*;
 use protocol::messages::describe_share_group_offsets::*;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
-use protocol::messages::incremental_alter_configs::*;
 
 /// Sets a config of the topic.
 pub(super) async fn configure(fixture: &Fixture, topic: &str, name: &str, value: &str) {
-    let configs = vec![AlterableConfig { name: name.into(), config_operation: 0, value: Some(value.into()) }];
-    let resources = vec![AlterConfigsResource { resource_type: 2, resource_name: topic.into(), configs }];
-    let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
+    let request = admin_requests::set_configs((2, topic), &[(name, value)]);
     assert_eq!(fixture.call(9092, 1, &request).await.responses[0].error_code, 0);
     fixture.world.sleep(Duration::from_secs(1)).await;
 }

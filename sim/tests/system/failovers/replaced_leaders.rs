@@ -3,7 +3,6 @@
 
 use super::*;
 use ::client::single::FetchLimits;
-use protocol::messages::create_topics::CreatableReplicaAssignment;
 
 /// A Fetch version without topic IDs.
 const FETCH: i16 = 12;
@@ -147,11 +146,7 @@ fn only_replica_returns_out_of_range_without_a_quorum() {
 fn leader_whose_followers_fetch_returns_out_of_range_without_a_controller() {
     run(0, ONE_CONTROLLER, move |fixture| async move {
         fixture.ready().await;
-        let assignments = vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![2, 3] }];
-        let (name, num_partitions, replication_factor) = ("t".into(), -1, -1);
-        let topic =
-            CreatableTopic { name, num_partitions, replication_factor, assignments, ..Default::default() };
-        let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
+        let request = admin_requests::create_on("t", vec![2, 3]);
         let soon = fixture.client.now() + Duration::from_secs(10);
         let response = fixture.connect(0).await.call(CREATE, &request, soon).await.unwrap();
         assert_eq!(response.topics[0].error_code, 0);

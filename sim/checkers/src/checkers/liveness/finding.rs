@@ -39,7 +39,6 @@ pub enum Finding<'a> {
 }
 
 /// A test that the harness starts in the liveness phase. Only a failure leads to a [`Finding`].
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Attempt {
     /// It requires progress of the healthy brokers.

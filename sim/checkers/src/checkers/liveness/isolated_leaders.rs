@@ -5,8 +5,7 @@
 //! has a healthy broker: that broker no longer fetches from it. As in Kafka, it may acknowledge if its whole
 //! ISR is cut off with it, and it may go on serving reads and acks=1.
 
-use super::Attempt;
-use super::Finding;
+use super::{Attempt, Finding};
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use model::{BrokerId, PartitionKey};

@@ -4,7 +4,6 @@
 use super::*;
 use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::checkers::{Checkers, Metadata};
-use model::BrokerId;
 
 fn starts(builder: HistoryBuilder, broker: i32, epoch: Option<i32>) -> HistoryBuilder {
     let metadata = Metadata { epoch: epoch.map(LeaderEpoch), ..Metadata::default() };

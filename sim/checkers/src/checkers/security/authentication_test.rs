@@ -2,7 +2,6 @@
 
 use super::*;
 use crate::checkers::security::builder::{cluster, password, scram};
-use crate::checkers::support::faults::FaultKind;
 use crate::time::START;
 
 const VIOLATED: &[&str] = &["authentication"];

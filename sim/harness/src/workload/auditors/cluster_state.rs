@@ -3,7 +3,7 @@
 
 use super::groups::EXPIRING;
 use super::{Client, Session, call};
-use crate::workload::coordinators;
+use crate::workload::{BROKER_CONFIGS, TOPIC_CONFIGS, coordinators};
 use protocol::messages::describe_client_quotas::DescribeClientQuotasRequest;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
@@ -11,9 +11,6 @@ use protocol::messages::list_groups::ListGroupsRequest;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-/// `ConfigResource.Type`.
-const TOPIC: i8 = 2;
-const BROKER: i8 = 4;
 /// `ConfigSource`: set for a topic, and set for all brokers.
 const TOPIC_SOURCE: i8 = 1;
 const CLUSTER_SOURCE: i8 = 3;
@@ -47,7 +44,7 @@ async fn metadata(client: &Client, session: &mut Session, broker: i32) -> Option
         resource_name: name.into(),
         configuration_keys: None,
     };
-    let mut resources = vec![resource(BROKER, "")];
+    let mut resources = vec![resource(BROKER_CONFIGS, "")];
     for topic in session.refresh(client).await.ok()?.topics {
         let name = topic.name?;
         for partition in topic.partitions {
@@ -68,7 +65,7 @@ async fn metadata(client: &Client, session: &mut Session, broker: i32) -> Option
                 topic.topic_id
             ));
         }
-        resources.push(resource(TOPIC, &name));
+        resources.push(resource(TOPIC_CONFIGS, &name));
     }
     let dirs = call(client, session, 0, &DescribeLogDirsRequest { topics: None }).await?;
     for topic in dirs.results.into_iter().flat_map(|dir| dir.topics) {
@@ -82,7 +79,7 @@ async fn metadata(client: &Client, session: &mut Session, broker: i32) -> Option
     }
     let request = DescribeConfigsRequest { resources, ..Default::default() };
     for result in call(client, session, 0, &request).await?.results {
-        let source = if result.resource_type == TOPIC { TOPIC_SOURCE } else { CLUSTER_SOURCE };
+        let source = if result.resource_type == TOPIC_CONFIGS { TOPIC_SOURCE } else { CLUSTER_SOURCE };
         for config in result.configs.iter().filter(|config| config.config_source == source) {
             facts.insert(format!(
                 "{:?} has the config {}={:?}",

@@ -30,7 +30,7 @@ pub(crate) use rebalances::group_with_members;
 pub(crate) use registry::read_registry;
 pub(crate) use voter_changes::settle_voters;
 
-use super::{Client, Session, code};
+use super::{Client, EARLIEST, LATEST, Session, code};
 use bytes::Bytes;
 use client::Connection;
 use client::single::{self, Topic};
@@ -47,8 +47,6 @@ use sim_scenario::scenario::{Audit, Group};
 
 /// Request timeout, in milliseconds.
 const REQUEST_MS: u64 = 5_000;
-const EARLIEST: i64 = -2;
-const LATEST: i64 = -1;
 /// The first ListOffsets version with leader epochs.
 const LIST_EPOCHS_FROM: i16 = 4;
 /// The first Fetch version with leader epochs.

@@ -7,7 +7,7 @@
 use super::producer_expiry::init_producer_id;
 use super::rounds::{OwnLog, Round, Timeout, verdict};
 use super::{Client, EARLIEST, LATEST, REQUEST_MS, call};
-use crate::workload::{code, config_admin};
+use crate::workload::{BROKER_CONFIGS, TOPIC_CONFIGS, code, config_admin};
 use model::{Instant, ProducerId};
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
@@ -18,9 +18,6 @@ use runtime::Runtime;
 use sim_checkers::checkers::audits::responses::Assumptions;
 use sim_checkers::history::{Call, Reply, Value};
 
-/// `ConfigResource.Type`.
-const TOPIC: i8 = 2;
-const BROKER: i8 = 4;
 const MINUTE_MS: i64 = 60_000;
 /// The default of `message.timestamp.after.max.ms`.
 const AFTER_MAX_MS: i64 = 60 * MINUTE_MS;
@@ -40,11 +37,11 @@ struct ConfigKey<'a> {
 
 impl<'a> ConfigKey<'a> {
     fn topic(name: &'a str, config: &'a str) -> Self {
-        ConfigKey { resource_type: TOPIC, name, config }
+        ConfigKey { resource_type: TOPIC_CONFIGS, name, config }
     }
 
     fn broker(name: &'a str, config: &'a str) -> Self {
-        ConfigKey { resource_type: BROKER, name, config }
+        ConfigKey { resource_type: BROKER_CONFIGS, name, config }
     }
 }
 

@@ -4,13 +4,13 @@
 use super::lookups::{MAX_TIMESTAMP, MAX_TIMESTAMP_FROM};
 use super::rounds::{Round, Timeout};
 use super::{Client, Session, call};
-use crate::workload::config_admin;
 use crate::workload::topic_admin::{self, Created};
-use crate::workload::transactions::consumer::{self, LATEST};
+use crate::workload::transactions::consumer::{self};
 use crate::workload::transactions::input::offset_fetch;
 use crate::workload::transactions::requests::{self, Api, Identity};
 use crate::workload::transactions::router::{Failure, Router, Target};
 use crate::workload::transactions::{batch_of, transaction_version};
+use crate::workload::{BROKER_CONFIGS, LATEST, config_admin};
 use client::single::{self, FetchLimits, Topic};
 use model::PartitionIndex;
 use protocol::ErrorCode;
@@ -36,8 +36,6 @@ const INTERVAL_MS_MAX: u64 = 1_000;
 const EXPIRATION_MS_MAX: u64 = 5_000;
 /// Time for the brokers to learn of a new topic.
 const METADATA_MS: u64 = 100;
-/// `ConfigResource.Type.BROKER`.
-const BROKER: i8 = 4;
 
 /// One round, with its transactional ID.
 struct Audit<'a> {
@@ -410,7 +408,7 @@ impl Audit<'_> {
         let (broker, addr) = (self.client.context.ids[0], self.client.context.brokers[0]);
         let mut session = Session::open_at(self.client, addr).await?;
         let request = config_admin::describe_request(
-            BROKER,
+            BROKER_CONFIGS,
             &broker.to_string(),
             Some("transactional.id.expiration.ms"),
         );

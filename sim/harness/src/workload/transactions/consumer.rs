@@ -1,7 +1,7 @@
 //! A consumer of transactions on raw requests. It drops aborted records in the same way as the Java client.
 
 use super::router::{REQUEST_MS, Router};
-use crate::workload::{Client, Session};
+use crate::workload::{Client, EARLIEST, LATEST, Session};
 use bytes::Bytes;
 use client::single::{self, FetchLimits, Topic};
 use model::{Offset, PartitionIndex};
@@ -13,8 +13,6 @@ use sim_checkers::checkers::transactions::{Batch, BatchKind, Observed, ProducerE
 use sim_checkers::history::{COMPACTED, Value};
 use std::collections::BTreeSet;
 
-pub(in crate::workload) const LATEST: i64 = -1;
-pub(super) const EARLIEST: i64 = -2;
 /// The first Fetch version that followers serve, and the first ListOffsets version with an isolation level.
 const FOLLOWERS_FROM: i16 = 11;
 const ISOLATION_FROM: i16 = 2;

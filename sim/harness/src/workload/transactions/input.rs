@@ -167,8 +167,7 @@ impl Pipeline {
             member_id: self.member.clone(),
             ..Default::default()
         };
-        let version = session.version::<HeartbeatRequest>();
-        let response = session.connection.call(version, &request, client.after_ms(REQUEST_MS)).await.ok()?;
+        let response = session.call(client, &request, REQUEST_MS).await.ok()?;
         Some(response.error_code == 0)
     }
 

@@ -1,11 +1,11 @@
 //! The read-back of the transactional topics. It waits until every transaction has ended, and then reads each
 //! log from its leader, the committed records from every replica, and the offset of each group.
 
-use super::consumer::{self, EARLIEST, LATEST};
+use super::consumer::{self};
 use super::input::fetch_final_offset;
 use super::router::{REQUEST_MS, Router};
 use super::state_log;
-use crate::workload::{Client, Session, code, coordinators};
+use crate::workload::{Client, EARLIEST, LATEST, Session, code, coordinators};
 use client::single::{FetchLimits, Topic};
 use protocol::ErrorCode;
 use protocol::messages::list_transactions::ListTransactionsRequest;
@@ -72,8 +72,7 @@ async fn has_no_transactions(client: &mut Client, addr: SocketAddr) -> Result<()
     let mut session = Session::open_at(client, addr).await.ok_or_else(silent)?;
     let request =
         ListTransactionsRequest { state_filters: UNFINISHED.map(Into::into).into(), ..Default::default() };
-    let version = session.version::<ListTransactionsRequest>();
-    let listed = session.connection.call(version, &request, client.after_ms(REQUEST_MS)).await.ok();
+    let listed = session.call(client, &request, REQUEST_MS).await.ok();
     match listed.filter(|listed| listed.error_code == 0).ok_or_else(silent)?.transaction_states.first() {
         Some(open) => Err(format!("{} is still in state {}", open.transactional_id, open.transaction_state)),
         None => Ok(()),

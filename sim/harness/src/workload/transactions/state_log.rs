@@ -1,11 +1,10 @@
 //! Reads `__transaction_state` in the read-back.
 
-use super::consumer::{self, EARLIEST, LATEST};
+use super::consumer::{self};
 use super::router::REQUEST_MS;
-use crate::workload::{Client, Session};
+use crate::workload::{Client, EARLIEST, LATEST, Session};
 use client::single::{self, FetchLimits, Topic};
 use model::{Offset, PartitionIndex};
-use protocol::messages::fetch::FetchRequest;
 use records::batch::{self, BatchHeader};
 use records::transaction::TransactionRecord;
 use sim_checkers::checkers::transactions::{Observed, ProducerEpoch, STATE_TOPIC, StateRecord};
@@ -33,8 +32,7 @@ async fn read_partition(client: &mut Client, topic: &Topic, index: i32) -> Optio
     let mut records = Vec::new();
     while next < end {
         let request = single::fetch(topic, PartitionIndex(index), Offset(next), LIMITS);
-        let version = session.version::<FetchRequest>();
-        let response = session.connection.call(version, &request, client.after_ms(REQUEST_MS)).await.ok()?;
+        let response = session.call(client, &request, REQUEST_MS).await.ok()?;
         let data = single::fetched(&response).filter(|data| data.error_code == 0)?;
         let from = next;
         for batch in batch::split(data.records.clone().into_bytes()) {

@@ -2,6 +2,7 @@
 //! that its request excludes.
 
 use super::super::{Client, REQUEST_MS, Session, call};
+use crate::workload::TOPIC_CONFIGS;
 use protocol::ErrorCode;
 use protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
@@ -24,8 +25,6 @@ use std::fmt::Debug;
 const LIST_TRANSACTIONS_FROM: i16 = 2;
 const DESCRIBE_CONFIGS_FROM: i16 = 3;
 const DESCRIBE_GROUPS_FROM: i16 = 3;
-/// `ConfigResource.Type`.
-const TOPIC: i8 = 2;
 /// The match types of a quota filter.
 const EXACT: i8 = 0;
 const ANY: i8 = 2;
@@ -97,7 +96,7 @@ async fn configs(client: &mut Client, session: &mut Session) -> Option<()> {
     let keys = client.random_subset(["min.insync.replicas", "segment.ms", "retention.ms"].map(String::from));
     let request = DescribeConfigsRequest {
         resources: vec![DescribeConfigsResource {
-            resource_type: TOPIC,
+            resource_type: TOPIC_CONFIGS,
             resource_name,
             configuration_keys: Some(keys.clone()),
         }],

@@ -3,9 +3,8 @@
 use crate::workload::group_name;
 use protocol::messages::metadata::{MetadataResponse, MetadataResponseTopic};
 use sim_checkers::history::COMPACTED;
-use sim_scenario::scenario::AdminTask;
 use sim_scenario::scenario::transactions::{KEPT, RETAINED};
-use sim_scenario::scenario::{ClientKind, ClientSpec, Group, Scenario, TopicSpec};
+use sim_scenario::scenario::{AdminTask, ClientKind, ClientSpec, Group, Scenario, TopicSpec};
 
 /// The default replication factor of internal topics.
 const INTERNAL_REPLICAS: usize = 3;

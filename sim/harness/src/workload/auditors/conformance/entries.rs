@@ -1,12 +1,12 @@
 //! Tables of requests that mix valid, unknown, duplicated and invalid entries, with Kafka's responses.
 
 use super::fixture::{
-    BROKER_CONFIGS, Case, Fixture, GROUP, NO_PARTITION, NO_TOPIC, OFFSETS_TOPIC, PARTITIONS, TOPIC,
-    TOPIC_CONFIGS, resource,
+    Case, Fixture, GROUP, NO_PARTITION, NO_TOPIC, OFFSETS_TOPIC, PARTITIONS, TOPIC, resource,
 };
 use super::messages::{api, with};
 use super::one_record;
 use crate::workload::auditors::{Client, LATEST};
+use crate::workload::{BROKER_CONFIGS, TOPIC_CONFIGS};
 use model::ProducerId;
 use protocol::messages as m;
 use records::batch::BatchBuilder;

@@ -19,8 +19,6 @@ pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 pub(super) const NO_TOPIC: &str = "conformance-missing";
 pub(super) const NO_PARTITION: i32 = 9;
 /// `ConfigResource.Type`.
-pub(super) const TOPIC_CONFIGS: i8 = 2;
-pub(super) const BROKER_CONFIGS: i8 = 4;
 pub(super) const GROUP_CONFIGS: i8 = 32;
 
 /// An API, the changes to [`Fixture::request`], the names of response fields, and their expected values.

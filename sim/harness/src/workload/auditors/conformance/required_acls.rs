@@ -1,10 +1,9 @@
 //! The ACLs that Kafka requires for each API, with a request that needs them.
 
 use super::entries::{of_group, transactional_batch};
-use super::fixture::{
-    BROKER_CONFIGS, Fixture, GROUP, GROUP_CONFIGS, NO_PARTITION, TOPIC, TOPIC_CONFIGS, resource,
-};
+use super::fixture::{Fixture, GROUP, GROUP_CONFIGS, NO_PARTITION, TOPIC, resource};
 use super::messages::{Api, api};
+use crate::workload::{BROKER_CONFIGS, TOPIC_CONFIGS};
 use model::security::AclOperation::{
     self, Alter, AlterConfigs, ClusterAction, Create, Delete, Describe, DescribeConfigs, IdempotentWrite,
     Read, Write,

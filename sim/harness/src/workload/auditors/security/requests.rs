@@ -8,7 +8,7 @@ use super::acls;
 use super::connection::UserConnection;
 use super::user::User;
 use crate::workload::auditors::{Client, REQUEST_MS, batch_of};
-use crate::workload::config_admin;
+use crate::workload::{TOPIC_CONFIGS, config_admin};
 use bytes::{BufMut, Bytes};
 use client::several::{self, TopicPartition};
 use client::single::{self, FetchLimits, Topic};
@@ -43,8 +43,6 @@ const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_byte
 const UNKNOWN_REPLICA: i32 = 1_000;
 /// A producer ID that no coordinator has assigned.
 const UNKNOWN_PRODUCER: i64 = 1 << 40;
-/// `ConfigResource.Type`.
-const TOPIC_CONFIGS: i8 = 2;
 const METADATA_TOPIC: &str = "__cluster_metadata";
 /// The first versions of Fetch with sessions, with the metadata log, and with `replica_state`.
 const SESSIONS_FROM: i16 = 7;
