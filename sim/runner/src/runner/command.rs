@@ -13,8 +13,10 @@ use sim_scenario::scenario::swarm::SWARM;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-/// Runs the command that the process's arguments name. `broker` is the system under test.
-pub fn main(broker: Main) -> ExitCode {
+/// Runs the command that the process's arguments name. `broker` is the system under test, and `to_json`
+/// writes a scenario in the released format.
+pub fn main(broker: Main, to_json: fn(&super::Scenario) -> String) -> ExitCode {
+    super::TO_JSON.get_or_init(|| to_json);
     let result = match Command::try_parse() {
         Ok(Command::Run(arguments)) => run(arguments, broker),
         Ok(Command::Print(arguments)) => print(arguments),
@@ -99,7 +101,7 @@ fn print(arguments: Arguments) -> Result<(), String> {
     } else {
         Source::named(&arguments.name)?.sample(arguments.seed.ok_or("missing --seed S")?)?
     };
-    println!("{}", scenario.to_json());
+    println!("{}", super::stored_json(&scenario));
     Ok(())
 }
 

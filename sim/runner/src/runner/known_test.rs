@@ -94,7 +94,7 @@ fn run_must_meet_every_condition() {
         ("/duration_ms >= 5001", false),
         ("/knobs/configs/replica.lag.time.max.ms <= 900", true),
         ("/knobs/configs/replica.lag.time.max.ms <= 899", false),
-        ("/knobs/configs/simulator.quiet.for.ms = 5", true),
+        ("/settings/quiet_for_ms = 5", true),
         ("/knobs/configs/no.such.config <= 900", false),
         ("/name = swarm", false),
         ("faults_fired/kill >= 2", true),

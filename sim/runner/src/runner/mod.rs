@@ -29,8 +29,17 @@ pub use one::{SeedResult, printable, run_extended};
 pub use regressions::read as read_scenario;
 pub use report::render_report;
 
+use sim_scenario::scenario::Scenario;
 use sim_scenario::scenario::distribution::Distribution;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+
+static TO_JSON: OnceLock<fn(&Scenario) -> String> = OnceLock::new();
+
+/// A scenario as the commands print and store it. Other programs read that, so the facade decides its format.
+fn stored_json(scenario: &Scenario) -> String {
+    TO_JSON.get().map_or_else(|| scenario.to_json(), |to_json| to_json(scenario))
+}
 
 /// The project's `scenarios` folder.
 fn scenarios_dir() -> PathBuf {

@@ -129,7 +129,7 @@ pub fn run(task: &Task) -> Result<PathBuf, String> {
         return Err(format!("the shrunk scenario does not violate {broken} when it is rerun"));
     };
     let description = description(task, violation, &format!("from {size} to {small}"));
-    let text = format!("{description}{}\n", shrunk.scenario.to_json());
+    let text = format!("{description}{}\n", super::stored_json(&shrunk.scenario));
     std::fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))?;
     // Check that the file parses as `simulate` would read it.
     if regressions::read(&path)? != shrunk.scenario {

@@ -4,8 +4,6 @@ use serde_json::Value;
 use sim_harness::counts::{Category, Counts};
 use std::str::FromStr;
 
-const OLD_SETTING: &str = "knobs/configs/simulator.";
-
 /// A comparison of one value of a run with a constant.
 #[derive(Clone, Debug)]
 pub(super) struct Condition {
@@ -37,10 +35,6 @@ impl FromStr for Condition {
                 return None;
             };
             let subject = match subject.split_once('/')? {
-                // Older entries look for a setting among the broker configs.
-                ("", path) if path.starts_with(OLD_SETTING) => {
-                    Subject::Scenario(path.replace(OLD_SETTING, "/settings/").replace('.', "_"))
-                }
                 ("", _) => Subject::Scenario(subject.to_owned()),
                 (category, name) => {
                     Subject::Count(serde_json::from_value(category.into()).ok()?, name.into())
