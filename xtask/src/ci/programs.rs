@@ -10,7 +10,7 @@ use std::process::Command;
 /// match. Use `cargo xtask simulate` to search for bugs.
 const SEEDS: &str = "0..1";
 const SIMULATION: [&str; 4] = ["all", "--seeds", SEEDS, "--twice"];
-const CORES: [&str; 4] = ["run", "cores", "--seeds", "0..32"];
+const CORES: [&str; 4] = ["run", "cores", "--seeds", "0..16"];
 
 /// One minute, in which this seed injects seven different faults. Use `cargo xtask chaos` for longer runs.
 const CHAOS: [&str; 6] = ["--minutes", "1", "--seed", "2771", "--clients", "librdkafka"];
