@@ -1,6 +1,7 @@
 """Drives one broker on ext4 into states that the faults of `chaos.py` rarely reach. Needs Linux and root."""
 
 import argparse
+import collections
 import contextlib
 import resource
 import signal
@@ -10,7 +11,7 @@ from pathlib import Path
 
 from node import SMALL_FILES, UNBUFFERED, Node, buffered, node_on_ext4
 from segment_files import acknowledged_but_not_in_segments, segment_sizes, segments
-from wire import KAFKA_STORAGE_ERROR, BatchTemplate, Connection
+from wire import KAFKA_STORAGE_ERROR, TIMEOUT_SECONDS, BatchTemplate, Connection
 from workload import PARTITIONS, Ledger, Producer, producer_for, wait_for_end_offset
 
 DISK_MEBIBYTES = 512
@@ -115,17 +116,29 @@ def freeze_under_load(node: Node, ledger: Ledger) -> None:
     ledger.check(node.port)
 
 
+def errors_on_new_connections(node: Node, ledger: Ledger) -> collections.Counter[int]:
+    """Sends one batch to each partition, and counts the error codes."""
+    with producer_for(ledger, node.port) as producer:
+        for partition in range(PARTITIONS):
+            producer.send(partition, small=True)
+            ledger.abandoned.update(producer.in_flight[partition])
+        while any(producer.in_flight) and producer.receive(0.5):
+            pass
+        return producer.errors
+
+
 def fill_under_load(node: Node, producer: Producer) -> None:
     """Fills the disk while the broker buffers appends, and keeps it full until the broker rejects them."""
     producer.run_for(SECONDS_UNTIL_BUFFERED, batches=10)
     producer.errors.clear()
-    end = time.monotonic() + 0.3
-
-    def rejects_appends() -> bool:
+    start = time.monotonic()
+    while time.monotonic() < start + 0.3 or producer.errors[KAFKA_STORAGE_ERROR] < 10 * PARTITIONS:
+        assert time.monotonic() < start + TIMEOUT_SECONDS, f"the broker does not reject appends: {dict(producer.errors)}"
         node.disk.fill()
-        return time.monotonic() >= end and producer.errors[KAFKA_STORAGE_ERROR] >= 10 * PARTITIONS
-
-    producer.run_until("the broker rejects appends", rejects_appends)
+        # A buffered append that the journal cannot take waits for space, and so do its connection's later responses.
+        # This can happen to all connections.
+        if not producer.step() and time.monotonic() >= start + 2:
+            producer.errors += errors_on_new_connections(node, producer.ledger)
     node.assert_running()
 
 
@@ -142,7 +155,10 @@ def full_disk(node: Node, ledger: Ledger) -> None:
         producer.run_for(0, batches=10)
         producer.drain()
     ledger.check(node.port)
-    for stop in (node.terminate, node.lose_power):
+    for number, stop in enumerate([node.terminate, node.lose_power] * 6):
+        # The buffers may be empty at the moment when the disk becomes full.
+        if number >= 2 and unwritten:
+            break
         with producer_for(ledger, node.port) as producer:
             fill_under_load(node, producer)
             unwritten += acknowledged_but_not_in_segments(node, ledger)
