@@ -23,12 +23,17 @@ from loop_mount import BLOCK_BYTES, LIBC, MKFS, LoopMount, evict, private_mount
 
 DISK_MEBIBYTES = 320
 TIMEOUT_SECONDS = 30
+ATTEMPTS = 3
 # The fsynced data ends inside a block.
 OLD, NEW = b"o" * 6000, b"n" * 100_000
 SYNC_FILE_RANGE_WRITE = 2
 
 Test = Callable[[LoopMount], str | None]
 TESTS: dict[str, Test] = {}
+
+
+class InconclusiveError(AssertionError):
+    """The kernel has written back or evicted a page by itself, as it may on a busy machine."""
 
 
 def assumption(test: Test) -> Test:
@@ -145,7 +150,8 @@ def unsynced_append_leaves_a_part_or_zeros(disk: LoopMount) -> str:
     durable(disk, "other")
     power_cut(disk)
     found = [describe_append(path.read_bytes()) for path in paths]
-    assert found[0] != "all data", "the power cut lost nothing, so the tests of power cuts prove nothing"
+    if found[0] == "all data":
+        raise InconclusiveError("the power cut lost nothing, so the tests of power cuts prove nothing")
     return f"{found[0]}; after a writeback, {found[1]}"
 
 
@@ -212,7 +218,8 @@ def after_failed_fsync(disk: LoopMount, errors: contextlib.AbstractContextManage
 def later_fsync_succeeds_and_stores_nothing(disk: LoopMount, errors: contextlib.AbstractContextManager[None]) -> str:
     path = after_failed_fsync(disk, errors)
     fsync(path)
-    assert path.read_bytes() == OLD + NEW
+    if path.read_bytes() != OLD + NEW:
+        raise InconclusiveError("the page cache does not have the data")
     power_cut(disk)
     found = describe_append(path.read_bytes())
     assert found != "all data", "the fault lost nothing, so the tests of failed fsyncs prove nothing"
@@ -407,6 +414,15 @@ def frozen_file_system_blocks_only_changes(disk: LoopMount) -> None:
     assert path.read_bytes() == OLD + b"n"
 
 
+def on_new_mount(test: Test, kind: str) -> str | None:
+    """Repeats only a test that was inconclusive."""
+    for _ in range(ATTEMPTS - 1):
+        with private_mount(kind, DISK_MEBIBYTES) as disk, contextlib.suppress(InconclusiveError):
+            return test(disk)
+    with private_mount(kind, DISK_MEBIBYTES) as disk:
+        return test(disk)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("file_system", choices=list(MKFS))
@@ -414,12 +430,11 @@ def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     failures = 0
     for name, test in TESTS.items():
-        with private_mount(kind, DISK_MEBIBYTES) as disk:
-            try:
-                print(f"{name}: {test(disk) or 'holds'}", flush=True)
-            except (AssertionError, OSError):
-                print(f"{name}: FAILED on {kind}\n{traceback.format_exc()}", flush=True)
-                failures += 1
+        try:
+            print(f"{name}: {on_new_mount(test, kind) or 'holds'}", flush=True)
+        except (AssertionError, OSError):
+            print(f"{name}: FAILED on {kind}\n{traceback.format_exc()}", flush=True)
+            failures += 1
     sys.exit(1 if failures else 0)
 
 

@@ -67,8 +67,22 @@ def create_topic(node: Node) -> None:
     assert end_offset(node) == 0
 
 
+def wait_for_empty_journal(node: Node) -> None:
+    """The broker frees the journal's space some seconds after the disk has become full."""
+
+    def is_empty() -> bool:
+        with contextlib.suppress(FileNotFoundError):
+            return not any(path.stat().st_size for path in node.data.glob("*.journal"))
+        return False
+
+    wait_until("the journal has freed its space", is_empty)
+
+
 def fill_with_records(node: Node) -> None:
     """Ends only when the space that the journal has given up is used too."""
+    while produce(node) == 0:
+        pass
+    wait_for_empty_journal(node)
     rejected_since = time.monotonic()
     while time.monotonic() < rejected_since + 2:
         code = produce(node)
@@ -140,6 +154,9 @@ def main() -> None:
         refill = {"records": lambda: None, "other-bytes": node.disk.fill, "other-inodes": lambda: take_inodes(node)}
         if args.filler == "records":
             fill_with_records(node)
+        elif args.filler == "other-bytes":
+            node.disk.fill()
+            wait_for_empty_journal(node)
         refill[args.filler]()
         check_reports(node)
         if args.filler != "other-inodes":
