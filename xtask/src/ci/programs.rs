@@ -46,7 +46,11 @@ pub(super) fn test(checks: &mut Checks) -> Outcome {
     let packages = workspace::packages()?;
     let mut programs = builds::test_programs("build", &packages)?;
     programs.retain(|program| program.target != CLIENTS);
-    workspace::run_each(&programs, |command| skips::collect(command, &mut checks.skips, run_command))
+    // The result must not depend on a lucky seed.
+    let seed = std::env::var("PROPTEST_RNG_SEED").unwrap_or_else(|_| "1".into());
+    workspace::run_each(&programs, |command| {
+        skips::collect(command.env("PROPTEST_RNG_SEED", &seed), &mut checks.skips, run_command)
+    })
 }
 
 pub(super) fn serial_clients(checks: &mut Checks) -> Outcome {
