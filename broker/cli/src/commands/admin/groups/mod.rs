@@ -15,10 +15,14 @@ use client::admin::{
     Admin, AdminError, ConsumerMember, GroupDescription, GroupLag, GroupMember, TopicPartition,
 };
 use model::CollectByInsert;
+use model::time::Duration;
 use offsets::{DeleteOffsets, Reset};
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+
+/// A reset can create a cluster's first group, and then waits until the offsets topic is created and loaded.
+const RESET_RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 
 const STATES: [&str; 8] = [
     "Empty",
@@ -91,7 +95,10 @@ pub fn run(arguments: &Arguments, options: &Groups) -> Result<(), Exit> {
             match options.command.as_ref().unwrap_or(&Command::List(Filter::default())) {
                 Command::List(filter) => Ok(list(admin, filter).await?),
                 Command::Describe { group } => describe(admin, group).await,
-                Command::Reset(reset) => offsets::reset(admin, reset).await,
+                Command::Reset(reset) => {
+                    admin.set_retry_timeout(RESET_RETRY_TIMEOUT);
+                    offsets::reset(admin, reset).await
+                }
                 Command::Delete { groups, if_exists } => Ok(delete(admin, groups, *if_exists).await?),
                 Command::DeleteOffsets(offsets) => offsets::delete(admin, offsets).await,
             }
