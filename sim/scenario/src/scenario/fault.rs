@@ -137,7 +137,9 @@ impl EventKind {
             Event::BecameLeader { .. } => EventKind::BecameLeader,
             Event::BecameFollower { .. } => EventKind::BecameFollower,
             Event::Voted { .. } => EventKind::Voted,
-            Event::Resigned { .. } => EventKind::Resigned,
+            Event::Resigned { partition, .. } if partition.topic.0 == model::Uuid::METADATA_TOPIC => {
+                EventKind::Resigned
+            }
             Event::IsrWritten { .. } => EventKind::IsrWritten,
             Event::Truncated { .. } => EventKind::Truncated,
             Event::SnapshotTaken { .. } => EventKind::SnapshotTaken,

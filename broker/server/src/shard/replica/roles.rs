@@ -69,6 +69,9 @@ impl<R: Runtime> Shard<R> {
         if led && partition.leader().is_err() {
             self.evict(key, ErrorCode::NotLeaderOrFollower);
             self.tail.remove(key);
+            if matches!(role, Role::Follower { leader: None, .. }) {
+                self.rt.report(Event::Resigned { partition: key, epoch: before });
+            }
         }
         if role.epoch() > before {
             self.observe_role(key, &role);
