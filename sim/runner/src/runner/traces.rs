@@ -120,7 +120,7 @@ impl Iterator for Running {
 }
 
 /// The location and message of a panic, without the thread's name and ID, which differ between processes.
-fn panic_message(stderr: &[String]) -> Option<String> {
+pub(super) fn panic_message(stderr: &[String]) -> Option<String> {
     let at = stderr.iter().rposition(|line| line.contains(" panicked at "))?;
     let (_, location) = stderr[at].split_once(" panicked at ")?;
     let is_message = |line: &&String| !line.starts_with("note: ") && !line.starts_with("stack backtrace:");

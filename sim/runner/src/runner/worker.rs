@@ -85,7 +85,7 @@ impl Worker {
             Err(RecvTimeoutError::Timeout) => format!("{HANGS}: more than {} s", timeout.as_secs()),
             Err(RecvTimeoutError::Disconnected) => {
                 let (exit, stderr) = process.wait();
-                format!("{exit}: {}", stderr[stderr.len().saturating_sub(STDERR_LINES_MAX)..].join(" | "))
+                format!("{exit}: {}", cause_of_exit(&stderr))
             }
         };
         let violations = vec![panicked(what)];
@@ -134,6 +134,12 @@ impl Process {
         let stderr = self.stderr.take().and_then(|thread| thread.join().ok()).unwrap_or_default();
         (format!("the process died ({status})"), stderr)
     }
+}
+
+/// The panic's message, which a backtrace may follow, or else the last lines.
+pub(super) fn cause_of_exit(stderr: &[String]) -> String {
+    let last_lines = || stderr[stderr.len().saturating_sub(STDERR_LINES_MAX)..].join(" | ");
+    super::traces::panic_message(stderr).unwrap_or_else(last_lines)
 }
 
 impl Drop for Process {
