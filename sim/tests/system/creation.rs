@@ -1,6 +1,6 @@
 //! Tests a new topic whose leader takes longer to open the log than another broker takes to respond.
 
-use super::retention::{Fixture, PARTITION, PRODUCE, run};
+use super::retention::{Fixture, METADATA, PARTITION, PRODUCE, run};
 use crate::admin_requests;
 use crate::net::Latency;
 use ::client::single::{self, Topic};
@@ -11,7 +11,6 @@ use records::batch::BatchBuilder;
 
 /// Versions that identify topics by name.
 const CREATE: i16 = 2;
-const METADATA: i16 = 9;
 
 /// The node that leads each new topic, and its id.
 const LEADER: (usize, i32) = (1, 2);

@@ -1,7 +1,7 @@
 //! Tests that every consumer request with a wrong leader epoch is rejected (KIP-320), and that a non-leader
 //! returns the current leader (KIP-951).
 
-use super::retention::{FETCH, Fixture, LATEST, PARTITION, run, topic};
+use super::retention::{FETCH, Fixture, LATEST, METADATA, PARTITION, run, topic};
 use ::client::single::{self, FetchLimits};
 use ::runtime::Runtime;
 use model::time::Duration;
@@ -15,7 +15,6 @@ use records::batch::BatchBuilder;
 /// Versions that identify topics by name.
 const OFFSET_FOR_LEADER_EPOCH: i16 = 4;
 const LIST: i16 = 6;
-const METADATA: i16 = 9;
 /// Versions that have topic IDs, or leader hints with addresses.
 const METADATA_OF_IDS: i16 = 12;
 const PRODUCE_WITH_HINTS: i16 = 10;

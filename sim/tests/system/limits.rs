@@ -1,6 +1,6 @@
 //! Tests a broker's limits on connections, fetch sessions, batches and the data to recover at startup.
 
-use super::retention::{FETCH, Fixture, PARTITION, PRODUCE, run, topic};
+use super::retention::{FETCH, Fixture, METADATA, PARTITION, PRODUCE, run, topic};
 use crate::runtime::SimRuntime;
 use ::client::Connection;
 use ::client::single::{self, FetchLimits};
@@ -13,7 +13,6 @@ use protocol::messages::fetch::FetchRequest;
 use protocol::messages::produce::PartitionProduceResponse;
 use records::batch::{BatchBuilder, BatchHeader, Compression};
 
-const METADATA: i16 = 9;
 /// Fetches only the first batch, without waiting.
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 };
 

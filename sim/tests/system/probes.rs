@@ -1,13 +1,12 @@
 //! Tests the probes: `/caught-up` across restarts, and every probe at each connection limit.
 
-use super::retention::{Fixture, run};
+use super::retention::{Fixture, METADATA, run};
 use ::client::single;
 use ::runtime::{Runtime, Stream};
 use model::time::Duration;
 use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-const METADATA: i16 = 9;
 const THROTTLED: &[(&str, &str)] = &[("follower.replication.throttled.replicas", "*")];
 
 impl Fixture {

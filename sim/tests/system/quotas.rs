@@ -1,7 +1,7 @@
 //! Tests client quotas in simulated time: a client over its quota gets a throttle time, which the broker
 //! enforces.
 
-use super::retention::{Fixture, PARTITION, PRODUCE, run, topic};
+use super::retention::{Fixture, METADATA, PARTITION, PRODUCE, run, topic};
 use crate::runtime::SimRuntime;
 use ::client::{Connection, single};
 use ::runtime::Runtime;
@@ -14,7 +14,6 @@ use protocol::messages::alter_client_quotas::{
 use records::batch::BatchBuilder;
 
 const ALTER: i16 = 1;
-const METADATA: i16 = 9;
 /// CreateTopics versions that do and do not support `THROTTLING_QUOTA_EXCEEDED`.
 const STRICT: i16 = 7;
 const PERMISSIVE: i16 = 2;
