@@ -139,7 +139,9 @@ impl Disk for MemoryDisk {
         for change in std::mem::take(&mut state.dirty_names) {
             apply_names(&mut state.durable, &change);
         }
-        let inodes: Vec<u64> = state.inodes.keys().copied().collect();
+        let mut inodes: Vec<u64> = state.inodes.keys().copied().collect();
+        // An injected failure affects the first file, which must have data to lose.
+        inodes.sort_by_key(|inode| state.inodes[inode].dirty.is_empty());
         inodes.into_iter().filter(|inode| !state.sync(*inode)).count() == 0
     }
 
