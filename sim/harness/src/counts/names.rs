@@ -48,7 +48,7 @@ pub fn fault_kinds() -> Vec<String> {
         ("fail.", DiskOp::VARIANTS),
         ("link.", LinkFault::VARIANTS),
     ];
-    prefixed(&kinds, &["clock", "disk", "fail", "link", "peers"])
+    prefixed(&kinds, &["clock", "disk", "disk.corrupt_journal", "fail", "link", "peers"])
 }
 
 fn prefixed(lists: &[(&str, &[&str])], except: &[&str]) -> Vec<String> {
@@ -69,6 +69,8 @@ pub(super) fn rule(count: &RuleCount) -> String {
 pub(super) fn fault(fault: &Fault) -> String {
     let action = match &fault.action {
         Action::Clock { fault, .. } => format!("clock.{}", variant(fault)),
+        // Released results have one name for both kinds of corruption.
+        Action::Disk { fault: DiskFault::CorruptJournal, .. } => "disk.rots".into(),
         Action::Disk { fault, .. } => format!("disk.{}", variant(fault)),
         Action::Fail { next, .. } => format!("fail.{}", variant(&next.op)),
         Action::Link { fault, .. } => format!("link.{}", variant(fault)),
