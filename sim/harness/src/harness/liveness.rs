@@ -121,6 +121,9 @@ impl Run {
         let demands = Demands {
             scope,
             healthy: phase.healthy(self.scenario.broker_ids()),
+            only_kills: self.scenario.has_tight_limits()
+                && self.scenario.has_sound_disks()
+                && self.scenario.faults.iter().all(|fault| matches!(fault.action, Action::Kill { .. })),
             limit: self.limit_or(self.limit() + failover),
             default_min_insync: configured.and_then(|min| min.parse().ok()).unwrap_or(1),
             session_timeout_ms: shortest.max(6_000).min(longest),
@@ -157,10 +160,9 @@ impl Run {
     fn await_resignation(&self, broker: i32, settings: &BrokerSettings) -> SimTask<()> {
         let (world, recorder) = (self.world.clone(), self.recorder.clone());
         // The check-quorum timeout, on a clock that ran at half speed when the timer was set.
-        let tight_ms =
+        let for_ms =
             3 * settings.quorum.fetch_timeout_ms + settings.quorum.request_timeout_ms + RESIGN_SLACK_MS;
-        let limit = self.limit_or(Duration::from_millis(tight_ms));
-        let (deadline, for_ms) = (self.now() + limit, limit.as_millis() as u64);
+        let deadline = self.now() + Duration::from_millis(for_ms);
         self.world.spawn(async move {
             let Some(epoch) = recorder.quorum_leadership(BrokerId(broker)) else { return };
             recorder.attempted(Attempt::Resignation);

@@ -22,6 +22,10 @@ pub(super) fn spec(scenario: &Scenario, nodes: &[NodeHandle], id: i32, ip: IpAdd
     };
     let (params, voters) = (&scenario.brokers, scenario.topology.voters().len());
     let mut configs = scenario.security_configs();
+    if !scenario.has_tight_limits() {
+        // The default of 300 s is within the long limit, where an election would end a stall and hide it.
+        configs.insert("leader.imbalance.check.interval.seconds".into(), "3600".into());
+    }
     configs.extend(params.configs.clone());
     let advertised = format!("{}://{ip}:{FORWARDED_PORT}", listener_name(&configs));
     let mut set = |key: &str, value: &str| configs.insert(key.into(), value.into());

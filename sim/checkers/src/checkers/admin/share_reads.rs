@@ -61,7 +61,7 @@ impl Checker for ShareReads {
             return;
         }
         let is_timed =
-            context.conditions.undisturbed_since(*began) && !context.conditions.overloaded_since(*began);
+            context.conditions.is_timed_since(*began) && !context.conditions.overloaded_since(*began);
         report.evaluated_if(is_timed, PROGRESS);
         let Some(last) = delivered.keys().next_back().copied().max(awaited.filter(|_| is_timed)) else {
             return;

@@ -51,18 +51,18 @@ impl Checker for Quotas {
         let conditions = &context.conditions;
         let window_s =
             conditions.config("quota.window.num", 11) * conditions.config("quota.window.size.seconds", 1);
-        if !conditions.is_timed_since(*began) || conditions.overloaded_since(*began) {
+        if !conditions.undisturbed_since(*began) || conditions.overloaded_since(*began) {
             return;
         }
         report.evaluated(BYTE_RATE);
-        if let Some(why) = check(used, window_s) {
+        if let Some(why) = check(used, window_s, conditions.is_timed_since(*began)) {
             report.violation(format!("{client}, with a {} of {}, {why}", used.key, used.bytes_per_s));
         }
     }
 }
 
 /// Describes the first violation of the quota, which accumulates for at most `window_s`.
-fn check(used: &QuotaUse, window_s: u64) -> Option<String> {
+fn check(used: &QuotaUse, window_s: u64, is_timed: bool) -> Option<String> {
     let largest = used.requests.iter().map(|request| request.bytes).max().unwrap_or(0) + OVERHEAD_BYTES;
     // The client was not throttled before a request, so its excess is at most that request.
     let throttle_max_ms = 1_000 * (2 * largest).div_ceil(used.bytes_per_s);
@@ -75,7 +75,7 @@ fn check(used: &QuotaUse, window_s: u64) -> Option<String> {
         if *throttle_ms > throttle_max_ms {
             return Some(format!("was throttled for {throttle_ms} ms for at most {largest} bytes"));
         }
-        if *took_ms > owed_ms + SLACK_MS {
+        if is_timed && *took_ms > owed_ms + SLACK_MS {
             return Some(format!("waited {took_ms} ms after a throttle time of {owed_ms} ms"));
         }
         // A throttled consumer may get an empty response at once.
@@ -85,7 +85,7 @@ fn check(used: &QuotaUse, window_s: u64) -> Option<String> {
         owed_ms = *throttle_ms;
     }
     let after_ms = used.throttle_after_ms;
-    (after_ms > 0).then(|| format!("was throttled for {after_ms} ms after the quota was removed"))
+    (is_timed && after_ms > 0).then(|| format!("was throttled for {after_ms} ms after the quota was removed"))
 }
 
 #[cfg(test)]

@@ -28,7 +28,7 @@ const OVERLOAD: &str = "overload";
 /// The name of the fault that small replica fetches on a wide-area network are. A follower may get only one
 /// batch per round trip, which is less than the producers send.
 const SLOW_REPLICATION: &str = "slow replication";
-/// The largest `replica.fetch.response.max.bytes`, and the least latency, that make replication slow.
+/// The largest size limit of a replica fetch, and the least latency, that make replication slow.
 const SLOW_REPLICATION_BYTES_MAX: u64 = 16 << 10;
 const SLOW_REPLICATION_LATENCY_US_MIN: u64 = 2_000;
 /// The largest `controller.quorum.fetch.snapshot.max.bytes` that makes a snapshot download slow.
@@ -94,7 +94,8 @@ impl Conditions {
         if self.config("controller.quorum.fetch.snapshot.max.bytes", u64::MAX) <= SLOW_DOWNLOAD_BYTES_MAX {
             self.downloads = Some(SnapshotDownloads::default());
         }
-        if self.config("replica.fetch.response.max.bytes", u64::MAX) <= SLOW_REPLICATION_BYTES_MAX
+        let is_small = |key| self.config(key, u64::MAX) <= SLOW_REPLICATION_BYTES_MAX;
+        if (is_small("replica.fetch.max.bytes") || is_small("replica.fetch.response.max.bytes"))
             && latency_us >= SLOW_REPLICATION_LATENCY_US_MIN
         {
             self.faults.begin(SLOW_REPLICATION, FaultKind::Delay, None, START);
@@ -136,6 +137,7 @@ impl Conditions {
                 event: Event::BecameLeader { epoch, .. } | Event::BecameFollower { epoch, .. },
                 ..
             } if epoch.0 > 0 => self.leader_changed_at = now,
+            Seen::Note(Note::RestEnds) => self.recovered_at = now,
             // The fault phase and its clients have ended.
             Seen::Note(Note::ReadAll { round }) if *round == Round::Healing as u32 => {
                 [OVERLOAD, SCHEDULER, SLOW_REPLICATION]

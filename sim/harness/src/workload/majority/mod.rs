@@ -49,6 +49,8 @@ pub(crate) enum Scope {
 pub(crate) struct Demands {
     pub(crate) scope: Scope,
     pub(crate) healthy: Vec<i32>,
+    /// Whether the only faults were kills, after which a broker still has all its records.
+    pub(crate) only_kills: bool,
     /// The time limit of each step.
     pub(crate) limit: Duration,
     /// The brokers' `min.insync.replicas`, which applies to `__consumer_offsets`.

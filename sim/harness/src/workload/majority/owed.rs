@@ -52,7 +52,8 @@ pub(super) fn owed(partition: &Partition, topics: &Topics, demands: &Demands, wi
         };
     }
     let has_failed_disk = leader >= 0 && demands.scope == Scope::DiskFailure;
-    match candidates(partition).find(|id| healthy.contains(id) && !wiped.contains(id)) {
+    let last_leader = partition.last_known_elr.iter().flatten().filter(|_| demands.only_kills);
+    match candidates(partition).chain(last_leader).find(|id| healthy.contains(id) && !wiped.contains(id)) {
         None => Owed::Nothing,
         Some(id) if !has_failed_disk => {
             Owed::Change(format!("has no healthy leader, although broker {id} is eligible"))

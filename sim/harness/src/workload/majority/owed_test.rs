@@ -17,8 +17,8 @@ fn partition(leader_id: i32, isr: &[i32], elr: &[i32]) -> Partition {
 fn first_owes(scope: Scope, wiped: &[i32], partitions: &[Partition]) -> Owed {
     let topics =
         Topics { all: vec![Topic { partitions: partitions.to_vec(), ..Default::default() }], complete: true };
-    let limit = Default::default();
-    let demands = Demands { scope, healthy: vec![1, 2], limit, default_min_insync: 1, session_timeout_ms: 1 };
+    let (healthy, only_kills, limit) = (vec![1, 2], false, Default::default());
+    let demands = Demands { scope, healthy, only_kills, limit, default_min_insync: 1, session_timeout_ms: 1 };
     owed(&partitions[0], &topics, &demands, wiped)
 }
 
