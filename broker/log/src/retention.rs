@@ -85,7 +85,9 @@ impl<D: Disk> Log<D> {
         let all =
             kept.iter().map(|segment| segment.size).sum::<u64>() + self.active.size - self.buffered_bytes();
         let too_old = retention.ms.is_some() && known.is_none_or(|latest| retention.is_too_old(latest, now));
-        if size == 0 || ends > committed || !(too_old || retention.exceeds_size(all.saturating_sub(size))) {
+        // Kafka's cleaner can leave an empty sealed segment, which expires like any other.
+        let is_empty = kept.is_empty() && size == 0;
+        if is_empty || ends > committed || !(too_old || retention.exceeds_size(all.saturating_sub(size))) {
             return None;
         }
         let (start, end) = (self.start, self.end.0);

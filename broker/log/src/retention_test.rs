@@ -54,6 +54,17 @@ fn segment_whose_file_is_missing_expires_with_a_later_one() {
 }
 
 #[test]
+fn empty_first_segment_does_not_stop_retention() {
+    let (disk, log) = written();
+    for suffix in [names::LOG, names::OFFSET_INDEX, names::TIME_INDEX] {
+        finish(disk.open(&segment_file(log.dir(), Offset(0), suffix), runtime::OpenMode::Truncate)).unwrap();
+    }
+    let mut log = open(&disk, point(11));
+    assert_eq!(kept_from(&mut log, Retention { bytes: Some(0), ms: None }, 0, 11).0, 11);
+    assert_eq!(kept_from(&mut log, by_time(100), i64::MAX / 2, 11).0, 11);
+}
+
+#[test]
 fn segments_expire_while_log_exceeds_retention_bytes() {
     let (_, mut log) = written();
     let len = batch(0).head.len() as u64;
