@@ -129,6 +129,28 @@ impl<D: Disk> Log<D> {
         removed.map_err(non_retriable).inspect_err(|error| self.durability.set_failed(error))
     }
 
+    /// The numbers of offset and time entries that a truncation to `to` keeps, and the last offset entry.
+    async fn kept_entries(
+        &self,
+        segment: SealedSegment,
+        to: Offset,
+    ) -> Result<(u32, u32, Option<OffsetEntry>), DiskError> {
+        let base = segment.base;
+        let below = |entry: &TimeEntry| entry.offset < to;
+        let (time_entries, last_time) =
+            index::partition(&self.disk, &self.dir, base, segment.time_entries, below).await?;
+        // A removed time entry can be older than the offset entries before it, if the index interval was
+        // lowered. They have no time entries, so the segment is indexed again from the last one that stays.
+        let indexed_to = match time_entries < segment.time_entries {
+            true => last_time.map_or(base, |entry| entry.offset.plus(1)),
+            false => to,
+        };
+        let below = |entry: &OffsetEntry| entry.offset < indexed_to;
+        let (offset_entries, start) =
+            index::partition(&self.disk, &self.dir, base, segment.offset_entries, below).await?;
+        Ok((offset_entries, time_entries, start))
+    }
+
     async fn truncate_files(&mut self, to: Offset) -> Result<Offset, TruncateError> {
         let keep = self.sealed.partition_point(|segment| segment.base <= to);
         if to < self.active.base {
@@ -150,12 +172,7 @@ impl<D: Disk> Log<D> {
         let sealed: Vec<SealedSegment> = sealed.filter(|other| other.base < segment.base).collect();
 
         let base = segment.base;
-        let below = |entry: &OffsetEntry| entry.offset < to;
-        let (offset_entries, start) =
-            index::partition(&self.disk, &self.dir, base, segment.offset_entries, below).await?;
-        let below = |entry: &TimeEntry| entry.offset < to;
-        let (time_entries, _) =
-            index::partition(&self.disk, &self.dir, base, segment.time_entries, below).await?;
+        let (offset_entries, time_entries, start) = self.kept_entries(segment, to).await?;
 
         let mark = &mut self.durability.snapshot.mark;
         let kept =

@@ -19,6 +19,14 @@ fn batch(base: i64) -> AppendBatch {
     AppendBatch::whole(BatchHeader::parse(&bytes).expect("just built"), bytes)
 }
 
+/// A batch of one record.
+fn stamped(offset: i64, timestamp: i64) -> AppendBatch {
+    let mut builder = BatchBuilder::new(Offset(offset), LeaderEpoch(0));
+    builder.push(Timestamp(timestamp), None, Some(b"x"));
+    let bytes = builder.build();
+    AppendBatch::whole(BatchHeader::parse(&bytes).expect("just built"), bytes)
+}
+
 /// Truncation removes whole batches, and any gap before them. The predicted end must match the end after a
 /// crash, or the log cannot be reopened.
 #[test]
@@ -46,14 +54,25 @@ fn truncation_on_a_full_disk_keeps_the_max_timestamp() {
         let disk = MemoryDisk::default();
         let mut log =
             open(&disk, &LogConfig { index_interval_bytes: 0, ..LogConfig::default() }, Offset::ZERO);
-        let mut builder = BatchBuilder::new(Offset::ZERO, LeaderEpoch(0));
-        builder.push(Timestamp(9), None, Some(b"x"));
-        let bytes = builder.build();
-        let latest = AppendBatch::whole(BatchHeader::parse(&bytes).expect("just built"), bytes);
-        finish(log.append(&[latest, batch(1), batch(4), batch(7)])).expect("appends");
+        finish(log.append(&[stamped(0, 9), batch(1), batch(4), batch(7)])).expect("appends");
         disk.set_space(Some(space));
         finish(log.truncate(Offset(7))).expect("truncates");
         let highest = log.active.indexes.highest.map(|entry| entry.timestamp);
         assert_eq!(highest, Some(Timestamp(9)), "with {space} free bytes");
+    }
+}
+
+/// The roll adds a time entry for offset 3, and the first truncation adds offset entries below it.
+#[test]
+fn truncation_after_a_lower_index_interval_keeps_the_max_timestamp() {
+    let mut log = open(&MemoryDisk::default(), &LogConfig::default(), Offset::ZERO);
+    let batches = Vec::from_iter((0..).zip([1, 5, 2, 9, 3]).map(|(offset, time)| stamped(offset, time)));
+    finish(log.append(&batches)).expect("appends");
+    log.set_config(LogConfig { segment_bytes: 100, index_interval_bytes: 0, ..LogConfig::default() });
+    finish(log.append(&[stamped(5, 0)])).expect("rolls");
+    for (to, highest) in [(4, 9), (3, 5)] {
+        finish(log.truncate(Offset(to))).expect("truncates");
+        let found = finish(log.max_timestamp().read()).expect("reads");
+        assert_eq!(found.map(|it| it.timestamp), Some(Timestamp(highest)), "truncated to {to}");
     }
 }
