@@ -34,6 +34,13 @@ fn the_audit_passes_after_every_operation() {
 }
 
 #[test]
+fn log_model_allows_a_gap_before_the_first_segment() {
+    for seed in [67_001_035, 67_001_167] {
+        assert_passes(find("log"), run("log", seed));
+    }
+}
+
+#[test]
 fn the_seed_determines_the_operations() {
     for core in CORES {
         let [first, again, other] = [3, 3, 4].map(|seed| {

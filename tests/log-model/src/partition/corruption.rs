@@ -59,7 +59,8 @@ impl Partition {
             from = batches[batches.len() - 1].next_offset();
         };
         ensure!(
-            from == corrupt.base_offset && matches!(error, ReadError::Corrupt { .. }),
+            from.max(expected.first_base) == corrupt.base_offset
+                && matches!(error, ReadError::Corrupt { .. }),
             "{error} at {from}"
         );
         flip();

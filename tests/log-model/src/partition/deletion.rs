@@ -174,8 +174,9 @@ impl Partition {
         let bytes = bytes.map(|it| size(expected.last(it.batches)).saturating_add_signed(it.plus));
         let retention = Retention { bytes, ms: ms.map(|it| self.age(it).max(0)) };
         let (start, committed) = (expected.start, expected.offset(committed));
+        // An empty active segment never expires, even if a gap has put it above the log start offset.
         let may_expire = |it: &Range<Offset>| {
-            start < it.end && it.end <= committed && (buffered == 0 || it.end < expected.end)
+            start.max(it.start) < it.end && it.end <= committed && (buffered == 0 || it.end < expected.end)
         };
         let mut segments = self.segments().into_iter().filter(may_expire).peekable();
         let is_surplus =
