@@ -92,7 +92,7 @@ async fn await_removals(client: &mut Client, members: &mut [Member]) -> Result<(
         for member in &mut *members {
             member.heartbeat(client).await;
         }
-        late.retain(|at| members[*at].owned != members[*at].assigned);
+        late.retain(|at| streams::must_release(&members[*at]));
         let Some(first) = late.first() else { return Ok(()) };
         if client.over() {
             return Err(format!("{} stays beyond its rebalance timeout", members[*first].id()));

@@ -158,6 +158,12 @@ pub(super) fn defect(
     })
 }
 
+/// Whether the coordinator waits for a revocation. A copy of a task changes its role without one.
+pub(super) fn must_release(Member { owned, assigned, .. }: &Member) -> bool {
+    let task = |it: &Partition| (split_role(&it.0).1.to_owned(), it.1);
+    owned.difference(assigned).any(|old| !is_replica(old) || !assigned.iter().any(|it| task(it) == task(old)))
+}
+
 impl Heartbeat<'_> {
     pub(super) async fn send_streams(&self, client: &Client, session: &mut Session) -> Option<Response> {
         let tasks = |role: &str| {
