@@ -131,7 +131,8 @@ impl Run {
     async fn idle(&self) {
         let Scenario { topology, net, .. } = &self.scenario;
         if topology.brokers.len() > 1 && net.link.loss_ppm == 0 {
-            self.world.sleep(SETTLING).await;
+            let replacement = self.brokers.iter().map(Broker::replacement_delay).max();
+            self.world.sleep(replacement.unwrap_or_default() + SETTLING).await;
             self.recorder.note(Note::RestBegins);
             self.world.sleep(IDLE_DURATION).await;
             self.recorder.note(Note::RestEnds);

@@ -20,6 +20,11 @@ impl Broker {
         self.lock().corrupts_journal = corrupts;
     }
 
+    /// The time within which the operator may still replace the disk.
+    pub(crate) fn replacement_delay(&self) -> Duration {
+        if self.lock().disk_lied { REPLACE_AFTER } else { Duration::ZERO }
+    }
+
     pub(super) fn corrupt_segment(&self) {
         if self.node.disk().params().rots {
             self.node.disk().rot(&unproven(&self.files()));
