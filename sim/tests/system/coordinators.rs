@@ -6,7 +6,7 @@ mod dead_letters;
 mod full_disk;
 mod share_truncation;
 
-use super::retention::{Fixture, SMALL, run, topic};
+use super::retention::{CREATE, Fixture, SMALL, run, topic};
 use crate::admin_requests;
 use ::runtime::Runtime;
 use model::time::Duration;
@@ -22,7 +22,6 @@ use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTop
 use std::path::Path;
 
 /// Versions that identify topics by name and take one group.
-const CREATE: i16 = 2;
 const DELETE: i16 = 3;
 const COMMIT: i16 = 7;
 const FETCH: i16 = 7;

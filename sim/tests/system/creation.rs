@@ -1,6 +1,6 @@
 //! Tests a new topic whose leader takes longer to open the log than another broker takes to respond.
 
-use super::retention::{Fixture, METADATA, PARTITION, PRODUCE, run};
+use super::retention::{CREATE, Fixture, METADATA, PARTITION, PRODUCE, run};
 use crate::admin_requests;
 use crate::net::Latency;
 use ::client::single::{self, Topic};
@@ -8,9 +8,6 @@ use ::runtime::Runtime;
 use model::{Timestamp, TopicId, Uuid};
 use protocol::ErrorCode;
 use records::batch::BatchBuilder;
-
-/// Versions that identify topics by name.
-const CREATE: i16 = 2;
 
 /// The node that leads each new topic, and its id.
 const LEADER: (usize, i32) = (1, 2);

@@ -18,10 +18,6 @@ use protocol::ErrorCode;
 use records::batch::BatchBuilder;
 use std::sync::{Arc, Mutex};
 
-/// An early CreateTopics version.
-const CREATE: i16 = 2;
-/// A Metadata version without topic IDs.
-const METADATA: i16 = 9;
 /// A Produce version without topic IDs.
 const PRODUCE: i16 = 9;
 /// Number of requests in flight when the controller is paused.

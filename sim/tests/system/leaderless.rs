@@ -2,7 +2,7 @@
 //! during an election.
 
 use super::failovers::{DEFAULT_LAYOUT, Fixture, run};
-use crate::runtime::SimRuntime;
+use crate::{METADATA, SimRuntime};
 use ::client::{Connection, single};
 use ::runtime::Runtime;
 use model::time::Duration;
@@ -10,8 +10,7 @@ use protocol::ErrorCode;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::metadata::MetadataRequest;
 
-/// A Metadata version without topic IDs, and a FindCoordinator version that takes one group.
-const METADATA: i16 = 9;
+/// A FindCoordinator version that takes one group.
 const FIND: i16 = 3;
 /// Time limit for a response that does not wait for a controller, in nanoseconds.
 const AT_ONCE: u64 = 100_000_000;

@@ -52,6 +52,7 @@ mod whole_runs;
 mod write_buffer;
 
 use model::config::BrokerSettings;
+use retention::{CREATE, METADATA};
 use server::Stopped;
 use sim_harness::harness::{self, CONTROLLER_PORT};
 use sim_runtime::runtime::SimRuntime;

@@ -1,6 +1,6 @@
 //! Tests Prometheus metrics: the lag of groups across brokers, per-topic traffic, errors and elections.
 
-use super::retention::{Fixture, run};
+use super::retention::{CREATE, Fixture, run};
 use ::client::single;
 use ::runtime::{Runtime, Stream};
 use model::time::Duration;
@@ -13,8 +13,7 @@ use protocol::messages::offset_commit::{
 use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// Versions that identify topics by name.
-const CREATE: i16 = 2;
+/// A version that identifies topics by name.
 const COMMIT: i16 = 7;
 /// Each partition has one replica, so none of the three brokers has them all.
 const PARTITIONS: i32 = 6;

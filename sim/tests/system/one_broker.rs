@@ -17,13 +17,10 @@ use records::batch::BatchBuilder;
 use std::net::SocketAddr;
 use std::path::Path;
 
-/// An early CreateTopics version.
-const CREATE: i16 = 2;
 /// A Produce version that identifies topics by name.
 const PRODUCE: i16 = 9;
 
-/// A Metadata version, and a FindCoordinator version that takes one group.
-const METADATA: i16 = 9;
+/// A FindCoordinator version that takes one group.
 const FIND: i16 = 3;
 /// The port of a second listener.
 const OUTSIDE: u16 = 9099;

@@ -12,8 +12,6 @@ use tokio::sync::watch;
 
 /// Time limit for a shutdown that needs no controller approval, in nanoseconds.
 const STOPS_WITHIN: u64 = 1_500_000_000;
-/// An early CreateTopics version.
-const CREATE: i16 = 2;
 
 fn boot(nodes: &[NodeHandle], at: usize) -> watch::Sender<bool> {
     let settings = cluster::settings(nodes, at, 1, &[]);
