@@ -18,7 +18,6 @@ const DELETE_RECORDS: i16 = 2;
 pub(super) const FETCH: i16 = 11;
 pub(super) const LIST: i16 = 6;
 pub(super) const METADATA: i16 = 9;
-pub(super) const CREATE: i16 = 2;
 pub(super) const PRODUCE: i16 = 9;
 
 const NAME: &str = "t";
