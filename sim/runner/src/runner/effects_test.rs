@@ -67,10 +67,12 @@ fn summary_has_the_rates_of_features_and_faults() {
         (Category::FaultsFired, "kill/voted", 1),
     ];
     let lines = effects("", &faults).describe(&["base".into(), "wipe".into()]);
+    let fired = counts::fault_kinds().len() + 3;
+    let all = format!("{fired} of {} ({:.1} %)", fired + 1, 100.0 * fired as f64 / (fired + 1) as f64);
     for expected in [
         "features, in percent of 1 swarm seeds: base 100.0",
         "features never selected: wipe",
-        "faults fired: all 34 of 35 (97.1 %), with an event trigger 1 of 2 (50.0 %), swarm 34 of 35 (97.1 %)",
+        &format!("faults fired: all {all}, with an event trigger 1 of 2 (50.0 %), swarm {all}"),
     ] {
         assert!(lines.iter().any(|line| line == expected), "{lines:?}");
     }
