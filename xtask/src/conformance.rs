@@ -13,7 +13,9 @@
 //! `cargo xtask conformance kafka` runs Apache Kafka's own tests.
 //! `cargo xtask conformance avro` compares our Avro schemas with Apache Avro's Java library.
 //! `cargo xtask conformance upgrade` upgrades a cluster of the last release under load.
+//! `cargo xtask conformance applications` runs applications and stock clients under the simulator's faults.
 
+pub(crate) mod applications;
 mod avro;
 mod integrations;
 pub(crate) mod kafka;
@@ -43,6 +45,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         Some((name, rest)) if name == "kafka" => return kafka::run(rest),
         Some((name, rest)) if name == "avro" => return avro::run(rest),
         Some((name, rest)) if name == "upgrade" => return crate::released::upgrade(rest, build_release),
+        Some((name, rest)) if name == "applications" => return applications::run(rest),
         _ => {}
     }
     let program = build_release()?;

@@ -24,6 +24,7 @@ const STAGES: &[Stage] = &[
     Stage { name: "suites", commands: &["xtask conformance suites"] },
     Stage { name: "kafka", commands: &["xtask conformance kafka --fresh"] },
     Stage { name: "examples", commands: &["xtask conformance integrations"] },
+    Stage { name: "applications", commands: &["xtask conformance applications"] },
     Stage {
         name: "chaos",
         commands: &[

@@ -4,7 +4,7 @@
 //! the tests, distributes them to JVMs, stores the results and writes the page of results.
 
 mod causes;
-mod java;
+pub(super) mod java;
 mod page;
 mod results;
 mod worker;
@@ -154,7 +154,7 @@ fn default_state() -> PathBuf {
     cargo::target_dir().join("conformance/kafka")
 }
 
-fn file_error(path: &Path) -> impl Fn(std::io::Error) -> String {
+pub(super) fn file_error(path: &Path) -> impl Fn(std::io::Error) -> String {
     move |why| format!("{}: {why}", path.display())
 }
 

@@ -1,6 +1,7 @@
 //! Downloads Kafka's test jars, compiles our classes, and lists the tests.
 
 use super::{default_state, file_error};
+use crate::conformance::applications;
 use crate::{Outcome, cargo, file_lock};
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -9,10 +10,11 @@ use std::process::Command;
 
 pub(crate) const SOURCES: &str = "tests/conformance/kafka/src";
 const CLIENTS: &str = "tests/clients";
+const JUNIT_EXAMPLE: &str = "examples/testing/junit/src/test/java";
 const POM: &str = "tests/conformance/kafka/pom.xml";
 
 /// The JVM options that use the least CPU time in short runs.
-pub(super) const JVM_OPTIONS: [&str; 3] = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"];
+pub(crate) const JVM_OPTIONS: [&str; 3] = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"];
 
 /// A test method.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -44,14 +46,22 @@ pub(super) struct Java {
     classes: PathBuf,
 }
 
-/// Compiles the classes, and the programs of the client tests, which need the same jars.
+/// Compiles the classes, and the programs of the client tests and of `examples/testing`, which need the same
+/// jars.
 pub(crate) fn lint() -> Outcome {
     let java = Java::prepare(&default_state())?;
-    compile(&files(&cargo::root().join(CLIENTS), ".java")?, &java.libs, &java.state.join("clients"))
+    let programs = sources(&[[CLIENTS, JUNIT_EXAMPLE], applications::JAVA_SOURCES].concat())?;
+    compile(&programs, &java.libs, &java.state.join("clients"))
+}
+
+/// The Java files in these directories of the repository.
+pub(crate) fn sources(directories: &[&str]) -> Result<Vec<PathBuf>, String> {
+    let lists = directories.iter().map(|directory| files(&cargo::root().join(directory), ".java"));
+    Ok(lists.collect::<Result<Vec<_>, _>>()?.concat())
 }
 
 /// Every warning is an error.
-fn compile(sources: &[PathBuf], libs: &Path, output: &Path) -> Outcome {
+pub(crate) fn compile(sources: &[PathBuf], libs: &Path, output: &Path) -> Outcome {
     let mut javac = Command::new("javac");
     javac.args(JVM_OPTIONS.map(|option| format!("-J{option}")));
     javac.args(["-proc:none", "-encoding", "UTF-8", "-Xlint:all", "-Werror", "-cp"]).arg(libs.join("*"));
@@ -71,7 +81,7 @@ impl Java {
             maven.arg(format!("-Dmaven.repo.local={}", state.join("maven").display()));
             cargo::run_command(maven.arg(format!("-DoutputDirectory={}", output.display())))
         })?;
-        let sources = files(&cargo::root().join(SOURCES), ".java")?;
+        let sources = sources(&[SOURCES])?;
         let texts: Vec<String> = sources.iter().map(|path| read(path)).collect::<Result<_, _>>()?;
         let classes = cached(state, "classes", (&pom, texts), |output| compile(&sources, &libs, output))?;
         Ok(Java { kafka_version, state: state.to_path_buf(), libs, classes })
