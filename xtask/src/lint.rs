@@ -1,11 +1,11 @@
 //! The `lint` stage of `cargo xtask ci`: lints the Python, JavaScript and Go files, and the Java classes
-//! of the client tests and of the runner of Kafka's own tests.
+//! of the client tests, of `examples/testing` and of the runner of Kafka's own tests.
 //!
 //! It leaves out the files in `.ci/lint/exempt.txt`. It installs a linter under `target` only if a file needs
 //! that linter.
 
 use crate::cargo::run_command;
-use crate::conformance::kafka;
+use crate::conformance::{applications, kafka};
 use crate::{Outcome, cargo, git, npm, python};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -21,10 +21,13 @@ import globals from "globals";
 export default [js.configs.recommended, { languageOptions: { globals: { ...globals.node, ...globals.browser } } }];
 "#;
 
-const TYPESCRIPT_PACKAGES: &[&str] = &["typescript@5.9.3"];
+const TYPESCRIPT_PACKAGES: &[&str] = &["typescript@5.9.3", "@types/node@20.19.25", "kafkajs@2.2.4"];
 
 /// The scripts that the broker serves to browsers, which have JSDoc types.
-const TYPED_SCRIPTS: &str = "broker/";
+const BROWSER_SCRIPTS: &str = "broker/";
+
+/// The scripts for Node.js that have JSDoc types.
+const NODE_SCRIPTS: &str = "examples/testing/node/";
 
 struct Language {
     name: &'static str,
@@ -79,9 +82,10 @@ fn lint_python(files: &[&str]) -> Outcome {
     for files in by_directory(&sources).values() {
         let mut mypy = in_root(&python);
         mypy.args(["-m", "mypy", "--check-untyped-defs", "--disable-error-code=import-untyped"]);
-        // Scripts import the Kafka clients, and the exempt modules in tests/clients.
+        // Scripts import the Kafka clients, the exempt modules in tests/clients, and the examples' helpers.
         mypy.arg("--python-executable").arg(python::with_clients()?);
-        mypy.arg("--follow-imports=silent").env("MYPYPATH", "tests/clients");
+        mypy.arg("--follow-imports=silent")
+            .env("MYPYPATH", format!("tests/clients:{}", applications::PYTHON_MODULES));
         mypy.arg("--cache-dir").arg(cargo::target_dir().join("mypy"));
         outcome = outcome.and(run_command(mypy.args(files)));
     }
@@ -95,16 +99,24 @@ fn is_python_test(path: &str) -> bool {
 }
 
 fn lint_javascript(files: &[&str]) -> Outcome {
-    let typed: Vec<&str> = files.iter().copied().filter(|path| path.starts_with(TYPED_SCRIPTS)).collect();
-    eslint(files).and(check_types(&typed))
+    eslint(files).and(check_types(files))
 }
 
 fn check_types(files: &[&str]) -> Outcome {
     let home = npm::install("lint-tsc", TYPESCRIPT_PACKAGES)?;
-    let mut tsc = in_root(&home.join("node_modules/.bin/tsc"));
-    tsc.args(["--allowJs", "--checkJs", "--noEmit", "--strict", "--skipLibCheck"]);
-    tsc.args(["--target", "es2022", "--module", "es2022", "--lib", "es2023,dom,dom.iterable"]);
-    run_command(tsc.args(files))
+    let modules = home.join("node_modules");
+    let tsc = |directory: &str| {
+        let mut tsc = in_root(&modules.join(".bin/tsc"));
+        tsc.args(["--allowJs", "--checkJs", "--noEmit", "--strict", "--skipLibCheck"]);
+        tsc.args(["--target", "es2022", "--module", "es2022"]);
+        tsc.args(files.iter().filter(|path| path.starts_with(directory)));
+        tsc
+    };
+    let browser = run_command(tsc(BROWSER_SCRIPTS).args(["--lib", "es2023,dom,dom.iterable"]));
+    let mut node = tsc(NODE_SCRIPTS);
+    node.args(["--lib", "es2023", "--types", "node", "--moduleResolution", "bundler"]);
+    node.arg("--baseUrl").arg(&modules).arg("--typeRoots").arg(modules.join("@types"));
+    browser.and(run_command(&mut node))
 }
 
 fn eslint(files: &[&str]) -> Outcome {

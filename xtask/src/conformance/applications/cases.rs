@@ -68,15 +68,7 @@ const WORKLOADS: &[&[&str]] = &[
     &["produce"],
 ];
 
-const WORKLOAD_OPTIONS: &[&str] = &[
-    "--invariants",
-    "--strict",
-    "--topic=orders:3",
-    "--topic=invoices:3",
-    // A heartbeat reports a rebalance, and the default interval of 5 s is longer than a run.
-    "--config=group.consumer.min.heartbeat.interval.ms=200",
-    "--config=group.consumer.heartbeat.interval.ms=200",
-];
+const WORKLOAD_OPTIONS: &[&str] = &["--invariants", "--strict", "--topic=orders:3", "--topic=invoices:3"];
 
 /// The cases whose name contains one of the filters, or all cases if there is no filter.
 pub(super) fn select(filters: &[String]) -> Result<Vec<Case>, String> {
