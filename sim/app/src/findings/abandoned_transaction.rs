@@ -1,0 +1,41 @@
+//! `abandoned_transaction`: a producer wrote in a transaction and never sent EndTxn.
+
+use super::transactions::{Transaction, Transactions};
+use super::{Finding, Step};
+
+const REMEDY: &str = "Commit or abort the transaction on every path, including errors and shutdown. Until it \
+                      ends or transaction.timeout.ms passes, it blocks consumers with \
+                      isolation.level=read_committed.";
+const REMEDY_AFTER_KILL: &str = "Use the same transactional.id after a restart and initialize transactions at \
+                                 startup, which aborts the old transaction. Otherwise it blocks consumers with \
+                                 isolation.level=read_committed until transaction.timeout.ms passes.";
+
+pub(super) fn findings(transactions: &Transactions, last_kill: Step, has_ended: bool) -> Vec<Finding> {
+    let findings = transactions.by_id.iter().filter_map(|(id, state)| {
+        let (transaction, result, remedy) = match (&state.fenced, state.open.as_ref().filter(|_| has_ended)) {
+            (Some(fenced), _) => (fenced, "A new producer with that ID aborted it", REMEDY),
+            (None, Some(open)) if open.began < last_kill => {
+                (open, "The application was killed, and no later producer used that ID", REMEDY_AFTER_KILL)
+            }
+            (None, open) => (open?, "The application ended first", REMEDY),
+        };
+        let what = format!(
+            "{} in a transaction of transactional ID {id:?}, and never committed or aborted it. {result}.",
+            first_write(transaction)?
+        );
+        Some(transaction.origin.finding("abandoned_transaction", &what, remedy))
+    });
+    findings.collect()
+}
+
+fn first_write(transaction: &Transaction) -> Option<String> {
+    if let Some((partition, offset)) = transaction.first_offsets.first_key_value() {
+        return Some(format!("wrote to {partition} from offset {offset}"));
+    }
+    let (partition, group) = transaction.commits.keys().next()?;
+    Some(format!("sent an offset of group {group:?} for {partition}"))
+}
+
+#[cfg(test)]
+#[path = "abandoned_transaction_test.rs"]
+mod tests;

@@ -1,0 +1,78 @@
+//! `commit_beyond_fetch`: a group committed an offset above everything that the application received.
+//!
+//! A Fetch request names no group, so all consumers of the application share one position for a partition.
+
+use super::finding::Origin;
+use super::log::{LogIndex, Marker};
+use super::partition::Partition;
+use super::{Finding, Sent};
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+const REMEDY: &str = "Commit the offset of the last processed record plus one, for the partition of that \
+                      record. Do not add one to the consumer's position. With enable.auto.commit=false, a \
+                      commit without arguments after processing does this.";
+
+/// The highest offset that the application fetched from, or got from Fetch, ListOffsets or OffsetFetch.
+#[derive(Default)]
+pub(super) struct Position {
+    highest: i64,
+    is_fetched: bool,
+}
+
+impl Position {
+    pub fn learned(&mut self, offset: i64) {
+        self.highest = self.highest.max(offset);
+    }
+
+    pub fn fetches_from(&mut self, offset: i64) {
+        self.is_fetched = true;
+        self.learned(offset);
+    }
+
+    /// The position, if `committed` is above it. A commit before the first fetch only chooses where to start.
+    pub fn exceeded_by(&self, committed: i64) -> Option<i64> {
+        (self.is_fetched && committed > self.highest).then_some(self.highest)
+    }
+}
+
+/// For each group, the offsets that its commits skipped. Only the log shows whether they hold records.
+#[derive(Default)]
+pub(super) struct SuspectCommits(BTreeMap<String, Vec<(Range<i64>, Origin)>>);
+
+impl SuspectCommits {
+    pub fn entries(&self) -> usize {
+        self.0.values().map(Vec::len).sum()
+    }
+
+    pub fn accepted(&mut self, group: &str, skipped: Range<i64>, sent: &Sent) {
+        let commits = self.0.entry(group.to_string()).or_default();
+        if commits.last().is_none_or(|(last, _)| *last != skipped) {
+            commits.push((skipped, Origin::of(sent)));
+        }
+    }
+
+    pub fn findings(&self, partition: &Partition, log: &LogIndex) -> impl Iterator<Item = Finding> {
+        self.0.iter().filter_map(move |(group, commits)| {
+            let (skipped, origin) = commits.iter().find(|(skipped, _)| skips_records(skipped, log))?;
+            let what = format!(
+                "committed offset {} of {partition} for group {group:?}, but the application had received \
+                 only records below offset {}. A consumer that resumes from this commit skips records.",
+                skipped.end, skipped.start
+            );
+            Some(origin.finding("commit_beyond_fetch", &what, REMEDY))
+        })
+    }
+}
+
+fn skips_records(skipped: &Range<i64>, log: &LogIndex) -> bool {
+    let mut visible = log
+        .overlapping(skipped.clone())
+        .filter(|batch| !batch.header.is_control() && log.marker(batch) != Some(Marker::Abort))
+        .flat_map(|batch| batch.digests());
+    skipped.end > log.end || visible.any(|(offset, _)| offset >= log.start && skipped.contains(&offset))
+}
+
+#[cfg(test)]
+#[path = "commit_beyond_fetch_test.rs"]
+mod tests;

@@ -1,0 +1,163 @@
+//! Decodes Produce, Fetch and ListOffsets for the checks.
+
+use super::batch::Batch;
+use super::finding::Origin;
+use super::log::Acknowledged;
+use super::partition::Partition;
+use super::{Analysis, Outcome, Sent};
+use protocol::ErrorCode;
+use protocol::messages::fetch::FetchRequest;
+use protocol::messages::list_offsets::ListOffsetsRequest;
+use protocol::messages::produce::{PartitionProduceResponse, ProduceRequest};
+use std::collections::BTreeMap;
+
+const READ_UNCOMMITTED: i8 = 0;
+
+impl Analysis {
+    fn produced_batches(&self, request: &ProduceRequest) -> BTreeMap<Partition, Batch> {
+        let batches = request.topic_data.iter().flat_map(|topic| {
+            topic.partition_data.iter().filter_map(|data| {
+                let partition = self.topics.partition(&topic.name, topic.topic_id, data.index)?;
+                Some((partition, Batch::parse(data.records.clone()?)?))
+            })
+        });
+        batches.collect()
+    }
+
+    pub(super) fn produce_request(&mut self, sent: &Sent) -> Option<()> {
+        let request: ProduceRequest = sent.decode()?;
+        for (partition, batch) in self.produced_batches(&request) {
+            let history = &mut self.state(&partition).history;
+            if request.acks == 0 {
+                history.weak_writes.sent_without_acks(&batch, Origin::of(sent));
+            } else if !batch.header.is_transactional() {
+                history.retries.sent(&batch, sent);
+            }
+        }
+        (request.acks != 0).then_some(())
+    }
+
+    pub(super) fn produce_outcome(&mut self, outcome: &Outcome) -> Option<()> {
+        let request: ProduceRequest = outcome.sent.decode()?;
+        let mut results = BTreeMap::new();
+        for topic in outcome.response::<ProduceRequest>().unwrap_or_default().responses {
+            for result in topic.partition_responses {
+                let partition = self.topics.partition(&topic.name, topic.topic_id, result.index);
+                results.extend(partition.map(|partition| (partition, result)));
+            }
+        }
+        for (partition, batch) in self.produced_batches(&request) {
+            let result = results.get(&partition);
+            let error = result.map(|result| ErrorCode::from_code(result.error_code));
+            let appended = result.filter(|result| result.error_code == 0 && result.base_offset >= 0);
+            if let Some(result) = appended {
+                self.batch_appended(&partition, &batch, request.acks, result, outcome);
+            }
+            if batch.header.is_transactional() {
+                let id = request.transactional_id.as_deref().unwrap_or_default();
+                let open = self.transactions.write_completed(id, batch.producer(), error, outcome);
+                if let Some((open, result)) = open.zip(appended) {
+                    open.first_offsets.entry(partition).or_insert(result.base_offset);
+                }
+            } else if outcome.pending.step > self.last_kill
+                && let Some(history) = self.history(&partition, outcome.pending.step)
+            {
+                history.retries.completed(&batch, error.filter(|_| outcome.is_delivered), outcome);
+            }
+        }
+        Some(())
+    }
+
+    fn batch_appended(
+        &mut self,
+        partition: &Partition,
+        batch: &Batch,
+        acks: i16,
+        result: &PartitionProduceResponse,
+        outcome: &Outcome,
+    ) {
+        let (checks_broker, last_redelivery) = (self.checks_broker, self.last_redelivery);
+        let Some(history) = self.history(partition, outcome.pending.step) else { return };
+        let acknowledged = || Acknowledged::new(batch, result.base_offset, outcome.origin());
+        if acks == 1 && outcome.is_delivered {
+            history.weak_writes.acknowledged(acknowledged(), result.log_start_offset);
+        } else if acks == -1 && checks_broker {
+            history.log_invariants.acknowledged(acknowledged());
+        }
+        let offsets = batch.offsets_from(result.base_offset);
+        if batch.header.is_transactional() {
+            history.output.appended(offsets.start, last_redelivery);
+        } else if outcome.is_delivered {
+            history.acknowledgements.delivered(offsets, history.retries.is_empty());
+        } else {
+            history.acknowledgements.dropped(offsets, history.retries.is_empty());
+        }
+    }
+
+    pub(super) fn fetch_request(&mut self, sent: &Sent) -> Option<()> {
+        for topic in sent.decode::<FetchRequest>()?.topics {
+            for fetch in topic.partitions {
+                if let Some(partition) = self.topics.partition(&topic.topic, topic.topic_id, fetch.partition)
+                {
+                    self.state(&partition).position.fetches_from(fetch.fetch_offset);
+                }
+            }
+        }
+        Some(())
+    }
+
+    pub(super) fn fetch_outcome(&mut self, outcome: &Outcome) -> Option<()> {
+        let isolation_level = outcome.sent.decode::<FetchRequest>()?.isolation_level;
+        for topic in outcome.response::<FetchRequest>()?.responses {
+            for data in topic.partitions.into_iter().filter(|data| data.error_code == 0) {
+                let batches: Vec<Batch> = Batch::split(data.records.into_bytes()).collect();
+                if let Some(partition) =
+                    self.topics.partition(&topic.topic, topic.topic_id, data.partition_index)
+                {
+                    self.batches_fetched(&partition, &batches, isolation_level, outcome);
+                }
+            }
+        }
+        Some(())
+    }
+
+    fn batches_fetched(
+        &mut self,
+        partition: &Partition,
+        batches: &[Batch],
+        isolation_level: i8,
+        outcome: &Outcome,
+    ) -> Option<()> {
+        let offsets = batches.first()?.offsets().start..batches.last()?.offsets().end;
+        if outcome.is_delivered {
+            let state = self.state(partition);
+            state.position.learned(offsets.end);
+            if state.input.delivered(&offsets) {
+                self.last_redelivery = self.step;
+            }
+        }
+        let checks_broker = self.checks_broker;
+        let history = self.history(partition, outcome.pending.step)?;
+        if checks_broker {
+            batches.iter().for_each(|batch| history.log_invariants.fetched(batch, outcome));
+        }
+        if outcome.is_delivered
+            && isolation_level == READ_UNCOMMITTED
+            && batches.iter().any(Batch::is_transactional_data)
+        {
+            history.uncommitted_reads.delivered(offsets, outcome.origin());
+        }
+        Some(())
+    }
+
+    pub(super) fn list_offsets_outcome(&mut self, outcome: &Outcome) -> Option<()> {
+        for topic in outcome.response::<ListOffsetsRequest>()?.topics {
+            for result in topic.partitions.iter().filter(|result| result.error_code == 0) {
+                self.state(&Partition::new(&topic.name, result.partition_index))
+                    .position
+                    .learned(result.offset);
+            }
+        }
+        Some(())
+    }
+}

@@ -1,0 +1,58 @@
+//! A finding, and the request that it points to.
+
+use super::Sent;
+use serde::{Deserialize, Serialize};
+
+/// A mistake of the application, or a violated invariant of the broker.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Finding {
+    /// The kind of finding, such as `duplicates`.
+    pub name: String,
+    /// What the cluster saw.
+    pub what: String,
+    /// What the user should change.
+    pub remedy: String,
+    /// The simulated time of the decisive request or response, in nanoseconds.
+    pub at: u64,
+    /// The connection of that request, as the report names it.
+    pub lane: String,
+    /// Whether the broker is at fault, and not the application.
+    pub is_broker_bug: bool,
+}
+
+/// The client, connection and time of a request or a response.
+#[derive(Clone)]
+pub(super) struct Origin {
+    pub client_id: String,
+    pub lane: String,
+    pub at: u64,
+}
+
+impl Origin {
+    pub fn of(sent: &Sent) -> Origin {
+        Origin { client_id: sent.client_id.clone(), lane: sent.lane.clone(), at: sent.at }
+    }
+
+    /// A finding whose text is the client's name followed by `predicate`.
+    pub fn finding(&self, name: &str, predicate: &str, remedy: &str) -> Finding {
+        Finding {
+            name: name.to_string(),
+            what: format!("Client {:?} {predicate}", self.client_id),
+            remedy: remedy.to_string(),
+            at: self.at,
+            lane: self.lane.clone(),
+            is_broker_bug: false,
+        }
+    }
+
+    pub fn broker_bug(&self, name: &str, predicate: &str) -> Finding {
+        let remedy = "This is a bug in Tidemark, unless a setting such as unclean.leader.election.enable \
+                      allows data loss. Report it with the input log of this run.";
+        Finding { is_broker_bug: true, ..self.finding(name, predicate, remedy) }
+    }
+}
+
+/// "1 record" or "2 records".
+pub(super) fn record_count(count: usize) -> String {
+    format!("{count} record{}", if count == 1 { "" } else { "s" })
+}
