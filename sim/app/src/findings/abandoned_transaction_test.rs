@@ -1,3 +1,5 @@
+//! Tests when `abandoned_transaction` is reported, and when it is not.
+
 use crate::findings::fixture::*;
 
 const NAME: &str = "abandoned_transaction";

@@ -1,3 +1,5 @@
+//! Tests when `aborted_reads` is reported, and when it is not.
+
 use crate::findings::fixture::*;
 
 #[test]

@@ -1,3 +1,5 @@
+//! Tests when `commit_beyond_fetch` is reported, and when it is not.
+
 use crate::findings::fixture::*;
 use protocol::messages::list_offsets::*;
 

@@ -1,3 +1,5 @@
+//! Tests when `dropped_records` is reported, and when it is not.
+
 use crate::findings::fixture::*;
 
 #[test]

@@ -1,3 +1,5 @@
+//! Tests when `duplicates` is reported, and when it is not.
+
 use crate::findings::fixture::*;
 use records::batch::{BatchBuilder, Compression};
 

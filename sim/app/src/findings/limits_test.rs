@@ -1,3 +1,5 @@
+//! Tests what the analysis keeps, and what it discards at a limit.
+
 use super::*;
 use crate::findings::fixture::*;
 

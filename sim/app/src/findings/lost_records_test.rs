@@ -1,3 +1,5 @@
+//! Tests when `lost_records` is reported, and when it is not.
+
 use crate::findings::fixture::*;
 use model::Timestamp;
 use records::batch::{BatchBuilder, Compression};

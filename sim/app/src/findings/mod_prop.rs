@@ -1,3 +1,5 @@
+//! Properties of the analysis under random failures and corrupt messages.
+
 use super::Analysis;
 use super::fixture::*;
 use proptest::collection::vec;

@@ -1,3 +1,5 @@
+//! Tests when `offsets_outside_transaction` is reported, and when it is not.
+
 use crate::findings::fixture::*;
 
 /// Fetches the same input before each transaction, and then commits it with OffsetCommit.

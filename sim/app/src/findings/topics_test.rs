@@ -1,3 +1,5 @@
+//! Tests topic IDs, and topics that are deleted and created again.
+
 use crate::findings::fixture::*;
 use model::Uuid;
 use protocol::messages::create_topics::*;

@@ -1,3 +1,5 @@
+//! Tests which offsets OffsetFetch may return after a series of commits.
+
 use crate::findings::fixture::*;
 use protocol::messages::delete_groups::*;
 

@@ -1,3 +1,5 @@
+//! Tests that each invariant detects a log that contradicts a response.
+
 use crate::findings::fixture::*;
 
 #[test]
