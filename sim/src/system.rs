@@ -62,6 +62,7 @@ async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<
             pairs.insert("process.roles".into(), "broker".into());
         }
     }
+    listeners.extend(spec.extra_listener.map(|listener| format!(",{listener}")));
     let initial = spec.initial_controllers.map(|list| initial_controllers(&list, spec.id)).transpose()?;
     pairs.insert("listeners".into(), listeners);
     let scram = scram_between_nodes(&pairs);

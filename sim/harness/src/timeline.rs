@@ -33,6 +33,8 @@ pub struct Timeline {
     write: Box<dyn FnMut(Line) + Send>,
     /// Names of machines.
     names: BTreeMap<NodeId, String>,
+    /// The connections whose client has a lane of its own, apart from its machine.
+    lanes: BTreeMap<u64, String>,
     /// Names of topics.
     topics: BTreeMap<TopicId, String>,
     /// Number of events written.
@@ -71,6 +73,7 @@ impl Timeline {
         Timeline {
             write: Box::new(write),
             names: BTreeMap::new(),
+            lanes: BTreeMap::new(),
             topics: BTreeMap::new(),
             events: 0,
             violations: 0,
@@ -85,6 +88,15 @@ impl Timeline {
         if self.names.insert(node, name.to_string()).is_none() {
             (self.write)(Line::Machine(name.to_string()));
         }
+    }
+
+    pub(crate) fn name_connection(&mut self, connection: u64, lane: &str) {
+        self.lanes.insert(connection, lane.into());
+        (self.write)(Line::Machine(lane.into()));
+    }
+
+    pub(crate) fn connection_failed(&mut self, at: Instant, lane: &str, text: String) {
+        self.emit(at.0, lane.into(), TraceEvent { error: true, ..TraceEvent::new(Kind::Outcome, text) });
     }
 
     /// Registers a topic's name.
@@ -187,8 +199,13 @@ impl Timeline {
                 for frame in frames.written(call.connection, call.side, data, self.events) {
                     let name = |id| self.topics.get(&TopicId(id)).cloned().unwrap_or_else(|| id.to_string());
                     let mut event = messages::describe(frame, &name);
-                    event.peers = vec![self.machine_name(to)];
-                    self.emit(call.at_nanos, self.machine_name(from), event);
+                    let mut ends = [from, to].map(|node| self.machine_name(node));
+                    if let Some(lane) = self.lanes.get(&call.connection) {
+                        ends[call.side].clone_from(lane);
+                    }
+                    let [sender, receiver] = ends;
+                    event.peers = vec![receiver];
+                    self.emit(call.at_nanos, sender, event);
                 }
             }
             Transfer::Read(bytes) => {

@@ -47,8 +47,9 @@ pub struct BrokerSpec {
 
 impl BrokerSpec {
     fn from_inner(spec: inner::BrokerSpec) -> BrokerSpec {
-        let inner::BrokerSpec { id, listen, mut configs, format, initial_controllers, descriptors_max } =
-            spec;
+        let inner::BrokerSpec {
+            id, listen, mut configs, format, initial_controllers, descriptors_max, ..
+        } = spec;
         configs.extend(initial_controllers.map(|list| (INITIAL_CONTROLLERS.into(), list)));
         BrokerSpec { id, listen, configs, format, descriptors_max }
     }
@@ -57,7 +58,15 @@ impl BrokerSpec {
         let BrokerSpec { id, listen, mut configs, format, descriptors_max } = self;
         configs.retain(|key, _| !key.starts_with(PREFIX));
         let initial_controllers = configs.remove(INITIAL_CONTROLLERS);
-        inner::BrokerSpec { id, listen, configs, format, initial_controllers, descriptors_max }
+        inner::BrokerSpec {
+            id,
+            listen,
+            extra_listener: None,
+            configs,
+            format,
+            initial_controllers,
+            descriptors_max,
+        }
     }
 }
 

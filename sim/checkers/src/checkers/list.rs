@@ -35,6 +35,31 @@ impl Checkers {
         Checkers::of_clients(false)
     }
 
+    /// No checker.
+    #[doc(hidden)]
+    pub fn none() -> Checkers {
+        Checkers::with(Vec::new())
+    }
+
+    /// Whether there is no checker.
+    #[doc(hidden)]
+    pub fn is_empty(&self) -> bool {
+        self.checkers.is_empty()
+    }
+
+    /// The checkers of a simulation whose clients write no history, and so may have deleted any record.
+    #[doc(hidden)]
+    pub fn of_unknown_clients(voters: usize) -> Checkers {
+        let mut all = Checkers::of_simulation(&Expected {
+            budget: Default::default(),
+            voters,
+            calm: false,
+            sound: true,
+        });
+        all.context.starts = AllowedStarts::trusting_brokers();
+        all
+    }
+
     /// The checkers of client operations. `has_events` is whether they also get broker events.
     fn of_clients(has_events: bool) -> Checkers {
         let mut checkers = Checkers::with(vec![

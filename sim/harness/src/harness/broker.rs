@@ -34,6 +34,8 @@ pub struct BrokerSpec {
     pub id: i32,
     /// Listen address.
     pub listen: SocketAddr,
+    /// A further entry of `listeners`.
+    pub extra_listener: Option<String>,
     /// Broker configs, with Kafka's keys.
     pub configs: BTreeMap<String, String>,
     /// How to format an empty data directory before startup; `None` leaves that to the broker.
@@ -139,7 +141,9 @@ impl Broker {
         };
         let id = spec.id;
         recorder.name_broker(node.id(), BrokerId(id), inspector);
-        recorder.observe_broker(&node, BrokerId(id));
+        if recorder.has_checkers() {
+            recorder.observe_broker(&node, BrokerId(id));
+        }
         let inner = Inner {
             world: world.clone(),
             recorder: recorder.clone(),
@@ -306,9 +310,8 @@ impl Broker {
         }
     }
 
-    fn boot(&self) {
-        self.restore_journal();
-        self.replace_lying_disk();
+    /// Passes the files of a broker that is down to the checkers.
+    pub(super) fn check_files(&self) {
         let files = self.files();
         if files.contains_key(CLEAN_SHUTDOWN) {
             // After a clean shutdown, every file must be consistent.
@@ -316,6 +319,14 @@ impl Broker {
         }
         let replay = replay_with_topics(&files, &self.inner.recorder.topic_ids());
         self.inner.recorder.replayed(BrokerId(self.id), &replay);
+    }
+
+    fn boot(&self) {
+        self.restore_journal();
+        self.replace_lying_disk();
+        if self.inner.recorder.has_checkers() {
+            self.check_files();
+        }
         let (stop, stop_requested) = watch::channel(false);
         let (heals, wiped) = {
             let mut state = self.lock();

@@ -6,6 +6,7 @@ mod broker;
 mod chaos;
 mod cluster;
 pub mod extension;
+pub mod external;
 mod extremes;
 mod groups;
 mod heartbeat_groups;

@@ -56,6 +56,7 @@ pub(super) fn spec(scenario: &Scenario, nodes: &[NodeHandle], id: i32, ip: IpAdd
     BrokerSpec {
         id,
         listen: SocketAddr::new(ip, PORT),
+        extra_listener: None,
         configs,
         format: is_formatted.then_some(Format::New),
         initial_controllers: is_dynamic.then(|| list(voters, &initial_voter)),

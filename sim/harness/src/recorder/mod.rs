@@ -6,6 +6,7 @@
 
 mod broker_observer;
 mod client_errors;
+mod connections;
 mod faults;
 mod leader_appends;
 mod quorum_leaders;
@@ -149,8 +150,10 @@ impl Recorder {
         world.tap_sockets(move |call| {
             let Some(recorder) = listener.upgrade() else { return };
             let mut inner = recorder.lock();
-            inner.counter.socket_call(call);
-            inner.find_errors(call);
+            if !inner.checkers.is_empty() {
+                inner.counter.socket_call(call);
+                inner.find_errors(call);
+            }
             if let Some(timeline) = &mut inner.timeline {
                 timeline.socket_call(call);
             }
@@ -162,7 +165,14 @@ impl Recorder {
     pub fn name_broker(&self, node: NodeId, broker: BrokerId, inspector: MachineInspector) {
         let mut inner = self.lock();
         inner.brokers.insert(node, broker);
-        inner.inspectors.insert(node, inspector);
+        if !inner.checkers.is_empty() {
+            inner.inspectors.insert(node, inspector);
+        }
+    }
+
+    /// Without checkers, nothing needs the brokers' files.
+    pub(crate) fn has_checkers(&self) -> bool {
+        !self.lock().checkers.is_empty()
     }
 
     /// Passes the machines' names to the counts and the timeline.

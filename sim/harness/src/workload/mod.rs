@@ -65,9 +65,10 @@ use sim_scenario::scenario::{ClientKind, ClientSpec, TopicSpec};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// The special timestamps of ListOffsets.
-pub(crate) const LATEST: i64 = -1;
-pub(crate) const EARLIEST: i64 = -2;
+/// The timestamp with which ListOffsets asks for the end of a log.
+pub const LATEST: i64 = -1;
+/// The timestamp with which it asks for the start.
+pub const EARLIEST: i64 = -2;
 /// `ConfigResource.Type`.
 const TOPIC_CONFIGS: i8 = 2;
 const BROKER_CONFIGS: i8 = 4;

@@ -42,6 +42,12 @@ impl SimStream {
         let socket = Socket { process, connection, side };
         SimStream { reader: SimReader { socket: socket.clone() }, writer: SimWriter { socket } }
     }
+
+    /// The number by which a tap knows the connection.
+    #[doc(hidden)]
+    pub fn number(&self) -> u64 {
+        self.reader.socket.connection
+    }
 }
 
 impl Stream for SimStream {

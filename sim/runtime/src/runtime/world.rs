@@ -352,8 +352,8 @@ impl NodeHandle {
     }
 
     /// Boots an idle process and returns its runtime.
-    #[cfg(test)]
-    pub(crate) fn boot_idle(&self) -> SimRuntime {
+    #[doc(hidden)]
+    pub fn boot_idle(&self) -> SimRuntime {
         let mut idle = None;
         self.boot(|runtime| {
             idle = Some(runtime);
