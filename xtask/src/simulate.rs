@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The simulator's subcommands. Otherwise the arguments name a scenario to run, or none for a hunt.
-const COMMANDS: &[&str] = &["print", "check-history", "merge", "report", "trace", "diff"];
+const COMMANDS: &[&str] =
+    &["app", "serve", "replay", "print", "check-history", "merge", "report", "trace", "diff"];
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     if args.first().is_some_and(|first| first == "coverage") {
@@ -19,7 +20,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         return crate::ci::list_effects(&args[1..]);
     }
     let mut args = args.to_vec();
-    let profile = match args.iter().position(|arg| arg == "--profile") {
+    let profile = match args.iter().take_while(|arg| *arg != "--").position(|arg| arg == "--profile") {
         Some(at) if at + 1 < args.len() => {
             args.remove(at);
             Some(args.remove(at))
@@ -40,7 +41,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
 /// Whether the arguments ask for a single run, which takes less time than an optimized build.
 fn replays_one_seed(args: &[String]) -> bool {
     let has_seed = args.iter().any(|arg| arg == "--seed" || arg.starts_with("--seed="));
-    has_seed && args[0] != "shrink"
+    has_seed && !["shrink", "app", "serve"].contains(&args[0].as_str())
 }
 
 /// Whether the binary exists, and one of the sources that cargo lists beside it has changed since its build.

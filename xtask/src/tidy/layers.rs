@@ -200,8 +200,23 @@ const LAYERS: &[Layer] = &[
         ],
     ),
     Layer::adapter(
+        "tidemark-sim-app",
+        &[
+            "tidemark-client",
+            "tidemark-model",
+            "tidemark-protocol",
+            "tidemark-records",
+            "tidemark-runtime",
+            "tidemark-sim-checkers",
+            "tidemark-sim-harness",
+            "tidemark-sim-runtime",
+            "tidemark-sim-scenario",
+        ],
+    ),
+    Layer::adapter(
         "tidemark-sim-runner",
         &[
+            "tidemark-sim-app",
             "tidemark-sim-checkers",
             "tidemark-sim-cores",
             "tidemark-sim-harness",

@@ -78,7 +78,10 @@ pub(super) fn select(run: &Recording, found: &Found) -> Causes {
     selection.records();
     selection.after_records();
     selection.crashes();
-    selection.last_events();
+    match found.violation.invariant == super::APPLICATION {
+        true => selection.application(),
+        false => selection.last_events(),
+    }
     selection.messages();
     Causes { events: selection.events, clues }
 }
@@ -222,6 +225,27 @@ impl<'a> Selection<'a> {
                     .find(|index| self.event(*index).kind == kind && names(self.clues, self.event(*index)));
                 last.into_iter().for_each(|index| self.add(index, Reason::BeforeCrash));
             }
+        }
+    }
+
+    /// The last requests with which a user's application wrote, committed or changed its group, its last
+    /// records and errors, and the requests that triggered its faults.
+    fn application(&mut self) {
+        const APIS: &[&str] =
+            &["Produce", "OffsetCommit", "TxnOffsetCommit", "EndTxn", "SyncGroup", "InitProducerId"];
+        let is_wanted = |event: &TraceEvent| {
+            let is_own = event.peers.iter().chain([&event.actor]).any(|lane| lane.contains('/'));
+            let has_records = event.text.starts_with("Fetch response")
+                && event.text.split(';').any(|part| part.contains(" bytes,") && !part.contains(" 0 bytes,"));
+            is_own && (event.error || has_records || APIS.iter().any(|api| event.text.starts_with(api)))
+        };
+        self.add_latest(OPERATIONS_MAX, Reason::Last, is_wanted);
+        let faults = self.events.keys().filter(|index| self.event(**index).kind == Kind::Fault);
+        for fault in faults.copied().collect::<Vec<_>>() {
+            let is_near = |index: &usize| is_wanted(self.event(*index));
+            let near =
+                (0..fault).rev().filter(is_near).take(1).chain((fault..self.end).filter(is_near).take(3));
+            near.collect::<Vec<_>>().into_iter().for_each(|index| self.add(index, Reason::Message));
         }
     }
 

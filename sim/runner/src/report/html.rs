@@ -3,7 +3,7 @@
 //! Text from the run reaches the page only as JSON in which every `<` is escaped, and the script shows it
 //! only as text nodes and on the canvas. The page's content security policy forbids all network access.
 
-use super::{Recording, causes, explain};
+use super::{APPLICATION, Recording, causes, explain};
 use serde::Serialize;
 use serde_json::{Value, json};
 use sim_harness::timeline::line::{HARNESS, Kind};
@@ -142,11 +142,16 @@ fn data<'a>(run: &'a Recording, replay: Option<&str>) -> Data<'a> {
     let violations = offered.map(|found| {
         let causes = causes::select(run, found);
         let reasons: Vec<_> = causes.events.iter().map(|(index, reason)| (index, reason.text())).collect();
+        let what = found.violation.what.as_str();
+        let (sentence, what) = match what.split_once('\n').unwrap_or((what, "")) {
+            (first, rest) if found.violation.invariant == APPLICATION => (first.to_owned(), rest),
+            _ => (explain::sentence(&found.violation), what),
+        };
         json!({
             "invariant": found.violation.invariant,
             "checker": found.violation.checker_name(),
-            "what": found.violation.what,
-            "sentence": explain::sentence(&found.violation),
+            "what": what,
+            "sentence": sentence,
             "index": found.index,
             "subjects": Vec::from_iter(causes.clues.subjects.iter().chain(&causes.clues.offsets_partitions)),
             "actors": causes.clues.actors,

@@ -15,6 +15,10 @@ pub(crate) mod text;
 
 pub(crate) use recording::Recording;
 
+/// In place of an invariant's ID, it marks a finding about a user's application, or its failure. The first
+/// line of such a violation is its summary.
+pub(crate) const APPLICATION: &str = "application";
+
 #[cfg(test)]
 #[path = "report_test.rs"]
 mod tests;

@@ -90,6 +90,28 @@ impl Recording {
         Ok(run)
     }
 
+    /// Adds a violation that became known after the run, behind the events of its time.
+    pub(crate) fn insert(&mut self, violation: Violation) {
+        let index = self.events.partition_point(|recorded| recorded.event.at <= violation.time);
+        let mut event = violation_event(&violation);
+        if violation.invariant == super::APPLICATION {
+            event.text = violation.what.lines().next().unwrap_or_default().into();
+        }
+        event.number = self.events[..index].last().map_or(0, |last| last.event.number);
+        event.at = event.at.min(self.events.last().map_or(0, |last| last.event.at));
+        self.violations.iter_mut().filter(|found| found.index >= index).for_each(|found| found.index += 1);
+        self.violations.push(Found { violation, index });
+        self.events.insert(index, Recorded { event, received: None });
+    }
+
+    /// The time of the first event of this kind after a violation, in a partition that its text names.
+    pub(crate) fn next_time(&self, kind: Kind, Violation { time, what, .. }: &Violation) -> Option<u64> {
+        let is_named =
+            |subject: &String| what.split([' ', ',']).any(|word| word.trim_end_matches('.') == subject);
+        let mut later = self.events.iter().map(|recorded| &recorded.event).filter(|event| event.at >= *time);
+        later.find(|event| event.kind == kind && event.subjects.iter().any(is_named)).map(|event| event.at)
+    }
+
     /// The index of the event with this number, unless it was omitted.
     pub(super) fn index_of(&self, number: u64) -> Option<usize> {
         let index = self.index_from(number);

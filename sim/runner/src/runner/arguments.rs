@@ -1,5 +1,6 @@
 //! The simulator's commands and options. The doc comments are the text of `--help`.
 
+use super::app::arguments::{AppArguments, ReplayArguments, ServeArguments};
 use clap::{Args, Parser};
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -13,6 +14,12 @@ use std::path::PathBuf;
                   `cargo xtask simulate effects FILE…` lists what a named scenario reaches with every seed."
 )]
 pub(super) enum Command {
+    /// Run a test of your Kafka application against a simulated cluster with faults
+    App(AppArguments),
+    /// Keep a simulated cluster running on loopback ports. It has faults only if you ask for them
+    Serve(ServeArguments),
+    /// Replay the cluster's side of a run of `app` or `serve` from its input log, and write its report
+    Replay(ReplayArguments),
     /// Search the swarm, the cores and the scenarios for a failure, then shrink it and write a report
     Hunt(HuntArguments),
     /// Sum up the results of several hunts, and list their failures and what they never reached
@@ -46,6 +53,9 @@ pub(super) enum Command {
     /// Read one scenario from stdin and write its trace to stdout (used by `run`, `report` and `diff`)
     #[command(hide = true)]
     TraceWorker,
+    /// Run one cluster behind real ports (used by `app`, `serve` and `replay`)
+    #[command(hide = true)]
+    AppWorker,
 }
 
 const MANY: &str = "Running many seeds";

@@ -6,7 +6,7 @@ use super::input::Input;
 use super::known::{KNOWN, KnownCauses};
 use super::many::{self, Plan, Suite};
 use super::source::Source;
-use super::{all, history, hunt, regressions, replay, report, results, shrink, traces, worker};
+use super::{all, app, history, hunt, regressions, replay, report, results, shrink, traces, worker};
 use clap::Parser;
 use sim_harness::harness::Main;
 use sim_scenario::scenario::swarm::SWARM;
@@ -18,6 +18,10 @@ use std::process::ExitCode;
 pub fn main(broker: Main, to_json: fn(&super::Scenario) -> String) -> ExitCode {
     super::TO_JSON.get_or_init(|| to_json);
     let result = match Command::try_parse() {
+        Ok(Command::App(arguments)) => app::search::run(arguments),
+        Ok(Command::Serve(arguments)) => app::serve::run(&arguments),
+        Ok(Command::Replay(arguments)) => app::report::replay(&arguments),
+        Ok(Command::AppWorker) => app::worker::run(broker),
         Ok(Command::Run(arguments)) => run(arguments, broker),
         Ok(Command::Print(arguments)) => print(arguments),
         Ok(Command::Shrink(arguments)) => run_shrink(arguments),
@@ -36,7 +40,7 @@ pub fn main(broker: Main, to_json: fn(&super::Scenario) -> String) -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
-            eprintln!("{why}");
+            eprintln!("{}", super::printable(&why));
             ExitCode::FAILURE
         }
     }

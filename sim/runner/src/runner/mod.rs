@@ -1,5 +1,6 @@
 //! Runs scenarios outside of any simulation: one seed, or many in child processes.
 
+mod app;
 mod arguments;
 mod command;
 mod cores;

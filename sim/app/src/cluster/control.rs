@@ -1,0 +1,89 @@
+//! Performs a test's control requests, and the steps of the process that runs it.
+
+use super::Cluster;
+use super::schedule::FAULTS_MAX;
+use crate::bridge::{Control, Notice, Output, Phase, Signal};
+use crate::fault::Fault;
+use serde_json::{Value, json};
+use std::sync::Arc;
+use tokio::sync::oneshot;
+
+impl Cluster {
+    pub(super) fn control(self: &Arc<Self>, request: u32, control: Control) {
+        self.spawn(|cluster| async move {
+            let result = match control {
+                Control::AddFault(fault) => cluster.add_fault(fault).await,
+                Control::ListFaults => Ok(cluster.list_faults()),
+                Control::Heal => cluster.heal().await.map(|()| cluster.list_faults()),
+                Control::ListFindings => {
+                    let findings = cluster.findings(false).await.into_iter();
+                    Ok(findings
+                        .map(|it| json!({"name": it.name, "what": it.what, "remedy": it.remedy}))
+                        .collect())
+                }
+                Control::Fail(why) => {
+                    cluster.fail(why);
+                    Ok(json!({}))
+                }
+            };
+            cluster.output(Output::Control(request, result));
+        });
+    }
+
+    fn list_faults(&self) -> Value {
+        json!(self.state().schedule.entries)
+    }
+
+    async fn add_fault(self: &Arc<Self>, fault: Fault) -> Result<Value, String> {
+        if fault.kind.needs_command() && !self.setup.has_command {
+            return Err(format!("{} needs `tidemark-sim app`, which runs the application", fault.kind));
+        }
+        if self.state().schedule.entries.len() >= FAULTS_MAX {
+            return Err(format!("a run has at most {FAULTS_MAX} faults"));
+        }
+        let is_due = fault.on.is_none();
+        let index = self.state().schedule.add(fault, true);
+        if is_due {
+            self.clone().inject(index, None).await?;
+        }
+        Ok(json!(self.state().schedule.entries[index]))
+    }
+
+    /// Cancels the waiting faults, ends the others, and waits until the cluster has recovered.
+    pub(super) async fn heal(&self) -> Result<(), String> {
+        self.state().schedule.cancel();
+        self.nodes.heal();
+        self.healing.notify_waiters();
+        let _no_outage = self.outage.acquire().await;
+        self.recovered().await
+    }
+
+    pub(super) fn enter(self: &Arc<Self>, phase: Phase) {
+        self.spawn(|cluster| async move {
+            match phase {
+                Phase::Faults => {
+                    cluster.world.note("the application starts");
+                    for fault in &cluster.setup.faults {
+                        cluster.state().schedule.add(fault.clone(), false);
+                    }
+                }
+                Phase::Healed => cluster.heal().await.unwrap_or_else(|why| cluster.fail(why)),
+            }
+            cluster.output(Output::Notice(Notice::Entered));
+        });
+    }
+
+    /// Returns once the application has got the signal.
+    pub(super) async fn signal(&self, signal: Signal) -> Result<(), String> {
+        let (sender, was_running) = oneshot::channel();
+        self.state().signals.push_back(sender);
+        self.output(Output::Notice(Notice::Signal(signal)));
+        if was_running.await == Ok(true) { Ok(()) } else { Err("the command is not running".into()) }
+    }
+
+    pub(super) fn signalled(&self, was_running: bool) {
+        if let Some(sender) = self.state().signals.pop_front() {
+            let _ = sender.send(was_running);
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! The simulated side of a run. All of it is deterministic.
+
+mod brokers;
+mod configs;
+mod connection;
+mod control;
+mod groups;
+mod inject;
+mod leaders;
+mod occasion;
+mod operator;
+mod outages;
+mod registry;
+mod relay;
+mod schedule;
+mod topics;
+
+use crate::bridge::{Input, Inputs, Notice, Output, Outputs, Step, TICK};
+use crate::fault::Fault;
+use crate::findings::{Analysis, Finding};
+use crate::setup::Setup;
+use connection::Connections;
+use model::Uuid;
+use operator::Operator;
+use schedule::Schedule;
+use serde::{Deserialize, Serialize};
+use sim_checkers::checkers::Violation;
+use sim_harness::harness::external::Nodes;
+use sim_harness::harness::{Main, world_params};
+use sim_harness::timeline::Timeline;
+use sim_runtime::runtime::{SimRuntime, World, WorldParams, run_seed};
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use tokio::sync::{Notify, Semaphore, oneshot};
+
+/// The brokers start without pacing. So their clocks begin this early, and jump to real time once they serve.
+const START_MS_MAX: i64 = 120_000;
+/// The time for the requests that the application sent just before its exit.
+const LAST_REQUESTS: Duration = Duration::from_millis(300);
+
+/// The result of a run.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Outcome {
+    /// When and why the application failed.
+    pub failure: Option<(u64, String)>,
+    pub is_disk_full: bool,
+    pub findings: Vec<Finding>,
+    /// The broker's invariants that were violated.
+    pub violations: Vec<Violation>,
+    /// The faults of the setup that were injected, in order.
+    pub injected: Vec<Fault>,
+    /// The number of injected faults that a test had ordered over HTTP.
+    pub ordered: usize,
+    /// The number of the application's connections.
+    pub connections: u32,
+    /// The hash of all events, and of all bytes that were sent to the application.
+    pub hash: String,
+}
+
+/// What the tasks of a run share.
+struct Cluster {
+    setup: Setup,
+    world: World,
+    nodes: Nodes,
+    /// The machine from which the application's connections come.
+    application: SimRuntime,
+    operator: Operator,
+    outputs: Outputs,
+    /// A triggered fault that takes a broker away holds the one permit until the cluster has recovered.
+    outage: Arc<Semaphore>,
+    /// Ends the faults that wait for their time.
+    healing: Notify,
+    /// A fault that kills or pauses the application holds the one permit.
+    process: Semaphore,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    outcome: Outcome,
+    connections: Connections,
+    schedule: Schedule,
+    analysis: Analysis,
+    topics: BTreeMap<Uuid, String>,
+    /// The faults that wait for [`Step::Signalled`].
+    signals: VecDeque<oneshot::Sender<bool>>,
+    /// The CRC of all bytes that were sent to the application.
+    sent_crc: u32,
+}
+
+/// Runs the cluster until [`Step::Finish`] or a full disk. An error means that it could not start.
+pub(crate) fn run(
+    setup: Setup,
+    broker: Main,
+    mut inputs: Box<dyn Inputs>,
+    outputs: Outputs,
+    timeline: Option<Timeline>,
+) -> Result<Outcome, String> {
+    let scenario = configs::scenario(&setup);
+    let params =
+        WorldParams { wall_start_ms: setup.wall_ms - START_MS_MAX, limit_s: 0, ..world_params(&scenario) };
+    let finished = run_seed(setup.seed, params, move |world| async move {
+        let (main, exit_error) = brokers::main(broker, setup.ports);
+        let nodes = Nodes::new(&world, scenario, main, setup.checks_invariants, timeline);
+        let analysis =
+            if setup.checks_invariants { Analysis::checking_broker() } else { Analysis::default() };
+        let cluster = Arc::new(Cluster {
+            application: nodes.application.boot_idle(),
+            operator: Operator::new(&nodes),
+            outage: Arc::new(Semaphore::new(1)),
+            healing: Notify::new(),
+            process: Semaphore::new(1),
+            state: Mutex::new(State { analysis, ..State::default() }),
+            setup,
+            world,
+            nodes,
+            outputs,
+        });
+        cluster.start(exit_error).await?;
+        cluster.serve(&mut *inputs).await;
+        Ok(cluster.finish().await)
+    });
+    finished.map_err(|panic| panic.message)?.value
+}
+
+impl Cluster {
+    async fn serve(self: &Arc<Self>, inputs: &mut dyn Inputs) {
+        let (clock, mut next) = (self.nodes.application.clock(), self.world.now());
+        self.output(Output::Notice(Notice::Ready(self.setup.ports)));
+        while !self.state().outcome.is_disk_full {
+            for input in inputs.tick(clock.wall_ms()) {
+                match input {
+                    Input::Accepted(connection, service) => self.accept(connection, service),
+                    Input::Data { connection, bytes } => self.state().connections.received(connection, bytes),
+                    Input::Written(connection) => self.state().connections.written(connection),
+                    Input::Closed(connection) => self.state().connections.closed(connection),
+                    Input::Control(request, control) => self.control(request, control),
+                    Input::ClockJump(ms) => {
+                        self.world.nodes().iter().for_each(|node| node.clock().jump_wall_ms(ms));
+                    }
+                    Input::Step(Step::Enter(phase)) => self.enter(phase),
+                    Input::Step(Step::Signalled(was_running)) => self.signalled(was_running),
+                    Input::Step(Step::Finish(failure)) => return failure.map_or((), |why| self.fail(why)),
+                }
+            }
+            next = next + TICK;
+            self.world.sleep_until(next.0).await;
+        }
+    }
+
+    /// Looks for findings and checks the brokers, without pacing.
+    async fn finish(&self) -> Outcome {
+        self.world.note("the run has ended");
+        self.state().schedule.cancel();
+        self.world.sleep(LAST_REQUESTS).await;
+        self.state().connections.reset(|_| true);
+        self.heal().await.unwrap_or_else(|why| self.fail(why));
+        let findings = self.findings(true).await;
+        self.nodes.check_disks().await;
+        let (violations, hash, state) = (self.nodes.recorder().violations(), self.world.hash(), self.state());
+        Outcome {
+            findings,
+            violations,
+            hash: format!("{hash}-{:08x}", state.sent_crc),
+            ..state.outcome.clone()
+        }
+    }
+
+    /// Records why the run fails, unless it has failed already.
+    fn fail(&self, why: String) {
+        let now = self.world.now_nanos();
+        self.state().outcome.failure.get_or_insert((now, why));
+    }
+
+    fn output(&self, output: Output) {
+        (self.outputs)(output);
+    }
+
+    /// Runs a task until it or the run ends.
+    fn spawn<F>(self: &Arc<Self>, task: impl FnOnce(Arc<Cluster>) -> F)
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        self.world.spawn(task(self.clone()));
+    }
+
+    async fn sleep_ms(&self, ms: u64) {
+        self.world.sleep(Duration::from_millis(ms)).await;
+    }
+
+    /// The world calls the cluster with each event, so the holder must not cause one.
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,88 @@
+//! Relays a connection to the schema registry.
+//!
+//! Each broker serves the registry. Beside Apache Kafka it is a service of its own, whose clients do not
+//! expect it to fail with a broker. So the relay repeats a failed request on another broker.
+
+use super::Cluster;
+use super::connection::{Incoming, Outgoing};
+use crate::bridge::Closing;
+use crate::setup::BROKERS;
+use bytes::BytesMut;
+use sim_runtime::net::SimStream;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+/// The registry's routes. The same port serves the REST API, whose requests are not safe to repeat.
+const PATHS: &[&str] = &["/subjects", "/schemas", "/config", "/compatibility", "/mode", "/contexts"];
+/// A larger request is not repeated.
+const REQUEST_BYTES_MAX: usize = 16 << 20;
+const ATTEMPTS: usize = 100;
+const BACKOFF_MS: u64 = 100;
+const READ_BYTES: usize = 64 << 10;
+
+impl Cluster {
+    pub(super) async fn relay_registry(&self, mut incoming: Incoming<'_>, outgoing: Outgoing<'_>) -> Closing {
+        let mut unanswered = Unanswered::default();
+        for broker in BROKERS.into_iter().cycle() {
+            if let Some(stream) = self.connect(&self.operator.runtime, broker).await
+                && unanswered.relay(stream, &mut incoming, &outgoing).await.is_some()
+            {
+                return Closing::Orderly;
+            }
+            if !unanswered.may_repeat() {
+                break;
+            }
+            unanswered.attempts += 1;
+            self.sleep_ms(BACKOFF_MS).await;
+        }
+        Closing::Reset
+    }
+}
+
+/// What the application has sent since the last response.
+#[derive(Default)]
+struct Unanswered {
+    bytes: Vec<u8>,
+    attempts: usize,
+}
+
+impl Unanswered {
+    /// Relays until one side closes the connection. Returns `None` if the broker fails.
+    async fn relay(
+        &mut self,
+        mut stream: SimStream,
+        incoming: &mut Incoming<'_>,
+        outgoing: &Outgoing<'_>,
+    ) -> Option<()> {
+        stream.write_all(&self.bytes).await.ok()?;
+        let mut response = BytesMut::new();
+        loop {
+            response.reserve(READ_BYTES);
+            tokio::select! {
+                biased;
+                read = stream.read_buf(&mut response) => {
+                    if read.ok()? == 0 {
+                        return self.bytes.is_empty().then_some(());
+                    }
+                    if !self.bytes.is_empty() && self.may_repeat() && response.starts_with(b"HTTP/1.1 5") {
+                        return None;
+                    }
+                    *self = Unanswered::default();
+                    outgoing.send(response.split().freeze()).await;
+                }
+                bytes = incoming.next() => {
+                    let Some(bytes) = bytes else { return Some(()) };
+                    if self.bytes.len() <= REQUEST_BYTES_MAX {
+                        self.bytes.extend_from_slice(&bytes);
+                    }
+                    stream.write_all(&bytes).await.ok()?;
+                }
+            }
+        }
+    }
+
+    fn may_repeat(&self) -> bool {
+        let path = self.bytes.split(|byte| *byte == b' ').nth(1).unwrap_or_default();
+        let is_safe = self.bytes.is_empty() || PATHS.iter().any(|start| path.starts_with(start.as_bytes()));
+        is_safe && self.attempts < ATTEMPTS && self.bytes.len() <= REQUEST_BYTES_MAX
+    }
+}

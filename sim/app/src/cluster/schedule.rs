@@ -1,0 +1,71 @@
+//! The faults of a run and their states. It counts the requests, and says which fault is due.
+
+use super::occasion::Occasion;
+use crate::fault::Fault;
+use serde::Serialize;
+
+/// A run takes no more faults over HTTP once it has this many.
+pub(super) const FAULTS_MAX: usize = 100_000;
+
+#[derive(Default)]
+pub(super) struct Schedule {
+    pub(super) entries: Vec<Entry>,
+    /// The index of each waiting entry, with the number of requests until it is due.
+    waiting: Vec<(usize, u32)>,
+}
+
+/// A fault as `GET /faults` lists it.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Entry {
+    #[serde(flatten)]
+    pub(super) fault: Fault,
+    pub(super) state: FaultState,
+    /// Why it was skipped.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) reason: Option<String>,
+    /// Whether a test ordered it over HTTP.
+    #[serde(skip)]
+    pub(super) is_ordered: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum FaultState {
+    Waiting,
+    Injected,
+    Skipped,
+    Cancelled,
+}
+
+impl Schedule {
+    /// Returns the fault's index.
+    pub(super) fn add(&mut self, fault: Fault, is_ordered: bool) -> usize {
+        let index = self.entries.len();
+        self.waiting.extend(fault.on.map(|_| (index, fault.nth)));
+        self.entries.push(Entry { fault, state: FaultState::Waiting, reason: None, is_ordered });
+        index
+    }
+
+    /// Counts a request or a response. If several faults are due, all but the first wait for the next one.
+    pub(super) fn count(&mut self, occasion: &Occasion) -> Option<usize> {
+        let mut due = None;
+        self.waiting.retain_mut(|(index, left)| {
+            if !occasion.matches(&self.entries[*index].fault) {
+                return true;
+            }
+            *left = left.saturating_sub(1);
+            *left > 0 || *due.get_or_insert(*index) != *index
+        });
+        due
+    }
+
+    pub(super) fn cancel(&mut self) {
+        self.waiting.clear();
+        let waiting = self.entries.iter_mut().filter(|entry| entry.state == FaultState::Waiting);
+        waiting.for_each(|entry| entry.state = FaultState::Cancelled);
+    }
+}
+
+#[cfg(test)]
+#[path = "schedule_prop.rs"]
+mod properties;

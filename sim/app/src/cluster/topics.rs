@@ -1,0 +1,140 @@
+//! Creates the first topics, learns the application's, and reads their logs for the findings.
+
+use super::Cluster;
+use super::operator::{CLIENT_ID, GROUP, TIMEOUT_MS, TRANSACTION};
+use crate::findings::{Finding, Log};
+use client::single::{self, FetchLimits, Topic};
+use model::{Offset, PartitionIndex, TopicId};
+use protocol::ErrorCode;
+use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use protocol::messages::metadata::MetadataResponseTopic;
+use records::batch::BatchHeader;
+use sim_checkers::history::{Call, Reply, Step};
+use sim_harness::workload::{EARLIEST, LATEST};
+use std::collections::BTreeMap;
+use tokio::sync::Notify;
+
+/// The resource type of a topic's configs.
+const TOPIC: i8 = 2;
+const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 4 << 20 };
+/// The time in which all brokers usually learn of a new topic.
+const PROPAGATION_MS: u64 = 5;
+
+impl Cluster {
+    /// Also creates the coordinators' topics, so that no client has to back off for them.
+    pub(super) async fn create_topics(&self) -> Result<(), String> {
+        for (name, partitions) in &self.setup.topics {
+            let mut request = single::create_topic(name, *partitions, &[], TIMEOUT_MS as i32);
+            request.topics[0].replication_factor = -1;
+            let result =
+                self.operator.call_any(&request).await.and_then(|mut response| response.topics.pop());
+            if result.as_ref().is_none_or(|result| result.error_code != 0) {
+                let why = result.and_then(|result| result.error_message).unwrap_or("no response".into());
+                return Err(format!("cannot create the topic {name:?}: {why}"));
+            }
+        }
+        for key_type in [GROUP, TRANSACTION] {
+            let found = self.operator.retry(TIMEOUT_MS, || self.operator.coordinator(key_type, CLIENT_ID));
+            found.await.ok_or("cannot create the internal topics with these configs")?;
+        }
+        Ok(())
+    }
+
+    /// Passes each new topic to the timeline and the checkers.
+    pub(super) async fn learn_topics(&self, new_topic: &Notify) {
+        loop {
+            new_topic.notified().await;
+            self.sleep_ms(PROPAGATION_MS).await;
+            for topic in self.operator.metadata().await.into_iter().flat_map(|metadata| metadata.topics) {
+                let name = topic.name.clone().unwrap_or_default();
+                if self.state().topics.insert(topic.topic_id, name.clone()).is_none() {
+                    if self.setup.checks_invariants && !name.starts_with('_') {
+                        self.record_creation(&name, &topic).await;
+                    }
+                    self.nodes.recorder().learn(TopicId(topic.topic_id), &name);
+                }
+            }
+        }
+    }
+
+    /// The checkers take a topic's guarantees from the operation that creates it.
+    async fn record_creation(&self, name: &str, topic: &MetadataResponseTopic) -> Option<()> {
+        let configs = self.topic_configs(name).await?;
+        let call = Call::CreateTopic {
+            topic: name.into(),
+            partitions: topic.partitions.len() as i32,
+            durable: configs.get("flush.messages")? == "1",
+            replicas: topic.partitions.first()?.replica_nodes.len() as i16,
+            min_insync: configs.get("min.insync.replicas")?.parse().ok()?,
+            retention_bytes: None,
+            retention_ms: None,
+            delete_retention_ms: None,
+        };
+        let recorder = self.nodes.recorder();
+        recorder.finish(CLIENT_ID, recorder.invoke(CLIENT_ID, call), Step::Ok { reply: Reply::Done });
+        Some(())
+    }
+
+    async fn topic_configs(&self, name: &str) -> Option<BTreeMap<String, String>> {
+        let resource = DescribeConfigsResource {
+            resource_type: TOPIC,
+            resource_name: name.into(),
+            configuration_keys: None,
+        };
+        let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
+        let configs = self.operator.call_any(&request).await?.results.pop()?.configs;
+        Some(configs.into_iter().filter_map(|config| Some((config.name, config.value?))).collect())
+    }
+
+    pub(super) async fn findings(&self, has_ended: bool) -> Vec<Finding> {
+        let (needed, mut logs, mut unread) = (self.state().analysis.needed_logs(), BTreeMap::new(), None);
+        for (topic, index) in needed {
+            match self.operator.retry(TIMEOUT_MS, || self.read_log(&topic, index)).await {
+                Some(log) => logs.extend(log.map(|log| ((topic, index), log))),
+                None => {
+                    unread = Some(Finding {
+                        name: "analysis_incomplete".into(),
+                        what: format!("{topic}-{index} is not available, so not all logs were checked."),
+                        remedy: "Ask again when the brokers are up.".into(),
+                        at: self.world.now_nanos(),
+                        lane: String::new(),
+                        is_broker_bug: false,
+                    });
+                    break;
+                }
+            }
+        }
+        self.state().analysis.findings(&logs, has_ended).into_iter().chain(unread).collect()
+    }
+
+    /// One attempt to read a log up to its high watermark. `Some(None)` means that it does not exist.
+    async fn read_log(&self, name: &str, index: i32) -> Option<Option<Log>> {
+        let described = self.operator.call_any(&single::one_topic(name)).await?.topics.pop()?;
+        let Some(partition) = described.partitions.iter().find(|it| it.partition_index == index) else {
+            let is_electing = ErrorCode::from_code(described.error_code) == ErrorCode::LeaderNotAvailable;
+            return (!is_electing).then_some(None);
+        };
+        let (topic_id, leader, index) = (described.topic_id, partition.leader_id, PartitionIndex(index));
+        let topic = &Topic { name: name.into(), id: TopicId(topic_id) };
+        let offset = |timestamp| async move {
+            let response = self.operator.call(leader, &single::list_offsets(topic, index, timestamp)).await?;
+            single::listed(&response).filter(|listed| listed.error_code == 0).map(|listed| listed.offset)
+        };
+        let (start, end) = (offset(EARLIEST).await?, offset(LATEST).await?);
+        let is_compacted = self.topic_configs(name).await?.get("cleanup.policy")?.contains("compact");
+        let (mut batches, mut next) = (Vec::new(), Offset(start));
+        while next.0 < end {
+            let response = self.operator.call(leader, &single::fetch(topic, index, next, LIMITS)).await?;
+            let (mut bytes, from) = (single::fetched(&response)?.records.clone().into_bytes(), next);
+            while let Ok(header) = BatchHeader::parse(&bytes)
+                && header.total_len() <= bytes.len()
+                && next.0 < end
+            {
+                batches.push(bytes.split_to(header.total_len()));
+                next = header.next_offset();
+            }
+            (next > from).then_some(())?;
+        }
+        Some(Some(Log { topic_id, start, end, is_compacted, batches }))
+    }
+}

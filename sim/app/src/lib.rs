@@ -1,0 +1,31 @@
+//! A simulated cluster behind real ports, for `tidemark-sim app` and `serve`.
+//!
+//! ```text
+//! application ◀─ TCP ─▶ host: real sockets and clock ─ Input ─▶ cluster: relays, faults, brokers
+//!                                     ▲                  │                      │
+//!                                     └───── Output ─────┼──────────────────────┘
+//!                                                        ▼
+//!                                                    input log
+//! ```
+//!
+//! The cluster depends only on its [`Setup`], its inputs and the ticks at which they arrive. So the input log
+//! replays it exactly. Programs use this crate through the commands of `tidemark-sim`.
+
+// The host runs outside the simulation, so it uses real threads, sockets, files and time.
+#![allow(clippy::disallowed_methods, clippy::disallowed_types)]
+#![doc(hidden)]
+
+mod bridge;
+mod cluster;
+pub mod fault;
+mod findings;
+mod host;
+pub mod input_log;
+pub mod mix;
+mod setup;
+
+pub use bridge::{Notice, Phase, Signal, Step};
+pub use cluster::Outcome;
+pub use findings::Finding;
+pub use host::{Host, Steps};
+pub use setup::{Ports, Setup, parse_config};

@@ -1,0 +1,99 @@
+//! Draws the faults of a seed.
+//!
+//! A test may send one Produce request or thousands. So each API gets a fault at its first request, and at
+//! most one in each further range, which is four times as long as the one before. Consecutive seeds take the
+//! kinds in turn, so that ten seeds try each of them.
+
+use crate::fault::Kind::{self, *};
+use crate::fault::Trigger::{self, *};
+use crate::fault::{Fault, named};
+use sim_runtime::random::Stream;
+use strum::VariantArray;
+
+/// The last range ends at request 4 to the power of this.
+const RANGES: u32 = 6;
+/// The chance that a range after the first request has a fault.
+const RANGE_PPM: u32 = 600_000;
+/// An outage takes seconds, so a run has only this many for each API.
+const OUTAGES_MAX: usize = 2;
+/// The longest time that the application gets for a fetch before it is killed.
+const AFTER_FETCH_MS_MAX: u64 = 200;
+
+/// Each row is drawn by itself. If one request triggers several faults, that of the earliest row goes first.
+const ROWS: &[&[(Kind, Trigger)]] = &[
+    &[(KillApp, OffsetCommitResponse), (KillApp, OffsetCommit), (KillApp, Fetch)],
+    &[(KillApp, EndTxnResponse), (KillApp, EndTxn), (KillApp, TxnOffsetCommit)],
+    &[(PauseApp, OffsetCommit), (PauseApp, Fetch), (PauseApp, TxnOffsetCommit), (PauseApp, EndTxn)],
+    &[(ExpireMember, OffsetCommit), (ExpireMember, TxnOffsetCommit), (ExpireMember, Fetch)],
+    &[
+        (LoseResponse, Produce),
+        (PowerLoss, Produce),
+        (MoveLeader, Produce),
+        (Throttle, Produce),
+        (CutNetwork, Produce),
+        (KillBroker, ProduceResponse),
+        (SlowNetwork, Produce),
+        (CutNetwork, ProduceResponse),
+        (RestartBroker, Produce),
+    ],
+    &[
+        (MoveLeader, Fetch),
+        (Rebalance, Fetch),
+        (LoseResponse, Fetch),
+        (KillBroker, Fetch),
+        (SlowNetwork, Fetch),
+    ],
+    &[
+        (LoseResponse, OffsetCommit),
+        (MoveCoordinator, OffsetCommit),
+        (Rebalance, OffsetCommit),
+        (PowerLoss, OffsetCommit),
+        (RestartBroker, OffsetCommit),
+    ],
+    &[(MoveCoordinator, TxnOffsetCommit), (LoseResponse, TxnOffsetCommit), (Rebalance, TxnOffsetCommit)],
+    &[
+        (LoseResponse, EndTxn),
+        (MoveCoordinator, EndTxn),
+        (PowerLoss, EndTxnResponse),
+        (KillBroker, EndTxn),
+        (CutNetwork, EndTxnResponse),
+    ],
+];
+
+/// The kinds that an entry of `--faults` stands for.
+pub fn kinds(name: &str) -> Result<Vec<Kind>, String> {
+    match name {
+        "none" => Ok(Vec::new()),
+        "default" => Ok(Kind::VARIANTS.iter().copied().filter(|kind| kind.is_default()).collect()),
+        _ => named("fault", name).map(|kind| vec![kind]).map_err(|why| why + ", default, none"),
+    }
+}
+
+/// The faults of a seed, from these kinds.
+pub fn draw(seed: u64, kinds: &[Kind]) -> Vec<Fault> {
+    let mut faults = Vec::new();
+    for (number, row) in ROWS.iter().enumerate() {
+        let mut stream = Stream::new(seed, &format!("application/{number}"));
+        let row: Vec<_> = row.iter().filter(|(kind, _)| kinds.contains(kind)).collect();
+        let Some(turn) = seed.checked_rem(row.len() as u64) else { continue };
+        // The step changes with each round of seeds, so that the kinds follow each other in other orders.
+        let step = 1 + (seed / row.len() as u64 % row.len() as u64) as usize;
+        let mut outages = 0;
+        for range in 0..=RANGES {
+            let &(kind, on) = row[(turn as usize + range as usize * step) % row.len()];
+            let last = 4u64.pow(range);
+            let nth = stream.between(last / 4 + 1, last) as u32;
+            let is_drawn = range == 0 || stream.chance(RANGE_PPM);
+            if is_drawn && !(kind.is_outage() && outages == OUTAGES_MAX) {
+                outages += usize::from(kind.is_outage());
+                let ms = (kind == KillApp && on == Fetch).then(|| stream.between(1, AFTER_FETCH_MS_MAX));
+                faults.push(Fault { ms, ..Fault::new(kind, on, nth) });
+            }
+        }
+    }
+    faults
+}
+
+#[cfg(test)]
+#[path = "mix_prop.rs"]
+mod properties;

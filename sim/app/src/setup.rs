@@ -1,0 +1,79 @@
+//! What decides a run, apart from its inputs.
+
+use crate::fault::Fault;
+use model::config::{Lookup, Scope, lookup};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The IDs of the brokers. All are also controllers.
+pub(crate) const BROKERS: [i32; 3] = [1, 2, 3];
+
+/// The simulator sets the configs whose names have one of these parts.
+const RESERVED_CONFIGS: &[&str] = &[
+    "listener",
+    "log.dir",
+    "node.id",
+    "broker.id",
+    "process.roles",
+    "quorum.voters",
+    "quorum.bootstrap",
+    "security.",
+    "authorizer.",
+];
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Setup {
+    pub seed: u64,
+    /// They start to count requests in [`Phase::Faults`](crate::Phase::Faults).
+    pub faults: Vec<Fault>,
+    /// The topics that exist from the start, each with its number of partitions.
+    pub topics: BTreeMap<String, i32>,
+    pub configs: BTreeMap<String, String>,
+    /// The size of each broker's disk.
+    pub disk_mb: u64,
+    pub checks_invariants: bool,
+    /// Whether the simulator runs the application, and so can kill and pause it.
+    pub has_command: bool,
+    /// The host replaces each 0 with a free port.
+    pub ports: Ports,
+    /// The real time at the start, in milliseconds since the epoch. The host sets it.
+    pub wall_ms: i64,
+}
+
+/// The real ports, all on 127.0.0.1.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Ports {
+    pub brokers: [u16; BROKERS.len()],
+    pub registry: u16,
+    pub control: u16,
+}
+
+impl Ports {
+    /// The highest port that can be the first of five.
+    pub const FIRST_MAX: u16 = u16::MAX - 4;
+
+    pub fn starting_at(first: u16) -> Ports {
+        Ports { brokers: [first, first + 1, first + 2], registry: first + 3, control: first + 4 }
+    }
+
+    /// The environment variables with the addresses.
+    pub fn variables(&self) -> [(&'static str, String); 3] {
+        [
+            ("KAFKA_BOOTSTRAP_SERVERS", self.brokers.map(|port| format!("127.0.0.1:{port}")).join(",")),
+            ("SCHEMA_REGISTRY_URL", format!("http://127.0.0.1:{}", self.registry)),
+            ("TIDEMARK_SIM_URL", format!("http://127.0.0.1:{}", self.control)),
+        ]
+    }
+}
+
+/// Parses `KEY=VALUE`. The brokers check the value when they start.
+pub fn parse_config(text: &str) -> Result<(String, String), String> {
+    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
+    if RESERVED_CONFIGS.iter().any(|part| key.contains(part)) {
+        return Err("the simulator sets the nodes, directories and listeners, and has no security".into());
+    }
+    match lookup(Scope::Broker, key) {
+        Lookup::Unknown => Err(format!("brokers have no config {key:?}")),
+        _ => Ok((key.into(), value.into())),
+    }
+}

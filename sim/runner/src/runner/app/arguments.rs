@@ -1,0 +1,201 @@
+//! The options of `app`, `serve` and `replay`. The doc comments are the text of `--help`.
+
+use clap::{Args, value_parser};
+use sim_app::fault::{Fault, Kind};
+use sim_app::{Ports, Setup, mix, parse_config};
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+const DISK_MB: u64 = 512;
+const OUT: &str = "tidemark-sim-reports";
+const TIMEOUT_SECONDS: u32 = 120;
+
+#[derive(Clone, Debug, Args)]
+pub struct ClusterArguments {
+    /// The seed, which decides the faults [default: 0]
+    #[arg(long, value_name = "N")]
+    pub seed: Option<u64>,
+    /// The kinds of fault that a seed draws from: default, none, or names such as lose-response,move-leader
+    #[arg(long = "faults", value_name = "LIST", value_delimiter = ',', value_parser = parse_kinds)]
+    pub kinds: Vec<String>,
+    /// Inject this fault in place of the seed's, such as lose-response@produce:2. Can be repeated
+    #[arg(long = "fault", value_name = "KIND@TRIGGER[:N[:MSms]]", conflicts_with = "kinds")]
+    pub faults: Vec<Fault>,
+    /// Create this topic at the start. Can be repeated
+    #[arg(long = "topic", value_name = "NAME[:PARTITIONS]", value_parser = parse_topic)]
+    topics: Vec<(String, i32)>,
+    /// Set a config of all brokers. Can be repeated
+    #[arg(long = "config", value_name = "KEY=VALUE", value_parser = parse_config)]
+    configs: Vec<(String, String)>,
+    /// The first of five ports: three brokers, the schema registry and the control API [default: free ports]
+    #[arg(long, value_parser = value_parser!(u16).range(1..=i64::from(Ports::FIRST_MAX)))]
+    port: Option<u16>,
+    /// The size of each broker's disk, which is in memory
+    #[arg(long, value_name = "MIB", default_value_t = DISK_MB, value_parser = value_parser!(u64).range(1..))]
+    disk_mb: u64,
+    /// The directory for the report and the input log of a failed run
+    #[arg(long, value_name = "DIR", default_value = OUT)]
+    pub out: PathBuf,
+    /// Fail a run that has a finding, such as duplicates
+    #[arg(long)]
+    pub strict: bool,
+    /// Also check the brokers' invariants, which is slower
+    #[arg(long)]
+    invariants: bool,
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct AppArguments {
+    /// The number of runs, each with the next seed [default: 10, or 1 with --seed or --fault]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
+    pub runs: Option<u32>,
+    #[command(flatten)]
+    pub cluster: ClusterArguments,
+    /// Also kill the command after a fetch or around a commit, and start it again
+    #[arg(long, conflicts_with = "faults")]
+    pub kill: bool,
+    /// Also pause the command until its sessions have expired
+    #[arg(long, conflicts_with = "faults")]
+    pub pause: bool,
+    /// A shell command that runs before COMMAND, without faults
+    #[arg(long, value_name = "SHELL")]
+    pub setup: Option<String>,
+    /// A shell command that runs after COMMAND, without faults
+    #[arg(long, value_name = "SHELL")]
+    pub check: Option<String>,
+    /// Fail a run whose command takes longer
+    #[arg(long, value_name = "SECONDS", default_value_t = TIMEOUT_SECONDS)]
+    #[arg(value_parser = value_parser!(u32).range(1..))]
+    pub timeout: u32,
+    /// The time for running a failed command again with fewer faults
+    #[arg(long, value_name = "SECONDS", default_value_t = 30)]
+    pub shrink_seconds: u32,
+    /// Do not run a failed command again
+    #[arg(long)]
+    pub no_shrink: bool,
+    /// Run the remaining seeds after a failure
+    #[arg(long)]
+    pub keep_going: bool,
+    /// The test and its arguments. It gets KAFKA_BOOTSTRAP_SERVERS and SCHEMA_REGISTRY_URL
+    #[arg(required = true, trailing_var_arg = true)]
+    pub command: Vec<OsString>,
+}
+
+#[derive(Debug, Args)]
+pub struct ServeArguments {
+    #[command(flatten)]
+    pub cluster: ClusterArguments,
+    /// Print the addresses as one line of JSON
+    #[arg(long)]
+    pub json: bool,
+    /// Also stop at the end of stdin, so that the cluster does not outlive the test that started it
+    #[arg(long)]
+    pub until_stdin_closes: bool,
+    /// Keep an input log, and write a report if the run fails
+    #[arg(long)]
+    pub record: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct ReplayArguments {
+    /// The input log of a failed run
+    pub file: PathBuf,
+    /// The report to write [default: FILE with the extension .html]
+    #[arg(long, value_name = "FILE")]
+    pub out: Option<PathBuf>,
+}
+
+fn parse_kinds(name: &str) -> Result<String, String> {
+    mix::kinds(name).map(|_| name.to_owned())
+}
+
+fn parse_topic(text: &str) -> Result<(String, i32), String> {
+    let (name, partitions) = text.split_once(':').unwrap_or((text, "1"));
+    let partitions = partitions.parse().ok().filter(|count| *count > 0);
+    Ok((name.into(), partitions.ok_or("the number of partitions must be 1 or more")?))
+}
+
+impl ClusterArguments {
+    /// `default` stands for a missing `--faults`, and `further` adds kinds.
+    pub fn setup(&self, default: &str, further: &[Kind]) -> Setup {
+        let names = self.kinds.iter().map(String::as_str).chain(self.kinds.is_empty().then_some(default));
+        let kinds: Vec<Kind> = names.flat_map(mix::kinds).flatten().chain(further.iter().copied()).collect();
+        let seed = self.seed.unwrap_or(0);
+        Setup {
+            seed,
+            faults: if self.faults.is_empty() { mix::draw(seed, &kinds) } else { self.faults.clone() },
+            topics: self.topics.iter().cloned().collect(),
+            configs: self.configs.iter().cloned().collect(),
+            disk_mb: self.disk_mb,
+            checks_invariants: self.invariants,
+            ports: self.port.map(Ports::starting_at).unwrap_or_default(),
+            ..Setup::default()
+        }
+    }
+}
+
+impl AppArguments {
+    pub fn cluster_setup(&self) -> Setup {
+        let further = [self.kill.then_some(Kind::KillApp), self.pause.then_some(Kind::PauseApp)];
+        Setup {
+            has_command: true,
+            ..self.cluster.setup("default", &Vec::from_iter(further.into_iter().flatten()))
+        }
+    }
+
+    /// The same run with exactly these faults.
+    pub fn with_faults(&self, faults: &[Fault]) -> AppArguments {
+        let kinds = Vec::from_iter(faults.is_empty().then(|| "none".into()));
+        let cluster = ClusterArguments { kinds, faults: faults.into(), ..self.cluster.clone() };
+        AppArguments { cluster, kill: false, pause: false, ..self.clone() }
+    }
+
+    /// The arguments that repeat one run.
+    pub fn words(&self) -> Vec<String> {
+        let (it, mut words) = (&self.cluster, vec!["app".to_owned()]);
+        let mut add = |name: &str, value: Option<String>| {
+            words.extend(value.into_iter().flat_map(|value| [format!("--{name}"), value]));
+        };
+        add("seed", Some(it.seed.unwrap_or(0).to_string()));
+        add("faults", (!it.kinds.is_empty()).then(|| it.kinds.join(",")));
+        it.faults.iter().for_each(|fault| add("fault", Some(fault.to_string())));
+        it.topics.iter().for_each(|(name, partitions)| add("topic", Some(format!("{name}:{partitions}"))));
+        it.configs.iter().for_each(|(key, value)| add("config", Some(format!("{key}={value}"))));
+        add("port", it.port.map(|port| port.to_string()));
+        add("disk-mb", (it.disk_mb != DISK_MB).then(|| it.disk_mb.to_string()));
+        add("out", (it.out.as_os_str() != OUT).then(|| it.out.display().to_string()));
+        add("timeout", (self.timeout != TIMEOUT_SECONDS).then(|| self.timeout.to_string()));
+        add("setup", self.setup.clone());
+        add("check", self.check.clone());
+        let flags = [
+            (self.kill, "--kill"),
+            (self.pause, "--pause"),
+            (it.strict, "--strict"),
+            (it.invariants, "--invariants"),
+            (true, "--"),
+        ];
+        words.extend(flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, flag)| flag.into()));
+        words.extend(self.command.iter().map(|word| word.to_string_lossy().into_owned()));
+        words
+    }
+}
+
+/// A call of this program, for a shell.
+pub fn command_line(words: &[String]) -> String {
+    let own = PathBuf::from(std::env::args_os().next().unwrap_or_default());
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let is_on_path = std::env::split_paths(&path).any(|dir| own.parent() == Some(&dir));
+    let program = own.file_name().filter(|_| is_on_path).unwrap_or(own.as_os_str()).to_string_lossy();
+    Vec::from_iter([&*program].into_iter().chain(words.iter().map(String::as_str)).map(quoted)).join(" ")
+}
+
+fn quoted(word: &str) -> String {
+    match !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "+,-./:=@_".contains(c)) {
+        true => word.into(),
+        false => format!("'{}'", word.replace('\'', r"'\''")),
+    }
+}
+
+#[cfg(test)]
+#[path = "arguments_test.rs"]
+mod tests;

@@ -1,0 +1,33 @@
+//! Tests of the command that repeats a run.
+
+use super::*;
+use crate::runner::arguments::Command;
+use clap::Parser;
+
+fn parse<'a>(words: impl Iterator<Item = &'a str>) -> AppArguments {
+    let Command::App(arguments) = Command::try_parse_from(["sim"].into_iter().chain(words)).unwrap() else {
+        panic!("not the app command")
+    };
+    arguments
+}
+
+#[test]
+fn the_repeated_run_has_the_same_options() {
+    let line = "app --seed 7 --faults default,expire-member --kill --pause --topic a:2 --topic b --port 4000 \
+                --config num.partitions=4 --disk-mb 9 --out o --timeout 5 --setup s --check c --strict \
+                --invariants -- test --seed 1";
+    let all = parse(line.split(' '));
+    for arguments in [all.with_faults(&[]), all.with_faults(&all.cluster_setup().faults), all] {
+        let again = parse(arguments.words().iter().map(String::as_str));
+        assert_eq!(format!("{again:?}"), format!("{arguments:?}"));
+    }
+}
+
+#[test]
+fn a_shell_reads_a_quoted_word_unchanged() {
+    for word in ["", "a b", "it's", "$HOME `id` \"*\"\n", "~", "lose-response@produce:1"] {
+        let line = format!("printf '<%s>' {}", quoted(word));
+        let output = std::process::Command::new("sh").args(["-c", &line]).output().unwrap();
+        assert_eq!(String::from_utf8(output.stdout).unwrap(), format!("<{word}>"));
+    }
+}

@@ -1,0 +1,154 @@
+//! Runs the user's command in a process group of its own, and catches the signals that end the simulator.
+
+use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process_group, setrlimit};
+use signal_hook::consts::{SIGINT, SIGTERM};
+use std::collections::VecDeque;
+use std::io::{self, Read, Write};
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock, Mutex, mpsc};
+use std::time::{Duration, Instant};
+
+/// A report has this much of the end of the command's output.
+const TAIL_BYTES: usize = 4096;
+const TAIL_LINES: usize = 6;
+/// The time that the processes get after SIGTERM, for example to remove their containers.
+const GRACE_PERIOD: Duration = Duration::from_secs(2);
+/// The wait for the end of the output. A process that has left the group can keep a pipe open.
+const OUTPUT_TIMEOUT: Duration = Duration::from_secs(1);
+/// The most file descriptors that macOS allows in any case.
+const DESCRIPTORS: u64 = 10_240;
+
+static IS_INTERRUPTED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
+static IGNORES_SIGNALS: AtomicBool = AtomicBool::new(false);
+
+/// From now on, SIGINT and SIGTERM only count for [`is_interrupted`].
+pub(super) fn catch_signals() -> Result<(), String> {
+    let register = |signal| signal_hook::flag::register(signal, IS_INTERRUPTED.clone()).map(drop);
+    let caught = [SIGINT, SIGTERM].into_iter().try_for_each(register);
+    caught.map_err(|why| format!("cannot handle signals: {why}"))
+}
+
+/// Whether such a signal has arrived.
+pub(super) fn is_interrupted() -> bool {
+    IS_INTERRUPTED.load(Ordering::Relaxed) && !IGNORES_SIGNALS.load(Ordering::Relaxed)
+}
+
+/// Lets a process that is stopping finish its output.
+pub(super) fn ignore_signals() {
+    IGNORES_SIGNALS.store(true, Ordering::Relaxed);
+}
+
+/// Each of the application's connections takes a descriptor. If this fails, the old limit stays.
+pub(super) fn raise_descriptor_limit() {
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let current = current.map(|current| current.max(DESCRIPTORS).min(maximum.unwrap_or(u64::MAX)));
+    let _ = setrlimit(Resource::Nofile, Rlimit { current, maximum });
+}
+
+pub(super) fn kill(group: u32) {
+    send(group, Signal::KILL);
+}
+
+fn send(group: u32, signal: Signal) {
+    // The group may have no process left.
+    let _ = Pid::from_raw(group as i32).map(|group| kill_process_group(group, signal));
+}
+
+/// A running command. Dropping it kills all its processes.
+pub(super) struct ProcessGroup {
+    leader: Child,
+    tail: Arc<Mutex<VecDeque<u8>>>,
+    /// Disconnects at the end of the output. `None` once the group was killed.
+    output: Option<mpsc::Receiver<()>>,
+}
+
+impl ProcessGroup {
+    /// The command has no stdin, because it runs many times and outside the terminal's foreground.
+    pub(super) fn start(command: &mut Command, shows_output: bool) -> Result<ProcessGroup, String> {
+        command.process_group(0).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut leader =
+            command.spawn().map_err(|why| format!("cannot run {:?}: {why}", command.get_program()))?;
+        let (tail, (is_open, output)) = (Arc::<Mutex<VecDeque<u8>>>::default(), mpsc::channel());
+        let pipes: [(Box<dyn Read + Send>, Box<dyn Write + Send>); 2] = [
+            (Box::new(leader.stdout.take().expect("piped")), Box::new(io::stdout())),
+            (Box::new(leader.stderr.take().expect("piped")), Box::new(io::stderr())),
+        ];
+        for (from, to) in pipes {
+            let (tail, is_open) = (tail.clone(), is_open.clone());
+            std::thread::spawn(move || {
+                copy(from, if shows_output { to } else { Box::new(io::sink()) }, &tail);
+                drop(is_open);
+            });
+        }
+        Ok(ProcessGroup { leader, tail, output: Some(output) })
+    }
+
+    pub(super) fn id(&self) -> u32 {
+        self.leader.id()
+    }
+
+    /// The exit status of the command's first process, if that has ended.
+    pub(super) fn status(&mut self) -> Option<ExitStatus> {
+        self.leader.try_wait().ok().flatten()
+    }
+
+    pub(super) fn pause(&self) {
+        send(self.id(), Signal::STOP);
+    }
+
+    pub(super) fn resume(&self) {
+        send(self.id(), Signal::CONT);
+    }
+
+    /// Kills all processes, and returns whether the first was still running.
+    pub(super) fn kill(&mut self) -> bool {
+        let Some(output) = self.output.take() else { return false };
+        let was_running = self.status().is_none();
+        kill(self.id());
+        // The first process may have moved to another group.
+        let status = self.leader.kill().and_then(|()| self.leader.wait());
+        let _ = output.recv_timeout(OUTPUT_TIMEOUT);
+        was_running && status.is_ok_and(|status| status.signal() == Some(Signal::KILL.as_raw()))
+    }
+
+    /// Ends all processes, and returns the last lines of their output.
+    pub(super) fn end(mut self) -> String {
+        if self.status().is_none() {
+            send(self.id(), Signal::TERM);
+            self.resume();
+            let began = Instant::now();
+            while self.status().is_none() && began.elapsed() < GRACE_PERIOD {
+                std::thread::sleep(super::POLL_INTERVAL);
+            }
+        }
+        self.kill();
+        let mut tail = self.tail.lock().expect("a panic ends the process");
+        let text = String::from_utf8_lossy(tail.make_contiguous());
+        let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
+        lines[lines.len().saturating_sub(TAIL_LINES)..].join("\n")
+    }
+}
+
+impl Drop for ProcessGroup {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}
+
+fn copy(mut from: impl Read, mut to: impl Write, tail: &Mutex<VecDeque<u8>>) {
+    let (mut buffer, mut last) = ([0; TAIL_BYTES], b'\n');
+    while let Ok(read @ 1..) = from.read(&mut buffer) {
+        // The command goes on if the reader of our output has gone.
+        let _ = to.write_all(&buffer[..read]).and_then(|()| to.flush());
+        last = buffer[read - 1];
+        let mut tail = tail.lock().expect("a panic ends the process");
+        let excess = (tail.len() + read).saturating_sub(TAIL_BYTES);
+        tail.drain(..excess);
+        tail.extend(&buffer[..read]);
+    }
+    if last != b'\n' {
+        let _ = writeln!(to);
+    }
+}

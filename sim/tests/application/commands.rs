@@ -1,0 +1,122 @@
+//! How `app` runs, ends and repeats a command.
+
+use crate::client::Cluster;
+use crate::faults::heartbeat;
+use crate::simulator::{Simulator, assert_has, eventually};
+use protocol::ErrorCode;
+use std::fs;
+use std::process::Command;
+
+/// A command that leaves its requests to the test. It publishes its variables, and waits for its exit code.
+const CONTROLLED: &[&str] = &[
+    "sh",
+    "-c",
+    "env > new && mv new variables; until [ -s code ]; do sleep 0.05; done; mv code last; exit $(cat last)",
+];
+/// A command that prints the ID of a second process, and hangs.
+const HANGING: &[&str] = &["sh", "-c", "sleep 600 & echo $!; wait"];
+
+/// The variables of the next start of [`CONTROLLED`], unless the simulator exits first.
+fn next_start(simulator: &mut Simulator) -> Option<String> {
+    let path = simulator.dir.path().join("variables");
+    eventually(|| match fs::read(&path) {
+        Ok(text) => Some(fs::remove_file(&path).ok().map(|()| String::from_utf8_lossy(&text).into())),
+        Err(_) => simulator.child.try_wait().unwrap().map(|_| None),
+    })
+}
+
+fn exit_with(simulator: &Simulator, code: u8) {
+    fs::write(simulator.dir.path().join("code"), code.to_string()).unwrap();
+}
+
+fn assert_ends(pid: &str) {
+    let is_running =
+        || fs::read_to_string(format!("/proc/{}/stat", pid.trim())).is_ok_and(|it| !it.contains(") Z "));
+    eventually(|| (!is_running()).then_some(()));
+}
+
+#[test]
+fn each_run_has_its_seed_and_directory_and_the_first_failure_ends_the_search() {
+    let steps = [
+        "--setup",
+        "mkdir $TIDEMARK_SIM_DIR/a",
+        "--check",
+        "test -d $TIDEMARK_SIM_DIR/a/b -a $TIDEMARK_SIM_SEED -lt 5",
+    ];
+    let command = ["--", "sh", "-c", "mkdir $TIDEMARK_SIM_DIR/a/b"];
+    let mut simulator = Simulator::start("app --seed 4 --runs 9", &[steps, command].concat());
+    let output = simulator.finish(1);
+    assert_has(&output, &["seed 4 passed", "FAILED seed 5: the check failed", "app --seed 5 --setup 'mkdir"]);
+    assert_has(&output, &["never connected", "1 of 2 runs failed"]);
+    assert_eq!(fs::read_dir(&simulator.dir).unwrap().count(), 1, "only the reports are left");
+}
+
+#[test]
+fn shrinking_keeps_the_fault_that_the_failure_needs() {
+    let faults = "--fault throttle@produce:1 --fault lose-response@produce:2 --fault move-leader@produce:3";
+    let mut simulator =
+        Simulator::start(&format!("app --topic t --shrink-seconds 600 {faults} --"), CONTROLLED);
+    while let Some(variables) = next_start(&mut simulator) {
+        let cluster = Cluster::from_variables(&variables);
+        exit_with(&simulator, (0..3).filter(|n| cluster.produce(-1, &[*n]).is_err()).count() as u8);
+    }
+    let output = simulator.finish(1);
+    assert_has(
+        &output,
+        &["1 of the 3 faults", "app --seed 0 --fault lose-response@produce:2 --topic t:1 -- sh"],
+    );
+    assert!(
+        fs::exists(simulator.saved("seed-0-shrunk.html")).unwrap() && !output.contains("warning"),
+        "{output}"
+    );
+}
+
+#[test]
+fn a_paused_or_killed_command_loses_its_members_and_goes_on() {
+    let options = "app --topic t --fault pause-app@offset-commit:1:10ms --fault kill-app@offset-commit:2 --";
+    let mut simulator = Simulator::start(options, CONTROLLED);
+    let cluster = Cluster::from_variables(&next_start(&mut simulator).unwrap());
+    assert_eq!(cluster.commit("m", heartbeat(&cluster, 0)).unwrap(), ErrorCode::UnknownMemberId);
+    let epoch = heartbeat(&cluster, 0);
+    assert!(cluster.commit("m", epoch).is_err());
+    assert!(next_start(&mut simulator).unwrap().contains("TIDEMARK_SIM_RESTARTS=1"));
+    assert_eq!(cluster.commit("m", epoch).unwrap(), ErrorCode::UnknownMemberId);
+    exit_with(&simulator, 0);
+    assert_has(&simulator.finish(0), &["faults: pause-app@offset-commit:1:10ms, kill-app@offset-commit:2"]);
+}
+
+#[test]
+fn a_hanging_command_times_out_with_a_report() {
+    let mut simulator = Simulator::start("app --timeout 1 -- sleep 600", &[]);
+    assert_has(&simulator.finish(1), &["FAILED seed 0: the command timed out after 1 s"]);
+    assert_has(&fs::read_to_string(simulator.saved("seed-0.html")).unwrap(), &["the command timed out"]);
+}
+
+#[test]
+fn no_process_outlives_its_run_or_the_simulator() {
+    let mut simulator = Simulator::start("app --runs 1 -- sh -c", &["sleep 600 & echo $!"]);
+    assert_ends(&simulator.line());
+    simulator.finish(0);
+    for signal in ["TERM", "KILL"] {
+        let mut simulator = Simulator::start("app --", HANGING);
+        let pid = simulator.line();
+        let kill = format!("kill -{signal} {}", simulator.child.id());
+        assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
+        assert_ends(&pid);
+        eventually(|| fs::read_dir(&simulator.dir).unwrap().next().is_none().then_some(()));
+    }
+}
+
+#[test]
+fn invalid_options_fail_at_once() {
+    for (options, error) in [
+        ("app -- ./missing", "cannot run \"./missing\""),
+        ("app --config num.partitions=many -- true", "num.partitions"),
+        ("app --config num.partition=1 -- true", "brokers have no config"),
+        ("app --topic a/b -- true", "cannot create the topic \"a/b\""),
+        ("serve --faults kill-app", "needs `tidemark-sim app`"),
+        ("replay /dev/null", "not an input log"),
+    ] {
+        assert_has(&Simulator::start(options, &[]).finish(1), &[error]);
+    }
+}
