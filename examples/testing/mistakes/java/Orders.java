@@ -21,6 +21,10 @@ final class Orders {
     static final List<Integer> ALL = IntStream.range(0, COUNT).boxed().toList();
     static final Duration POLL_TIMEOUT = Duration.ofMillis(200);
 
+    static {
+        System.getProperties().putIfAbsent("org.slf4j.simpleLogger.defaultLogLevel", "warn");
+    }
+
     private Orders() {}
 
     static Producer<String, String> producer(Map<String, Object> settings) {

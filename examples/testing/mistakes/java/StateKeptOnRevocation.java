@@ -13,6 +13,9 @@ import org.apache.kafka.common.TopicPartition;
  * consumer fetches the buffered orders again.
  */
 public final class StateKeptOnRevocation {
+    /** No poll of ten records ends with an empty buffer, which would hide the mistake. */
+    private static final int BUFFER_SIZE = 13;
+
     public static void main(String[] args) throws InterruptedException {
         boolean fixed = List.of(args).contains("--fixed");
         var buffer = new ArrayList<Integer>();
@@ -37,7 +40,7 @@ public final class StateKeptOnRevocation {
                 for (var record : consumer.poll(Orders.POLL_TIMEOUT)) {
                     Thread.sleep(15); // The work.
                     buffer.add(Integer.valueOf(record.value()));
-                    if (buffer.size() == 16) {
+                    if (buffer.size() == BUFFER_SIZE) {
                         archive.addAll(buffer);
                         buffer.clear();
                         var partition = new TopicPartition(record.topic(), record.partition());
