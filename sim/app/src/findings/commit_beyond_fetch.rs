@@ -13,11 +13,15 @@ const REMEDY: &str = "Commit the offset of the last processed record plus one, f
                       record. Do not add one to the consumer's position. With enable.auto.commit=false, a \
                       commit without arguments after processing does this.";
 
-/// The highest offset that the application fetched from, or got from Fetch, ListOffsets or OffsetFetch.
+/// How far the application has read a partition.
 #[derive(Default)]
 pub(super) struct Position {
+    /// The highest offset that it fetched from, or got from Fetch or OffsetFetch.
     highest: i64,
-    is_fetched: bool,
+    /// The highest offset that it got from ListOffsets.
+    listed: i64,
+    /// The client ID of the last Fetch request.
+    consumer: Option<String>,
 }
 
 impl Position {
@@ -25,14 +29,25 @@ impl Position {
         self.highest = self.highest.max(offset);
     }
 
-    pub fn fetches_from(&mut self, offset: i64) {
-        self.is_fetched = true;
+    pub fn listed(&mut self, offset: i64) {
+        self.listed = self.listed.max(offset);
+    }
+
+    pub fn fetches_from(&mut self, offset: i64, client_id: &str) {
+        client_id.clone_into(self.consumer.get_or_insert_default());
         self.learned(offset);
     }
 
     /// The position, if `committed` is above it. A commit before the first fetch only chooses where to start.
-    pub fn exceeded_by(&self, committed: i64) -> Option<i64> {
-        (self.is_fetched && committed > self.highest).then_some(self.highest)
+    /// So does a commit that may be a reset, or has a listed offset, unless its client is the consumer.
+    pub fn exceeded_by(&self, committed: i64, client_id: &str, may_be_reset: bool) -> Option<i64> {
+        let is_listed = committed <= self.listed;
+        // Clients of one library share their default ID, so an admin client can look like the consumer.
+        let chooses_start = match self.consumer.as_ref()? == client_id {
+            true => may_be_reset && is_listed,
+            false => may_be_reset || is_listed,
+        };
+        (committed > self.highest && !chooses_start).then_some(self.highest)
     }
 }
 

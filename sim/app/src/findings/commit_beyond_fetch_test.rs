@@ -56,9 +56,21 @@ fn offsets_from_the_cluster_and_resets_are_not_reported() {
             &ListOffsetsResponse { topics, throttle_time_ms: 0 },
             Delivered,
         );
-        run.commit(7, Delivered);
         run.generation = -1;
-        run.commit(9, Delivered);
+        run.commit(7, Delivered);
         run.assert_none();
     });
+}
+
+#[test]
+fn only_the_consumer_is_reported_without_a_generation_or_at_a_listed_offset() {
+    let mut position = super::Position::default();
+    position.listed(7);
+    assert_eq!(position.exceeded_by(9, "consumer", false), None);
+    position.fetches_from(2, "consumer");
+    for (committed, may_be_reset) in [(9, true), (7, false)] {
+        assert_eq!(position.exceeded_by(committed, "consumer", may_be_reset), Some(2));
+        assert_eq!(position.exceeded_by(committed, "other", may_be_reset), None);
+    }
+    assert_eq!(position.exceeded_by(9, "other", false), Some(2));
 }

@@ -99,7 +99,7 @@ impl Analysis {
             for fetch in topic.partitions {
                 if let Some(partition) = self.topics.partition(&topic.topic, topic.topic_id, fetch.partition)
                 {
-                    self.state(&partition).position.fetches_from(fetch.fetch_offset);
+                    self.state(&partition).position.fetches_from(fetch.fetch_offset, &sent.client_id);
                 }
             }
         }
@@ -155,7 +155,7 @@ impl Analysis {
             for result in topic.partitions.iter().filter(|result| result.error_code == 0) {
                 self.state(&Partition::new(&topic.name, result.partition_index))
                     .position
-                    .learned(result.offset);
+                    .listed(result.offset);
             }
         }
         Some(())

@@ -60,14 +60,17 @@ impl Analysis {
 
     pub(super) fn commit_request(&mut self, sent: &Sent, pending: &mut Pending) -> Option<()> {
         let commit = self.decode_commit(sent)?;
-        let checks_position = !commit.may_be_reset && !self.limits.has_discarded_positions;
+        let checks_position = !self.limits.has_discarded_positions;
         let checks_broker = self.checks_broker;
         for (partition, offset) in commit.offsets {
             let state = self.state(&partition);
             if checks_broker {
                 state.history.committed_offsets.requested(&commit.group, offset, pending.step, sent.at);
             }
-            if checks_position && let Some(position) = state.position.exceeded_by(offset) {
+            if checks_position
+                && let Some(position) =
+                    state.position.exceeded_by(offset, &sent.client_id, commit.may_be_reset)
+            {
                 pending.exceeded_positions.insert(partition, position);
             }
         }

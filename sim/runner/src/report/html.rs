@@ -3,6 +3,7 @@
 //! Text from the run reaches the page only as JSON in which every `<` is escaped, and the script shows it
 //! only as text nodes and on the canvas. The page's content security policy forbids all network access.
 
+use super::recording::Found;
 use super::{APPLICATION, Recording, causes, explain};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -139,25 +140,6 @@ fn data<'a>(run: &'a Recording, replay: Option<&str>) -> Data<'a> {
         *count += 1;
         *count <= VIOLATIONS_PER_CHECKER_MAX
     });
-    let violations = offered.map(|found| {
-        let causes = causes::select(run, found);
-        let reasons: Vec<_> = causes.events.iter().map(|(index, reason)| (index, reason.text())).collect();
-        let what = found.violation.what.as_str();
-        let (sentence, what) = match what.split_once('\n').unwrap_or((what, "")) {
-            (first, rest) if found.violation.invariant == APPLICATION => (first.to_owned(), rest),
-            _ => (explain::sentence(&found.violation), what),
-        };
-        json!({
-            "invariant": found.violation.invariant,
-            "checker": found.violation.checker_name(),
-            "what": what,
-            "sentence": sentence,
-            "index": found.index,
-            "subjects": Vec::from_iter(causes.clues.subjects.iter().chain(&causes.clues.offsets_partitions)),
-            "actors": causes.clues.actors,
-            "causes": reasons,
-        })
-    });
     let about = json!({
         "name": run.scenario["name"],
         // A string, because a seed can exceed JavaScript's exact numbers.
@@ -169,11 +151,32 @@ fn data<'a>(run: &'a Recording, replay: Option<&str>) -> Data<'a> {
     });
     Data {
         about,
-        violations: violations.collect(),
+        violations: offered.map(|found| violation(run, found)).collect(),
         lanes: lanes.into_items(),
         kinds: kinds.into_items(),
         strings: strings.into_items(),
         lists: lists.into_items(),
         events,
     }
+}
+
+/// A violation with the events that led to it.
+fn violation(run: &Recording, found: &Found) -> Value {
+    let causes = causes::select(run, found);
+    let reasons: Vec<_> = causes.events.iter().map(|(index, reason)| (index, reason.text())).collect();
+    let what = found.violation.what.as_str();
+    let (sentence, what) = match what.split_once('\n').unwrap_or((what, "")) {
+        (first, rest) if found.violation.invariant == APPLICATION => (first.to_owned(), rest),
+        _ => (explain::sentence(&found.violation), what),
+    };
+    json!({
+        "invariant": found.violation.invariant,
+        "checker": found.violation.checker_name(),
+        "what": what,
+        "sentence": sentence,
+        "index": found.index,
+        "subjects": Vec::from_iter(causes.clues.subjects.iter().chain(&causes.clues.offsets_partitions)),
+        "actors": causes.clues.actors,
+        "causes": reasons,
+    })
 }

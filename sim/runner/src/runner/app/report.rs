@@ -1,6 +1,6 @@
 //! Explains a failed run, and the `replay` command.
 //!
-//! A run keeps only its input log. The report's events come from a replay, whose hash must be that of the run.
+//! A run keeps only its input log. The report comes from a replay, whose hash must be that of the run.
 
 use super::arguments::{ReplayArguments, command_line};
 use super::run::Ended;

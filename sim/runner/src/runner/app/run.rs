@@ -48,7 +48,7 @@ impl Ended {
     }
 }
 
-/// Runs the commands of `app` once. With a `deadline` it hides their output, and times out then at the latest.
+/// Runs the commands of `app` once. With a `deadline` it hides their output, and ends by then.
 pub(super) fn once(arguments: &AppArguments, deadline: Option<Instant>) -> Result<Ended, String> {
     let mut run = Run::start(arguments.cluster_setup(), true)?;
     let state = run.dir.path().join("application");
