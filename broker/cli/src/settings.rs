@@ -239,8 +239,7 @@ fn advertise(settings: &mut BrokerSettings) {
     if !unnamed || !settings.advertised_listeners.is_empty() {
         return;
     }
-    let Ok(name) = std::fs::read_to_string("/proc/sys/kernel/hostname") else { return };
-    let name = name.trim();
+    let Some(name) = runtime_tokio::hostname() else { return };
     info!(
         "advertising the hostname {name} to clients: set advertised.listeners if they cannot reach the \
          broker by that name"

@@ -20,6 +20,9 @@ use tracing::{info, warn};
 #[doc(hidden)]
 #[inline(never)]
 pub fn run(Node { settings, supervised, loggers }: Node) -> Result<(), Exit> {
+    if !cfg!(target_os = "linux") {
+        warn!("Tidemark on {} is for development only: use Linux in production", std::env::consts::OS);
+    }
     let data_dir = settings.log_dirs[0].clone();
     let serve = |rt: TokioRuntime| serve(rt.with_loggers(loggers), settings, supervised);
     let served = Threads::default().run(&data_dir, serve);

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::tests::directory;
-use rustix::fs::{CWD, FileType, mknodat};
+use std::process::Command;
 
 #[test]
 fn a_file_is_read_through_a_link_up_to_the_limit() {
@@ -17,7 +17,7 @@ fn a_file_is_read_through_a_link_up_to_the_limit() {
 #[test]
 fn a_directory_a_fifo_and_a_missing_file_are_rejected() {
     let dir = directory();
-    mknodat(CWD, dir.path().join("fifo"), FileType::Fifo, Mode::RWXU, 0).unwrap();
+    assert!(Command::new("mkfifo").arg(dir.path().join("fifo")).status().unwrap().success());
     let error = |name: &str| read(dir.path().join(name).to_str().unwrap(), 100).unwrap_err();
     assert_eq!(error(".").to_string(), "not a regular file");
     assert_eq!(error("fifo").to_string(), "not a regular file");

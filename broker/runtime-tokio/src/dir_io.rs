@@ -2,6 +2,7 @@
 
 use crate::buffers::BufferPool;
 use crate::counters::Histogram;
+use crate::platform::Platform;
 use crate::thread_pool::ThreadPool;
 use std::io;
 use std::num::NonZero;
@@ -28,6 +29,7 @@ pub(crate) struct DirIo {
     pub(crate) fsyncs: Histogram,
     /// Whether the file system is on another machine, so that even `fstat` and `close` can wait.
     pub(crate) is_remote: bool,
+    pub(crate) platform: &'static dyn Platform,
 }
 
 /// The maximum threads of a log directory.
@@ -47,7 +49,7 @@ impl ThreadLimits {
 }
 
 impl DirIo {
-    pub(crate) fn new(is_remote: bool) -> io::Result<DirIo> {
+    pub(crate) fn new(platform: &'static dyn Platform, is_remote: bool) -> io::Result<DirIo> {
         // This count follows the CPU quota of the process's cgroup.
         let limits = ThreadLimits::for_cores(std::thread::available_parallelism().map_or(1, NonZero::get));
         Ok(DirIo {
@@ -58,6 +60,7 @@ impl DirIo {
             buffers: BufferPool::default(),
             fsyncs: Histogram::default(),
             is_remote,
+            platform,
         })
     }
 

@@ -3,7 +3,6 @@
 use crate::errno::uninterrupted;
 use bytes::Bytes;
 use rustix::fd::BorrowedFd;
-use rustix::fs::OFlags;
 use rustix::io::{Errno, Result};
 use std::cell::RefCell;
 
@@ -15,13 +14,6 @@ const WRITE_BYTES_MAX: usize = 4 << 20;
 thread_local! {
     /// It is freed when the thread exits.
     static BUFFER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
-}
-
-/// Turns direct I/O on or off for all writes through `fd`. It fails if the file system lacks it.
-pub(crate) fn set_enabled(fd: BorrowedFd<'_>, is_enabled: bool) -> Result<()> {
-    let mut flags = rustix::fs::fcntl_getfl(fd)?;
-    flags.set(OFlags::DIRECT, is_enabled);
-    rustix::fs::fcntl_setfl(fd, flags)
 }
 
 /// Writes the parts through an aligned buffer. It fails with `INVAL` if the device needs larger blocks.

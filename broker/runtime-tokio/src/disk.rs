@@ -3,13 +3,13 @@
 use crate::dir_io::DirIo;
 use crate::errno::{disk_error, sync_error, uninterrupted};
 use crate::file::TokioFile;
-use crate::file_system;
+use crate::platform::{FileSystem, Platform};
 use crate::sync_state::SyncState;
 use crate::sync_strategy::{Strategy, dirty_bytes, sync_file_system, sync_in_parallel};
 use crate::write_many::write_many;
 use runtime::{Disk, DiskError, Entry, EntryKind, FileWrite, OpenMode};
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
-use rustix::fs::{AtFlags, Dir, FileType, FlockOperation, Mode, OFlags, ResolveFlags};
+use rustix::fs::{AtFlags, Dir, FileType, Mode, OFlags};
 use rustix::io::Errno;
 use std::io;
 use std::path::{Component, Path, PathBuf};
@@ -31,10 +31,7 @@ pub struct TokioDisk {
     root: Arc<OwnedFd>,
     /// The state of `syncfs` on `root`.
     syncfs_state: Arc<SyncState>,
-    /// Whether `syncfs` reports all writeback errors on this file system.
-    syncfs_reports_errors: bool,
-    /// Whether opening a file whose path is in the kernel's cache never blocks.
-    can_open_inline: bool,
+    file_system: FileSystem,
     pub(crate) io: Arc<DirIo>,
 }
 
@@ -42,22 +39,21 @@ pub struct TokioDisk {
 ///
 /// `flock` excludes a second Tidemark, or a second open in this process. Apache Kafka takes a record lock on
 /// `.lock`, so holding one too keeps the two brokers out of each other's directories. On NFS and SMB, `flock`
-/// is itself a record lock, so only the record lock is taken.
+/// is itself a record lock, so only the record lock is taken. Outside Linux, only `flock` is taken.
 #[derive(Debug)]
 pub struct TokioLock {
     _fd: OwnedFd,
 }
 
 impl TokioDisk {
-    pub(crate) fn root_at(data_dir: &Path) -> io::Result<TokioDisk> {
-        create_durably(data_dir)?;
+    pub(crate) fn root_at(platform: &'static dyn Platform, data_dir: &Path) -> io::Result<TokioDisk> {
+        create_durably(platform, data_dir)?;
         let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
         let root = rustix::fs::open(data_dir, flags, Mode::empty())?;
-        let (syncfs_reports_errors, can_open_inline) =
-            (file_system::syncfs_reports_errors(&root), file_system::is_local(&root));
-        let io = Arc::new(DirIo::new(file_system::is_remote(&root))?);
+        let file_system = platform.file_system(root.as_fd());
+        let io = Arc::new(DirIo::new(platform, file_system.is_remote)?);
         let (root, syncfs_state) = (Arc::new(root), Arc::default());
-        Ok(TokioDisk { root, syncfs_state, syncfs_reports_errors, can_open_inline, io })
+        Ok(TokioDisk { root, syncfs_state, file_system, io })
     }
 
     /// Syncs `files` with `strategy` instead of the automatically chosen one. After an error, the sync counts
@@ -73,11 +69,14 @@ impl TokioDisk {
         permits: &Arc<Semaphore>,
     ) -> Result<(), DiskError> {
         match strategy {
-            Strategy::InTurn => sync_in_parallel(files, 1, &self.io.writes, permits).await,
             Strategy::AtOnce(threads) => sync_in_parallel(files, threads, &self.io.writes, permits).await,
-            Strategy::FileSystem => {
-                let (root, state) = (self.root.clone(), self.syncfs_state.clone());
-                self.io.writes.run(move || sync_file_system(&root, &state, files)).await
+            Strategy::FileSystem if self.file_system.has_syncfs => {
+                let (platform, root, state) =
+                    (self.io.platform, self.root.clone(), self.syncfs_state.clone());
+                self.io.writes.run(move || sync_file_system(platform, &root, &state, files)).await
+            }
+            Strategy::InTurn | Strategy::FileSystem => {
+                sync_in_parallel(files, 1, &self.io.writes, permits).await
             }
         }
     }
@@ -110,11 +109,12 @@ impl Disk for TokioDisk {
             OpenMode::Truncate => OFlags::RDWR | OFlags::CREATE | OFlags::TRUNC,
         };
         let mut cached = None;
-        if self.can_open_inline && matches!(mode, OpenMode::Read | OpenMode::Write) {
+        // On other file systems, an open can block although the path is in the kernel's cache.
+        if self.file_system.is_local && matches!(mode, OpenMode::Read | OpenMode::Write) {
             assert_inside(path);
             // This path never blocks, so it must yield to other tasks occasionally.
             tokio::task::coop::consume_budget().await;
-            cached = open_cached(self.root.as_fd(), path, flags);
+            cached = open_cached(self.io.platform, self.root.as_fd(), path, flags);
         }
         let fd = match cached {
             Some(opened) => opened.map_err(|errno| disk_error("open", path, errno))?,
@@ -124,17 +124,11 @@ impl Disk for TokioDisk {
     }
 
     async fn lock(&self, path: &Path) -> Result<TokioLock, DiskError> {
-        self.blocking("lock", path, |root, path| {
+        let platform = self.io.platform;
+        self.blocking("lock", path, move |root, path| {
             let fd = open_file(root, path, OFlags::RDWR | OFlags::CREATE)?;
-            if !file_system::is_remote(&fd) {
-                uninterrupted(|| rustix::fs::flock(&fd, FlockOperation::NonBlockingLockExclusive))?;
-            }
-            match uninterrupted(|| rustix::fs::fcntl_lock(&fd, FlockOperation::NonBlockingLockExclusive)) {
-                Ok(()) => Ok(TokioLock { _fd: fd }),
-                // POSIX allows either error for a record lock that is held.
-                Err(Errno::ACCESS) => Err(Errno::AGAIN),
-                Err(errno) => Err(errno),
-            }
+            platform.lock(fd.as_fd())?;
+            Ok(TokioLock { _fd: fd })
         })
         .await
     }
@@ -154,8 +148,8 @@ impl Disk for TokioDisk {
     }
 
     async fn remove_file(&self, path: &Path) -> Result<(), DiskError> {
-        self.blocking("remove_file", path, |root, path| rustix::fs::unlinkat(root, path, AtFlags::empty()))
-            .await
+        let platform = self.io.platform;
+        self.blocking("remove_file", path, move |root, path| platform.remove_file(root, path)).await
     }
 
     async fn remove_dir(&self, path: &Path) -> Result<(), DiskError> {
@@ -170,7 +164,7 @@ impl Disk for TokioDisk {
             let io = self.io.clone();
             let synced = self.blocking("sync_dir", path, move |root, path| {
                 let fd = open_dir(root, path)?;
-                let synced = io.fsyncs.time(|| uninterrupted(|| rustix::fs::fsync(&fd)));
+                let synced = io.fsyncs.time(|| io.platform.sync_dir(fd.as_fd()));
                 Ok(synced.map_err(|errno| sync_error(path, errno)))
             });
             match synced.await {
@@ -189,14 +183,14 @@ impl Disk for TokioDisk {
     }
 
     async fn sync_all(&self) -> bool {
-        if !self.syncfs_reports_errors {
+        if !self.file_system.syncfs_reports_errors {
             return false;
         }
-        let state = self.syncfs_state.clone();
+        let (platform, state) = (self.io.platform, self.syncfs_state.clone());
         let synced = self.blocking("sync_all", Path::new(""), move |root, _| {
             let use_syncfs = dirty_bytes() <= SYNC_ALL_DIRTY_BYTES_MAX && is_single_file_system(root)?;
             if use_syncfs {
-                state.run(|| file_system::sync_all(root))?;
+                state.run(|| platform.syncfs(root))?;
             }
             Ok(use_syncfs)
         });
@@ -242,9 +236,13 @@ fn assert_inside(path: &Path) {
 /// Opens an existing file if its whole path is in the kernel's cache. That takes a few microseconds and never
 /// waits for the device, whereas a round trip to a blocking thread takes 20. Returns `None` on a cache miss,
 /// and where `RESOLVE_CACHED` is unavailable: before Linux 5.12, or behind a system call filter.
-fn open_cached(root: BorrowedFd<'_>, path: &Path, flags: OFlags) -> Option<rustix::io::Result<OwnedFd>> {
-    let flags = flags | OFlags::CLOEXEC;
-    match rustix::fs::openat2(root, path, flags, Mode::empty(), ResolveFlags::CACHED) {
+fn open_cached(
+    platform: &dyn Platform,
+    root: BorrowedFd<'_>,
+    path: &Path,
+    flags: OFlags,
+) -> Option<rustix::io::Result<OwnedFd>> {
+    match platform.open_cached(root, path, flags | OFlags::CLOEXEC) {
         Ok(fd) => Some(reject_directory(fd)),
         Err(Errno::NOENT) => Some(Err(Errno::NOENT)),
         Err(_) => None,
@@ -325,7 +323,7 @@ fn list_dir(root: BorrowedFd<'_>, path: &Path) -> rustix::io::Result<Vec<Entry>>
 }
 
 /// Creates a directory and its missing parents, and fsyncs the parent of each.
-fn create_durably(dir: &Path) -> io::Result<()> {
+fn create_durably(platform: &dyn Platform, dir: &Path) -> io::Result<()> {
     if dir.is_dir() {
         return Ok(());
     }
@@ -333,12 +331,12 @@ fn create_durably(dir: &Path) -> io::Result<()> {
         // The current directory exists but is inaccessible. Return the reason.
         return std::fs::metadata(dir).map(drop);
     };
-    create_durably(parent)?;
+    create_durably(platform, parent)?;
     match std::fs::create_dir(dir) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
         _ => {}
     }
-    std::fs::File::open(parent)?.sync_all()
+    Ok(platform.sync_dir(std::fs::File::open(parent)?.as_fd())?)
 }
 
 /// The parent of a directory, or `None` for the current directory.

@@ -3,7 +3,6 @@
 use super::{Mode, OFlags, is_single_file_system};
 use crate::tests::directory;
 use crate::{Threads, TokioRuntime};
-use bytes::Bytes;
 use runtime::{Disk, DiskErrorKind, Entry, EntryKind, File, OpenMode, Runtime};
 use rustix::fd::AsFd;
 use rustix::fs::FlockOperation;
@@ -48,11 +47,12 @@ fn lock_held_through_another_descriptor_is_detected() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn full_disk_reports_no_space() {
     on_disk(|rt, dir| async move {
         std::os::unix::fs::symlink("/dev/full", dir.join("full")).unwrap();
         let file = rt.disk().open(Path::new("full"), OpenMode::Write).await.unwrap();
-        let error = file.write_at(0, vec![Bytes::from_static(b"x")]).await.unwrap_err();
+        let error = file.write_at(0, vec![bytes::Bytes::from_static(b"x")]).await.unwrap_err();
         assert_eq!(
             (error.kind, error.op, error.path.as_path()),
             (DiskErrorKind::NoSpace, "write", Path::new("full"))
@@ -61,11 +61,12 @@ fn full_disk_reports_no_space() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn a_cold_read_comes_from_the_device() {
     on_disk(|rt, dir| async move {
         let file = rt.disk().open(Path::new("file"), OpenMode::CreateNew).await.unwrap();
         let content: Vec<u8> = (0..300_000u32).map(|n| (n % 255) as u8).collect();
-        file.write_at(0, vec![Bytes::from(content.clone())]).await.unwrap();
+        file.write_at(0, vec![content.clone().into()]).await.unwrap();
         file.sync().await.unwrap();
         let handle = std::fs::File::open(dir.join("file")).unwrap();
         rustix::fs::fadvise(&handle, 0, None, rustix::fs::Advice::DontNeed).unwrap();
@@ -105,7 +106,7 @@ fn tree_spanning_file_systems_is_detected() {
     std::os::unix::fs::symlink("t-0", dir.path().join("t-1")).unwrap();
     std::os::unix::fs::symlink("nowhere", dir.path().join("t-2")).unwrap();
     assert!(is_single(dir.path()));
-    std::os::unix::fs::symlink("/proc", dir.path().join("t-3")).unwrap();
+    std::os::unix::fs::symlink("/dev", dir.path().join("t-3")).unwrap();
     assert!(!is_single(dir.path()));
 }
 

@@ -5,14 +5,15 @@
 use crate::buffers::PooledBuffer;
 use crate::dir_io::DirIo;
 use crate::errno::{disk_error, read_error, sync_error, uninterrupted};
+use crate::platform::Platform;
 use crate::sync_state::SyncState;
 use crate::{direct_io, file_range};
 use bytes::Bytes;
 use runtime::{DiskError, File, FileRange};
-use rustix::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
-use rustix::fs::{Advice, FallocateFlags};
-use rustix::io::{Errno, ReadWriteFlags};
-use std::io::{IoSlice, IoSliceMut};
+use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
+use rustix::fs::Dev;
+use rustix::io::Errno;
+use std::io::IoSlice;
 use std::num::NonZeroU64;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -137,10 +138,7 @@ impl File for TokioFile {
     }
 
     async fn allocate(&self, len: u64) {
-        // Not every file system can allocate, and a full one fails the later writes.
-        let _ = self
-            .blocking(move |open| rustix::fs::fallocate(open.fd(), FallocateFlags::empty(), 0, len))
-            .await;
+        self.blocking(move |open| open.platform().allocate(open.fd(), len)).await;
     }
 }
 
@@ -157,8 +155,12 @@ impl OpenFile {
         self.fd.as_ref().expect("the file is open").as_fd()
     }
 
+    pub(crate) fn platform(&self) -> &'static dyn Platform {
+        self.io.platform
+    }
+
     /// The device that the file is on.
-    pub(crate) fn device(&self) -> Result<u64, DiskError> {
+    pub(crate) fn device(&self) -> Result<Dev, DiskError> {
         Ok(rustix::fs::fstat(self.fd()).map_err(|errno| self.error("stat", errno))?.st_dev)
     }
 
@@ -176,10 +178,10 @@ impl OpenFile {
         Ok(stat.st_mtime as i64 * 1000 + stat.st_mtime_nsec as i64 / 1_000_000)
     }
 
-    /// Syncs data and length. `fdatasync` also flushes the inode if the file has grown or shrunk.
+    /// Syncs data and length.
     pub(crate) fn sync(&self) -> Result<(), DiskError> {
-        let fdatasync = || uninterrupted(|| rustix::fs::fdatasync(self.fd()));
-        let synced = self.sync_state.run(|| self.io.fsyncs.time(fdatasync));
+        let fsync = || self.platform().sync_file(self.fd());
+        let synced = self.sync_state.run(|| self.io.fsyncs.time(fsync));
         synced.map_err(|errno| sync_error(&self.path, errno))
     }
 
@@ -203,10 +205,10 @@ impl OpenFile {
 
     /// Writes whole blocks, through the page cache only if the file system or the device requires that.
     fn write_direct(&self, offset: u64, parts: &[Bytes]) -> Result<(), DiskError> {
-        let enable = || !self.io.is_remote && direct_io::set_enabled(self.fd(), true).is_ok();
+        let enable = || !self.io.is_remote && self.platform().set_direct(self.fd(), true).is_ok();
         if *self.is_direct.get_or_init(enable) {
             match direct_io::write(self.fd(), offset, parts) {
-                Err(Errno::INVAL) => direct_io::set_enabled(self.fd(), false),
+                Err(Errno::INVAL) => self.platform().set_direct(self.fd(), false),
                 written => return written.map_err(|errno| self.error("write", errno)),
             }
             .map_err(|errno| self.error("write", errno))?;
@@ -214,17 +216,12 @@ impl OpenFile {
         self.write(offset, parts)
     }
 
-    /// Queues the dirty pages in `range` for the device. It uses none of the flags that wait: they would
-    /// take a writeback error from the descriptor, and the next fsync would then succeed.
+    /// Queues the dirty pages in `range` for the device.
     pub(crate) fn start_writeback(&self, range: Range<u64>) {
         // A length of 0 would stand for the rest of the file.
-        if range.is_empty() {
-            return;
+        if let Some(len) = NonZeroU64::new(range.end.saturating_sub(range.start)) {
+            self.platform().start_writeback(self.fd(), range.start, len);
         }
-        let (fd, len) = (self.fd().as_raw_fd(), range.end - range.start);
-        // SAFETY: The call takes no pointer, and `self` keeps the descriptor open. rustix lacks it.
-        #[allow(unsafe_code)]
-        let _ = unsafe { libc::sync_file_range(fd, range.start as _, len as _, libc::SYNC_FILE_RANGE_WRITE) };
     }
 
     /// Reads on a thread that may wait for the device.
@@ -241,14 +238,14 @@ impl OpenFile {
     /// Reads, and then evicts the part that had to come from the device. The kernel may ignore the advice.
     fn read_once(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
         // Readahead would make the next part appear to have been cached.
-        let _ = rustix::fs::fadvise(self.fd(), 0, None, Advice::Random);
+        self.platform().disable_readahead(self.fd());
         let (buffer, cached) = match self.read_cached(offset, len)? {
             CachedRead::Complete(bytes) => return Ok(bytes),
             CachedRead::Partial(buffer, cached) => (buffer, cached),
         };
         let bytes = self.read_rest(offset, buffer, cached)?;
         if let Some(cold) = NonZeroU64::new((bytes.len() - cached) as u64) {
-            let _ = rustix::fs::fadvise(self.fd(), offset + cached as u64, Some(cold), Advice::DontNeed);
+            self.platform().evict(self.fd(), offset + cached as u64, cold);
         }
         Ok(bytes)
     }
@@ -259,15 +256,12 @@ impl OpenFile {
         let mut got = 0;
         while got < buffer.as_ref().len() {
             let at = offset + got as u64;
-            let mut slice = [IoSliceMut::new(&mut buffer.as_mut()[got..])];
-            let read =
-                uninterrupted(|| rustix::io::preadv2(self.fd(), &mut slice, at, ReadWriteFlags::NOWAIT));
-            match read {
+            match uninterrupted(|| self.platform().read_cached(self.fd(), &mut buffer.as_mut()[got..], at)) {
                 // Linux 5.9 and 5.10 can return 0 before the end of the file (preadv2(2), BUGS).
                 Ok(0) if at < self.len()? => return Ok(CachedRead::Partial(buffer, got)),
                 Ok(0) => break,
                 Ok(read) => got += read,
-                // The data is not in the page cache, or the file system does not support `NOWAIT`.
+                // The data is not in the page cache, or the platform or file system lacks such reads.
                 Err(Errno::AGAIN | Errno::OPNOTSUPP) => return Ok(CachedRead::Partial(buffer, got)),
                 Err(errno) => return Err(read_error(&self.path, errno)),
             }

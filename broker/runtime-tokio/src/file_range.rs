@@ -3,12 +3,10 @@
 //! A worker thread sends them, so their pages must be in memory. A slow client can hold a range until the
 //! kernel has evicted them. An older range is therefore probed again before each send.
 
-use crate::errno::uninterrupted;
 use crate::file::OpenFile;
 use runtime::FileRange;
 use rustix::fd::AsFd;
-use rustix::io::ReadWriteFlags;
-use std::io::{self, IoSliceMut};
+use std::io;
 use std::mem::MaybeUninit;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -37,7 +35,7 @@ pub(crate) fn if_cached(file: &Arc<OpenFile>, offset: u64, len: usize) -> Option
 fn is_cached(file: &OpenFile, offset: u64, len: usize) -> bool {
     (0..len).step_by(PROBE_STEP).chain(len.checked_sub(1)).all(|at| {
         let at = offset + at as u64;
-        rustix::io::preadv2(file.fd(), &mut [IoSliceMut::new(&mut [0])], at, ReadWriteFlags::NOWAIT) == Ok(1)
+        file.platform().read_cached(file.fd(), &mut [0], at) == Ok(1)
     })
 }
 
@@ -57,8 +55,8 @@ pub(crate) async fn load(range: &FileRange) -> usize {
 
 /// Sends up to `len` bytes from the start of `range` to a non-blocking socket with `sendfile`.
 pub(crate) fn send(socket: impl AsFd, range: &FileRange, len: usize) -> io::Result<usize> {
-    let (file, mut offset) = (range.source::<Source>().file.fd(), range.offset());
-    Ok(uninterrupted(|| rustix::fs::sendfile(&socket, file, Some(&mut offset), len))?)
+    let file = &range.source::<Source>().file;
+    Ok(file.platform().send_file(socket.as_fd(), file.fd(), range.offset(), len)?)
 }
 
 /// Copies the start of `range`, which is in the page cache, into `buffer`.
@@ -69,5 +67,6 @@ pub(crate) fn read<'a>(range: &FileRange, buffer: &'a mut [MaybeUninit<u8>]) -> 
 }
 
 #[cfg(test)]
+#[cfg(target_os = "linux")]
 #[path = "file_range_test.rs"]
 mod tests;

@@ -16,7 +16,8 @@
 //! buffers.rs        the buffer pool for large reads
 //! sync_state.rs     reports a failed sync to all users of a descriptor
 //! sync_strategy.rs  group commits, with the strategy that measured fastest
-//! file_system.rs    the type of a file system and its guarantees
+//! platform/         the system calls of Linux, and portable ones for development
+//! host.rs           the hostname and the user
 //! errno.rs          error numbers as DiskErrors
 //! counters.rs       events as counters
 //! process_stats.rs  the process's resource usage
@@ -27,12 +28,6 @@
 // This crate is the adapter to real clocks, files and threads, which the other crates must not use directly.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
-#[cfg(not(target_os = "linux"))]
-compile_error!(
-    "runtime-tokio supports only Linux: it relies on Linux's preadv2, fdatasync, syncfs and flock \
-     semantics"
-);
-
 mod buffers;
 mod config_file;
 mod counters;
@@ -42,9 +37,10 @@ mod disk;
 mod errno;
 mod file;
 mod file_range;
-mod file_system;
+mod host;
 mod lookups;
 mod net;
+mod platform;
 mod process_stats;
 mod sync_state;
 mod sync_strategy;
@@ -54,6 +50,8 @@ mod write_many;
 
 pub use disk::{TokioDisk, TokioLock};
 pub use file::TokioFile;
+#[doc(hidden)]
+pub use host::{hostname, is_root};
 pub use net::{TokioListener, TokioStream};
 pub use sync_strategy::Strategy;
 pub use threads::{Threads, descriptors_max};
@@ -61,6 +59,7 @@ pub use threads::{Threads, descriptors_max};
 use counters::Counts;
 use lookups::Lookups;
 use model::time::Instant;
+use platform::Platform;
 use runtime::internal::Event;
 use runtime::{Aborted, DiskMetrics, LatencyHistogram, Loggers, Runtime, RuntimeMetrics, Task};
 use std::cell::RefCell;
@@ -99,8 +98,12 @@ impl TokioRuntime {
     ///
     /// Panics outside a tokio runtime with I/O and time enabled. [`Threads::run`] sets one up.
     pub fn new(data_dir: &Path) -> io::Result<TokioRuntime> {
+        TokioRuntime::on(platform::NATIVE, data_dir)
+    }
+
+    fn on(platform: &'static dyn Platform, data_dir: &Path) -> io::Result<TokioRuntime> {
         let handle = Handle::current();
-        let disk = TokioDisk::root_at(data_dir)?;
+        let disk = TokioDisk::root_at(platform, data_dir)?;
         let origin = std::time::Instant::now();
         let shared = Shared {
             handle,
@@ -141,10 +144,7 @@ impl Runtime for TokioRuntime {
     }
 
     fn boot(&self) -> Option<String> {
-        // Linux only. A container sees the host's boot ID, which is correct because it also shares the host's
-        // page cache.
-        let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
-        Some(id.trim().to_owned()).filter(|id| !id.is_empty())
+        self.disk.io.platform.boot_id()
     }
 
     async fn sleep_until(&self, deadline: Instant) {
@@ -173,7 +173,7 @@ impl Runtime for TokioRuntime {
     }
 
     fn draw(&self) -> u64 {
-        RANDOM.with_borrow_mut(RandomBuffer::next)
+        RANDOM.with_borrow_mut(|buffer| buffer.next(self.disk.io.platform))
     }
 
     async fn listen(&self, addr: SocketAddr) -> io::Result<TokioListener> {
@@ -274,9 +274,9 @@ thread_local! {
 }
 
 impl RandomBuffer {
-    fn next(&mut self) -> u64 {
+    fn next(&mut self, platform: &dyn Platform) -> u64 {
         if self.used == self.block.len() {
-            self.refill();
+            self.refill(platform);
         }
         let bytes = self.block[self.used..self.used + 8].try_into().expect("eight bytes");
         self.block[self.used..self.used + 8].fill(0);
@@ -284,13 +284,13 @@ impl RandomBuffer {
         u64::from_ne_bytes(bytes)
     }
 
-    fn refill(&mut self) {
+    fn refill(&mut self, platform: &dyn Platform) {
         let mut filled = 0;
         while filled < self.block.len() {
-            match rustix::rand::getrandom(&mut self.block[filled..], rustix::rand::GetRandomFlags::empty()) {
+            match platform.read_random(&mut self.block[filled..]) {
                 Ok(got) => filled += got,
                 Err(rustix::io::Errno::INTR) => {}
-                Err(errno) => panic!("getrandom failed: {errno}"),
+                Err(errno) => panic!("cannot read random bytes: {errno}"),
             }
         }
         self.used = 0;

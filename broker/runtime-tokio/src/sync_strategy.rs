@@ -2,7 +2,7 @@
 
 use crate::errno::{disk_error, sync_error};
 use crate::file::TokioFile;
-use crate::file_system;
+use crate::platform::Platform;
 use crate::sync_state::SyncState;
 use crate::thread_pool::ThreadPool;
 use crate::threads::join_blocking;
@@ -23,7 +23,8 @@ pub enum Strategy {
     /// one. After one failure, every later `syncfs` of that disk fails.
     ///
     /// The broker does not use it. `syncfs` waits for the data of other processes and reports their errors,
-    /// and whether it reports all errors depends on the kernel and the file system.
+    /// and whether it reports all errors depends on the kernel and the file system. Outside Linux, it is the
+    /// same as `InTurn`.
     FileSystem,
 }
 
@@ -84,6 +85,7 @@ fn sync_each(files: &[TokioFile]) -> Result<(), DiskError> {
 
 /// Performs [`Strategy::FileSystem`] on the calling thread. `state` is that of `root`, the data directory.
 pub(crate) fn sync_file_system(
+    platform: &dyn Platform,
     root: &OwnedFd,
     state: &SyncState,
     files: Vec<TokioFile>,
@@ -96,7 +98,7 @@ pub(crate) fn sync_file_system(
             elsewhere.push(file);
         }
     }
-    state.run(|| file_system::sync_all(root.as_fd())).map_err(|errno| sync_error(root_path, errno))?;
+    state.run(|| platform.syncfs(root.as_fd())).map_err(|errno| sync_error(root_path, errno))?;
     sync_each(&elsewhere)
 }
 

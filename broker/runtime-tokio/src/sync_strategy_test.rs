@@ -26,7 +26,7 @@ fn dirty_bytes_are_read_from_meminfo() {
     let text = "MemTotal:       24576000 kB\nDirty:              1200 kB\nWriteback:            34 kB\n";
     assert_eq!(parse_dirty_bytes(text), 1234 * 1024);
     assert_eq!(parse_dirty_bytes("MemTotal: 1 kB\n"), u64::MAX, "an unknown amount counts as the maximum");
-    assert!(dirty_bytes() < u64::MAX, "this kernel reports dirty bytes");
+    assert_eq!(dirty_bytes() < u64::MAX, cfg!(target_os = "linux"), "Linux reports dirty bytes");
 }
 
 #[test]

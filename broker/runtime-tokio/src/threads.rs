@@ -1,6 +1,6 @@
 //! The process's thread counts, and its entry point into the runtime.
 
-use crate::TokioRuntime;
+use crate::{TokioRuntime, platform};
 use std::future::Future;
 use std::io;
 use std::path::Path;
@@ -108,14 +108,15 @@ pub(crate) async fn join_blocking<T>(call: JoinHandle<T>) -> T {
     }
 }
 
-/// Raises the soft limit on open files to the hard limit. The soft limit is often 1,024 for the sake of
-/// `select`, but a broker needs a descriptor for every connection and every active segment.
+/// Raises the soft limit on open files. It is often 1,024 or less for the sake of `select`, but a broker
+/// needs a descriptor for every connection and every active segment.
 fn raise_descriptor_limit() {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    if current != maximum {
+    let limits = getrlimit(Resource::Nofile);
+    let current = platform::NATIVE.descriptor_limit(limits);
+    if current != limits.current {
         // If this fails, the old limit remains.
-        let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
+        let _ = setrlimit(Resource::Nofile, Rlimit { current, ..limits });
     }
 }
 

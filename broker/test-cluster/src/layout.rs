@@ -30,8 +30,12 @@ impl Layout {
         if !(1..=NODES_MAX).contains(&count) {
             return Err(Error::Settings(format!("a test cluster has 1 to {NODES_MAX} nodes, not {count}")));
         }
-        let (addrs, reserved): (Vec<SocketAddr>, Vec<Socket>) =
+        let (addrs, mut reserved): (Vec<SocketAddr>, Vec<Socket>) =
             (0..count + count.min(VOTERS_MAX)).map(|_| reserve_port()).collect::<io::Result<_>>()?;
+        if !cfg!(target_os = "linux") {
+            // On other systems, the node could not bind an address that another socket has bound.
+            reserved.clear();
+        }
         let (brokers, controllers) = addrs.split_at(count);
         let mut common = defaults(count);
         common.extend(overrides.iter().map(|&(key, value)| (key, value.to_owned())));

@@ -135,8 +135,10 @@ fn table(nodes: &[NodeStatus]) -> String {
 
 fn exchange(data: &Path, request: Request, timeout: Duration) -> io::Result<Response> {
     let mut stream = with_socket_path(data, |path| UnixStream::connect(path))?;
+    // This precedes the request, because macOS rejects the option once the peer has closed the connection.
+    stream.set_read_timeout(Some(timeout))?;
     stream.write_all(json_line(&request).as_bytes())?;
-    read_line(&stream, timeout)
+    read_line(&stream)
 }
 
 fn call(data: &Path, request: Request) -> Result<Vec<NodeStatus>, Exit> {
@@ -188,24 +190,27 @@ impl Drop for Listener {
 
 /// Handles one connection. A failure only closes it.
 fn serve(mut stream: UnixStream, calls: &mpsc::Sender<Call>) -> Option<()> {
+    stream.set_read_timeout(Some(REQUEST_TIMEOUT)).ok()?;
     let (respond, response) = oneshot::channel();
-    calls.blocking_send((read_line(&stream, REQUEST_TIMEOUT).ok()?, respond)).ok()?;
+    calls.blocking_send((read_line(&stream).ok()?, respond)).ok()?;
     stream.write_all(json_line(&response.blocking_recv().ok()?).as_bytes()).ok()
 }
 
-/// Calls `open` with a path of the socket. A socket's path is limited to 107 bytes, so this one goes through
-/// a descriptor of the directory.
-fn with_socket_path<T>(data: &Path, open: impl FnOnce(&str) -> io::Result<T>) -> io::Result<T> {
+/// Calls `open` with a path of the socket. A socket's path is limited to about 100 bytes, so on Linux this
+/// one goes through a descriptor of the directory.
+fn with_socket_path<T>(data: &Path, open: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
+    if !cfg!(target_os = "linux") {
+        return open(&data.join(SOCKET));
+    }
     let dir = File::open(data)?;
-    open(&format!("/proc/self/fd/{}/{SOCKET}", dir.as_raw_fd()))
+    open(Path::new(&format!("/proc/self/fd/{}/{SOCKET}", dir.as_raw_fd())))
 }
 
 fn json_line(message: &impl Serialize) -> String {
     serde_json::to_string(message).expect("the message has only strings and numbers") + "\n"
 }
 
-fn read_line<T: DeserializeOwned>(stream: &UnixStream, timeout: Duration) -> io::Result<T> {
-    stream.set_read_timeout(Some(timeout))?;
+fn read_line<T: DeserializeOwned>(stream: &UnixStream) -> io::Result<T> {
     let mut line = String::new();
     BufReader::new(stream.take(LINE_BYTES_MAX)).read_line(&mut line)?;
     Ok(serde_json::from_str(&line)?)

@@ -105,9 +105,8 @@ impl Salvage {
 
 /// A broker could not write to files that root has created.
 fn reject_root(target: &Target) -> Result<(), Exit> {
-    let owner = |path: &Path| std::fs::metadata(path).ok().map(|file| file.uid());
-    match (owner(Path::new("/proc/self")), owner(&target.root.join("meta.properties"))) {
-        (Some(0), Some(user @ 1..)) => {
+    match std::fs::metadata(target.root.join("meta.properties")).map(|file| file.uid()) {
+        Ok(user @ 1..) if runtime_tokio::is_root() => {
             Err(target
                 .failed(format!("its files belong to user {user}; run the command with sudo -u '#{user}'")))
         }

@@ -1,0 +1,114 @@
+//! The calls of Linux, which is the platform for production.
+
+use super::{FileSystem, Platform, file_system};
+use crate::errno::uninterrupted;
+use rustix::fd::{AsRawFd, BorrowedFd, OwnedFd};
+use rustix::fs::{Advice, AtFlags, FallocateFlags, FlockOperation, Mode, OFlags, ResolveFlags};
+use rustix::io::{Errno, ReadWriteFlags, Result};
+use rustix::process::Rlimit;
+use std::io::IoSliceMut;
+use std::num::NonZeroU64;
+use std::path::Path;
+
+#[derive(Debug)]
+pub(super) struct Linux;
+
+impl Platform for Linux {
+    fn descriptor_limit(&self, limits: Rlimit) -> Option<u64> {
+        limits.maximum
+    }
+
+    fn read_random(&self, buffer: &mut [u8]) -> Result<usize> {
+        rustix::rand::getrandom(buffer, rustix::rand::GetRandomFlags::empty())
+    }
+
+    /// A container sees the host's boot ID, which is correct because it also shares the host's page cache.
+    fn boot_id(&self) -> Option<String> {
+        let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+        Some(id.trim().to_owned()).filter(|id| !id.is_empty())
+    }
+
+    fn file_system(&self, root: BorrowedFd<'_>) -> FileSystem {
+        FileSystem {
+            is_local: file_system::is_local(&root),
+            is_remote: file_system::is_remote(&root),
+            has_syncfs: true,
+            syncfs_reports_errors: file_system::syncfs_reports_errors(&root),
+        }
+    }
+
+    fn lock(&self, file: BorrowedFd<'_>) -> Result<()> {
+        if !file_system::is_remote(&file) {
+            uninterrupted(|| rustix::fs::flock(file, FlockOperation::NonBlockingLockExclusive))?;
+        }
+        match uninterrupted(|| rustix::fs::fcntl_lock(file, FlockOperation::NonBlockingLockExclusive)) {
+            // POSIX allows either error for a record lock that is held.
+            Err(Errno::ACCESS) => Err(Errno::AGAIN),
+            locked => locked,
+        }
+    }
+
+    fn remove_file(&self, root: BorrowedFd<'_>, path: &Path) -> Result<()> {
+        rustix::fs::unlinkat(root, path, AtFlags::empty())
+    }
+
+    /// `fdatasync` also flushes the inode if the file has grown or shrunk.
+    fn sync_file(&self, file: BorrowedFd<'_>) -> Result<()> {
+        uninterrupted(|| rustix::fs::fdatasync(file))
+    }
+
+    fn sync_dir(&self, dir: BorrowedFd<'_>) -> Result<()> {
+        uninterrupted(|| rustix::fs::fsync(dir))
+    }
+
+    fn syncfs(&self, root: BorrowedFd<'_>) -> Result<()> {
+        file_system::sync_all(root)
+    }
+
+    fn open_cached(&self, root: BorrowedFd<'_>, path: &Path, flags: OFlags) -> Result<OwnedFd> {
+        rustix::fs::openat2(root, path, flags, Mode::empty(), ResolveFlags::CACHED)
+    }
+
+    fn read_cached(&self, file: BorrowedFd<'_>, buffer: &mut [u8], offset: u64) -> Result<usize> {
+        rustix::io::preadv2(file, &mut [IoSliceMut::new(buffer)], offset, ReadWriteFlags::NOWAIT)
+    }
+
+    fn send_file(
+        &self,
+        socket: BorrowedFd<'_>,
+        file: BorrowedFd<'_>,
+        mut offset: u64,
+        len: usize,
+    ) -> Result<usize> {
+        uninterrupted(|| rustix::fs::sendfile(socket, file, Some(&mut offset), len))
+    }
+
+    fn set_direct(&self, file: BorrowedFd<'_>, is_enabled: bool) -> Result<()> {
+        let mut flags = rustix::fs::fcntl_getfl(file)?;
+        flags.set(OFlags::DIRECT, is_enabled);
+        rustix::fs::fcntl_setfl(file, flags)
+    }
+
+    fn allocate(&self, file: BorrowedFd<'_>, len: u64) {
+        // Not every file system can allocate, and a full one fails the later writes.
+        let _ = rustix::fs::fallocate(file, FallocateFlags::empty(), 0, len);
+    }
+
+    /// It uses none of the flags that wait: they would take a writeback error from the descriptor, and the
+    /// next fsync would then succeed.
+    fn start_writeback(&self, file: BorrowedFd<'_>, offset: u64, len: NonZeroU64) {
+        let fd = file.as_raw_fd();
+        // SAFETY: The call takes no pointer, and `file` keeps the descriptor open. rustix lacks it.
+        #[allow(unsafe_code)]
+        let _ =
+            unsafe { libc::sync_file_range(fd, offset as _, len.get() as _, libc::SYNC_FILE_RANGE_WRITE) };
+    }
+
+    fn disable_readahead(&self, file: BorrowedFd<'_>) {
+        let _ = rustix::fs::fadvise(file, 0, None, Advice::Random);
+    }
+
+    fn evict(&self, file: BorrowedFd<'_>, offset: u64, len: NonZeroU64) {
+        let _ = rustix::fs::fadvise(file, offset, Some(len), Advice::DontNeed);
+    }
+}
