@@ -16,11 +16,13 @@
 //! remain. The paired rows are only printed.
 //!
 //! The groups `security`, `registry`, `files`, `console`, `consumer-groups`, `share-groups` and `recovery`
-//! each have their own module and page. The group `builds` compares two Tidemark binaries.
+//! each have their own module and page. The group `builds` compares two Tidemark binaries, and `app`
+//! compares the cluster of `tidemark-sim serve` with real nodes.
 
 // The benchmarks use real processes, files, sockets and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod app;
 mod broker;
 mod builds;
 mod cargo;
@@ -117,6 +119,7 @@ fn run(args: &[String]) -> Outcome {
         .and_then(|()| consumer_groups::measure(&options, &programs))
         .and_then(|()| share_groups::measure(&options, &programs))
         .and_then(|()| recovery::measure(&options, &programs))
+        .and_then(|()| app::measure(&options, &programs))
         .and_then(|()| builds::measure(&options, &programs))
         .and_then(|()| measure_paired_rows(&options, &programs, &mut results));
     let _ = std::fs::remove_dir_all(&programs.scratch);
@@ -280,10 +283,15 @@ fn prepare(options: &Options) -> Result<Programs, String> {
 
 /// Builds a package's release binary.
 fn build(package: &str, features: &str) -> Result<PathBuf, String> {
+    build_with_profile("release", package, features)
+}
+
+fn build_with_profile(profile: &str, package: &str, features: &str) -> Result<PathBuf, String> {
     let built =
-        cargo::command(&["build", "--release", "--package", package, "--features", features]).status();
+        cargo::command(&["build", "--profile", profile, "--package", package, "--features", features])
+            .status();
     match built.map_err(|error| error.to_string())?.success() {
-        true => Ok(cargo::target_dir().join("release").join(package)),
+        true => Ok(cargo::target_dir().join(profile).join(package)),
         false => Err(format!("cannot build {package}")),
     }
 }

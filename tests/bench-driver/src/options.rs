@@ -30,6 +30,8 @@ const CONSUMER_GROUPS: &str = "consumer-groups";
 const SHARE_GROUPS: &str = "share-groups";
 /// The comparison with `--baseline` that needs no other client. It runs only if it is named.
 const BUILDS: &str = "builds";
+/// The group for the cluster of `tidemark-sim serve`. It runs only if it is named.
+const APP: &str = "app";
 /// The paired rows of [`ALL_WORKLOADS`].
 const LARGE_BATCH_ROWS: [&str; 4] =
     ["produce-1k-durable", "produce-100b", "consume-1k", "replicated-1k-durable"];
@@ -43,7 +45,7 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 #[command(bin_name = "cargo xtask bench", no_binary_name = true, args_override_self = true)]
 pub(super) struct Options {
     /// Rows or groups to measure, by default all but comparison, security, registry, files, console,
-    /// consumer-groups, share-groups, recovery and builds. sync-many and inline-write must stand alone
+    /// consumer-groups, share-groups, recovery, app and builds. sync-many and inline-write must stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
     /// Number of pairs for the comparison and every paired row, and of runs for every workload
@@ -89,6 +91,9 @@ pub(super) struct Options {
     /// The commit of --baseline, for the setup line
     #[arg(long, value_name = "NAME", requires = "baseline", value_parser = commit_name)]
     pub(super) baseline_commit: Option<String>,
+    /// A prebuilt tidemark-sim for app, from the same commit as --binary
+    #[arg(long, value_name = "FILE", requires = "binary")]
+    pub(super) simulator: Option<PathBuf>,
     /// A prebuilt tidemark-bench, instead of building one
     #[arg(long, value_name = "FILE")]
     pub(super) generator: Option<PathBuf>,
@@ -99,7 +104,7 @@ fn names() -> PossibleValuesParser {
     let groups =
         [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, FILES, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS]
             .into_iter()
-            .chain([recovery::NAME])
+            .chain([APP, recovery::NAME])
             .chain(recovery::ROWS)
             .chain(Page::WORKLOADS.map(Page::name));
     let compared = [comparison::NAME].into_iter().chain(comparison::rows::ROWS.iter().map(|row| row.name));
@@ -130,6 +135,9 @@ impl Options {
         }
         if options.selects_builds() && !options.measures(System::Baseline) {
             return Err("builds needs --baseline".to_string());
+        }
+        if options.selects_app() && options.binary.is_some() && options.simulator.is_none() {
+            return Err("app with --binary needs --simulator".to_string());
         }
         // Both options set the number of pairs, and the later one wins.
         let last = args.iter().rfind(|word| *word == "--quick" || word.starts_with("--pairs"));
@@ -266,6 +274,10 @@ impl Options {
             && recovery::ROWS.iter().all(|row| self.selects_recovery(row))
     }
 
+    pub(super) fn selects_app(&self) -> bool {
+        self.has_name(APP)
+    }
+
     pub(super) fn selects_builds(&self) -> bool {
         self.has_name(BUILDS)
     }
@@ -273,7 +285,7 @@ impl Options {
     /// Whether the selection needs `tidemark-bench`.
     pub(super) fn needs_generator(&self) -> bool {
         let has_other_clients = |name: &String| {
-            [REGISTRY, FILES, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS].contains(&name.as_str())
+            [REGISTRY, FILES, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS, APP].contains(&name.as_str())
         };
         self.names.is_empty() || !self.names.iter().all(has_other_clients)
     }
@@ -281,7 +293,7 @@ impl Options {
     /// Whether the selection needs neither the load generator nor Apache Kafka.
     pub(super) fn brings_its_own_clients(&self) -> bool {
         !self.names.is_empty()
-            && self.names.iter().all(|name| [REGISTRY, FILES, CONSOLE, BUILDS].contains(&name.as_str()))
+            && self.names.iter().all(|name| [REGISTRY, FILES, CONSOLE, BUILDS, APP].contains(&name.as_str()))
     }
 
     fn has_name(&self, name: &str) -> bool {

@@ -77,7 +77,7 @@ fn rounds<const N: usize>(
 }
 
 /// The value below which this fraction of the sorted values lies.
-fn percentile(sorted: &[f64], fraction: f64) -> Option<f64> {
+pub(super) fn percentile(sorted: &[f64], fraction: f64) -> Option<f64> {
     sorted.get(((sorted.len() as f64 * fraction).ceil() as usize).saturating_sub(1)).copied()
 }
 

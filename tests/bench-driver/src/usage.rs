@@ -28,6 +28,17 @@ pub(super) fn resident_peak(pid: u32) -> Result<u64, String> {
     read(pid, "status", parse_peak)
 }
 
+/// The sum of the peak resident bytes of a process and its running descendants. Pages that they share count
+/// once for each.
+pub(super) fn resident_peak_with_children(pid: u32) -> Result<u64, String> {
+    let all = fs::read_dir("/proc").map_err(|error| format!("/proc: {error}"))?;
+    let parent =
+        |status: &str| status.lines().find_map(|line| line.strip_prefix("PPid:")?.trim().parse().ok());
+    let pids = all.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
+    let children = pids.filter(|other| read(*other, "status", parent) == Ok(pid));
+    children.map(resident_peak_with_children).chain([resident_peak(pid)]).sum()
+}
+
 /// Whether a child process has exited and is not reaped yet.
 pub(super) fn has_exited(pid: u32) -> Result<bool, String> {
     read(pid, "stat", |stat| Some(stat.rsplit_once(") ")?.1.starts_with('Z')))
