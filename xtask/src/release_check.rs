@@ -15,6 +15,7 @@ struct Stage {
 }
 
 const STAGES: &[Stage] = &[
+    Stage { name: "macos", commands: &["check-macos"] },
     Stage { name: "upgrade", commands: &["xtask conformance upgrade"] },
     Stage {
         name: "conformance",
