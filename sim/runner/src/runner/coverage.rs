@@ -21,6 +21,9 @@ const LISTED_FAILURES_MAX: usize = 5;
 
 /// Replaces the row of a scenario, and removes the rows of scenarios that no longer exist.
 pub fn record(name: &str, sum: &Totals) -> Result<(), String> {
+    if !super::checkout::is_used() {
+        return Err("--ledger needs a checkout; use --results FILE instead".to_owned());
+    }
     let path = super::scenarios_dir().join("COVERAGE.md");
     let failed = |error| format!("{}: {error}", path.display());
     let before = match std::fs::read_to_string(&path) {

@@ -234,7 +234,7 @@ fn explain(scenario: Scenario, dir: &Path, summary: &mut Vec<String>) -> Result<
         eprintln!("cannot shrink the scenario: {why}");
         original
     });
-    summary.push(format!("replay: cargo xtask simulate {}", path.display()));
+    summary.push(format!("replay: {} {}", super::checkout::run_command(), path.display()));
     summary.push(format!("report: {}", report(&path)?.display()));
     Ok(())
 }

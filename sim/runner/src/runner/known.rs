@@ -7,13 +7,12 @@ mod condition;
 mod pattern;
 
 use super::one::{CountedResult, printable};
-use super::regressions;
 use super::worker::{SEED_MAX, Worker};
+use super::{checkout, regressions};
 use condition::Condition;
 use pattern::Pattern;
 use sim_scenario::scenario::Scenario;
-use std::io::ErrorKind;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The folder in `scenarios`, and the name with which `run` checks its entries.
 pub(super) const KNOWN: &str = "known";
@@ -50,15 +49,7 @@ impl KnownCauses {
 
     /// Reads the JSON files of a folder. A missing folder has no entries.
     pub(super) fn read(dir: &Path) -> Result<KnownCauses, String> {
-        let failed = |error| format!("{}: {error}", dir.display());
-        let files = match std::fs::read_dir(dir) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(KnownCauses::default()),
-            files => files.map_err(failed)?,
-        };
-        let mut paths: Vec<PathBuf> =
-            files.map(|file| file.map(|it| it.path())).collect::<Result<_, _>>().map_err(failed)?;
-        paths.retain(|path| path.extension().is_some_and(|extension| extension == "json"));
-        paths.sort();
+        let paths = checkout::list(dir, "json")?;
         if paths.len() > ENTRIES_MAX {
             let (dir, count) = (dir.display(), paths.len());
             return Err(format!("{dir} has {count} entries, and the limit is {ENTRIES_MAX}; fix a cause"));
@@ -98,7 +89,7 @@ impl KnownCauses {
 impl Entry {
     fn read(path: &Path) -> Result<Entry, String> {
         let failed = |why: String| format!("{}: {why}", path.display());
-        let text = std::fs::read_to_string(path).map_err(|error| failed(error.to_string()))?;
+        let text = checkout::read(path).map_err(|error| failed(error.to_string()))?;
         let mut entry = Entry {
             name: path.file_stem().unwrap_or_default().to_string_lossy().into_owned(),
             cause: String::new(),

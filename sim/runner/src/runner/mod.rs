@@ -2,6 +2,7 @@
 
 mod app;
 mod arguments;
+mod checkout;
 mod command;
 mod cores;
 mod coverage;
@@ -30,9 +31,9 @@ pub use one::{SeedResult, printable, run_extended};
 pub use regressions::read as read_scenario;
 pub use report::render_report;
 
+use checkout::scenarios_dir;
 use sim_scenario::scenario::Scenario;
 use sim_scenario::scenario::distribution::Distribution;
-use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 static TO_JSON: OnceLock<fn(&Scenario) -> String> = OnceLock::new();
@@ -40,11 +41,6 @@ static TO_JSON: OnceLock<fn(&Scenario) -> String> = OnceLock::new();
 /// A scenario as the commands print and store it. Other programs read that, so the facade decides its format.
 fn stored_json(scenario: &Scenario) -> String {
     TO_JSON.get().map_or_else(|| scenario.to_json(), |to_json| to_json(scenario))
-}
-
-/// The project's `scenarios` folder.
-fn scenarios_dir() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios")
 }
 
 /// The distribution with this name or former name.
@@ -58,7 +54,7 @@ fn distribution(name: &str) -> Result<Distribution, String> {
 /// Reads `scenarios/{name}.toml`.
 fn read(name: &str) -> Result<Distribution, String> {
     let path = scenarios_dir().join(format!("{name}.toml"));
-    let text = std::fs::read_to_string(&path)
+    let text = checkout::read(&path)
         .map_err(|e| format!("{}: {e}; available scenarios: {}", path.display(), names().join(", ")))?;
     let distribution = Distribution::from_toml(&text).map_err(|e| format!("{}: {e}", path.display()))?;
     for config in distribution.unknown_configs() {
@@ -83,12 +79,9 @@ fn all() -> Result<Vec<Distribution>, String> {
 
 /// The names of all distributions, sorted.
 fn names() -> Vec<String> {
-    let Ok(entries) = std::fs::read_dir(scenarios_dir()) else { return Vec::new() };
-    let mut names: Vec<String> = entries
-        .filter_map(|entry| Some(entry.ok()?.path()))
-        .filter(|path| path.extension().is_some_and(|e| e == "toml"))
-        .filter_map(|path| Some(path.file_stem()?.to_str()?.to_string()))
-        .collect();
+    let paths = checkout::list(&scenarios_dir(), "toml").unwrap_or_default();
+    let mut names: Vec<String> =
+        paths.iter().filter_map(|path| Some(path.file_stem()?.to_str()?.to_string())).collect();
     names.sort();
     names
 }

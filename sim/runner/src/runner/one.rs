@@ -88,13 +88,10 @@ impl CountedResult {
 
     /// The command that repeats the run.
     pub fn replay_command(&self) -> String {
+        let run = super::checkout::run_command();
         match &self.kept {
-            Some(path) => format!("cargo xtask simulate {}", printable(path)),
-            None => format!(
-                "cargo xtask simulate {} --seed {}",
-                self.result.name.escape_debug(),
-                self.result.seed
-            ),
+            Some(path) => format!("{run} {}", printable(path)),
+            None => format!("{run} {} --seed {}", self.result.name.escape_debug(), self.result.seed),
         }
     }
 }

@@ -5,13 +5,14 @@
 //! regression reproduces its bug only while the code runs in roughly the same order, so `cargo xtask mutants`
 //! reintroduces the bug and checks that it is still found.
 
+use super::checkout;
 use super::one::SeedResult;
 use sim_scenario::scenario::Scenario;
 use std::path::{Path, PathBuf};
 
 /// Reads a scenario from a file, skipping its description.
 pub fn read(path: &Path) -> Result<Scenario, String> {
-    let text = std::fs::read_to_string(path).map_err(|e| format!("{}: {e}", path.display()))?;
+    let text = checkout::read(path).map_err(|e| format!("{}: {e}", path.display()))?;
     Scenario::from_json(strip_description(text.trim_start_matches('\u{feff}')))
         .map_err(|e| format!("{}: {e}", path.display()))
 }
@@ -25,13 +26,7 @@ fn strip_description(text: &str) -> &str {
 
 /// The project's regressions, sorted by name.
 pub fn files() -> Vec<PathBuf> {
-    let Ok(entries) = std::fs::read_dir(super::scenarios_dir().join("regressions")) else {
-        return Vec::new();
-    };
-    let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
-    paths.retain(|path| path.extension().is_some_and(|extension| extension == "json"));
-    paths.sort();
-    paths
+    checkout::list(&super::scenarios_dir().join("regressions"), "json").unwrap_or_default()
 }
 
 /// The lines to print if the regression in `file` has failed.
@@ -41,7 +36,7 @@ pub fn describe_failure(file: &Path, scenario: &Scenario, result: &SeedResult) -
         return None;
     }
     let name = file.file_name().unwrap_or_default().to_string_lossy();
-    let replay = format!("replay: cargo xtask simulate scenarios/regressions/{name}");
+    let replay = format!("replay: {} scenarios/regressions/{name}", checkout::run_command());
     Some(format!("FAILED regressions/{name}\n  {}\n  {replay}", problems.join("\n  ")))
 }
 

@@ -1,5 +1,6 @@
 //! The `report`, `trace` and `diff` commands. The doc comments of their options are the text of `--help`.
 
+use super::checkout::run_command;
 use super::one::SeedResult;
 use super::traces::{self, Lines};
 use super::{regressions, source};
@@ -90,7 +91,7 @@ pub(super) fn write_report(Output { name, seed, out }: &Output) -> Result<(), St
     let run = Run::new(name, *seed)?;
     let recording = Recording::read(run.lines()?)?;
     let replay =
-        matches!(run.source, Source::Scenario(_)).then(|| format!("cargo xtask simulate {}", run.words));
+        matches!(run.source, Source::Scenario(_)).then(|| format!("{} {}", run_command(), run.words));
     let page = html::render(&recording, replay.as_deref());
     create(out)?.write_all(page.as_bytes()).map_err(|e| format!("{}: {e}", out.display()))?;
     println!("report: {}", out.display());

@@ -1,6 +1,7 @@
 //! Shrinks a failing scenario: runs the candidates, each in a process of its own, and keeps the smallest as a
 //! regression.
 
+use super::checkout::run_command;
 use super::one::SeedResult;
 use super::regressions;
 use super::worker::{HANGS, SEED_MAX, Worker};
@@ -130,7 +131,10 @@ pub fn run(task: &Task) -> Result<PathBuf, String> {
     };
     let description = description(task, violation, &format!("from {size} to {small}"));
     let text = format!("{description}{}\n", super::stored_json(&shrunk.scenario));
-    std::fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))?;
+    let directory = path.parent().map_or(Ok(()), std::fs::create_dir_all);
+    directory
+        .and_then(|()| std::fs::write(&path, text))
+        .map_err(|error| format!("{}: {error}", path.display()))?;
     // Check that the file parses as `simulate` would read it.
     if regressions::read(&path)? != shrunk.scenario {
         return Err(format!("{} does not parse back to the same scenario", path.display()));
@@ -143,7 +147,7 @@ pub fn run(task: &Task) -> Result<PathBuf, String> {
     );
     println!("  {}: {}", broken, violation.what);
     if task.dir.is_none() {
-        println!("  replay: cargo xtask simulate scenarios/regressions/{}.json", task.name);
+        println!("  replay: {} scenarios/regressions/{}.json", run_command(), task.name);
     }
     Ok(path)
 }

@@ -2,7 +2,7 @@
 
 use super::cores::Core;
 use super::input::Input;
-use super::{distribution, scenarios_dir};
+use super::{checkout, distribution, scenarios_dir};
 use sim_scenario::scenario::Scenario;
 use sim_scenario::scenario::distribution::Distribution;
 use sim_scenario::scenario::swarm::{SWARM, Swarm};
@@ -72,17 +72,11 @@ impl From<Distribution> for Source {
 
 /// Reads `scenarios/swarm/*.toml`.
 pub(super) fn swarm() -> Result<Swarm, String> {
-    let dir = scenarios_dir().join(SWARM);
     let mut files = Vec::new();
-    for entry in std::fs::read_dir(&dir).map_err(|error| format!("{}: {error}", dir.display()))? {
-        let path = entry.map_err(|error| format!("{}: {error}", dir.display()))?.path();
-        if path.extension().is_some_and(|extension| extension == "toml") {
-            let text =
-                std::fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
-            files.push((path.display().to_string(), text));
-        }
+    for path in checkout::list(&scenarios_dir().join(SWARM), "toml")? {
+        let text = checkout::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+        files.push((path.display().to_string(), text));
     }
-    files.sort();
     Swarm::from_files(&files)
 }
 
