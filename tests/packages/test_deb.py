@@ -1,9 +1,10 @@
 """Installs the Debian package and the tarball on an overlay of this machine."""
 
 import configparser
+import json
 import unittest
 
-from containers import Container, Network, given
+from containers import ROOT, Container, Network, given
 
 
 class Packages(unittest.TestCase):
@@ -25,6 +26,7 @@ class Packages(unittest.TestCase):
         machine = self.machine
         machine.mount(given("DEB"), "/run/tidemark.deb")
         machine.run("dpkg", "--install", "/run/tidemark.deb")
+        self.assertIn("hunt", machine.run("/usr/bin/tidemark-sim", "--help"))
         modes = machine.run("stat", "-c", "%a %U:%G", "/var/lib/tidemark", "/etc/tidemark/server.properties")
         self.assertEqual(modes, "700 tidemark:tidemark\n640 root:tidemark\n")
         self.start_service()
@@ -55,3 +57,16 @@ class Packages(unittest.TestCase):
         self.assertIn("from-beginning", machine.run("man", "tidemark-consume"))
         completion = ". /usr/local/share/bash-completion/completions/tidemark; complete -p tidemark"
         self.assertIn("-F _tidemark", machine.run("bash", "-c", completion))
+
+    def test_the_simulator_runs_its_scenarios_without_the_checkout(self):
+        machine = self.machine
+        machine.mount(given("TARBALL"), "/run/tidemark.tar.gz")
+        machine.run("tar", "-xf", "/run/tidemark.tar.gz", "-C", "/usr/local", "--strip-components=1")
+        machine.directory = "/run"
+        for name in ["swarm", "power_loss_under_load"]:
+            self.assertEqual(json.loads(machine.run("tidemark-sim", "print", name, "--seed", "1"))["name"], name)
+        regression = "scenarios/regressions/cut_undone_after_a_failed_sync.json"
+        machine.run("tidemark-sim", "report", regression, "--out", "report.html")
+        self.assertIn(f"tidemark-sim run {regression}", machine.run("cat", "report.html"))
+        self.assertIn("hash", machine.run("tidemark-sim", "run", regression))
+        machine.run("test", "!", "-e", f"{ROOT}/scenarios")

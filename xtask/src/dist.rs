@@ -1,7 +1,8 @@
-//! `cargo xtask dist`: writes a tarball and a Debian package to `target/dist`, and tests them on request.
+//! `cargo xtask dist`: writes a tarball, a Debian package and a Python wheel to `target/dist`.
 
 mod debian;
 pub(crate) mod testing;
+pub(crate) mod wheel;
 
 use crate::cargo::run_command;
 use crate::{Outcome, arguments, cargo};
@@ -12,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
+const SIMULATOR: &str = "tidemark-sim";
 
 /// The shells, and the places of their completion scripts below `share`.
 const COMPLETIONS: [(&str, &str); 3] = [
@@ -23,16 +25,46 @@ const COMPLETIONS: [(&str, &str); 3] = [
 /// The files and directories that both packages have in `share/doc/tidemark`.
 const DOCUMENTS: [&str; 5] = ["README.md", "CHANGELOG.md", "LICENSE", "docs", "deploy/monitoring"];
 
-/// Writes a tarball and a Debian package to target/dist.
+/// Writes a tarball, a Debian package and a Python wheel to target/dist.
 #[derive(Parser)]
 struct Options {
     /// Package this binary, instead of building one with the profile `dist`.
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
+    /// Package this simulator. The default is the `tidemark-sim` beside --binary if there is one, or else a
+    /// build with the profile `sim`.
+    #[arg(long, value_name = "FILE")]
+    simulator: Option<PathBuf>,
     /// Also test the packages, the image's commands, the compose files and the Helm chart. Needs root, Go,
     /// helm, etcd, kube-apiserver and kube-controller-manager.
     #[arg(long)]
     test: bool,
+}
+
+/// The programs that every package contains.
+pub(crate) struct Programs {
+    broker: PathBuf,
+    simulator: PathBuf,
+}
+
+impl Programs {
+    pub(crate) fn in_directory(directory: &Path) -> Programs {
+        Programs { broker: directory.join("tidemark"), simulator: directory.join(SIMULATOR) }
+    }
+
+    fn paths(&self) -> [&Path; 2] {
+        [&self.broker, &self.simulator]
+    }
+
+    /// Writes copies without symbols to `directory`.
+    fn strip_into(&self, directory: &Path) -> Result<Programs, String> {
+        fs::create_dir_all(directory).map_err(at(directory))?;
+        let stripped = Programs::in_directory(directory);
+        for (from, to) in self.paths().into_iter().zip(stripped.paths()) {
+            run_command(Command::new("strip").arg("-o").arg(to).arg(from))?;
+        }
+        Ok(stripped)
+    }
 }
 
 /// The output of [`package`].
@@ -52,29 +84,54 @@ pub(crate) enum Compression {
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     let options: Options = arguments::parse(args)?;
-    let binary = match options.binary {
-        Some(binary) => binary,
-        None => {
-            run_command(&mut cargo::command(&["build", "--locked", "--profile", "dist"]))?;
-            cargo::target_dir().join("dist/tidemark")
-        }
+    let beside = options.binary.as_ref().map(|binary| binary.with_file_name(SIMULATOR));
+    let simulator = options.simulator.or(beside.filter(|path| path.is_file()));
+    // Reject a wrong path before a build of several minutes.
+    for given in options.binary.iter().chain(&simulator) {
+        size(given)?;
+    }
+    let programs = Programs {
+        broker: options.binary.map_or_else(build_broker, Ok)?,
+        simulator: simulator.map_or_else(build_simulator, Ok)?,
     };
-    let packages = package(&binary, &cargo::target_dir().join("dist"), Compression::Best)?;
-    for file in [&packages.binary, &packages.tarball, &packages.deb] {
+    println!("packaging {} and {}", programs.broker.display(), programs.simulator.display());
+    let output = cargo::target_dir().join("dist");
+    let packages = package(&programs, &output, Compression::Best)?;
+    let wheel = wheel::package(&programs, &output, Compression::Best)?;
+    for file in [&packages.binary, &packages.tarball, &packages.deb, &wheel] {
         println!("{:>6.1} MB  {}", size(file)? as f64 / 1e6, file.display());
     }
     if options.test {
+        wheel::test(&wheel)?;
         testing::run(&packages, &[testing::WITHOUT_HELM, testing::RENDERING, testing::LONG].concat())?;
     }
     Ok(())
 }
 
-/// Writes the packages of `binary` to `output`, which may also be the directory of a cargo profile.
-pub(crate) fn package(binary: &Path, output: &Path, compression: Compression) -> Result<Packages, String> {
+fn build_broker() -> Result<PathBuf, String> {
+    run_command(&mut cargo::command(&["build", "--locked", "--profile", "dist"]))?;
+    Ok(cargo::target_dir().join("dist/tidemark"))
+}
+
+/// Builds the simulator with the profile of hunts, which has overflow checks. It must be linked dynamically,
+/// because madsim finds the functions of libc that it overrides with `dlsym`.
+fn build_simulator() -> Result<PathBuf, String> {
+    let mut build = cargo::command(&["build", "--locked", "--profile", "sim", "--package", SIMULATOR]);
+    // See sim/runner/build.rs.
+    run_command(build.env("TIDEMARK_SIM_STANDALONE", "1"))?;
+    Ok(cargo::target_dir().join("sim").join(SIMULATOR))
+}
+
+/// Writes the tarball and the Debian package to `output`, which may also be the directory of a cargo profile.
+pub(crate) fn package(
+    programs: &Programs,
+    output: &Path,
+    compression: Compression,
+) -> Result<Packages, String> {
     let name = format!("tidemark-{VERSION}-{}-{}", std::env::consts::ARCH, std::env::consts::OS);
     let tree = output.join(&name);
     remove_dir(&tree)?;
-    let stripped = write_prefix(binary, &tree)?;
+    let stripped = write_prefix(programs, &tree)?;
     let deb = debian::package(&tree, output, compression)?;
 
     for file in ["server.properties", "tidemark.service"] {
@@ -93,10 +150,8 @@ pub(crate) fn package(binary: &Path, output: &Path, compression: Compression) ->
 }
 
 /// Writes the files that belong below `/usr` or `/usr/local`, and returns the path of the stripped binary.
-fn write_prefix(binary: &Path, prefix: &Path) -> Result<PathBuf, String> {
-    let stripped = prefix.join("bin/tidemark");
-    create_parent(&stripped)?;
-    run_command(Command::new("strip").arg("-o").arg(&stripped).arg(binary))?;
+fn write_prefix(programs: &Programs, prefix: &Path) -> Result<PathBuf, String> {
+    let stripped = programs.strip_into(&prefix.join("bin"))?.broker;
     for (shell, path) in COMPLETIONS {
         let script = output_of(Command::new(&stripped).args(["completions", shell]))?;
         write(&prefix.join("share").join(path), &script)?;

@@ -61,7 +61,7 @@ const COMMANDS: &[Command] = &[
         run: tidy::run,
     },
     Command { name: "api", help: "checks that programs using the released Rust API compile", run: api::run },
-    Command { name: "dist", help: "writes a tarball and a Debian package to target/dist", run: dist::run },
+    Command { name: "dist", help: "writes a tarball, a .deb and a wheel to target/dist", run: dist::run },
     Command { name: "simulate", help: "runs scenarios in the deterministic simulator", run: simulate::run },
     Command { name: "shrink", help: "minimises a failing scenario and saves it", run: shrink::run },
     Command {

@@ -116,7 +116,8 @@ pub(super) fn packages(checks: &mut Checks) -> Outcome {
         return Ok(());
     }
     let output = cargo::target_dir().join("packages-test");
-    let packages = dist::package(&builds::directory().join("tidemark"), &output, dist::Compression::Fast)?;
+    let programs = dist::Programs::in_directory(&builds::directory());
+    let packages = dist::package(&programs, &output, dist::Compression::Fast)?;
     let mut modules = dist::testing::WITHOUT_HELM.to_vec();
     let is_installed = |program: &&str| std::process::Command::new(program).arg("version").output().is_ok();
     match ["helm", "go"].into_iter().find(|program| !is_installed(program)) {
@@ -124,6 +125,13 @@ pub(super) fn packages(checks: &mut Checks) -> Outcome {
         None => modules.extend(dist::testing::RENDERING),
     }
     dist::testing::run(&packages, &modules)
+}
+
+/// Installs a wheel of the test build, and tests its pytest fixture and the page "Test your application".
+pub(super) fn wheel(_: &mut Checks) -> Outcome {
+    let programs = dist::Programs::in_directory(&builds::directory());
+    let output = cargo::target_dir().join("packages-test");
+    dist::wheel::test(&dist::wheel::package(&programs, &output, dist::Compression::Fast)?)
 }
 
 /// A short chaos run with librdkafka.

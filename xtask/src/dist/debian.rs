@@ -1,6 +1,8 @@
 //! Builds the Debian package with `dpkg-deb`, from the files in `deploy`.
 
-use super::{Compression, VERSION, at, copy, make_executable, normalize_modes, output_of, remove_dir, write};
+use super::{
+    Compression, Programs, VERSION, at, copy, make_executable, normalize_modes, output_of, remove_dir, write,
+};
 use crate::cargo;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -26,7 +28,7 @@ pub(super) fn package(prefix: &Path, output: &Path, compression: Compression) ->
         .replace("@VERSION@", VERSION)
         .replace("@ARCHITECTURE@", architecture.trim())
         .replace("@SIZE@", kibibytes.split_whitespace().next().unwrap_or_default())
-        .replace("@LIBRARIES@", &libraries(&work, &tree.join("usr/bin/tidemark"))?);
+        .replace("@LIBRARIES@", &libraries(&work, &Programs::in_directory(&tree.join("usr/bin")))?);
     write(&tree.join("DEBIAN/control"), &control)?;
     write(&tree.join("DEBIAN/conffiles"), &format!("/{SETTINGS}\n"))?;
     for script in ["postinst", "prerm", "postrm"] {
@@ -46,11 +48,12 @@ pub(super) fn package(prefix: &Path, output: &Path, compression: Compression) ->
     Ok(deb)
 }
 
-/// The packages and versions of the shared libraries that `binary` needs.
-fn libraries(work: &Path, binary: &Path) -> Result<String, String> {
+/// The packages and versions of the shared libraries that the programs need.
+fn libraries(work: &Path, programs: &Programs) -> Result<String, String> {
     // dpkg-shlibdeps runs only in a source package.
     write(&work.join("debian/control"), "Source: tidemark\n\nPackage: tidemark\nArchitecture: any\n")?;
-    let output = output_of(Command::new("dpkg-shlibdeps").arg("-O").arg(binary).current_dir(work))?;
+    let output =
+        output_of(Command::new("dpkg-shlibdeps").arg("-O").args(programs.paths()).current_dir(work))?;
     let libraries = output.trim().strip_prefix("shlibs:Depends=");
     libraries.map(str::to_owned).ok_or_else(|| format!("unexpected output of dpkg-shlibdeps: {output}"))
 }

@@ -1,0 +1,120 @@
+"""The addresses of a simulated cluster, and the client of its HTTP control port."""
+
+from __future__ import annotations
+
+import json
+import os
+from contextlib import closing
+from dataclasses import dataclass
+from http.client import HTTPConnection, HTTPException
+from typing import Any, TypedDict
+from urllib.parse import urlsplit
+
+# The longest wait for the simulator to start, respond or stop.
+TIMEOUT_SECONDS = 120
+
+
+class SimulatorError(Exception):
+    """The simulator did not start, did not respond or rejected a request."""
+
+
+class Finding(TypedDict):
+    """A mistake of the application that the cluster saw."""
+
+    name: str
+    what: str
+    remedy: str
+
+
+@dataclass(frozen=True)
+class Cluster:
+    """Three simulated brokers and a schema registry on loopback ports."""
+
+    bootstrap_servers: str
+    schema_registry_url: str
+    control_url: str
+    seed: int
+
+    @classmethod
+    def from_environment(cls) -> Cluster | None:
+        """The cluster of the `tidemark-sim app` that started this process, if there is one."""
+        if not os.environ.get("TIDEMARK_SIM_URL"):
+            return None
+        try:
+            return cls(
+                os.environ["KAFKA_BOOTSTRAP_SERVERS"],
+                os.environ["SCHEMA_REGISTRY_URL"],
+                os.environ["TIDEMARK_SIM_URL"],
+                int(os.environ.get("TIDEMARK_SIM_SEED", "0")),
+            )
+        except KeyError as name:
+            raise SimulatorError(f"TIDEMARK_SIM_URL is set, but {name} is not") from None
+
+    def environment(self) -> dict[str, str]:
+        """The environment variables with which an application finds this cluster."""
+        return {
+            "KAFKA_BOOTSTRAP_SERVERS": self.bootstrap_servers,
+            "SCHEMA_REGISTRY_URL": self.schema_registry_url,
+            "TIDEMARK_SIM_URL": self.control_url,
+            "TIDEMARK_SIM_SEED": str(self.seed),
+        }
+
+    def inject(
+        self,
+        fault: str,
+        on: str | None = None,
+        *,
+        nth: int | None = None,
+        ms: int | None = None,
+        broker: int | None = None,
+        topic: str | None = None,
+        partition: int | None = None,
+        group: str | None = None,
+        transactional_id: str | None = None,
+    ) -> None:
+        """Injects a fault now, or at the `nth` request from now that matches the trigger `on`.
+
+        `ms` is the fault's duration. The other arguments select the request or the fault's target.
+        """
+        fields = {
+            "fault": fault,
+            "on": on,
+            "nth": nth,
+            "ms": ms,
+            "broker": broker,
+            "topic": topic,
+            "partition": partition,
+            "group": group,
+            "transactional_id": transactional_id,
+        }
+        self._request("POST", "/faults", {name: value for name, value in fields.items() if value is not None})
+
+    def heal(self) -> None:
+        """Cancels the waiting faults, and returns when the cluster is healthy."""
+        self._request("DELETE", "/faults")
+
+    def faults(self) -> list[dict[str, Any]]:
+        """The faults of the run. The `state` of each is waiting, injected, skipped or cancelled."""
+        return list(json.loads(self._request("GET", "/faults")))
+
+    def findings(self) -> list[Finding]:
+        """The mistakes that the cluster has seen so far."""
+        return list(json.loads(self._request("GET", "/findings")))
+
+    def fail(self, message: str) -> None:
+        """Marks the run as failed, so that the simulator writes a report when it stops."""
+        self._request("POST", "/fail", {"message": message})
+
+    def _request(self, method: str, path: str, fields: object = None) -> str:
+        body = None if fields is None else json.dumps(fields)
+        try:
+            # Unlike urllib, http.client ignores the proxies in the environment.
+            with closing(HTTPConnection(urlsplit(self.control_url).netloc, timeout=TIMEOUT_SECONDS)) as connection:
+                connection.request(method, path, body, {"Content-Type": "application/json"})
+                response = connection.getresponse()
+                text = response.read().decode()
+        except (OSError, HTTPException) as error:
+            raise SimulatorError(f"{method} {self.control_url}{path}: {error}") from None
+        if response.status >= 400:
+            raise SimulatorError(f"{method} {path} returned {response.status}: {text.strip()}")
+        return text

@@ -1,0 +1,121 @@
+"""Installs the wheel outside the checkout, runs the page "Test your application", and tests the pytest plugin."""
+
+import os
+import re
+import runpy
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from containers import ROOT, eventually, given
+
+PAGE = ROOT / "docs/use/test-your-application.md"
+# A fenced block, and the file name that ends the paragraph before it.
+BLOCK = re.compile(r"(?:`(?P<file>[\w.]+)`:\n\n)?```(?P<language>\w+)\n(?P<text>.*?)```", re.DOTALL)
+INSTALLATION, *STEPS = BLOCK.finditer(PAGE.read_text())
+
+# The working directory, with the virtual environment.
+home = Path()
+
+
+def setUpModule():
+    global home
+    home = Path(tempfile.mkdtemp(prefix="tidemark-wheel-"))
+    unittest.addModuleCleanup(shutil.rmtree, home)
+    (home / given("WHEEL").name).symlink_to(given("WHEEL"))
+    pins = (ROOT / "tests/clients/requirements.txt").read_text()
+    (home / "constraints.txt").write_text(re.sub(r"\[.*\]", "", pins))
+    shell(f"export PIP_CONSTRAINT=constraints.txt\n{INSTALLATION['text']}")
+    shutil.copy(ROOT / "tests/packages/fixture_cases_test.py", home / "cases.py")
+
+
+def shell(script, code=0):
+    """Runs a script that must exit with `code`, and returns its output."""
+    with tempfile.TemporaryFile("w+") as log:
+        process = subprocess.Popen(
+            ["bash", "-ec", script], cwd=home, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
+        )
+        try:
+            process.wait(600)
+        finally:
+            if process.poll() is None:
+                os.killpg(process.pid, signal.SIGTERM)
+        log.seek(0)
+        output = log.read()
+    assert process.returncode == code, f"{script} exited with {process.returncode}:\n{output}"
+    return output
+
+
+def simulators():
+    """The ids of the processes that run this installation's simulator."""
+    found = []
+    for link in Path("/proc").glob("[0-9]*"):
+        try:
+            if (link / "exe").samefile(home / ".venv/bin/tidemark-sim"):
+                found.append(link.name)
+        except OSError:
+            continue
+    return found
+
+
+class Page(unittest.TestCase):
+    def test_each_command_ends_as_the_page_shows(self):
+        for block in STEPS:
+            if block["file"]:
+                (home / block["file"]).write_text(block["text"])
+                continue
+            self.assertEqual(block["language"], "console")
+            commands = re.findall(r"^\$ ((?:.*\\\n)*.*\n)((?:[^$].*\n)*)", block["text"], re.MULTILINE)
+            self.assertTrue(commands, block["text"])
+            for command, shown in commands:
+                output = shell(f". .venv/bin/activate\n{command}", code=int("FAILED" in shown))
+                # Numbers, and the details after a colon, depend on the application's timing.
+                for line in shown.splitlines():
+                    if line != "...":
+                        self.assertRegex(output, re.sub(r"\d+", r"\\d+", re.escape(line.split(": ")[0])), command)
+
+
+class Plugin(unittest.TestCase):
+    """These tests do not activate the virtual environment."""
+
+    def tearDown(self):
+        eventually(lambda: self.assertEqual(simulators(), []))
+
+    def test_the_fixture_and_the_marker_control_the_cluster_despite_a_proxy(self):
+        self.assertIn("4 passed", shell(".venv/bin/pytest cases.py::TestPassing"))
+
+    def test_a_failure_shows_the_seed_the_findings_the_report_and_a_command_that_repeats_it(self):
+        output = shell(".venv/bin/pytest cases.py::test_fails_with_seed_4 --tidemark-seed=3 --tidemark-runs=2", code=1)
+        self.assertRegex(output, r"(?s)seed: 4\n.*finding duplicates: .*1 failed, 1 passed in")
+        self.assertIn("<html", Path(re.findall(r"report: (.*)", output)[0]).read_text())
+        (repeat,) = re.findall(r"repeat: (.*)", output)
+        self.assertIn("1 failed in", shell(f".venv/bin/{repeat}", code=1))
+
+    def test_errors_of_the_simulator_and_of_other_fixtures_are_explained(self):
+        output = shell(".venv/bin/pytest cases.py::TestErrors", code=1)
+        self.assertIn("3 errors", output)
+        self.assertRegex(output, r"tidemark-sim exited with 1:\n.*no-such-fault")
+        self.assertIn("finding duplicates: ", output)
+        self.assertIn("repeat: pytest cases.py::TestErrors::test_broken_fixture", output)
+
+    def test_under_app_a_test_runs_once_with_the_cluster_of_that_run(self):
+        shell(".venv/bin/tidemark-sim app --seed 7 --faults none -- .venv/bin/pytest cases.py::test_under_app")
+
+    def test_the_simulator_stops_when_pytest_is_killed(self):
+        shell("exec .venv/bin/pytest cases.py::test_kills_pytest", code=-signal.SIGKILL)
+
+
+class Contents(unittest.TestCase):
+    def test_the_broker_the_licence_and_the_type_marker_are_installed(self):
+        self.assertIn(given("WHEEL").name.split("-")[1], shell(".venv/bin/tidemark --version"))
+        shell("cd .venv/lib/*/site-packages; ls tidemark/py.typed tidemark-*.dist-info/licenses/LICENSE")
+
+    def test_the_platform_tag_is_manylinux_only_with_system_libraries(self):
+        tag = runpy.run_path(str(ROOT / "deploy/python/build_wheel.py"))["platform_tag"]
+        glibc = "Shared library: [libc.so.6]\nName: GLIBC_2.34\nName: GLIBC_2.9\n"
+        self.assertEqual(tag(glibc, "x86_64"), "manylinux_2_34_x86_64")
+        self.assertEqual(tag(glibc + "Shared library: [libzstd.so.1]", "x86_64"), "linux_x86_64")
+        self.assertEqual(tag("Shared library: [libc.musl-aarch64.so.1]", "aarch64"), "linux_aarch64")
