@@ -1,9 +1,11 @@
 //! The input log, format 1: JSON lines. The first has the setup, each further one an input and its tick, and
-//! the last the hash of the run. The bytes that the application sent follow their line unchanged.
+//! the last the hash of the run and the CRC-32C of all earlier bytes. The bytes that the application sent
+//! follow their line unchanged.
 
 use crate::bridge::{CHUNK_BYTES, Input, Inputs, Step};
 use crate::cluster::{self, Outcome};
 use crate::setup::Setup;
+use records::batch::crc32c_append;
 use serde::{Deserialize, Serialize};
 use sim_harness::harness::Main;
 use sim_harness::timeline::Timeline;
@@ -22,17 +24,18 @@ const GAP_TICKS_MAX: u64 = 100_000;
 enum Entry {
     TidemarkInputs { format: u32, setup: Setup },
     Tick { number: u64, input: Option<Input>, bytes: usize },
-    Hash(String),
+    End { hash: String, crc: u32 },
 }
 
 pub(crate) struct Writer<W> {
     file: W,
     tick: u64,
+    crc: u32,
 }
 
 impl<W: Write> Writer<W> {
     pub(crate) fn new(file: W, setup: &Setup) -> io::Result<Writer<W>> {
-        let mut writer = Writer { file, tick: 0 };
+        let mut writer = Writer { file, tick: 0, crc: 0 };
         writer.write(&Entry::TidemarkInputs { format: FORMAT, setup: setup.clone() }, &[])?;
         Ok(writer)
     }
@@ -53,11 +56,13 @@ impl<W: Write> Writer<W> {
     }
 
     pub(crate) fn finish(&mut self, hash: &str) -> io::Result<()> {
-        self.write(&Entry::Hash(hash.into()), &[])
+        self.write(&Entry::End { hash: hash.into(), crc: self.crc }, &[])
     }
 
     fn write(&mut self, entry: &Entry, data: &[u8]) -> io::Result<()> {
-        self.file.write_all((serde_json::to_string(entry)? + "\n").as_bytes())?;
+        let line = serde_json::to_string(entry)? + "\n";
+        self.crc = crc32c_append(crc32c_append(self.crc, line.as_bytes()), data);
+        self.file.write_all(line.as_bytes())?;
         self.file.write_all(data)
     }
 }
@@ -66,12 +71,13 @@ struct Reader<R> {
     file: R,
     /// The tick of the last entry.
     tick: u64,
+    crc: u32,
     hash: Option<String>,
 }
 
 impl<R: BufRead> Reader<R> {
     fn new(file: R) -> Result<(Setup, Reader<R>), String> {
-        let mut reader = Reader { file, tick: 0, hash: None };
+        let mut reader = Reader { file, tick: 0, crc: 0, hash: None };
         match reader.entry() {
             Ok(Some(Entry::TidemarkInputs { format: FORMAT, setup })) => Ok((setup, reader)),
             _ => Err(format!("not an input log of format {FORMAT}")),
@@ -80,24 +86,25 @@ impl<R: BufRead> Reader<R> {
 
     fn entry(&mut self) -> io::Result<Option<Entry>> {
         let mut line = Vec::new();
-        match (&mut self.file).take(LINE_BYTES_MAX).read_until(b'\n', &mut line)? {
-            0 => Ok(None),
-            _ => Ok(Some(serde_json::from_slice(&line)?)),
-        }
+        (&mut self.file).take(LINE_BYTES_MAX).read_until(b'\n', &mut line)?;
+        self.crc = crc32c_append(self.crc, &line);
+        if line.is_empty() { Ok(None) } else { Ok(Some(serde_json::from_slice(&line)?)) }
     }
 
     /// The next input, whose tick is then `self.tick`.
     fn input(&mut self) -> io::Result<Option<Input>> {
         loop {
+            let expected = self.crc;
             match self.entry()? {
                 None => return Ok(None),
-                Some(Entry::Hash(hash)) => self.hash = Some(hash),
+                Some(Entry::End { hash, crc }) if crc == expected => self.hash = Some(hash),
                 Some(Entry::Tick { number, mut input, bytes: length })
                     if length <= CHUNK_BYTES && (self.tick..=self.tick + GAP_TICKS_MAX).contains(&number) =>
                 {
                     self.tick = number;
                     let mut data = vec![0; length];
                     self.file.read_exact(&mut data)?;
+                    self.crc = crc32c_append(self.crc, &data);
                     if let Some(Input::Data { bytes, .. }) = &mut input {
                         *bytes = data.into();
                     }
@@ -105,7 +112,7 @@ impl<R: BufRead> Reader<R> {
                         return Ok(input);
                     }
                 }
-                Some(_) => return Err(io::Error::other("invalid entry")),
+                Some(_) => return Err(io::Error::other("invalid entry or checksum")),
             }
         }
     }

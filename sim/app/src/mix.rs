@@ -14,8 +14,8 @@ use strum::VariantArray;
 const RANGES: u32 = 6;
 /// The chance that a range after the first request has a fault.
 const RANGE_PPM: u32 = 600_000;
-/// An outage takes seconds, so a run has only this many for each API.
-const OUTAGES_MAX: usize = 2;
+/// An outage or a restart of the application takes seconds, so a row gives only this many.
+const SLOW_FAULTS_MAX: usize = 2;
 /// The longest time that the application gets for a fetch before it is killed.
 const AFTER_FETCH_MS_MAX: u64 = 200;
 
@@ -78,14 +78,15 @@ pub fn draw(seed: u64, kinds: &[Kind]) -> Vec<Fault> {
         let Some(turn) = seed.checked_rem(row.len() as u64) else { continue };
         // The step changes with each round of seeds, so that the kinds follow each other in other orders.
         let step = 1 + (seed / row.len() as u64 % row.len() as u64) as usize;
-        let mut outages = 0;
+        let mut slow_faults = 0;
         for range in 0..=RANGES {
             let &(kind, on) = row[(turn as usize + range as usize * step) % row.len()];
             let last = 4u64.pow(range);
             let nth = stream.between(last / 4 + 1, last) as u32;
             let is_drawn = range == 0 || stream.chance(RANGE_PPM);
-            if is_drawn && !(kind.is_outage() && outages == OUTAGES_MAX) {
-                outages += usize::from(kind.is_outage());
+            let is_slow = kind.is_outage() || kind.needs_command();
+            if is_drawn && !(is_slow && slow_faults == SLOW_FAULTS_MAX) {
+                slow_faults += usize::from(is_slow);
                 let ms = (kind == KillApp && on == Fetch).then(|| stream.between(1, AFTER_FETCH_MS_MAX));
                 faults.push(Fault { ms, ..Fault::new(kind, on, nth) });
             }

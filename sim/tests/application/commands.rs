@@ -13,8 +13,8 @@ const CONTROLLED: &[&str] = &[
     "-c",
     "env > new && mv new variables; until [ -s code ]; do sleep 0.05; done; mv code last; exit $(cat last)",
 ];
-/// A command that prints the ID of a second process, and hangs.
-const HANGING: &[&str] = &["sh", "-c", "sleep 600 & echo $!; wait"];
+/// A command that prints the ID of a process in another group, and hangs.
+const HANGING: &[&str] = &["sh", "-c", "timeout 600 sh -c 'echo $$; exec sleep 600'; true"];
 
 /// The variables of the next start of [`CONTROLLED`], unless the simulator exits first.
 fn next_start(simulator: &mut Simulator) -> Option<String> {
@@ -119,4 +119,27 @@ fn invalid_options_fail_at_once() {
     ] {
         assert_has(&Simulator::start(options, &[]).finish(1), &[error]);
     }
+}
+
+#[test]
+fn a_delayed_kill_does_not_hit_the_check() {
+    let check = ["--check", "sleep 2; test $TIDEMARK_SIM_RESTARTS = 0", "--"];
+    let mut simulator =
+        Simulator::start("app --topic t --fault kill-app@produce:1:1000ms", &[&check, CONTROLLED].concat());
+    let cluster = Cluster::from_variables(&next_start(&mut simulator).unwrap());
+    drop(cluster.produce(-1, b"a"));
+    exit_with(&simulator, 0);
+    // On a slow machine the kill still hits the command.
+    while next_start(&mut simulator).is_some() {
+        exit_with(&simulator, 0);
+    }
+    assert_has(&simulator.finish(0), &["seed 0 passed"]);
+}
+
+#[test]
+fn a_connection_of_the_setup_does_not_count_for_the_command() {
+    let mut simulator = Simulator::start("app --runs 1 --topic t --setup", &[CONTROLLED[2], "--", "true"]);
+    Cluster::from_variables(&next_start(&mut simulator).unwrap()).leader();
+    exit_with(&simulator, 0);
+    assert_has(&simulator.finish(0), &["never connected"]);
 }

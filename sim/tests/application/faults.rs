@@ -6,6 +6,7 @@ use client::single::{self, FetchLimits};
 use model::{Offset, PartitionIndex};
 use protocol::ErrorCode;
 use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
+use protocol::messages::delete_topics::DeleteTopicsRequest;
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::heartbeat::HeartbeatRequest;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol, JoinGroupResponse};
@@ -40,13 +41,13 @@ fn duplicates_and_lost_records_are_reported_and_replay_exactly() {
     let path = simulator.saved("seed-0.inputs");
     let replay = |code| Simulator::start("replay", &[&path]).finish(code);
     assert_has(&replay(0), &[&findings[..], &["the replay is exact"]].concat());
-    let mut log = std::fs::read(&path).unwrap();
-    let value = log.windows(5).position(|bytes| bytes == b"twice").unwrap();
-    log[value] ^= 1;
-    std::fs::write(&path, &log).unwrap();
-    assert_has(&replay(1), &["the replay differs"]);
-    std::fs::write(&path, &log[..value]).unwrap();
-    assert_has(&replay(1), &["truncated or corrupt"]);
+    for (changed, error) in [(&b"\"hash\":\""[..], "the replay differs"), (b"twic", "truncated or corrupt")] {
+        let mut log = std::fs::read(&path).unwrap();
+        let at = log.windows(changed.len()).position(|bytes| bytes == changed).unwrap();
+        log[at + changed.len()] = b'x';
+        std::fs::write(&path, &log).unwrap();
+        assert_has(&replay(1), &[error]);
+    }
 }
 
 #[test]
@@ -189,5 +190,32 @@ fn invalid_control_requests_are_rejected() {
         let response = http(&cluster.control, request, headers, body);
         assert!(response.0 == status && response.1.contains(part), "{request} {body}: {response:?}");
     }
+    simulator.finish(0);
+}
+
+#[test]
+fn healing_ends_an_outage_that_has_not_stopped_its_broker_yet() {
+    let (mut simulator, cluster) = Simulator::serve(&[]);
+    cluster.order(json!({"fault": "restart-broker", "broker": 2, "ms": 600_000}));
+    assert_eq!(cluster.heal()[0]["state"], "injected");
+    cluster.order(json!({"fault": "power-loss", "on": "produce", "ms": 600_000}));
+    drop(cluster.produce(1, b"a"));
+    assert_eq!(cluster.heal()[1]["state"], "injected");
+    simulator.finish(0);
+}
+
+#[test]
+fn a_recreated_topic_violates_no_invariant() {
+    let (mut simulator, cluster) = Simulator::serve(&[]);
+    cluster.produce(-1, b"a").unwrap();
+    let delete =
+        DeleteTopicsRequest { topic_names: vec!["t".into()], timeout_ms: 30_000, ..Default::default() };
+    assert_eq!(cluster.call(1, 5, &delete).unwrap().responses[0].error_code, 0);
+    assert_eq!(
+        cluster.call(1, 7, &single::create_topic("t", 1, &[], 30_000)).unwrap().topics[0].error_code,
+        0
+    );
+    eventually(|| (cluster.leader().1 == 0).then_some(()));
+    assert_eq!(code(cluster.produce(-1, b"b")), ErrorCode::None);
     simulator.finish(0);
 }

@@ -57,9 +57,16 @@ impl Cluster {
         };
         tokio::select! {
             biased;
-            Some(why) = exit_error.recv() => Err(format!("a broker cannot start: {why}")),
-            ready = ready => ready,
+            Some(why) = exit_error.recv() => return Err(format!("a broker cannot start: {why}")),
+            ready = ready => ready?,
         }
+        // No fault of an application makes a broker exit with an error.
+        self.spawn(|cluster| async move {
+            if let Some(why) = exit_error.recv().await {
+                cluster.fail(format!("a broker exited, which is no fault of the application: {why}"));
+            }
+        });
+        Ok(())
     }
 
     /// Waits until each broker sees the others, and sees all replicas in sync.

@@ -2,7 +2,7 @@
 
 use super::Cluster;
 use super::relay::Relay;
-use crate::bridge::{CHUNK_BYTES, Closing, Output, Service, WINDOW_BYTES};
+use crate::bridge::{CHUNK_BYTES, Closing, Output, Phase, Service, WINDOW_BYTES};
 use bytes::Bytes;
 use records::batch::crc32c_append;
 use std::collections::BTreeMap;
@@ -99,7 +99,9 @@ impl Cluster {
         let (window, reset) = (Arc::new(Semaphore::new(WINDOW_BYTES)), Arc::new(Notify::new()));
         let handle = Handle { service, received: Some(sender), window: window.clone(), reset: reset.clone() };
         self.state().connections.0.insert(connection, handle);
-        self.state().outcome.connections += 1;
+        if service != Service::Registry && self.state().phase == Some(Phase::Faults) {
+            self.state().outcome.connections += 1;
+        }
         self.spawn(|cluster| async move {
             let incoming = Incoming { cluster: &cluster, connection, received, unreported: 0 };
             let outgoing = Outgoing { cluster: &cluster, connection, window };

@@ -5,8 +5,11 @@ use super::schedule::FAULTS_MAX;
 use crate::bridge::{Control, Notice, Output, Phase, Signal};
 use crate::fault::Fault;
 use serde_json::{Value, json};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use tokio::sync::oneshot;
+
+const HEALING_INTERVAL_MS: u64 = 100;
 
 impl Cluster {
     pub(super) fn control(self: &Arc<Self>, request: u32, control: Control) {
@@ -53,12 +56,23 @@ impl Cluster {
     pub(super) async fn heal(&self) -> Result<(), String> {
         self.state().schedule.cancel();
         self.nodes.heal();
-        self.healing.notify_waiters();
-        let _no_outage = self.outage.acquire().await;
-        self.recovered().await
+        let mut recovered = std::pin::pin!(async {
+            let _no_fault = (self.process.acquire().await, self.outage.acquire().await);
+            self.recovered().await
+        });
+        // A fault that is under way may still stop a broker, or begin its wait.
+        loop {
+            self.healing.notify_waiters();
+            tokio::select! {
+                biased;
+                result = &mut recovered => return result,
+                () = self.sleep_ms(HEALING_INTERVAL_MS) => self.nodes.start(),
+            }
+        }
     }
 
     pub(super) fn enter(self: &Arc<Self>, phase: Phase) {
+        self.state().phase = Some(phase);
         self.spawn(|cluster| async move {
             match phase {
                 Phase::Faults => {
@@ -76,13 +90,13 @@ impl Cluster {
     /// Returns once the application has got the signal.
     pub(super) async fn signal(&self, signal: Signal) -> Result<(), String> {
         let (sender, was_running) = oneshot::channel();
-        self.state().signals.push_back(sender);
+        self.state().signals.as_mut().ok_or("the run has ended")?.push_back(sender);
         self.output(Output::Notice(Notice::Signal(signal)));
         if was_running.await == Ok(true) { Ok(()) } else { Err("the command is not running".into()) }
     }
 
     pub(super) fn signalled(&self, was_running: bool) {
-        if let Some(sender) = self.state().signals.pop_front() {
+        if let Some(sender) = self.state().signals.as_mut().and_then(VecDeque::pop_front) {
             let _ = sender.send(was_running);
         }
     }

@@ -32,7 +32,7 @@ pub(super) enum Verdict {
 /// A fault that is due.
 #[derive(Clone)]
 pub(super) struct Due {
-    pub(super) index: usize,
+    index: usize,
     pub(super) fault: Fault,
     /// `None` if the fault has no trigger.
     pub(super) occasion: Option<Occasion>,
@@ -85,6 +85,12 @@ impl Cluster {
             Kind::PauseApp => self.pause_application(&due).await.map(relay),
         };
         result.inspect_err(|why| self.skip(&due, why))
+    }
+
+    /// A fault that has waited for another, or for its time, may have been cancelled since.
+    pub(super) fn require_waiting(&self, due: &Due) -> Result<(), String> {
+        let is_waiting = self.state().schedule.entries[due.index].state == FaultState::Waiting;
+        if is_waiting { Ok(()) } else { Err("the fault was cancelled".into()) }
     }
 
     fn skip(&self, due: &Due, why: &str) {
@@ -163,6 +169,7 @@ impl Cluster {
 
     async fn kill_and_restart(&self, due: &Due) -> Result<(), String> {
         let _alone = self.process.acquire().await;
+        self.require_waiting(due)?;
         self.signal(Signal::Kill).await?;
         self.announce(due, "the application is killed");
         self.state().connections.reset(|_| true);
@@ -174,6 +181,7 @@ impl Cluster {
 
     async fn pause_application(&self, due: &Due) -> Result<(), String> {
         let _alone = self.process.acquire().await;
+        self.require_waiting(due)?;
         self.signal(Signal::Pause).await?;
         self.announce(due, "the application is paused, and its sessions expire");
         self.expire_all_members().await;

@@ -15,7 +15,7 @@ mod relay;
 mod schedule;
 mod topics;
 
-use crate::bridge::{Input, Inputs, Notice, Output, Outputs, Step, TICK};
+use crate::bridge::{Input, Inputs, Notice, Output, Outputs, Phase, Step, TICK};
 use crate::fault::Fault;
 use crate::findings::{Analysis, Finding};
 use crate::setup::Setup;
@@ -52,7 +52,7 @@ pub struct Outcome {
     pub injected: Vec<Fault>,
     /// The number of injected faults that a test had ordered over HTTP.
     pub ordered: usize,
-    /// The number of the application's connections.
+    /// The number of connections to brokers in [`Phase::Faults`].
     pub connections: u32,
     /// The hash of all events, and of all bytes that were sent to the application.
     pub hash: String,
@@ -83,8 +83,9 @@ struct State {
     schedule: Schedule,
     analysis: Analysis,
     topics: BTreeMap<Uuid, String>,
-    /// The faults that wait for [`Step::Signalled`].
-    signals: VecDeque<oneshot::Sender<bool>>,
+    /// The faults that wait for [`Step::Signalled`]. `None` once no further input comes.
+    signals: Option<VecDeque<oneshot::Sender<bool>>>,
+    phase: Option<Phase>,
     /// The CRC of all bytes that were sent to the application.
     sent_crc: u32,
 }
@@ -111,7 +112,7 @@ pub(crate) fn run(
             outage: Arc::new(Semaphore::new(1)),
             healing: Notify::new(),
             process: Semaphore::new(1),
-            state: Mutex::new(State { analysis, ..State::default() }),
+            state: Mutex::new(State { analysis, signals: Some(VecDeque::new()), ..State::default() }),
             setup,
             world,
             nodes,
@@ -153,6 +154,7 @@ impl Cluster {
     async fn finish(&self) -> Outcome {
         self.world.note("the run has ended");
         self.state().schedule.cancel();
+        self.state().signals = None;
         self.world.sleep(LAST_REQUESTS).await;
         self.state().connections.reset(|_| true);
         self.heal().await.unwrap_or_else(|why| self.fail(why));

@@ -3,7 +3,6 @@
 use super::Cluster;
 use super::inject::{Due, Verdict};
 use super::operator::{self, GROUP, TIMEOUT_MS, TRANSACTION};
-use super::schedule::FaultState;
 use crate::bridge::Service;
 use crate::fault::Kind;
 use crate::setup::BROKERS;
@@ -97,9 +96,7 @@ impl Cluster {
             Some(_) => self.outage.clone().acquire_owned().await.ok(),
             None => None,
         };
-        if self.state().schedule.entries[due.index].state == FaultState::Cancelled {
-            return Err("the fault was cancelled".into());
-        }
+        self.require_waiting(due)?;
         self.record(due);
         Ok(permit)
     }

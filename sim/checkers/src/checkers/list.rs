@@ -47,7 +47,8 @@ impl Checkers {
         self.checkers.is_empty()
     }
 
-    /// The checkers of a simulation whose clients write no history, and so may have deleted any record.
+    /// The checkers of a simulation whose clients write no history, and so may have deleted any record or
+    /// topic.
     #[doc(hidden)]
     pub fn of_unknown_clients(voters: usize) -> Checkers {
         let mut all = Checkers::of_simulation(&Expected {
@@ -57,6 +58,7 @@ impl Checkers {
             sound: true,
         });
         all.context.starts = AllowedStarts::trusting_brokers();
+        all.checkers.retain(|it| it.checker.name() != "topic_ids");
         all
     }
 

@@ -9,6 +9,7 @@ macro_rules! say {
 }
 
 pub(super) mod arguments;
+mod descendants;
 mod process_group;
 pub(super) mod report;
 mod run;

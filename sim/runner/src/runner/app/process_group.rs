@@ -2,7 +2,7 @@
 
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process_group, setrlimit};
 use signal_hook::consts::{SIGINT, SIGTERM};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::io::{self, Read, Write};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -48,17 +48,27 @@ pub(super) fn raise_descriptor_limit() {
 }
 
 pub(super) fn kill(group: u32) {
-    send(group, Signal::KILL);
+    send(&mut [group].into(), Signal::KILL);
 }
 
-fn send(group: u32, signal: Signal) {
-    // The group may have no process left.
-    let _ = Pid::from_raw(group as i32).map(|group| kill_process_group(group, signal));
+/// Signals the groups and those of their descendants, and remembers these too.
+fn send(groups: &mut BTreeSet<u32>, signal: Signal) {
+    let signal_all = |groups: &BTreeSet<u32>, signal| {
+        for group in groups.iter().filter_map(|group| Pid::from_raw(*group as i32)) {
+            // The group may have no process left.
+            let _ = kill_process_group(group, signal);
+        }
+    };
+    // The processes must not go on during the search.
+    signal_all(groups, Signal::STOP);
+    super::descendants::add_groups(groups);
+    signal_all(groups, signal);
 }
 
 /// A running command. Dropping it kills all its processes.
 pub(super) struct ProcessGroup {
     leader: Child,
+    groups: BTreeSet<u32>,
     tail: Arc<Mutex<VecDeque<u8>>>,
     /// Disconnects at the end of the output. `None` once the group was killed.
     output: Option<mpsc::Receiver<()>>,
@@ -66,10 +76,16 @@ pub(super) struct ProcessGroup {
 
 impl ProcessGroup {
     /// The command has no stdin, because it runs many times and outside the terminal's foreground.
-    pub(super) fn start(command: &mut Command, shows_output: bool) -> Result<ProcessGroup, String> {
+    /// `started` gets the group's ID before any output is shown.
+    pub(super) fn start(
+        command: &mut Command,
+        shows_output: bool,
+        started: impl FnOnce(u32),
+    ) -> Result<ProcessGroup, String> {
         command.process_group(0).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut leader =
             command.spawn().map_err(|why| format!("cannot run {:?}: {why}", command.get_program()))?;
+        started(leader.id());
         let (tail, (is_open, output)) = (Arc::<Mutex<VecDeque<u8>>>::default(), mpsc::channel());
         let pipes: [(Box<dyn Read + Send>, Box<dyn Write + Send>); 2] = [
             (Box::new(leader.stdout.take().expect("piped")), Box::new(io::stdout())),
@@ -82,11 +98,7 @@ impl ProcessGroup {
                 drop(is_open);
             });
         }
-        Ok(ProcessGroup { leader, tail, output: Some(output) })
-    }
-
-    pub(super) fn id(&self) -> u32 {
-        self.leader.id()
+        Ok(ProcessGroup { groups: [leader.id()].into(), leader, tail, output: Some(output) })
     }
 
     /// The exit status of the command's first process, if that has ended.
@@ -94,19 +106,19 @@ impl ProcessGroup {
         self.leader.try_wait().ok().flatten()
     }
 
-    pub(super) fn pause(&self) {
-        send(self.id(), Signal::STOP);
+    pub(super) fn pause(&mut self) {
+        send(&mut self.groups, Signal::STOP);
     }
 
-    pub(super) fn resume(&self) {
-        send(self.id(), Signal::CONT);
+    pub(super) fn resume(&mut self) {
+        send(&mut self.groups, Signal::CONT);
     }
 
     /// Kills all processes, and returns whether the first was still running.
     pub(super) fn kill(&mut self) -> bool {
         let Some(output) = self.output.take() else { return false };
         let was_running = self.status().is_none();
-        kill(self.id());
+        send(&mut self.groups, Signal::KILL);
         // The first process may have moved to another group.
         let status = self.leader.kill().and_then(|()| self.leader.wait());
         let _ = output.recv_timeout(OUTPUT_TIMEOUT);
@@ -116,7 +128,7 @@ impl ProcessGroup {
     /// Ends all processes, and returns the last lines of their output.
     pub(super) fn end(mut self) -> String {
         if self.status().is_none() {
-            send(self.id(), Signal::TERM);
+            send(&mut self.groups, Signal::TERM);
             self.resume();
             let began = Instant::now();
             while self.status().is_none() && began.elapsed() < GRACE_PERIOD {

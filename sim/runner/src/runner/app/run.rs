@@ -11,6 +11,8 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
+/// A failure of `--setup` starts with this.
+pub(super) const SETUP: &str = "the setup";
 const INPUT_LOG: &str = "inputs";
 
 /// A running cluster.
@@ -55,7 +57,7 @@ pub(super) fn once(arguments: &AppArguments, deadline: Option<Instant>) -> Resul
     std::fs::create_dir(&state).map_err(|why| format!("{}: {why}", state.display()))?;
     let shell = |line: &Option<String>| line.as_ref().map(|line| vec!["sh".into(), "-c".into(), line.into()]);
     let steps = [
-        ("the setup", None, shell(&arguments.setup)),
+        (SETUP, None, shell(&arguments.setup)),
         ("the command", Some(Phase::Faults), Some(arguments.command.clone())),
         ("the check", Some(Phase::Healed), shell(&arguments.check)),
     ];
@@ -140,8 +142,7 @@ impl Run {
         let (began, mut restarts, mut is_killed) = (Instant::now(), 0.., false);
         let mut start = |worker: &mut Worker| {
             command.env("TIDEMARK_SIM_RESTARTS", restarts.next().unwrap_or(u32::MAX).to_string());
-            ProcessGroup::start(&mut command, shows)
-                .inspect(|group| worker.send(&Order::Guard(Some(group.id()))))
+            ProcessGroup::start(&mut command, shows, |group| worker.send(&Order::Guard(Some(group))))
         };
         let mut group = start(&mut self.worker)?;
         let failure = loop {

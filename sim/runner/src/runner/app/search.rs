@@ -58,7 +58,7 @@ const NO_CONNECTION: &str = "the command never connected to the brokers in KAFKA
 fn explain(arguments: &AppArguments, ended: Ended, why: &str) -> Result<(), String> {
     report::print_failure(&ended, why);
     let (out, repeat) = (&arguments.cluster.out, command_line(&arguments.words()));
-    if ended.outcome.connections == 0 && ended.outcome.violations.is_empty() {
+    if ended.outcome.connections == 0 && ended.outcome.violations.is_empty() && !why.starts_with(run::SETUP) {
         say!("  warning: {NO_CONNECTION}");
     }
     let saved = report::save(&ended, out, "", Some(&repeat));
