@@ -10,7 +10,8 @@ use std::path::PathBuf;
 #[command(
     name = "tidemark-sim",
     args_override_self = true,
-    after_help = "`cargo xtask simulate coverage` lists the code that a hunt does not execute.\n\
+    after_help = "In a checkout:\n\
+                  `cargo xtask simulate coverage` lists the code that a hunt does not execute.\n\
                   `cargo xtask simulate effects FILE…` lists what a named scenario reaches with every seed."
 )]
 pub(super) enum Command {
