@@ -47,8 +47,12 @@ pub(super) fn raise_descriptor_limit() {
     let _ = setrlimit(Resource::Nofile, Rlimit { current, maximum });
 }
 
+/// Kills a command whose parent is dying.
 pub(super) fn kill(group: u32) {
-    send(&mut [group].into(), Signal::KILL);
+    // The kernel sends SIGHUP to a stopped group that loses its parent, so the search comes first.
+    let mut groups = [group].into();
+    super::descendants::add_groups(&mut groups);
+    send(&mut groups, Signal::KILL);
 }
 
 /// Signals the groups and those of their descendants, and remembers these too.
