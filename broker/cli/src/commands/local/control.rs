@@ -151,7 +151,7 @@ fn call(data: &Path, request: Request) -> Result<Vec<NodeStatus>, Exit> {
             ),
             ErrorKind::WouldBlock | ErrorKind::TimedOut => format!(
                 "the node has not reached that state after {} s: see the output of `tidemark local`; a node \
-                 starts only while a majority of the nodes is running",
+                 starts only while a majority of the controllers is running",
                 RESPONSE_TIMEOUT.as_secs()
             ),
             ErrorKind::UnexpectedEof => "`tidemark local` has exited".to_owned(),
