@@ -3,7 +3,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
+	"net"
 	"os"
 	"slices"
 	"time"
@@ -90,7 +92,7 @@ func group(protocol string) {
 	}
 }
 
-func transactions(protocol string) {
+func newSession(protocol string) *kgo.GroupTransactSession {
 	session, err := kgo.NewGroupTransactSession(member(protocol,
 		orders.Cluster(),
 		kgo.TransactionalID("workload"),
@@ -98,6 +100,33 @@ func transactions(protocol string) {
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 	)...)
 	orders.Check(err)
+	return session
+}
+
+// isDialError reports whether franz-go has given up on a broker that is down. It does so if two
+// FindCoordinator requests in a row go to that broker.
+func isDialError(err error) bool {
+	var failed *net.OpError
+	return errors.As(err, &failed) && failed.Op == "dial"
+}
+
+// restart replaces a session whose transaction has an unknown outcome, and counts the committed invoices.
+func restart(session *kgo.GroupTransactSession, protocol string) (*kgo.GroupTransactSession, int) {
+	// The member can leave its group only after the failover.
+	time.Sleep(3 * time.Second)
+	session.Close()
+	session = newSession(protocol)
+	_, _, err := session.Client().ProducerID(ctx)
+	orders.Check(err)
+	copied := 0
+	for partition := range int32(partitions) {
+		copied += len(orders.Read("invoices", partition))
+	}
+	return session, copied
+}
+
+func transactions(protocol string) {
+	session := newSession(protocol)
 	for number, copied := 0, 0; copied < partitions*orders.Count; number++ {
 		fetches := session.PollRecords(ctx, 10)
 		fetches.EachError(func(_ string, _ int32, err error) { log.Print(err) })
@@ -112,6 +141,11 @@ func transactions(protocol string) {
 		}
 		time.Sleep(50 * time.Millisecond)
 		committed, err := session.End(ctx, produceErr == nil && number%10 != 2)
+		if isDialError(err) {
+			log.Printf("restarting the session: %v", err)
+			session, copied = restart(session, protocol)
+			continue
+		}
 		orders.Check(err)
 		if committed {
 			copied += len(invoices)

@@ -76,14 +76,17 @@ func Read(topic string, partition int32) []int {
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().AtStart()}}),
 	)
 	defer client.Close()
-	Check(client.ProduceSync(context.Background(), &kgo.Record{Topic: topic, Partition: partition}).FirstErr())
+	end := &kgo.Record{Topic: topic, Partition: partition}
+	Check(client.ProduceSync(context.Background(), end).FirstErr())
 	var found []int
 	for {
 		for _, record := range Poll(client) {
-			if record.Value == nil {
+			if record.Offset == end.Offset {
 				return found
 			}
-			found = append(found, Number(string(record.Value)))
+			if record.Value != nil {
+				found = append(found, Number(string(record.Value)))
+			}
 		}
 	}
 }
