@@ -2,6 +2,7 @@
 
 use super::support::allowed_starts::AllowedStarts;
 use super::support::conditions::Conditions;
+use super::support::epoch_starts::EpochStarts;
 use super::support::leaders::{Leaders, Leadership};
 use super::support::page_cache_loss::Exposure;
 use super::support::unclean_elections::UncleanElections;
@@ -45,6 +46,7 @@ pub struct Context {
     unclean_eras: BTreeMap<TopicPartition, u32>,
     pub(super) conditions: Conditions,
     pub(super) leaders: Leaders,
+    pub(super) epoch_starts: EpochStarts,
     pub(super) transactions: Tracker,
     pub(super) security: super::security::tracker::Tracker,
 }

@@ -459,6 +459,7 @@ impl Checkers {
         self.report.now = self.context.now();
         self.context.conditions.observe(self.context.now(), seen);
         self.context.leaders.observe(self.context.now(), seen);
+        self.context.epoch_starts.observe(self.context.now(), seen);
         if self.context.conditions.tracks_security {
             self.context.security.observe(self.context.now(), seen);
         }

@@ -11,7 +11,7 @@ use crate::checkers::support::leaders::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 use crate::checkers::transactions::STATE_TOPIC;
 use crate::checkers::{Checker, Context, Outcome, Report, Rule, Seen, TopicPartition, share};
 use crate::time::{Duration, Instant, START, earlier_by, whole_ms};
-use model::{BrokerId, TopicId};
+use model::{BrokerId, PartitionIndex, PartitionKey, TopicId};
 use protocol::{ApiKey, ErrorCode};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -232,6 +232,7 @@ impl ClientError {
             {
                 return None;
             }
+            ErrorCode::OffsetNotAvailable if self.precedes_epoch_start(context) => (LEADER, true),
             ErrorCode::NotLeaderOrFollower
             | ErrorCode::OffsetNotAvailable
             | ErrorCode::UnknownTopicOrPartition
@@ -296,6 +297,15 @@ impl ClientError {
             (Topic::Name(name), index) => Some((name, *index)),
             (Topic::Id(id), index) => Some((context.names.get(id)?, *index)),
         }
+    }
+
+    /// Whether the leader had not committed the records of earlier epochs. Slow followers prolong that.
+    fn precedes_epoch_start(&self, context: &Context) -> bool {
+        let Some((topic, index)) = self.partition(context) else { return false };
+        context.names.iter().filter(|(_, name)| *name == topic).any(|(id, _)| {
+            let partition = PartitionKey { topic: *id, index: PartitionIndex(index) };
+            context.epoch_starts.was_behind(self.response.broker, partition, self.sent)
+        })
     }
 
     /// Whether the responding broker has been the partition's only leader since `time`.

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::checkers::Checkers;
-use crate::checkers::support::history_builder::{B1, HistoryBuilder, fetch};
+use crate::checkers::support::history_builder::{B1, HistoryBuilder, fetch, high_watermark, recovered};
 use crate::history::Step;
 
 /// Broker 1 has led `t-0` and coordinated all groups for a minute.
@@ -118,5 +118,14 @@ fn share_partition_without_a_delivery_may_lack_state() {
             .audited(1, Observation::Error(error.clone()))
             .audited(2_000, Observation::WorkDone)
             .assert_violations(expected);
+    }
+}
+
+#[test]
+fn offsets_are_unavailable_until_the_leader_has_committed_the_earlier_epochs() {
+    for (committed, has_cause) in [(4, true), (5, false)] {
+        let history = HistoryBuilder::with(Checkers::only(ErrorCauses::default())).created(true, 3);
+        let elected = history.event(recovered(0, 5)).elected("t", 1, 1).event(high_watermark(committed));
+        check(elected.later(60), 1, ErrorCode::OffsetNotAvailable, has_cause);
     }
 }

@@ -43,6 +43,8 @@ pub struct AckedDurable {
     acked: BTreeMap<TopicPartition, BTreeMap<Value, (Option<i64>, u32)>>,
     /// It needs each `Seen::Event`.
     leader_acks: LeaderAcks,
+    /// Batches of `leader_acks` that wait for the end of a read-back, which may have passed their partition.
+    newly_committed: Vec<AckedBatch>,
     /// Per partition: the offset and the era of the last batch that `leader_acks` has added to `acked`.
     last_leader_ack: BTreeMap<TopicPartition, (i64, u32)>,
     /// Partition counts of topics whose creation or partition increase was acknowledged.
@@ -59,8 +61,9 @@ impl Checker for AckedDurable {
     identify!("acked_durable", "I1", [RECORDS, ACKS_1, CREATED_TOPICS, DELETED_TOPICS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
-        for AckedBatch { operation, base, .. } in self.leader_acks.observe(seen, context).unwrap_or_default()
-        {
+        self.newly_committed.extend(self.leader_acks.observe(seen, context).unwrap_or_default());
+        let due = self.reading.is_none().then(|| std::mem::take(&mut self.newly_committed));
+        for AckedBatch { operation, base, .. } in due.unwrap_or_default() {
             self.acknowledged(&operation, base);
             if let Call::Produce { topic, partition, .. } = operation.call {
                 self.last_leader_ack.insert((topic, partition), (base, operation.era));

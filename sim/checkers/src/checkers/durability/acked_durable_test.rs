@@ -2,7 +2,7 @@
 
 use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, high_watermark};
-use crate::history::{Call, Reply, Step, Value};
+use crate::history::{Call, Note, Reply, Step, Value};
 
 #[test]
 fn record_lost_in_power_loss_is_reported() {
@@ -45,14 +45,13 @@ fn page_cache_topic_must_keep_records_acked_after_power_loss() {
     HistoryBuilder::topic(false)
         .power_lost()
         .acked(1, &[1, 2], 0)
-        .note(crate::history::Note::Killed { broker: 1 })
+        .note(Note::Killed { broker: 1 })
         .read_all(1, &[(0, 1)])
         .assert_violations(&["acked_durable"]);
 }
 
 #[test]
 fn unread_partition_is_reported_as_lost() {
-    use crate::history::Note;
     HistoryBuilder::topic(true)
         .acked(1, &[1], 0)
         .note(Note::ReadAll { round: 1 })
@@ -62,7 +61,7 @@ fn unread_partition_is_reported_as_lost() {
 
 #[test]
 fn missing_topic_or_partition_is_reported() {
-    use crate::history::{Call, Note, Reply, Step};
+    use crate::history::{Call, Reply, Step};
     let listed = |topics: &[(&str, i32)]| {
         let topics = topics.iter().map(|(name, partitions)| (name.to_string(), *partitions)).collect();
         let step = Step::Ok { reply: Reply::Topics { topics } };
@@ -75,7 +74,7 @@ fn missing_topic_or_partition_is_reported() {
 
 #[test]
 fn deleted_topic_must_not_be_listed() {
-    use crate::history::{Call, Note, Reply, Step};
+    use crate::history::{Call, Reply, Step};
     let after = |step: Step, topics: &[(&str, i32)]| {
         let topics = topics.iter().map(|(name, partitions)| (name.to_string(), *partitions)).collect();
         HistoryBuilder::topic(true)
@@ -124,7 +123,6 @@ fn duplicate_must_be_at_first_acked_offset() {
 
 #[test]
 fn only_readers_of_current_read_back_count() {
-    use crate::history::Note;
     let read_by = |clients: [&str; 2]| {
         HistoryBuilder::topic(true)
             .acked(1, &[1, 2], 0)
@@ -163,6 +161,12 @@ fn record_with_acks_1_may_be_lost_until_its_own_leader_commits_it() {
     let committed = || acked().event(high_watermark(1)).elected("t", 2, 1);
     committed().read_all(1, &[]).assert_violations(&["acked_durable"]);
     committed().read_all(1, &[(0, 1)]).assert_violations(&[]);
+    let during_read_back = || {
+        let reading = acked().note(Note::ReadAll { round: 1 }).event(high_watermark(1));
+        reading.note(Note::ReadDone { round: 1 })
+    };
+    during_read_back().assert_violations(&[]);
+    during_read_back().read_all(2, &[]).assert_violations(&["acked_durable"]);
     acked().event(high_watermark(0)).read_all(1, &[]).assert_violations(&[]);
     acked().elected("t", 1, 2).event(high_watermark(1)).read_all(1, &[]).assert_violations(&[]);
 }

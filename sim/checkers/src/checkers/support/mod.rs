@@ -3,6 +3,7 @@
 pub(crate) mod allowed_starts;
 pub mod conditions;
 pub(crate) mod dense;
+pub(crate) mod epoch_starts;
 pub mod faults;
 #[cfg(test)]
 pub(crate) mod history_builder;
