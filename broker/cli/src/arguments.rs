@@ -140,8 +140,8 @@ pub enum Command {
     Profiles(Profiles),
     /// Show the cluster's brokers, unhealthy partitions and consumer group lag.
     ///
-    /// Exits with 0 if the cluster is healthy, 1 if a controller, broker or replica is offline or lagging,
-    /// and 8 if no broker responds.
+    /// Exits with 0 if the cluster is healthy, 1 if a controller, broker or replica is offline or lagging
+    /// or a disk is full, and 8 if no broker responds.
     Status(Status),
     /// Ask one node whether it is alive, ready or caught up, whatever the state of the other nodes.
     ///

@@ -1,8 +1,7 @@
 //! The events that a broker process reports, as one closed enum.
 //!
-//! Events are the only source for metrics, traces, probes, and the simulator's checkers and trace hash. An
-//! event is reported after the fact, carries only `model` types, and is cheap enough to leave enabled in
-//! production.
+//! Events are an input of metrics, traces, probes, and the simulator's checkers and trace hash. An event is
+//! reported after the fact, carries only `model` types, and is cheap enough to leave enabled in production.
 
 use crate::ReplayCheck;
 use model::{BrokerEpoch, BrokerId, DurableEnd, LeaderEpoch, LogEnd, Offset, PartitionEpoch, PartitionKey};

@@ -187,8 +187,8 @@ const BROKER: &[(&str, &str)] = &[
     ("delegation.token.secret.key", "The key from which the passwords of delegation tokens are derived, the same on all nodes. Tokens \
      are off without it."),
     ("delete.topic.enable", "Whether topics can be deleted."),
-    ("early.start.listeners", "The listeners that serve requests before the node has loaded the ACLs. Defaults to \
-     controller.listener.names."),
+    ("early.start.listeners", "Must name listeners of the node, and has no other effect. Before the node has loaded the ACLs, \
+     it serves only super users."),
     ("errors.deadletterqueue.auto.create.topics.enable", "Whether the broker creates a share group's dead-letter topic if it does \
      not exist."),
     ("errors.deadletterqueue.topic.name.prefix", "The prefix that the name of a dead-letter topic must have; empty for any \

@@ -7,7 +7,7 @@
 //! an unclean election is requested ─▶ query the available replicas ─▶ the caller runs the election
 //! ```
 //!
-//! Kafka 4.3 has no API for this. The query is OffsetForLeaderEpoch with replica ID -2, in the leaderless
+//! Kafka has no API for this. The query is OffsetForLeaderEpoch with replica ID -2, in the leaderless
 //! epoch, which any Tidemark replica serves. An unreachable broker delays the election, and is elected only
 //! if it would be without the comparison.
 
