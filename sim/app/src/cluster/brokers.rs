@@ -4,6 +4,7 @@ use super::Cluster;
 use super::configs::RECOVERY_MS;
 use crate::bridge::{Output, Service};
 use crate::setup::{BROKERS, Ports};
+use model::Uuid;
 use runtime::Runtime;
 use runtime::internal::Event;
 use sim_harness::harness::{Main, PORT, SharedMain};
@@ -98,7 +99,8 @@ impl Cluster {
         match &record.what {
             RecordKind::Event(Event::Started { .. }) => self.output(Output::Listening(broker, true)),
             RecordKind::Event(Event::BecameLeader { partition, .. })
-                if !self.state().topics.contains_key(&partition.topic.0) =>
+                if partition.topic.0 != Uuid::METADATA_TOPIC
+                    && !self.state().topics.contains_key(&partition.topic.0) =>
             {
                 new_topic.notify_one();
             }

@@ -3,6 +3,7 @@
 use super::Cluster;
 use super::operator::{CLIENT_ID, GROUP, TIMEOUT_MS, TRANSACTION};
 use crate::findings::{Finding, Log};
+use crate::setup::BROKERS;
 use client::single::{self, FetchLimits, Topic};
 use model::{Offset, PartitionIndex, TopicId};
 use protocol::ErrorCode;
@@ -19,6 +20,7 @@ const TOPIC: i8 = 2;
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 4 << 20 };
 /// The time in which all brokers usually learn of a new topic.
 const PROPAGATION_MS: u64 = 5;
+const RETRY_MS: u64 = 50;
 
 impl Cluster {
     /// Also creates the coordinators' topics, so that no client has to back off for them.
@@ -45,21 +47,29 @@ impl Cluster {
         loop {
             new_topic.notified().await;
             self.sleep_ms(PROPAGATION_MS).await;
-            for topic in self.operator.metadata().await.into_iter().flat_map(|metadata| metadata.topics) {
-                let name = topic.name.clone().unwrap_or_default();
-                if self.state().topics.insert(topic.topic_id, name.clone()).is_none() {
-                    if self.setup.checks_invariants && !name.starts_with('_') {
-                        self.record_creation(&name, &topic).await;
-                    }
-                    self.nodes.recorder().learn(TopicId(topic.topic_id), &name);
-                }
-            }
+            ask_until_all_respond(|broker| self.learn_from(broker), || self.sleep_ms(RETRY_MS)).await;
         }
     }
 
+    /// `None` means that a request failed, so a topic may still be unknown.
+    async fn learn_from(&self, broker: i32) -> Option<()> {
+        for topic in self.operator.metadata_of(broker).await?.topics {
+            if self.state().topics.contains_key(&topic.topic_id) {
+                continue;
+            }
+            let name = topic.name.clone().unwrap_or_default();
+            if self.setup.checks_invariants && !name.starts_with('_') {
+                self.record_creation(broker, &name, &topic).await?;
+            }
+            self.nodes.recorder().learn(TopicId(topic.topic_id), &name);
+            self.state().topics.insert(topic.topic_id, name);
+        }
+        Some(())
+    }
+
     /// The checkers take a topic's guarantees from the operation that creates it.
-    async fn record_creation(&self, name: &str, topic: &MetadataResponseTopic) -> Option<()> {
-        let configs = self.topic_configs(name).await?;
+    async fn record_creation(&self, broker: i32, name: &str, topic: &MetadataResponseTopic) -> Option<()> {
+        let configs = self.topic_configs(broker, name).await?;
         let call = Call::CreateTopic {
             topic: name.into(),
             partitions: topic.partitions.len() as i32,
@@ -75,14 +85,14 @@ impl Cluster {
         Some(())
     }
 
-    async fn topic_configs(&self, name: &str) -> Option<BTreeMap<String, String>> {
+    async fn topic_configs(&self, broker: i32, name: &str) -> Option<BTreeMap<String, String>> {
         let resource = DescribeConfigsResource {
             resource_type: TOPIC,
             resource_name: name.into(),
             configuration_keys: None,
         };
         let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
-        let configs = self.operator.call_any(&request).await?.results.pop()?.configs;
+        let configs = self.operator.call(broker, &request).await?.results.pop()?.configs;
         Some(configs.into_iter().filter_map(|config| Some((config.name, config.value?))).collect())
     }
 
@@ -121,7 +131,7 @@ impl Cluster {
             single::listed(&response).filter(|listed| listed.error_code == 0).map(|listed| listed.offset)
         };
         let (start, end) = (offset(EARLIEST).await?, offset(LATEST).await?);
-        let is_compacted = self.topic_configs(name).await?.get("cleanup.policy")?.contains("compact");
+        let is_compacted = self.topic_configs(leader, name).await?.get("cleanup.policy")?.contains("compact");
         let (mut batches, mut next) = (Vec::new(), Offset(start));
         while next.0 < end {
             let response = self.operator.call(leader, &single::fetch(topic, index, next, LIMITS)).await?;
@@ -138,3 +148,26 @@ impl Cluster {
         Some(Some(Log { topic_id, start, end, is_compacted, batches }))
     }
 }
+
+/// Any broker can be the only one that knows a new topic. A broker that never responds fails the run when
+/// the cluster is healed.
+async fn ask_until_all_respond<A, P>(mut ask: impl FnMut(i32) -> A, pause: impl Fn() -> P)
+where
+    A: Future<Output = Option<()>>,
+    P: Future<Output = ()>,
+{
+    loop {
+        let mut all_responded = true;
+        for broker in BROKERS {
+            all_responded &= ask(broker).await.is_some();
+        }
+        if all_responded {
+            return;
+        }
+        pause().await;
+    }
+}
+
+#[cfg(test)]
+#[path = "topics_test.rs"]
+mod tests;
