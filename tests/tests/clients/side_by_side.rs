@@ -2,7 +2,8 @@
 //! differences explained here. `cargo xtask conformance` runs this test and saves the table. CI does not run
 //! it.
 
-use tidemark_tests::{Broker, Peer, kafka_tools, root, run};
+use std::process::Command;
+use tidemark_tests::{Broker, Peer, binary, kafka_tools, root, run};
 
 const TOPICS: &str = "org.apache.kafka.tools.TopicCommand";
 const CONFIGS: &str = "org.apache.kafka.tools.ConfigCommand";
@@ -221,8 +222,10 @@ fn tool_output_matches_kafka() {
     }
     let files = ours.scratch().display().to_string();
     let (ours_data, peers_data) = (ours.data().display().to_string(), peer.data().display().to_string());
-    let mut table = String::from(
-        "# Apache Kafka's tools\n\n`cargo xtask conformance` runs each command against Apache Kafka and Tidemark and writes this page.\n\n\
+    let version = run(Command::new(binary()).arg("--version"), b"").expect("--version").text();
+    let version = version.trim();
+    let mut table = format!(
+        "# Apache Kafka's tools\n\n`cargo xtask conformance` runs each command against Apache Kafka and {version}, and writes this page.\n\n\
          | command | difference in the output |\n|-|-|\n",
     );
     let mut unexplained = 0;
