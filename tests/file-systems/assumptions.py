@@ -1,6 +1,6 @@
 """Tests what the simulated disk assumes against this kernel's ext4 and XFS. Needs Linux and root.
 
-docs/internals/disk-assumptions.md lists the assumptions. Where the simulator allows several outcomes, a test accepts
+Each test is named after its assumption. Where the simulator allows several outcomes, a test accepts
 each of them, and returns the one that it saw.
 """
 

@@ -33,7 +33,7 @@ pub(crate) const SYNC_THREADS: usize = 16;
 
 impl Strategy {
     /// The strategy for `files` files. It does not depend on the dirty bytes in the page cache.
-    /// docs/internals/writes.md has the measurements.
+    /// `cargo xtask bench sync-many` compares the strategies.
     pub fn for_round(files: usize, _dirty_bytes: impl FnOnce() -> u64) -> Strategy {
         if files <= 1 { Strategy::InTurn } else { Strategy::AtOnce(SYNC_THREADS) }
     }
