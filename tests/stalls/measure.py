@@ -4,6 +4,18 @@
 Starts the given binary on loopback with an empty data directory, once for each case. Needs Linux and confluent-kafka.
 Exits 1 if a request of the healthy client fails or takes a second.
 
+The broker has default settings. The stalled connections have one of these kinds:
+
+* partial: sends 1,000,000 bytes of a 1 MiB request;
+* unread: fetches 50 MiB and does not read;
+* join: sends a JoinGroup with 900 KB of metadata and closes.
+
+With the manner trickle, they move a few bytes every 100 ms. With reconnect, they start again when the broker closes them.
+
+A healthy client on the same address repeats two operations, each on a new connection: a produce of 900 KB with
+acks=all, and fetches until it has read 50 MB. With --no-handshake, its connections are in the same class as the stalled
+ones. Peak RSS is the broker's VmHWM, which includes writing the 54 MB that the fetches read.
+
 With --memory-limit, which needs root, the broker runs in a cgroup, and the healthy clients are a producer and a consumer
 at full rate. The script then exits 1 if the broker exits, exceeds the limit together with its socket buffers, or serves
 one of the two nothing.

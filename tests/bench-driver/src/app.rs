@@ -44,7 +44,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     let (machine, commit) = (&programs.setup.machine, &programs.setup.commit);
     let setup = format!("{machine}; commit {commit}; runs of each cluster: {}", real.len());
     let tables = tables(&simulated, &real);
-    Group { name: "app", setup, starves_kafka: false, tables: &tables }.write(options.publishes_rows())
+    Group { name: "app", setup, tables: &tables }.write(options.publishes_rows())
 }
 
 /// The runs of the simulator and of the real nodes. They take turns to be first.

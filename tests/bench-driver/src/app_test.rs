@@ -8,7 +8,7 @@ fn verdict_is_on_the_median_of_the_simulator() {
     let run = |ready_ms| Figures { ready_ms, ..Figures::default() };
     let [verdicts, figures] = tables(&[100.0, 900.0, 310.0].map(run), &[run(200.0)]);
     assert_eq!(verdicts[1], targets::line("app", "time to ready, ms", Limit::AtMost(300.0), Some(310.0)));
-    assert_eq!(figures[1], ["time to ready, ms", "310 (100–900)", "200 (200–200)"]);
+    assert_eq!(figures[1], ["time to ready, ms", "310 (100–900)", "200"]);
 }
 
 #[test]

@@ -1,5 +1,10 @@
 //! Measures the web console and `tidemark status` against their targets: the time of each page on a node with
 //! many topics and groups, the speed of a search, and the CPU of a console that is not open.
+//!
+//! The node does not fsync, its listener needs no login, and its groups have no members. A page's time runs
+//! from the request to the last byte of its HTML. The first request, for which nothing is cached, counts too.
+//! A search reads uncompressed records of one partition from the page cache, and its rate counts batches as
+//! they are stored.
 
 mod fixture;
 
@@ -80,8 +85,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     }
     let tables = tables(&figures(options, programs).map_err(|why| format!("console: {why}"))?);
     let setup = format!("{}; commit {}", programs.setup.machine, programs.setup.commit);
-    let group = Group { name: "console", setup, starves_kafka: false, tables: &tables };
-    group.write(options.publishes_rows())
+    Group { name: "console", setup, tables: &tables }.report()
 }
 
 fn figures(options: &Options, programs: &Programs) -> Measurement<Figures> {

@@ -1,7 +1,8 @@
 //! Measures consumer groups of KIP-848 on three nodes: a member joins a large group, and a coordinator is
 //! killed.
 //!
-//! `tests/bench/java/ConsumerGroups.java` describes the load.
+//! `tests/bench/java/ConsumerGroups.java` describes the load. The group is stable when the members' rebalance
+//! listeners hold all partitions, in shares that differ by at most one.
 
 use super::groups::{Benchmark, Case, Runs};
 use super::options::Options;

@@ -40,7 +40,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     }
     let tables = tables(&imports(options, programs).map_err(|why| format!("files: {why}"))?);
     let setup = format!("{}; commit {}", programs.setup.machine, programs.setup.commit);
-    Group { name: "files", setup, starves_kafka: false, tables: &tables }.write(options.publishes_rows())
+    Group { name: "files", setup, tables: &tables }.write(options.publishes_rows())
 }
 
 fn imports(options: &Options, programs: &Programs) -> Measurement<[Vec<Import>; 2]> {

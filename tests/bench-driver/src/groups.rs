@@ -1,5 +1,8 @@
 //! What the benchmarks of consumer groups and share groups have in common. A Java program runs a load on
 //! three nodes, first undisturbed and then while it kills a coordinator.
+//!
+//! The coordinators' topics have three replicas. Tidemark fsyncs them, and Kafka does not. The broker CPU is
+//! that of all three nodes during a whole run.
 
 use super::clients::spawn_java;
 use super::cluster::Cluster;
@@ -25,7 +28,7 @@ const COSTS: [(&str, &str); 4] = [
 /// The benchmark of one kind of group.
 pub(super) struct Benchmark {
     pub(super) title: &'static str,
-    /// The name of its section in the results.
+    /// The name of its file in the report.
     pub(super) name: &'static str,
     /// The program in `tests/bench/java`.
     pub(super) source: &'static str,
@@ -79,9 +82,7 @@ impl Benchmark {
         verdicts.insert(0, targets::HEAD.iter().map(|column| column.to_string()).collect());
         let tables = [verdicts, self.figures(&ours, &theirs)];
         let setup = programs.setup.of_group(&Measured { kafka: theirs.loads, ..Measured::default() });
-        let starves_kafka = programs.setup.starves_kafka(NODES);
-        let group = Group { name: self.name, setup, starves_kafka, tables: &tables };
-        group.write(options.publishes_rows() && programs.kafka.is_some())
+        Group { name: self.name, setup, tables: &tables }.report()
     }
 
     fn runs(&self, system: System, options: &Options, programs: &Programs) -> Result<Runs, String> {

@@ -16,8 +16,12 @@
 //! remain. The paired rows are only printed.
 //!
 //! The groups `security`, `registry`, `files`, `console`, `consumer-groups`, `share-groups` and `recovery`
-//! each have their own module and page. The group `builds` compares two Tidemark binaries, and `app`
+//! each have their own module. The group `builds` compares two Tidemark binaries, and `app`
 //! compares the cluster of `tidemark-sim serve` with real nodes.
+//!
+//! Only `comparison`, `scale`, `recovery`, `registry`, `files` and `app` have a section in the manual. Three
+//! Kafka nodes and a client at the maximum rate need four cores. With fewer, Kafka's figures for transactions
+//! and groups measure the competition of the JVMs for the cores.
 
 // The benchmarks use real processes, files, sockets and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -64,7 +68,6 @@ mod workloads;
 use clients::Clients;
 use launcher::{Kafka, hardware};
 use options::{DISK_COSTS, Options};
-use page::Page;
 use results::{Results, nodes_label};
 use setup::Setup;
 use std::num::NonZeroUsize;
@@ -205,7 +208,7 @@ fn measure_paired_rows(
     Ok(failed)
 }
 
-/// Prints the workloads and the targets, and writes them to the report and to each page that is complete.
+/// Prints the workloads and the targets, and writes them to the report. Publishes the rows for scale.
 fn summarize(options: &Options, programs: &Programs, results: &Results) -> Outcome {
     let verdicts = targets::table(results, &options.complete_pages());
     for (title, table) in [("workloads", results.table()), ("targets", verdicts)] {
@@ -218,12 +221,9 @@ fn summarize(options: &Options, programs: &Programs, results: &Results) -> Outco
     }
     write_report(options, programs, results)?;
     println!("\nThe report and its charts are in {}.", report_dir().display());
-    // Every page needs Kafka's jars, at least for the Java client.
-    if programs.java_client.is_some() {
-        for page in Page::PUBLISHED.into_iter().filter(|page| options.publishes(*page)) {
-            summary::publish(&cargo::root(), page, results, &programs.setup)?;
-            println!("Updated the section {} of {}.", page.name(), page::RESULTS);
-        }
+    if options.publishes_scale() {
+        summary::publish_scale(&cargo::root(), results, &programs.setup)?;
+        println!("Updated the section scale of {}.", page::RESULTS);
     }
     Ok(())
 }
@@ -271,7 +271,6 @@ fn prepare(options: &Options) -> Result<Programs, String> {
     let java_client = kafka.as_ref().map(Kafka::class_path);
     let setup = Setup {
         machine: hardware::description(&cargo::target_dir()),
-        cores: std::thread::available_parallelism().map_or(1, NonZeroUsize::get),
         kafka_version: kafka.as_ref().map(|kafka| kafka.version.clone()),
         commit,
         baseline_commit: options.baseline_commit.clone(),

@@ -326,7 +326,7 @@ impl Options {
 
     /// The pages for whose targets the names select every row.
     pub(super) fn complete_pages(&self) -> Vec<Page> {
-        Page::PUBLISHED.into_iter().filter(|page| self.completes(*page)).collect()
+        [Page::Scale, Page::Transactions].into_iter().filter(|page| self.completes(*page)).collect()
     }
 
     pub(super) fn measures(&self, system: System) -> bool {
@@ -362,11 +362,11 @@ impl Options {
         self.publishes_rows() && !self.no_peer && self.partitions.is_empty() && self.client.is_none()
     }
 
-    /// Whether a page of workloads is rewritten. It loses all earlier results, so the run must be complete.
-    pub(super) fn publishes(&self, page: Page) -> bool {
-        let lacks_kafka = self.no_peer && page != Page::Scale;
+    /// Whether the section for scale is rewritten. It loses all earlier results, so the run must be complete.
+    pub(super) fn publishes_scale(&self) -> bool {
+        let mut published = WORKLOADS.iter().filter(|workload| workload.kind.is_published());
         let has_default_sizes = self.partitions.is_empty() && self.nodes.is_none();
-        self.publishes_rows() && self.completes(page) && has_default_sizes && !lacks_kafka
+        self.publishes_rows() && has_default_sizes && published.all(|workload| self.selects(workload))
     }
 }
 

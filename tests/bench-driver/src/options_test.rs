@@ -104,42 +104,43 @@ fn targets_only_leaves_the_cases_that_a_verdict_needs() {
     assert_eq!(cases("traffic --targets-only", System::Tidemark).len(), 4 * 2 * 3);
 }
 
-fn published(line: &str) -> Vec<Page> {
-    let options = parse(line).unwrap();
-    Page::PUBLISHED.into_iter().filter(|page| options.publishes(*page)).collect()
+fn publishes_scale(line: &str) -> bool {
+    parse(line).unwrap().publishes_scale()
 }
 
 #[test]
-fn page_is_published_when_all_its_target_rows_are_selected() {
-    for line in ["", "targets", "workloads --seconds 10 --baseline old"] {
-        assert_eq!(published(line), Page::PUBLISHED, "{line}");
+fn scale_is_published_when_all_its_published_rows_are_selected() {
+    let rows = "brokers-200 brokers-500 many-partitions";
+    for line in ["", "scale", "targets", "workloads --seconds 10 --baseline old", rows] {
+        assert!(publishes_scale(line), "{line}");
     }
-    for page in Page::PUBLISHED {
-        assert_eq!(published(page.name()), [page]);
+    for line in ["traffic", "transactions", "brokers-200 many-partitions idle-partitions"] {
+        assert!(!publishes_scale(line), "{line}");
+    }
+}
+
+#[test]
+fn group_selects_every_row_of_its_targets() {
+    for page in [Page::Scale, Page::Transactions] {
         assert_eq!(parse(page.name()).unwrap().complete_pages(), [page]);
     }
-    assert!(published("traffic").is_empty());
-    assert_eq!(
-        published("keyed-java transactions-1 transactions-50 coordinator-killed"),
-        [Page::Transactions]
-    );
-    assert!(published("transactions-1 transactions-50 idle-partitions keyed-java").is_empty());
+    assert!(parse("transactions-1 idle-partitions").unwrap().complete_pages().is_empty());
 }
 
 #[test]
 fn narrowed_run_publishes_no_workload_but_scale_needs_no_kafka_broker() {
     for option in ["--quick", "--binary b", "--nodes 1", "--partitions 3", "--systems kafka"] {
-        assert!(published(&format!("targets {option}")).is_empty(), "{option}");
+        assert!(!publishes_scale(&format!("targets {option}")), "{option}");
     }
-    assert_eq!(published("targets --no-peer"), [Page::Scale]);
+    assert!(publishes_scale("targets --no-peer"));
 }
 
 #[test]
 fn prebuilt_broker_publishes_only_with_its_commit() {
     assert!(!parse("start --binary b").unwrap().publishes_rows());
     assert!(parse("start --binary b --commit abc").unwrap().publishes_rows());
-    assert_eq!(published("scale --binary b --commit abc"), [Page::Scale]);
-    assert!(published("scale --binary b --commit abc --quick").is_empty());
+    assert!(publishes_scale("scale --binary b --commit abc"));
+    assert!(!publishes_scale("scale --binary b --commit abc --quick"));
 }
 
 #[test]

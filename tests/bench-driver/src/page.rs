@@ -16,8 +16,6 @@ pub(super) enum Page {
 impl Page {
     pub(super) const ALL: [Page; 4] = [Page::Traffic, Page::Scale, Page::Transactions, Page::Paired];
     pub(super) const WORKLOADS: [Page; 3] = [Page::Traffic, Page::Scale, Page::Transactions];
-    /// The groups that have a section in the manual.
-    pub(super) const PUBLISHED: [Page; 2] = [Page::Scale, Page::Transactions];
 
     /// The name of the group on the command line, and in the marker of its section.
     pub(super) fn name(self) -> &'static str {

@@ -89,7 +89,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
         journal::measure(Size::of(options, 3000, 1000), programs, &mut tables)?;
     }
     let setup = programs.setup.of_group(&measured);
-    let group = Group { name: NAME, setup, starves_kafka: false, tables: &[tables.verdicts, tables.figures] };
+    let group = Group { name: NAME, setup, tables: &[tables.verdicts, tables.figures] };
     group.write(options.publishes_recovery() && programs.kafka.is_some())
 }
 

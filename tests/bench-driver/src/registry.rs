@@ -41,7 +41,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     }
     let tables = tables(&figures(options, programs).map_err(|why| format!("registry: {why}"))?);
     let setup = format!("{}; commit {}", programs.setup.machine, programs.setup.commit);
-    let group = Group { name: "registry", setup, starves_kafka: false, tables: &tables };
+    let group = Group { name: "registry", setup, tables: &tables };
     group.write(options.publishes_rows())
 }
 

@@ -83,8 +83,14 @@ fn bound(load: Load, metric: Metric, ours: f64, measured: &Measured) -> String {
     if bounds.is_empty() { "–".to_string() } else { bounds.join(", ") }
 }
 
+/// The median, and the range unless its ends are equal, as they are for one run.
 pub(super) fn spread(spread: Spread) -> String {
-    format!("{} ({}–{})", number(spread.median), number(spread.min), number(spread.max))
+    spread_with(spread, number)
+}
+
+pub(super) fn spread_with(spread: Spread, number: fn(f64) -> String) -> String {
+    let [median, min, max] = [spread.median, spread.min, spread.max].map(number);
+    if min == max { median } else { format!("{median} ({min}–{max})") }
 }
 
 /// Formats about three significant digits, which already exceeds the precision of a shared machine.

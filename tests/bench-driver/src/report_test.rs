@@ -20,7 +20,7 @@ fn row_has_one_line_per_metric() {
     let mock = Sample(json!({ "bytes": 1_000_000_000u64, "messages": 1000, "seconds": 1.0 }));
     let measured = Measured { tidemark: vec![sample], ceiling: vec![mock], ..Measured::default() };
     let lines = lines(&row, &measured);
-    assert_eq!(lines[0][..5], ["MB/s", "500 (500–500)", "–", "–", "mock 1000 (0.50×)"].map(str::to_string));
+    assert_eq!(lines[0][..5], ["MB/s", "500", "–", "–", "mock 1000 (0.50×)"].map(str::to_string));
     assert!(lines.iter().all(|line| line.len() == HEAD.len()));
     assert!(terminal(&lines).lines().count() == lines.len() + 1);
 }
@@ -41,5 +41,5 @@ fn cluster_metric_shows_its_goal() {
     let measured = Measured { tidemark: vec![sample], ..Measured::default() };
     let lines = lines(row, &measured);
     assert_eq!(lines.len(), 1);
-    assert_eq!((lines[0][1].as_str(), lines[0][4].as_str()), ("70.0 (70.0–70.0)", "goal 500"));
+    assert_eq!((lines[0][1].as_str(), lines[0][4].as_str()), ("70.0", "goal 500"));
 }

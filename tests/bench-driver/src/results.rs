@@ -1,6 +1,5 @@
 //! Collects the results of the workloads, and formats them as a table with a column for each system.
 
-use super::page::Page;
 use super::report::{Line, number, ratio};
 use super::run::Measured;
 use super::sample::{Metric, Sample, Spread};
@@ -12,7 +11,7 @@ use super::workloads::{Case, System, WORKLOADS};
 pub(super) const OTHER_LOAD_MAX: f64 = 30.0;
 
 /// Ends the sentence about a warm-up whose rate was still rising.
-pub(super) const NOT_STEADY: &str = "**not steady**";
+const NOT_STEADY: &str = "**not steady**";
 
 /// The results of one command.
 #[derive(Default)]
@@ -20,8 +19,8 @@ pub(super) struct Results {
     pub(super) runs: Vec<Run>,
     /// The paired rows, by name.
     pub(super) paired: Vec<(&'static str, Measured)>,
-    /// One sentence for each warm-up, and the page that shows it.
-    pub(super) warm_ups: Vec<(Page, String)>,
+    /// One sentence for each warm-up.
+    pub(super) warm_ups: Vec<String>,
 }
 
 /// One run of a case on a system.
@@ -74,16 +73,13 @@ impl Results {
         let sentence =
             format!("Warm-up of {system} on {nodes}, {}: {}; {end}.", metric.label(), rates.join(", "));
         println!("{sentence}");
-        self.warm_ups.push((case.workload.kind.page(), sentence));
+        self.warm_ups.push(sentence);
     }
 
-    /// The runs and the warm-ups of one page of workloads.
-    pub(super) fn of_page(&self, page: Page) -> Results {
-        Results {
-            runs: self.runs.iter().filter(|run| run.case.workload.kind.page() == page).cloned().collect(),
-            paired: Vec::new(),
-            warm_ups: self.warm_ups.iter().filter(|(of, _)| *of == page).cloned().collect(),
-        }
+    /// The runs that the manual shows.
+    pub(super) fn published(&self) -> Results {
+        let runs = self.runs.iter().filter(|run| run.case.workload.kind.is_published());
+        Results { runs: runs.cloned().collect(), ..Results::default() }
     }
 
     fn outcomes(&self, case: &Case, system: System) -> impl Iterator<Item = &Result<Sample, String>> {
@@ -159,7 +155,7 @@ impl Results {
                 case.partitions
             ))
         });
-        self.warm_ups.iter().map(|(_, sentence)| sentence.clone()).chain(failures).collect()
+        self.warm_ups.iter().cloned().chain(failures).collect()
     }
 }
 

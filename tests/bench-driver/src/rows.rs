@@ -1,10 +1,10 @@
-//! The table of benchmarks.
+//! The table of paired rows. The client is librdkafka, and both brokers have the same durability mode.
 
 use super::sample::Metric;
 
 /// One benchmark.
 pub(super) struct Row {
-    /// The name on the command line and in `docs/results/method.md`.
+    /// The name on the command line.
     pub(super) name: &'static str,
     /// The durability mode.
     pub(super) mode: Mode,
@@ -54,7 +54,8 @@ pub(super) enum Load {
     LeaderLost(Loss),
     /// Kills and restarts one of three nodes, each of which has a replica of every partition.
     Rejoin { partitions: u64 },
-    /// `count` clients connect and idle, then each waits for records.
+    /// `count` clients connect and idle, then each waits for records. 10,000 need a limit above 20,256 open
+    /// files.
     Connections { count: u64 },
 }
 

@@ -1,8 +1,11 @@
 //! Measures the cost of security on one node: TLS beside Apache Kafka, and 10,000 ACLs against none.
-//! The TLS rows are only printed, because the manual has the comparison's row for TLS.
 //!
 //! The two brokers of a row run in pairs, and take turns to be first. A verdict uses the median of the ratios
 //! within the pairs, which cancels the drift of a shared machine.
+//!
+//! librdkafka uses one partition of a node that does not fsync. The TLS rows are `produce-1k` and
+//! `consume-1k` with TLS, and are only printed. In `produce-acls`, 100 ACLs are on the measured topic, and
+//! the client is not a super user.
 
 use super::Programs;
 use super::broker::{Broker, Implementation, LaunchSpec};
@@ -48,7 +51,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
     print!("\n{}", report::aligned(&tls));
     let tables = acl_tables(&acl_row(options, programs)?);
     let setup = programs.setup.of_group(&Measured::default());
-    Group { name: "security", setup, starves_kafka: false, tables: &tables }.write(options.publishes_rows())
+    Group { name: "security", setup, tables: &tables }.report()
 }
 
 /// A broker, and how the load generator connects to it.

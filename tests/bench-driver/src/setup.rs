@@ -7,8 +7,6 @@ use super::workloads::{Library, System};
 /// The conditions of one command. A setup line names only the programs that its results used.
 pub(super) struct Setup {
     pub(super) machine: String,
-    /// The cores that the brokers and the clients share.
-    pub(super) cores: usize,
     /// The version of Kafka's jars, which have the broker and the Java client.
     pub(super) kafka_version: Option<String>,
     /// The commit that the broker was built from.
@@ -19,12 +17,6 @@ pub(super) struct Setup {
 }
 
 impl Setup {
-    /// Whether a Kafka cluster lacks a core for each node and one for the client. Its figures then measure
-    /// the competition of the JVMs for the cores.
-    pub(super) fn starves_kafka(&self, nodes: usize) -> bool {
-        self.cores <= nodes
-    }
-
     pub(super) fn of_workloads(&self, results: &Results) -> String {
         let has = |system| results.runs.iter().any(|run| run.system == system);
         let has_java_client = results.runs.iter().any(|run| run.case.library() == Some(Library::Java));

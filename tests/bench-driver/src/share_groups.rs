@@ -1,7 +1,9 @@
 //! Measures share groups on three nodes: ten members accept the records of one partition, and a share
 //! coordinator is killed.
 //!
-//! `tests/bench/java/ShareGroups.java` describes the load.
+//! `tests/bench/java/ShareGroups.java` describes the load. The records have 100 bytes, and exist before the
+//! first run. The members have default settings, so each poll accepts the records of the previous one. A run
+//! starts when each member has accepted some records, and ends with the last record or after 20 s.
 
 use super::groups::{Benchmark, Case, NODES, Runs};
 use super::options::Options;

@@ -1,12 +1,11 @@
 //! Writes the results to the report and to the manual.
 //!
-//! The report has everything. The manual gets only figures: no targets, verdicts or ratios, and nothing of a
-//! Kafka cluster that had too few cores.
+//! The report has everything. The manual gets only figures: no targets, verdicts or ratios.
 
 use super::charts::{self, Chart};
 use super::page::{self, Page};
 use super::report::{self, Line, markdown};
-use super::results::{NOT_STEADY, Results};
+use super::results::Results;
 use super::setup::Setup;
 use super::targets;
 use super::workloads::System;
@@ -25,36 +24,34 @@ pub(super) fn write_report(dir: &Path, results: &Results, complete: &[Page], set
     write(&dir.join("report.md"), &(section + &list(&results.notes())))
 }
 
-/// Replaces one section of workloads, in the checkout at `root`.
-pub(super) fn publish(root: &Path, page: Page, results: &Results, setup: &Setup) -> Outcome {
-    let results = results.of_page(page);
-    let table =
-        for_manual(&results.table(), |line| line[1].parse().is_ok_and(|nodes| setup.starves_kafka(nodes)));
-    let table = markdown(&without_empty_columns(&table));
-    let section = format!("{}{}\n\n{table}", page::SETUP, setup.of_workloads(&results));
-    // The reasons for failures stay in the report, because they may contain paths of this machine.
-    let warm_ups = results.warm_ups.into_iter().map(|(_, sentence)| sentence);
-    let unsteady: Vec<String> = warm_ups.filter(|sentence| sentence.contains(NOT_STEADY)).collect();
-    page::record_section(root, page.name(), &(section + &list(&unsteady)))
+/// Replaces the section for scale, in the checkout at `root`. The reasons for failures stay in the report,
+/// because they may contain paths of this machine.
+pub(super) fn publish_scale(root: &Path, results: &Results, setup: &Setup) -> Outcome {
+    let table = markdown(&for_manual(&results.published().table()));
+    let section = format!("{}{}; commit {}.\n\n{table}", page::SETUP, setup.machine, setup.commit);
+    page::record_section(root, Page::Scale.name(), &section)
 }
 
 /// The results of a group that has its own module.
 pub(super) struct Group<'a> {
     pub(super) name: &'a str,
     pub(super) setup: String,
-    /// See [`Setup::starves_kafka`].
-    pub(super) starves_kafka: bool,
     /// The verdicts, and then the figures.
     pub(super) tables: &'a [Vec<Line>],
 }
 
 impl Group<'_> {
-    /// Prints the tables and writes them to the report, and with `publishes` also to the manual.
-    pub(super) fn write(&self, publishes: bool) -> Outcome {
+    /// Prints the tables and writes them to the report.
+    pub(super) fn report(&self) -> Outcome {
         self.tables.iter().for_each(|table| print!("\n{}", report::aligned(table)));
         let dir = report_dir();
         fs::create_dir_all(&dir).map_err(|why| format!("{}: {why}", dir.display()))?;
-        write(&dir.join(format!("{}.md", self.name)), &self.text(self.tables))?;
+        write(&dir.join(format!("{}.md", self.name)), &self.text(self.tables))
+    }
+
+    /// Reports the tables, and with `publishes` also writes them to the manual.
+    pub(super) fn write(&self, publishes: bool) -> Outcome {
+        self.report()?;
         if publishes {
             self.publish(&cargo::root())?;
             println!("Updated the section {} of {}.", self.name, page::RESULTS);
@@ -63,8 +60,7 @@ impl Group<'_> {
     }
 
     fn publish(&self, root: &Path) -> Outcome {
-        let figures = self.tables[1..].iter().map(|table| for_manual(table, |_| self.starves_kafka));
-        let figures: Vec<Vec<Line>> = figures.map(|table| without_empty_columns(&table)).collect();
+        let figures: Vec<Vec<Line>> = self.tables[1..].iter().map(|table| for_manual(table)).collect();
         page::record_section(root, self.name, &self.text(&figures))
     }
 
@@ -74,14 +70,9 @@ impl Group<'_> {
     }
 }
 
-/// A table without the columns that only the report has, and without Kafka's figure where Kafka was starved.
-fn for_manual(table: &[Line], starves_kafka: impl Fn(&Line) -> bool) -> Vec<Line> {
-    let mut table = table.to_vec();
-    if let Some(kafka) = table[0].iter().position(|column| column == System::Kafka.label()) {
-        for line in table[1..].iter_mut().filter(|line| starves_kafka(line)) {
-            line[kafka] = "–".to_string();
-        }
-    }
+/// A table without its empty columns, and without those that only the report has.
+fn for_manual(table: &[Line]) -> Vec<Line> {
+    let table = without_empty_columns(table);
     with_columns(&table, |column| !["ratio", System::Baseline.label()].contains(&table[0][column].as_str()))
 }
 

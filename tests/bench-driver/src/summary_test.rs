@@ -8,16 +8,7 @@ use tempfile::TempDir;
 
 const README: &str = "README.md";
 
-const SECTIONS: [&str; 8] = [
-    "comparison",
-    "scale",
-    "transactions",
-    "security",
-    "registry",
-    "console",
-    "consumer-groups",
-    "share-groups",
-];
+const SECTIONS: [&str; 6] = ["comparison", "scale", "recovery", "registry", "files", "app"];
 
 fn read(root: &Path, name: &str) -> String {
     fs::read_to_string(root.join(name)).unwrap()
@@ -43,9 +34,8 @@ pub(crate) fn changed(root: &Path) -> Vec<&'static str> {
     sections.chain((read(root, README) != read(&cargo::root(), README)).then_some(README)).collect()
 }
 
-fn setup(cores: usize) -> Setup {
+fn setup() -> Setup {
     Setup {
-        cores,
         machine: "a machine".to_string(),
         kafka_version: Some("9.9".to_string()),
         commit: "new".to_string(),
@@ -72,37 +62,22 @@ fn results() -> Results {
     results
 }
 
-/// Publishes one section, and returns the checkout and the section.
-fn published(page: Page, cores: usize) -> (TempDir, String) {
+#[test]
+fn scale_shows_failures_and_only_its_published_rows() {
     let root = copy_of_pages();
-    publish(root.path(), page, &results(), &setup(cores)).unwrap();
-    let text = generated(root.path(), page.name());
-    assert!(!["verdict", "×", "| baseline"].iter().any(|word| text.contains(word)), "{text}");
-    (root, text)
-}
-
-#[test]
-fn scale_shows_failures_and_names_no_kafka_broker() {
-    let (root, text) = published(Page::Scale, 2);
+    publish_scale(root.path(), &results(), &setup()).unwrap();
     assert_eq!(changed(root.path()), ["scale"]);
-    assert!(text.contains("a machine; Java client 9.9; commit new; runs of 4 s.\n"), "{text}");
+    let text = generated(root.path(), "scale");
+    assert!(text.contains("Setup: a machine; commit new.\n"), "{text}");
     assert!(text.contains("| brokers-500 | 500 | 2000 | brokers fenced | failed |\n"), "{text}");
-    assert!(!["keyed", "transactions", "/a/path"].iter().any(|word| text.contains(word)), "{text}");
-}
-
-#[test]
-fn three_kafka_nodes_are_published_only_with_four_cores() {
-    for (cores, figures) in [(3, "| commits/s | 100 |\n"), (4, "| commits/s | 100 | 100 |\n")] {
-        let (root, text) = published(Page::Transactions, cores);
-        assert_eq!(changed(root.path()), ["transactions"]);
-        assert!(text.contains(figures) && text.contains(NOT_STEADY), "{text}");
-    }
+    let absent = ["keyed", "transactions", "idle-partitions", "/a/path", "verdict", "Kafka"];
+    assert!(!absent.iter().any(|word| text.contains(word)), "{text}");
 }
 
 #[test]
 fn report_has_the_verdicts_the_charts_and_the_warm_ups() {
     let dir = TempDir::new().unwrap();
-    write_report(dir.path(), &results(), &Page::WORKLOADS, &setup(4)).unwrap();
+    write_report(dir.path(), &results(), &Page::WORKLOADS, &setup()).unwrap();
     let text = read(dir.path(), "report.md");
     assert!(text.contains("| brokers-500 | living brokers fenced | ≤ 0 | failed | missed |"), "{text}");
     assert!(text.contains("| commits over Kafka's | ≥ 1.5 | 1.00 / – | missed |"), "{text}");
@@ -113,20 +88,18 @@ fn report_has_the_verdicts_the_charts_and_the_warm_ups() {
 #[test]
 fn report_of_one_page_lists_no_target_of_another() {
     let dir = TempDir::new().unwrap();
-    write_report(dir.path(), &results().of_page(Page::Scale), &[Page::Scale], &setup(4)).unwrap();
+    write_report(dir.path(), &results().published(), &[Page::Scale], &setup()).unwrap();
     let text = read(dir.path(), "report.md");
     assert!(text.contains("| brokers-200 | living brokers fenced | ≤ 0 | – | not measured |"), "{text}");
     assert!(!["keyed", "transactions", "produce-100b"].iter().any(|row| text.contains(row)), "{text}");
 }
 
 #[test]
-fn group_publishes_neither_its_verdicts_nor_a_starved_kafka() {
+fn group_publishes_neither_its_verdicts_nor_its_ratios() {
     let table = |lines: [[&str; 2]; 2]| lines.map(|line| line.map(str::to_string).to_vec()).to_vec();
-    let tables =
-        [[["case", "verdict"], ["queue", "met"]], [["Tidemark", "Apache Kafka"], ["1", "2"]]].map(table);
+    let tables = [[["case", "verdict"], ["queue", "met"]], [["Tidemark", "ratio"], ["1", "2"]]].map(table);
     let root = copy_of_pages();
-    let group =
-        Group { name: "share-groups", setup: "a machine".to_string(), starves_kafka: true, tables: &tables };
+    let group = Group { name: "recovery", setup: "a machine".to_string(), tables: &tables };
     group.publish(root.path()).unwrap();
     assert_eq!(changed(root.path()), [group.name]);
     assert_eq!(generated(root.path(), group.name).trim(), "Setup: a machine.\n\n| Tidemark |\n|---|\n| 1 |");

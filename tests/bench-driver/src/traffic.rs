@@ -2,6 +2,9 @@
 //!
 //! The cluster has one topic at a time, so a case does not pay for the partitions of another, and the disk
 //! holds only that topic's records.
+//!
+//! The producers are those of the comparison, with their default `linger.ms`. Unlike there, a rate does not
+//! wait for writeback, and a latency ends at the acknowledgement.
 
 use super::Programs;
 use super::clients::{Clients, Task};

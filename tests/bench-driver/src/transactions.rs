@@ -3,6 +3,9 @@
 //!
 //! The load comes from the Java client, because librdkafka lacks the second protocol of KIP-890.
 //! `tests/bench/java/Transactions.java` describes the options and the output.
+//!
+//! The cluster has three nodes and three replicas, and runs no other workload. After each kill, the driver
+//! restarts the node and waits until all replicas are in sync.
 
 use super::Programs;
 use super::clients::{Process, spawn_java};

@@ -95,6 +95,11 @@ impl Kind {
         }
     }
 
+    /// Whether the manual's section for scale has the row.
+    pub(super) fn is_published(self) -> bool {
+        matches!(self, Kind::Brokers(_) | Kind::ManyPartitions)
+    }
+
     pub(super) fn has_transactions(self) -> bool {
         self.page() == Page::Transactions
     }
@@ -103,7 +108,7 @@ impl Kind {
 /// One row of the workloads.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Workload {
-    /// The name on the command line and in `docs/results/method.md`.
+    /// The name on the command line.
     pub(super) name: &'static str,
     pub(super) kind: Kind,
     /// The default partition counts.

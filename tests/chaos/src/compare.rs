@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
-use table::Comparison;
+use table::{Comparison, Style};
 use trial::ClientResult;
 
 /// Compares Tidemark with Apache Kafka under faults. `cargo xtask chaos compare` fills in the arguments.
@@ -89,12 +89,13 @@ pub fn execute(arguments: &Arguments) -> Result<(), String> {
         problems.extend(errors.map(|why| format!("{fault}: {why}")));
         let [tidemark, kafka] = trials.map(|trial| trial?.as_deref().ok());
         let comparison = Comparison { fault, tidemark, kafka };
-        let section = comparison.section(&versions, &hardware::description(&keep));
-        println!("\n## {fault}\n\n{section}");
+        let section = |style| comparison.section(style, &versions, &hardware::description(&keep));
+        println!("\n## {fault}\n\n{}", section(Style::Terminal));
         problems.extend(comparison.violations());
         if let (Some(page), Some(_), Some(_)) = (&arguments.page, tidemark, kafka) {
             let text = std::fs::read_to_string(page).map_err(|why| path_error(page, why))?;
-            let text = table::with_section(&text, fault, &section).map_err(|why| path_error(page, why))?;
+            let text = table::with_section(&text, fault, &section(Style::Page))
+                .map_err(|why| path_error(page, why))?;
             std::fs::write(page, text).map_err(|why| path_error(page, why))?;
         }
     }

@@ -14,7 +14,8 @@ pub fn description(dir: &Path) -> String {
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
     // Drop the suffix, which identifies a build and not a kind of machine.
     let kernel = kernel.trim().split('-').next().unwrap_or_default().to_string();
-    format!("{cores} × {model}, {} GB, Linux {kernel}, {}", kib.div_ceil(1 << 20), file_system(dir))
+    let unit = if cores == 1 { "core" } else { "cores" };
+    format!("{cores} {unit} of {model}, {} GB, Linux {kernel}, {}", kib.div_ceil(1 << 20), file_system(dir))
 }
 
 /// The type of the file system that contains `dir`. For ext4 it also reports a missing journal, because fsync

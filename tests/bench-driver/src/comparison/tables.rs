@@ -124,11 +124,7 @@ fn number(value: f64) -> String {
 }
 
 fn cell(spread: Option<Spread>) -> String {
-    match spread.map(|all| [all.median, all.min, all.max].map(number)) {
-        None => "–".to_string(),
-        Some([median, min, max]) if min == max => median,
-        Some([median, min, max]) => format!("{median} ({min}–{max})"),
-    }
+    spread.map_or("–".to_string(), |spread| report::spread_with(spread, number))
 }
 
 /// The setup line. All records have the same setup.

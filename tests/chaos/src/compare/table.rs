@@ -12,8 +12,22 @@ pub const LEGEND: &str = "A cell is Tidemark / Kafka, and **marked** if Tidemark
 /// The marker after each generated part of the page.
 const END: &str = "<!-- to here -->";
 
+/// The start of a line with the versions and the hardware. Tidemark's version is first.
+const SETUP: &str = "- Setup: ";
+
+/// Replaces what follows Tidemark's version, if the previous table of the page has the same.
+const AS_ABOVE: &str = "otherwise as above";
+
 /// The number of characters that are quoted from a fatal error.
 const ERROR_CHARS_MAX: usize = 160;
+
+#[derive(Clone, Copy)]
+pub enum Style {
+    /// All columns, aligned.
+    Terminal,
+    /// No padding, and no column in which every count is 0.
+    Page,
+}
 
 /// The results of one fault. A broker has none if it did not run or its trial failed.
 pub struct Comparison<'a> {
@@ -24,7 +38,7 @@ pub struct Comparison<'a> {
 
 impl Comparison<'_> {
     /// The table, the fatal errors, and a line with the versions and the hardware.
-    pub fn section(&self, brokers: &[String], hardware: &str) -> String {
+    pub fn section(&self, style: Style, brokers: &[String], hardware: &str) -> String {
         let Some(clients) = self.tidemark.or(self.kafka) else { return "No trial completed.\n".to_string() };
         let mut rows = vec![Vec::from_iter(
             std::iter::once("client").chain(Column::ALL.map(Column::name)).map(str::to_string),
@@ -37,7 +51,11 @@ impl Comparison<'_> {
         let notes: String = self.notes().iter().map(|note| format!("- {note}\n")).collect();
         let clients = clients.iter().map(|client| format!("{} {}", client.library, client.version));
         let versions = Vec::from_iter(brokers.iter().cloned().chain(clients)).join(", ");
-        format!("{}\n{notes}- Setup: {versions}; {hardware}\n", markdown(&rows))
+        let table = match style {
+            Style::Terminal => aligned(&rows),
+            Style::Page => compact(&rows),
+        };
+        format!("{table}\n{notes}{SETUP}{versions}; {hardware}\n")
     }
 
     /// The cells that fail the run.
@@ -118,7 +136,7 @@ fn value(column: Column, measurement: &Measurement) -> String {
 }
 
 /// A table with aligned columns. The first row is the header.
-fn markdown(rows: &[Vec<String>]) -> String {
+fn aligned(rows: &[Vec<String>]) -> String {
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
     let widths: Vec<usize> = (0..rows[0].len()).map(width).collect();
     let line = |row: &Vec<String>| {
@@ -129,12 +147,41 @@ fn markdown(rows: &[Vec<String>]) -> String {
     [&rows[0], &rule].into_iter().chain(&rows[1..]).map(line).collect()
 }
 
+/// A table in [`Style::Page`]. The first row is the header.
+fn compact(rows: &[Vec<String>]) -> String {
+    let is_shown = |column: &usize| rows[1..].iter().any(|row| row[*column] != "0 / 0");
+    let columns: Vec<usize> = (0..rows[0].len()).filter(is_shown).collect();
+    let line = |row: &Vec<String>| {
+        let cells = columns.iter().map(|column| row[*column].as_str());
+        format!("| {} |\n", Vec::from_iter(cells).join(" | "))
+    };
+    let rule = format!("{}|\n", "|---".repeat(columns.len()));
+    [line(&rows[0]), rule].into_iter().chain(rows[1..].iter().map(line)).collect()
+}
+
 /// The page with new results for one fault.
 pub fn with_section(page: &str, fault: Fault, section: &str) -> Result<String, String> {
+    // The next table keeps its own setup, even if it referred to the table that is replaced.
+    let page = with_setups(page, None);
     let begin = format!("<!-- cargo xtask chaos compare writes {fault} from here -->");
     let parts = page.split_once(&begin).and_then(|(before, rest)| Some((before, rest.split_once(END)?.1)));
     let (before, after) = parts.ok_or_else(|| format!("the page has no markers for {fault}"))?;
-    Ok(format!("{before}{begin}\n\n{section}\n{END}{after}"))
+    Ok(with_setups(&format!("{before}{begin}\n\n{section}\n{END}{after}"), Some(AS_ABOVE)))
+}
+
+/// Writes each setup that repeats the previous one as `abbreviation`, or in full if there is none.
+fn with_setups(page: &str, abbreviation: Option<&str>) -> String {
+    let mut previous = "";
+    let lines = page.lines().map(|line| match line.split_once(", ").filter(|_| line.starts_with(SETUP)) {
+        Some((tidemark, rest)) if rest == previous || rest == AS_ABOVE => {
+            format!("{tidemark}, {}\n", abbreviation.unwrap_or(previous))
+        }
+        setup => {
+            previous = setup.map_or(previous, |(_, rest)| rest);
+            format!("{line}\n")
+        }
+    });
+    lines.collect()
 }
 
 #[cfg(test)]
