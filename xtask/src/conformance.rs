@@ -4,16 +4,6 @@
 //! The clients are downloaded, so npm, PyPI, the Go module proxy and Maven Central must be reachable. kcat
 //! must be installed. `TIDEMARK_PEER=127.0.0.1:PORT` runs the same checks against a running broker, such as
 //! Apache Kafka, and writes no table.
-//!
-//! `cargo xtask conformance exactly_once` runs only Kafka Streams, Kafka Connect and Flink in their
-//! exactly-once modes. `cargo xtask conformance security` runs only the tests with TLS, SASL and ACLs.
-//! `cargo xtask conformance migration` moves Kafka clusters to Tidemark and back.
-//! `cargo xtask conformance suites` runs the clients' own test suites, and
-//! `cargo xtask conformance integrations` the examples.
-//! `cargo xtask conformance kafka` runs Apache Kafka's own tests.
-//! `cargo xtask conformance avro` compares our Avro schemas with Apache Avro's Java library.
-//! `cargo xtask conformance upgrade` upgrades a cluster of the last release under load.
-//! `cargo xtask conformance applications` runs applications and stock clients under the simulator's faults.
 
 pub(crate) mod applications;
 mod avro;
@@ -28,6 +18,24 @@ use std::process::Stdio;
 
 /// The path of the results table.
 const TABLE: &str = "tests/conformance/RESULTS.md";
+
+const USAGE: &str = "\
+usage: cargo xtask conformance [NAME]
+
+Without a name, runs all stock clients and Kafka's tools. A part of a test's name selects some of them:
+
+  exactly_once  Kafka Streams, Kafka Connect and Flink in their exactly-once modes
+  security      the tests with TLS, SASL and ACLs
+  migration     moves Kafka clusters to Tidemark and back
+
+These run only by name:
+
+  suites        the clients' own test suites
+  kafka         Apache Kafka's own tests
+  integrations  the examples
+  avro          compares our Avro schemas with Apache Avro's Java library
+  upgrade       upgrades a cluster of the last release under load
+  applications  applications and stock clients under the simulator's faults";
 
 /// The result of one client on one cluster size.
 #[derive(Debug, PartialEq, Eq)]
@@ -46,6 +54,10 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         Some((name, rest)) if name == "avro" => return avro::run(rest),
         Some((name, rest)) if name == "upgrade" => return crate::released::upgrade(rest, build_release),
         Some((name, rest)) if name == "applications" => return applications::run(rest),
+        _ if args.iter().any(|arg| arg == "--help" || arg == "-h") => {
+            println!("{USAGE}");
+            return Ok(());
+        }
         _ => {}
     }
     let program = build_release()?;
