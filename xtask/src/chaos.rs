@@ -5,6 +5,7 @@
 
 mod compare;
 mod disks;
+pub(crate) mod soak;
 
 use crate::{Outcome, arguments, cargo, python, simulate};
 use clap::{ArgAction, Parser};
@@ -20,8 +21,9 @@ const CLIENTS: [&str; 3] = ["librdkafka", "java", "franz-go"];
 /// simulator's checkers on the client history. Requires Linux and root, for network namespaces, TUN devices
 /// and loop mounts.
 ///
-/// `cargo xtask chaos compare` instead compares Tidemark with Apache Kafka under fixed faults, and
-/// `cargo xtask chaos disks` injects disk faults.
+/// `cargo xtask chaos compare` instead compares Tidemark with Apache Kafka under fixed faults,
+/// `cargo xtask chaos disks` injects disk faults, and `cargo xtask chaos soak` runs all workloads for an
+/// hour.
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask chaos", args_override_self = true)]
 struct Options {
@@ -67,6 +69,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     match args.first().map(String::as_str) {
         Some("compare") => return compare::run(&args[1..]),
         Some("disks") => return disks::run(&args[1..]),
+        Some("soak") => return soak::run(&args[1..]),
         _ => {}
     }
     let options: Options = arguments::parse(args)?;

@@ -35,6 +35,7 @@ const STAGES: &[Stage] = &[
             "xtask chaos disks --minutes 20",
         ],
     },
+    Stage { name: "soak", commands: &["xtask chaos soak"] },
     Stage { name: "compare", commands: &["xtask chaos compare"] },
     Stage {
         name: "hunt",

@@ -134,9 +134,10 @@ pub(super) fn wheel(_: &mut Checks) -> Outcome {
     dist::wheel::test(&dist::wheel::package(&programs, &output, dist::Compression::Fast)?)
 }
 
-/// A short chaos run with librdkafka.
+/// The unit tests of the soak, and a short chaos run with librdkafka.
 /// The run needs root. With `CI=true`, any other user runs the driver through sudo.
 pub(super) fn chaos_round(checks: &mut Checks) -> Outcome {
+    chaos::soak::test_rules()?;
     let mut args = CHAOS.map(String::from).to_vec();
     if chaos::user_id()? != "0" {
         if !is_ci() {

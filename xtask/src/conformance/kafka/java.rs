@@ -1,6 +1,7 @@
 //! Downloads Kafka's test jars, compiles our classes, and lists the tests.
 
 use super::{default_state, file_error};
+use crate::chaos::soak;
 use crate::conformance::applications;
 use crate::{Outcome, cargo, file_lock};
 use std::fmt;
@@ -46,11 +47,12 @@ pub(super) struct Java {
     classes: PathBuf,
 }
 
-/// Compiles the classes, and the programs of the client tests and of `examples/testing`, which need the same
-/// jars.
+/// Compiles the classes, and the programs of the client tests, of the soak and of `examples/testing`, which
+/// need the same jars.
 pub(crate) fn lint() -> Outcome {
     let java = Java::prepare(&default_state())?;
-    let programs = sources(&[[CLIENTS, JUNIT_EXAMPLE], applications::JAVA_SOURCES].concat())?;
+    let programs =
+        sources(&[&[CLIENTS, JUNIT_EXAMPLE, soak::SOURCES][..], &applications::JAVA_SOURCES].concat())?;
     compile(&programs, &java.libs, &java.state.join("clients"))
 }
 

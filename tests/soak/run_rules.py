@@ -1,0 +1,125 @@
+"""The rules on processes, progress and resources. Each one yields its violations."""
+
+from collections.abc import Iterator
+from statistics import median
+from typing import NamedTuple
+
+from events import (
+    COMPACTED,
+    FORBIDDEN,
+    NEVER_KILLED,
+    NODES,
+    PARTITIONS,
+    TRANSACTIONS,
+    WITH_RETENTION,
+    Event,
+    History,
+)
+from record_rules import GROUPS, PRODUCERS, READERS, SHARE
+
+MIB = 1 << 20
+# Each of ACTIVITIES must occur in each part of the run. A part has about this length.
+PART_SECONDS = 300
+ACTIVITIES = [
+    *((producer, "acked") for producer in PRODUCERS),
+    *((reader, "read") for reader in READERS),
+    *((group, "committed") for group in GROUPS),
+    (TRANSACTIONS, "aborted"),
+    ("soak-copiers", "aborted"),
+    (SHARE, "accepted"),
+    (SHARE, "released"),
+    (COMPACTED, "scanned"),
+    ("registry", "registered"),
+    ("invalid", "rejected"),
+    (FORBIDDEN, "rejected"),
+    ("driver", "killed"),
+]
+ROLES = ("partition-leader", "group-coordinator", "transaction-coordinator", "share-coordinator")
+
+
+class Resource(NamedTuple):
+    """A sampled quantity. It may grow by GROWTH and by `slack` units."""
+
+    kind: str
+    title: str
+    unit: int
+    slack: int
+
+
+RESOURCES = (
+    Resource("memory", "anonymous memory, MiB", MIB, 1),
+    Resource("descriptors", "descriptors", 1, 5),
+    Resource("threads", "threads", 1, 3),
+    Resource("disk", "disk use, MiB", MIB, 2),
+)
+GROWTH = 0.05
+# Except for disk use, the samples of a killed node also depend on the time since its restart.
+GROWTH_WITH_KILLS = 0.25
+
+
+def period(history: History) -> tuple[float, float]:
+    """When the load began and when it ended. An interrupted run ends with the driver's last event."""
+    events = history.workloads["driver"]
+    return events[0].time, (history.of("driver", "ended") or events)[-1].time
+
+
+def split(history: History, events: list[Event], count: int) -> list[list[Event]]:
+    """The events in each of `count` equal parts of the run."""
+    start, end = period(history)
+    parts: list[list[Event]] = [[] for _ in range(count)]
+    for event in events:
+        if start <= event.time < end:
+            parts[int((event.time - start) / (end - start) * count)].append(event)
+    return parts
+
+
+def failed(history: History) -> Iterator[str]:
+    """No node or client exits by itself, no valid record is rejected, and no invalid one is accepted."""
+    for event in history.everywhere("failed"):
+        yield f"{event.workload}: {event.detail}"
+
+
+def unfinished(history: History) -> Iterator[str]:
+    """Each producer has got the response to its last request."""
+    return (f"{name} did not finish" for name in PRODUCERS if not history.of(name, "finished"))
+
+
+def stalled(history: History) -> Iterator[str]:
+    """Each workload makes progress in each part of the run."""
+    start, end = period(history)
+    count = max(1, round((end - start) / PART_SECONDS))
+    for workload, kind in ACTIVITIES:
+        for index, part in enumerate(split(history, history.of(workload, kind), count), 1):
+            if not part:
+                yield f"{workload} has no `{kind}` event in part {index} of {count}"
+
+
+def not_deleted(history: History) -> Iterator[str]:
+    """Retention has advanced the log start offset of each partition."""
+    for topic in WITH_RETENTION:
+        advanced = {event.partition for event in history.of(f"late:{topic}", "log-start") if event.offset > 0}
+        for partition in set(range(PARTITIONS)) - advanced:
+            yield f"retention deleted nothing from {topic}-{partition}"
+
+
+def idle_node(history: History) -> Iterator[str]:
+    """The node that is never killed has each role in most samples."""
+    for role in ROLES:
+        if median([event.number for event in history.of(f"node-{NEVER_KILLED}", role)] or [0]) < 1:
+            yield f"node {NEVER_KILLED} was not a {role} in most samples"
+
+
+def quarters(history: History, node: int, resource: Resource) -> list[float]:
+    """The median of the samples in each quarter of the run, or NaN if it has none."""
+    parts = split(history, history.of(f"node-{node}", resource.kind), 4)
+    return [median([event.number / resource.unit for event in part] or [float("nan")]) for part in parts]
+
+
+def growing(history: History) -> Iterator[str]:
+    """Each resource levels off: its median in the last quarter is close to that in the third, or lower."""
+    for node in NODES:
+        for resource in RESOURCES:
+            growth = GROWTH if node == NEVER_KILLED or resource.kind == "disk" else GROWTH_WITH_KILLS
+            *_, third, last = quarters(history, node, resource)
+            if not last <= third * (1 + growth) + resource.slack:
+                yield f"node {node}, {resource.title}: {third:.1f} in the third quarter, then {last:.1f}"

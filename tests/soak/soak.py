@@ -1,0 +1,149 @@
+"""Runs all workloads on three secured nodes, and kills two of the nodes. See `cargo xtask chaos soak`.
+
+The run has its own network and process namespaces, so all its processes end when the driver does.
+"""
+
+import argparse
+import os
+import random
+import subprocess
+import sys
+import time
+import traceback
+from pathlib import Path
+
+import verdict
+from events import (
+    NEVER_KILLED,
+    NODES,
+    PARTITIONS,
+    TRANSACTION_SIZE,
+    Event,
+    History,
+    Plan,
+    Recorder,
+    read_events,
+)
+from record_rules import lost
+from run_rules import unfinished
+from secured_cluster import Cluster
+
+SOURCES = Path(__file__).resolve().parent
+UNSHARE = ["unshare", "--map-root-user", "--net", "--pid", "--kill-child", "--mount-proc"]
+JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx512m"]
+SAMPLE_INTERVAL_S = 5
+CATCH_UP_TIMEOUT_S = 240
+# On a busy machine, retention first deletes a segment after about three minutes.
+MINUTES_MIN = 4
+
+
+class Driver:
+    """Controls the nodes and the two client processes."""
+
+    def __init__(self, directory: Path, plan: Plan, cluster: Cluster) -> None:
+        self.directory, self.plan, self.cluster = directory, plan, cluster
+        self.record = Recorder(directory / "driver.tsv")
+        self.clients: dict[str, subprocess.Popen[bytes]] = {}
+
+    def start_clients(self, jars: Path) -> None:
+        classes = self.directory / "classes"
+        javac = ["javac", *(f"-J{option}" for option in JVM_OPTIONS), "-proc:none", "-cp", f"{jars}/*"]
+        subprocess.run([*javac, "-d", classes, *SOURCES.glob("*.java")], check=True)
+        java = ["java", *JVM_OPTIONS, f"-Dpartitions={PARTITIONS}", f"-Dtransaction.size={TRANSACTION_SIZE}"]
+        for name, command in (
+            ("java", [*java, "-cp", f"{classes}:{jars}/*", "soak.Clients"]),
+            ("librdkafka", [sys.executable, "-B", str(SOURCES / "librdkafka_clients.py")]),
+        ):
+            with (self.directory / f"{name}.log").open("w") as log:
+                self.clients[name] = subprocess.Popen(
+                    command, cwd=self.directory, stdin=subprocess.PIPE, stdout=log, stderr=log
+                )
+
+    def sample_for(self, seconds: float) -> None:
+        end = time.monotonic() + seconds
+        while (left := end - time.monotonic()) > 0:
+            time.sleep(min(left, SAMPLE_INTERVAL_S))
+            for event in self.cluster.resources():
+                self.record(event)
+            for name, client in self.clients.items():
+                if client.poll() is not None:
+                    raise RuntimeError(f"the {name} clients exited; see {name}.log")
+
+    def kill_nodes(self) -> None:
+        """Kills a node about once a minute. It restarts before or after its session timeout."""
+        rng, end = random.Random(self.plan.seed), time.monotonic() + self.plan.seconds
+        nodes: list[int] = []
+        while True:
+            up, down = rng.uniform(35, 65), rng.choice([0, 3, 12, 25])
+            if time.monotonic() + up + down > end:
+                break
+            self.sample_for(up)
+            for event in self.cluster.roles():
+                self.record(event)
+            nodes = nodes or rng.sample([node for node in NODES if node != NEVER_KILLED], len(NODES) - 1)
+            node = nodes.pop()
+            self.cluster.kill(node)
+            self.record(Event("driver", "killed", number=node))
+            print(f"{end - time.monotonic():5.0f} s left: killed node {node} for {down} s", flush=True)
+            self.sample_for(down)
+            self.cluster.start(node)
+            self.record(Event("driver", "restarted", number=node))
+        self.sample_for(end - time.monotonic())
+
+    def catch_up(self) -> None:
+        """Stops the producers, and waits for the readers. After a timeout, the verdict lists the losses."""
+        for client in self.clients.values():
+            assert client.stdin
+            client.stdin.close()
+        deadline, complete = time.monotonic() + CATCH_UP_TIMEOUT_S, False
+        while not complete and time.monotonic() < deadline:
+            self.sample_for(15)
+            history = History(read_events(self.directory))
+            complete = not any(unfinished(history)) and not any(lost(history))
+
+    def run(self) -> None:
+        self.record(Event("driver", "began"))
+        try:
+            self.kill_nodes()
+            self.record(Event("driver", "ended"))
+            self.catch_up()
+            for client in self.clients.values():
+                client.kill()
+                client.wait()
+            self.cluster.stop()
+        except Exception as error:  # noqa: BLE001 (the stored history must have every failure)
+            traceback.print_exc()
+            self.record(Event("driver", "failed", detail=repr(error)))
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--binary", type=Path, required=True)
+    parser.add_argument("--jars", type=Path, required=True)
+    parser.add_argument("--keep", type=Path, required=True)
+    parser.add_argument("--minutes", type=float, required=True)
+    parser.add_argument("--seed", type=int, required=True)
+    parser.add_argument("--in-namespace", action="store_true", help=argparse.SUPPRESS)
+    arguments = parser.parse_args()
+    if not arguments.minutes >= MINUTES_MIN:
+        parser.error(f"--minutes must be at least {MINUTES_MIN}")
+    if not arguments.in_namespace:
+        os.execvp(UNSHARE[0], [*UNSHARE, sys.executable, "-B", *sys.argv, "--in-namespace"])
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    binary, directory = arguments.binary.resolve(), arguments.keep.resolve() / time.strftime("%Y%m%d-%H%M%S")
+    version = subprocess.check_output([binary, "--version"], text=True).strip()
+    plan = Plan(version, arguments.seed, arguments.minutes * 60)
+    directory.mkdir(parents=True)
+    plan.save(directory)
+    print(f"{version}, seed {plan.seed}. To compute the verdict again:")
+    print(f"    python3 -B {SOURCES / 'verdict.py'} {directory}", flush=True)
+    cluster = Cluster(binary, directory, plan)
+    cluster.prepare()
+    driver = Driver(directory, plan, cluster)
+    driver.start_clients(arguments.jars.resolve())
+    driver.run()
+    return verdict.report(directory)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
