@@ -6,10 +6,10 @@
 //! unattached      election timeout (only voter)         leader       persist epoch + 1, vote; leader change
 //! unattached      Vote from an up-to-date candidate     unattached   persist the vote; grant it
 //! follower        fetch timeout, or the leader is down  prospective  request pre-votes
-//! prospective     majority of pre-votes                 candidate    persist epoch + 1 and vote; request
-//! votes prospective     rejected, or election timeout         follower of the last known leader, else
-//! unattached candidate       majority of votes                     leader       persist the leader; append
-//! leader change candidate       rejected, or election timeout         prospective  after a growing backoff
+//! prospective     majority of pre-votes                 candidate    persist epoch + 1, vote; request votes
+//! prospective     rejected, or election timeout         follower of the last known leader, else unattached
+//! candidate       majority of votes                     leader       persist the leader; leader change
+//! candidate       rejected, or election timeout         prospective  after a growing backoff
 //! leader          no majority fetches, or append fails  resigned     send EndQuorumEpoch
 //! resigned        election timeout                      unattached
 //! any but leader  leader of this or a later epoch       follower     persist epoch and leader; fetch

@@ -15,7 +15,7 @@
 //!
 //! A failed fsync may drop written data from the page cache, so the broker then removes the file. Remounting
 //! the file system without a reboot may also lose data, which this file cannot detect. See
-//! docs/internals/storage.md.
+//! docs/operate/recovery.md.
 
 use crate::checkpoint::{CheckpointError, read_whole};
 use bytes::Bytes;
