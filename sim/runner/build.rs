@@ -21,9 +21,11 @@ const FOLDERS: [(&str, &str); 4] = [
 ];
 
 fn main() -> io::Result<()> {
-    let root = Path::new("../..");
+    // `cargo package` replaces the symbolic link `scenarios` with a copy.
+    let packaged = fs::symlink_metadata("scenarios").is_ok_and(|it| it.is_dir());
+    let root = Path::new(if packaged { "." } else { "../.." });
     // `.cargo-ok` marks the clone that cargo makes for a git URL.
-    let standalone = env::var_os(STANDALONE).is_some() || root.join(".cargo-ok").exists();
+    let standalone = packaged || env::var_os(STANDALONE).is_some() || root.join(".cargo-ok").exists();
     println!("cargo::rerun-if-env-changed={STANDALONE}");
     // In a checkout, the copies are renewed when their parser changes, which needs a build anyway.
     let watched = root.join(if standalone { "scenarios" } else { "sim/scenario/src" });
@@ -32,7 +34,7 @@ fn main() -> io::Result<()> {
     }
 
     let mut files = Vec::new();
-    // The crate that `cargo package` writes has no scenarios.
+    // Neither git nor cargo keeps an empty folder.
     for (folder, extension) in FOLDERS.into_iter().filter(|(folder, _)| root.join(folder).is_dir()) {
         for entry in fs::read_dir(root.join(folder))? {
             let path = format!("{folder}/{}", entry?.file_name().display());
@@ -42,6 +44,7 @@ fn main() -> io::Result<()> {
             }
         }
     }
+    assert!(!files.is_empty(), "{} has no scenarios", root.join("scenarios").display());
     files.sort();
     let code =
         format!("const STANDALONE: bool = {standalone};\nstatic BUILT_IN: &[(&str, &str)] = &{files:?};\n");

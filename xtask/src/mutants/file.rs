@@ -134,7 +134,8 @@ fn keys(text: &str) -> Result<BTreeMap<String, String>, String> {
 
 /// The current name of a checker that may have been renamed.
 pub(super) fn current_name(checker: String) -> String {
-    let lines = include_str!("../../../sim/checkers/src/checkers/released_names.txt").lines();
+    // A symbolic link to the simulator's list, so that `cargo package` includes it.
+    let lines = include_str!("released_names.txt").lines();
     let renamed = lines.filter_map(|line| line.split_once(' ')).find(|(_, released)| *released == checker);
     renamed.map_or(checker, |(current, _)| current.to_string())
 }
