@@ -9,7 +9,7 @@ const INTRODUCTION: &str = "\
 
 This page lists every command and option, as `--help` does. An option that a command shares with its
 subcommands is listed once, with the command. [Command line](../use/command-line.md) and
-[Administration](../operate/administration.md) have examples and the exit codes.
+[Administration](../operate/administration.md) have examples. See also [Exit codes](exit-codes.md).
 ";
 
 /// Appends the sections of a command and its subcommands. `inherited` has the table rows of its parents.
@@ -41,7 +41,9 @@ fn write_command(page: &mut String, command: &Command, inherited: &[String]) {
 }
 
 fn row(argument: &Arg) -> String {
-    let short = argument.get_short().map(|letter| format!("-{letter}"));
+    // An option without a long name displays its short name.
+    let short =
+        argument.get_short().filter(|_| argument.get_long().is_some()).map(|letter| format!("-{letter}"));
     let aliases = argument.get_visible_aliases().into_iter().flatten().map(|alias| format!("--{alias}"));
     let names = code_list(short.into_iter().chain([argument.to_string()]).chain(aliases));
     let help = argument.get_long_help().or(argument.get_help()).map(ToString::to_string).unwrap_or_default();
