@@ -24,7 +24,6 @@ Name: tidemark
 Version: {version}
 Summary: A Kafka-compatible broker, a simulator that tests Kafka applications under faults, and a pytest fixture
 License-Expression: Apache-2.0
-License-File: LICENSE
 Requires-Python: >=3.9
 Classifier: Framework :: Pytest
 Classifier: Operating System :: POSIX :: Linux
@@ -48,7 +47,7 @@ def record_line(path: str, content: bytes) -> str:
     return f"{path},sha256={digest},{len(content)}\n"
 
 
-def build(programs: list[Path], version: str, level: int, out: Path) -> Path:
+def build(programs: list[Path], notices: Path, version: str, level: int, out: Path) -> Path:
     readelf = ["readelf", "--wide", "--dynamic", "--version-info", *map(str, programs)]
     needs = subprocess.check_output(readelf, text=True, env={**os.environ, "LC_ALL": "C"})
     name, tag = f"tidemark-{version}", f"py3-none-{platform_tag(needs, platform.machine())}"
@@ -57,8 +56,11 @@ def build(programs: list[Path], version: str, level: int, out: Path) -> Path:
     sources = [*sorted(HERE.glob("tidemark/*.py")), HERE / "tidemark/py.typed"]
     files = {f"tidemark/{source.name}": source.read_bytes() for source in sources}
     files.update({f"{scripts}/{program.name}": program.read_bytes() for program in programs})
-    files[f"{info}/licenses/LICENSE"] = (HERE.parents[1] / "LICENSE").read_bytes()
-    files[f"{info}/METADATA"] = METADATA.format(version=version).encode()
+    licences = {"LICENSE": HERE.parents[1] / "LICENSE"}
+    licences.update({f"third-party/{notice.name}": notice for notice in sorted(notices.iterdir())})
+    files.update({f"{info}/licenses/{path}": source.read_bytes() for path, source in licences.items()})
+    licence_fields = "".join(f"License-File: {path}\n" for path in licences)
+    files[f"{info}/METADATA"] = (METADATA.format(version=version) + licence_fields).encode()
     files[f"{info}/WHEEL"] = f"Wheel-Version: 1.0\nGenerator: xtask\nRoot-Is-Purelib: false\nTag: {tag}\n".encode()
     files[f"{info}/entry_points.txt"] = b"[pytest11]\ntidemark = tidemark.plugin\n"
     record = "".join(record_line(path, content) for path, content in files.items())
@@ -78,5 +80,6 @@ if __name__ == "__main__":
     parser.add_argument("--version", required=True)
     parser.add_argument("--level", type=int, required=True, help="the compression level, from 0 to 9")
     parser.add_argument("--out", type=Path, required=True, help="the directory for the wheel")
+    parser.add_argument("--notices", type=Path, required=True, help="the output of `cargo xtask licences --out`")
     parser.add_argument("programs", type=Path, nargs="+")
     print(build(**vars(parser.parse_args())))

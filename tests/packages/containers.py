@@ -149,6 +149,8 @@ class Container:
             match line.split():
                 case ["COPY", "--from=build", "/src/target/dist/tidemark", target]:
                     self.mount(given("BINARY"), target)
+                case ["COPY", "--from=build", "/src/target/third-party", target]:
+                    self.mount(given("NOTICES"), target)
                 case ["COPY", "--from=build", source, target]:
                     self.mount(Path(source), target)
                 case ["COPY", source, target]:

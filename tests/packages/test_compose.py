@@ -7,6 +7,7 @@ import unittest
 
 import yaml
 from containers import ROOT, Container, Network, eventually, given, run
+from installed import assert_notices
 
 BOOTSTRAP = ("-b", "localhost:19092")
 MONITORING = ROOT / "deploy/monitoring"
@@ -39,6 +40,11 @@ class Compose(unittest.TestCase):
         node.produce("high")
         self.assertEqual(node.consume(), ["high"])
         self.assertIn("tide-0", node.run("ls", "/var/lib/kafka/data"))
+
+    def test_the_image_has_the_notices(self):
+        node = Container(self.network, "plain")
+        node.load_image({})
+        assert_notices(self, lambda name: node.run("cat", f"/usr/share/doc/tidemark/{name}"))
 
     def test_the_image_reads_a_mounted_file(self):
         settings = self.network.volume("config")

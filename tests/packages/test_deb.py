@@ -5,6 +5,7 @@ import json
 import unittest
 
 from containers import ROOT, Container, Network, given
+from installed import assert_notices
 
 
 class Packages(unittest.TestCase):
@@ -25,7 +26,10 @@ class Packages(unittest.TestCase):
     def test_the_service_keeps_records_and_settings_through_an_upgrade(self):
         machine = self.machine
         machine.mount(given("DEB"), "/run/tidemark.deb")
-        machine.run("dpkg", "--install", "/run/tidemark.deb")
+        # On a slim image, dpkg leaves out the documents by default.
+        machine.run("dpkg", "--path-include=/usr/share/doc/*", "--install", "/run/tidemark.deb")
+        assert_notices(self, lambda name: machine.run("cat", f"/usr/share/doc/tidemark/{name}"))
+        machine.run("grep", "-qx", "Third-party notices", "/usr/share/doc/tidemark/copyright")
         self.assertIn("hunt", machine.run("/usr/bin/tidemark-sim", "--help"))
         modes = machine.run("stat", "-c", "%a %U:%G", "/var/lib/tidemark", "/etc/tidemark/server.properties")
         self.assertEqual(modes, "700 tidemark:tidemark\n640 root:tidemark\n")
@@ -45,7 +49,7 @@ class Packages(unittest.TestCase):
         machine.run("test", "!", "-e", "/usr/bin/tidemark")
         self.assertIn("tide-0", machine.run("ls", "/var/lib/tidemark"))
 
-    def test_the_tarball_has_the_binary_the_manual_and_completions(self):
+    def test_the_tarball_has_the_binary_the_manual_the_notices_and_completions(self):
         machine = self.machine
         machine.mount(given("TARBALL"), "/run/tidemark.tar.gz")
         machine.run("tar", "-xf", "/run/tidemark.tar.gz", "-C", "/usr/local", "--strip-components=1")
@@ -55,6 +59,7 @@ class Packages(unittest.TestCase):
         machine.produce("low")
         self.assertEqual(machine.consume(), ["low"])
         self.assertIn("from-beginning", machine.run("man", "tidemark-consume"))
+        assert_notices(self, lambda name: machine.run("cat", f"/usr/local/share/doc/tidemark/{name}"))
         completion = ". /usr/local/share/bash-completion/completions/tidemark; complete -p tidemark"
         self.assertIn("-F _tidemark", machine.run("bash", "-c", completion))
 

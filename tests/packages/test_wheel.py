@@ -11,6 +11,7 @@ import unittest
 from pathlib import Path
 
 from containers import ROOT, eventually, given
+from installed import assert_notices, assert_stores_a_record
 
 PAGE = ROOT / "docs/use/test-your-application.md"
 # A fenced block, and the file name that ends the paragraph before it.
@@ -112,6 +113,14 @@ class Contents(unittest.TestCase):
     def test_the_broker_the_licence_and_the_type_marker_are_installed(self):
         self.assertIn(given("WHEEL").name.split("-")[1], shell(".venv/bin/tidemark --version"))
         shell("cd .venv/lib/*/site-packages; ls tidemark/py.typed tidemark-*.dist-info/licenses/LICENSE")
+
+    def test_the_notices_are_installed_and_declared(self):
+        (info,) = home.glob(".venv/lib/*/site-packages/tidemark-*.dist-info")
+        assert_notices(self, lambda name: (info / "licenses" / name).read_text("utf-8"))
+        self.assertIn("\nLicense-File: third-party/NOTICES.txt\n", (info / "METADATA").read_text())
+
+    def test_the_broker_stores_a_record(self):
+        assert_stores_a_record(self, home / ".venv/bin/tidemark")
 
     def test_the_platform_tag_is_manylinux_only_with_system_libraries(self):
         tag = runpy.run_path(str(ROOT / "deploy/python/build_wheel.py"))["platform_tag"]

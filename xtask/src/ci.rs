@@ -17,7 +17,7 @@ mod summary;
 mod tally;
 
 use crate::cargo::command_line;
-use crate::{Outcome, api, lint, tidy};
+use crate::{Outcome, api, licences, lint, tidy};
 pub(crate) use analysis::clippy;
 pub(crate) use builds::{PROFILE, compile};
 pub(crate) use effects::list as list_effects;
@@ -44,6 +44,7 @@ const STAGES: &[Stage] = &[
     Stage::new("serial", Jvm, programs::serial_clients).needs(&["broker", "downloads"]),
     Stage::new("differential", Jvm, programs::compare_with_kafka).needs(&["broker"]),
     Stage::new("lint", Processes, |checks| lint::run(|why| checks.skips.push(why))),
+    Stage::new("licences", Processes, |_| licences::run(&[])),
     Stage::new("parallel", Processes, programs::parallel_clients).needs(&["broker", "downloads"]),
     Stage::new("console", Processes, programs::test_console).needs(&["broker", "downloads"]),
     Stage::new("packages", Processes, programs::packages).needs(&["build"]),

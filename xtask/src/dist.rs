@@ -1,11 +1,12 @@
 //! `cargo xtask dist`: writes a tarball, a Debian package and a Python wheel to `target/dist`.
 
 mod debian;
+pub(crate) mod git_install;
 pub(crate) mod testing;
 pub(crate) mod wheel;
 
 use crate::cargo::run_command;
-use crate::{Outcome, arguments, cargo};
+use crate::{Outcome, arguments, cargo, licences};
 use clap::Parser;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -24,6 +25,9 @@ const COMPLETIONS: [(&str, &str); 3] = [
 
 /// The files and directories that both packages have in `share/doc/tidemark`.
 const DOCUMENTS: [&str; 5] = ["README.md", "CHANGELOG.md", "LICENSE", "docs", "deploy/monitoring"];
+
+/// The directory of the libraries' notices, below the prefix.
+const NOTICES: &str = "share/doc/tidemark/third-party";
 
 /// Writes a tarball, a Debian package and a Python wheel to target/dist.
 #[derive(Parser)]
@@ -71,6 +75,8 @@ impl Programs {
 pub(crate) struct Packages {
     /// The stripped binary.
     binary: PathBuf,
+    /// The directory of the libraries' notices.
+    notices: PathBuf,
     tarball: PathBuf,
     deb: PathBuf,
 }
@@ -146,7 +152,7 @@ pub(crate) fn package(
     let mut tar = Command::new("tar");
     tar.args(["--create", "--sort=name", "--owner=0", "--group=0", "--use-compress-program", gzip]);
     run_command(tar.arg("--file").arg(&tarball).arg("--directory").arg(output).arg(&name))?;
-    Ok(Packages { binary: stripped, tarball, deb })
+    Ok(Packages { binary: stripped, notices: tree.join(NOTICES), tarball, deb })
 }
 
 /// Writes the files that belong below `/usr` or `/usr/local`, and returns the path of the stripped binary.
@@ -163,6 +169,7 @@ fn write_prefix(programs: &Programs, prefix: &Path) -> Result<PathBuf, String> {
     for document in DOCUMENTS.map(|name| cargo::root().join(name)) {
         copy(&document, &prefix.join("share/doc/tidemark").join(document.file_name().unwrap_or_default()))?;
     }
+    licences::write_notices(&prefix.join(NOTICES))?;
     Ok(stripped)
 }
 
@@ -177,7 +184,7 @@ fn copy(from: &Path, to: &Path) -> Outcome {
     run_command(Command::new("cp").arg("-RT").arg(from).arg(to))
 }
 
-fn write(path: &Path, text: &str) -> Outcome {
+pub(crate) fn write(path: &Path, text: &str) -> Outcome {
     create_parent(path)?;
     fs::write(path, text).map_err(at(path))
 }
@@ -199,7 +206,7 @@ fn size(path: &Path) -> Result<u64, String> {
 }
 
 /// The standard output of a command that must succeed.
-fn output_of(command: &mut Command) -> Result<String, String> {
+pub(crate) fn output_of(command: &mut Command) -> Result<String, String> {
     let line = cargo::command_line(command);
     let output = command.output().map_err(|why| format!("{line}: {why}"))?;
     if !output.status.success() {
@@ -209,6 +216,6 @@ fn output_of(command: &mut Command) -> Result<String, String> {
 }
 
 /// Adds a path to an I/O error.
-fn at(path: &Path) -> impl Fn(std::io::Error) -> String {
+pub(crate) fn at(path: &Path) -> impl Fn(std::io::Error) -> String {
     move |why| format!("{}: {why}", path.display())
 }

@@ -21,6 +21,7 @@ mod dist;
 mod docs;
 mod file_lock;
 mod git;
+mod licences;
 mod lint;
 mod mutants;
 mod npm;
@@ -62,6 +63,16 @@ const COMMANDS: &[Command] = &[
     },
     Command { name: "api", help: "checks that programs using the released Rust API compile", run: api::run },
     Command { name: "dist", help: "writes a tarball, a .deb and a wheel to target/dist", run: dist::run },
+    Command {
+        name: "licences",
+        help: "checks the licences of the libraries in the programs",
+        run: licences::run,
+    },
+    Command {
+        name: "test-install",
+        help: "installs the last commit with `cargo install --git`, and tests it",
+        run: dist::git_install::run,
+    },
     Command { name: "simulate", help: "runs scenarios in the deterministic simulator", run: simulate::run },
     Command { name: "shrink", help: "minimises a failing scenario and saves it", run: shrink::run },
     Command {

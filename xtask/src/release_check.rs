@@ -49,7 +49,7 @@ const STAGES: &[Stage] = &[
         name: "installs",
         commands: &[
             "xtask dist --test",
-            "install --locked --force --path broker/bin --root target/installed",
+            "xtask test-install",
             // This also compiles each crate alone, with only the features that it asks for. Earlier stages
             // rewrite their tables of results.
             "package --locked --workspace --allow-dirty",

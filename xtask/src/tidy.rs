@@ -12,6 +12,7 @@ pub(crate) mod layers;
 mod long_functions;
 mod machine;
 mod mutants;
+mod packaging;
 mod server_layers;
 mod source;
 mod untested_targets;
@@ -67,6 +68,7 @@ pub(crate) fn run(_args: &[String]) -> Outcome {
     violations.extend(mutants::check(&files));
     violations.extend(long_functions::check(&files));
     violations.extend(frozen_types::check(&files));
+    violations.extend(packaging::check(&files));
     for file in &files {
         violations.extend(machine::check(file));
         if file.path.starts_with(crate::api::GENERATED) {

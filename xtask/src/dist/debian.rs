@@ -1,9 +1,10 @@
 //! Builds the Debian package with `dpkg-deb`, from the files in `deploy`.
 
 use super::{
-    Compression, Programs, VERSION, at, copy, make_executable, normalize_modes, output_of, remove_dir, write,
+    Compression, NOTICES, Programs, VERSION, at, copy, make_executable, normalize_modes, output_of,
+    remove_dir, write,
 };
-use crate::cargo;
+use crate::{Outcome, cargo};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -18,7 +19,7 @@ pub(super) fn package(prefix: &Path, output: &Path, compression: Compression) ->
     copy(prefix, &tree.join("usr"))?;
     copy(&deploy.join("server.properties"), &tree.join(SETTINGS))?;
     copy(&deploy.join("tidemark.service"), &tree.join("lib/systemd/system/tidemark.service"))?;
-    copy(&cargo::root().join("LICENSE"), &tree.join("usr/share/doc/tidemark/copyright"))?;
+    write_copyright(&tree.join("usr"))?;
 
     let architecture = output_of(Command::new("dpkg").arg("--print-architecture"))?;
     let kibibytes = output_of(Command::new("du").args(["-sk", "--apparent-size"]).arg(&tree))?;
@@ -46,6 +47,13 @@ pub(super) fn package(prefix: &Path, output: &Path, compression: Compression) ->
     output_of(build.args(level).args(["--root-owner-group", "--build"]).arg(&tree).arg(&deb))?;
     remove_dir(&work)?;
     Ok(deb)
+}
+
+/// Writes the licence and the notices to `copyright`, the only document that Debian's slim images install.
+fn write_copyright(prefix: &Path) -> Outcome {
+    let read = |path: PathBuf| fs::read_to_string(&path).map_err(at(&path));
+    let parts = [read(cargo::root().join("LICENSE"))?, read(prefix.join(NOTICES).join("NOTICES.txt"))?];
+    write(&prefix.join("share/doc/tidemark/copyright"), &parts.join("\n"))
 }
 
 /// The packages and versions of the shared libraries that the programs need.

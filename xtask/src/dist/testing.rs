@@ -22,6 +22,7 @@ pub(crate) fn run(packages: &Packages, modules: &[&str]) -> Outcome {
     let mut command = Command::new(if chaos::user_id()? == "0" { "env" } else { "sudo" });
     let files = [
         ("BINARY", &packages.binary),
+        ("NOTICES", &packages.notices),
         ("TARBALL", &packages.tarball),
         ("DEB", &packages.deb),
         ("PROMETHEUS", &prometheus()?),
@@ -33,6 +34,14 @@ pub(crate) fn run(packages: &Packages, modules: &[&str]) -> Outcome {
     command.arg("env").arg(format!("PATH={}:/usr/sbin:/sbin", std::env::var("PATH").unwrap_or_default()));
     command.arg(python).args(["-B", "-m", "unittest", "--verbose"]).args(modules);
     run_command(command.current_dir(cargo::root().join("tests/packages")))
+}
+
+/// The command for a test module that needs neither root nor a Python package.
+pub(super) fn without_root(module: &str) -> Command {
+    let mut command = Command::new("python3");
+    command.args(["-B", "-m", "unittest", "--verbose", module]);
+    command.current_dir(cargo::root().join("tests/packages"));
+    command
 }
 
 /// Downloads the custom resource definition into Go's module cache.

@@ -1,7 +1,7 @@
 //! Builds the Python wheel from the files in `deploy/python`, and tests it.
 
-use super::{Compression, Programs, VERSION, output_of, remove_dir};
-use crate::{Outcome, cargo};
+use super::{Compression, Programs, VERSION, output_of, remove_dir, testing};
+use crate::{Outcome, cargo, licences};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -13,12 +13,14 @@ pub(crate) fn package(
 ) -> Result<PathBuf, String> {
     let work = output.join("wheel");
     let stripped = programs.strip_into(&work)?;
+    let notices = work.join("third-party");
+    licences::write_notices(&notices)?;
     let level = match compression {
         Compression::Fast => "0",
         Compression::Best => "9",
     };
     let mut build = Command::new("python3");
-    build.arg(cargo::root().join("deploy/python/build_wheel.py"));
+    build.arg(cargo::root().join("deploy/python/build_wheel.py")).arg("--notices").arg(notices);
     build.args(["--version", VERSION, "--level", level, "--out"]).arg(output).args(stripped.paths());
     let wheel = output_of(&mut build)?;
     remove_dir(&work)?;
@@ -27,7 +29,5 @@ pub(crate) fn package(
 
 /// Installs the wheel in a temporary directory, and tests it there. This does not need root.
 pub(crate) fn test(wheel: &Path) -> Outcome {
-    let mut command = Command::new("python3");
-    command.args(["-B", "-m", "unittest", "--verbose", "test_wheel"]).env("PACKAGES_WHEEL", wheel);
-    cargo::run_command(command.current_dir(cargo::root().join("tests/packages")))
+    cargo::run_command(testing::without_root("test_wheel").env("PACKAGES_WHEEL", wheel))
 }
