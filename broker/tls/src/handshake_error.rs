@@ -53,8 +53,8 @@ impl fmt::Display for HandshakeError {
             (Cause::Io(error), _) => write!(f, "the connection failed during the TLS handshake: {error}"),
             (Cause::ClosedAtStart, Role::Client) => f.write_str("the client closed the connection before the TLS handshake"),
             (Cause::ClosedAtStart, Role::Server) => f.write_str(
-                "the server closed the connection without a TLS response; its listener may not use TLS (check \
-                 security.protocol)",
+                "the server closed the connection without a TLS response; it may have stopped, or its listener \
+                 may not use TLS (check security.protocol)",
             ),
             (Cause::Closed, _) => write!(
                 f,
