@@ -55,6 +55,8 @@ pub use append::{AppendBatch, AppendError, SPAN_MAX};
 pub use checkpoint::{CheckpointError, OffsetCheckpoint, read_text, read_whole, replace};
 pub use config::{LogConfig, Recovery};
 pub use dir::clean_shutdown::CleanShutdown;
+#[doc(hidden)]
+pub use dir::clock_file::ClockJump;
 pub use dir::{Directory, DirectoryError, Predecessor, lock_existing};
 
 pub use batch_scanner::InvalidBatch;

@@ -325,6 +325,20 @@ fn wrong_clock_at_startup_deletes_no_records() {
 }
 
 #[test]
+fn records_expire_on_brokers_that_are_killed_every_minute() {
+    run(9, &[SMALL, ("retention.ms", "120000")], |fixture| async move {
+        fixture.produce(12, 1).await;
+        for _ in 0..6 {
+            fixture.nodes.iter().for_each(NodeHandle::kill);
+            fixture.seconds(20).await;
+            (0..3).for_each(|node| fixture.boot(node));
+            fixture.seconds(45).await;
+        }
+        assert_eq!(fixture.offset(EARLIEST).await, 12);
+    });
+}
+
+#[test]
 fn follower_below_leader_log_start_restarts_from_there() {
     run(3, &[SMALL, ("retention.bytes", "10000")], |fixture| async move {
         fixture.produce(5, 1).await;

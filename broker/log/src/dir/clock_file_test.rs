@@ -7,11 +7,16 @@ use memory_disk::{MemoryDisk, finish};
 fn last_written_time_survives_power_loss() {
     let disk = MemoryDisk::default();
     assert_eq!(finish(read(&disk)), Ok(None));
-    for ms in [1_700_000_000_000, -1, 5] {
-        finish(write(&disk, Timestamp(ms))).unwrap();
+    for (ms, jump) in [(1_700_000_000_000, None), (7, Some(ClockJump { ms: 9, wait_ms: 8 })), (-1, None)] {
+        finish(write(&disk, (Timestamp(ms), jump))).unwrap();
         disk.power_loss(0);
-        assert_eq!(finish(read(&disk)), Ok(Some(Timestamp(ms))));
+        assert_eq!(finish(read(&disk)), Ok(Some((Timestamp(ms), jump))));
     }
+}
+
+#[test]
+fn file_of_earlier_releases_is_read() {
+    assert_eq!(decode("version=1\nms=5\n"), Some((Timestamp(5), None)));
 }
 
 #[test]

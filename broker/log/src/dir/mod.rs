@@ -11,6 +11,7 @@ use crate::checkpoint::{
 };
 use boot_id::BootFile;
 use clean_shutdown::CleanShutdown;
+use clock_file::{ClockFile, ClockJump};
 use std::sync::Arc;
 
 use crate::{JournalReplay, PartitionName, Recovery};
@@ -85,7 +86,7 @@ pub struct Directory<D: Disk> {
     meta: Option<MetaProperties>,
     clean: Option<CleanShutdown>,
     boot: Option<BootFile>,
-    last_time: Option<Timestamp>,
+    clock: Option<ClockFile>,
     /// Whether [`Directory::begin`] has consumed the clean shutdown file.
     begun: bool,
     /// The logs that `begin` made durable after an unclean shutdown, until `recovery` is called for them.
@@ -120,7 +121,7 @@ impl<D: Disk> Directory<D> {
         let cleaned = read_or_empty(&disk, CLEANED, &mut corrupt_checkpoints).await?;
         let high_watermarks = read_or_empty(&disk, HIGH_WATERMARKS, &mut corrupt_checkpoints).await?;
         let boot = boot_id::read(&disk).await?;
-        let last_time = clock_file::read(&disk).await?;
+        let clock = clock_file::read(&disk).await?;
         let clean = clean_shutdown::read(&disk).await?;
         Ok(Directory {
             disk,
@@ -128,7 +129,7 @@ impl<D: Disk> Directory<D> {
             meta,
             clean,
             boot,
-            last_time,
+            clock,
             begun: false,
             settled: BTreeSet::new(),
             killed: false,
@@ -356,12 +357,24 @@ impl<D: Disk> Directory<D> {
 
     /// The last time that a previous process recorded here, as read at startup. `None` if there is no record.
     pub fn last_time(&self) -> Option<Timestamp> {
-        self.last_time
+        self.clock.map(|(time, _)| time)
+    }
+
+    /// The jump that was recorded with [`Directory::last_time`].
+    #[doc(hidden)]
+    pub fn last_jump(&self) -> Option<ClockJump> {
+        self.clock?.1
     }
 
     /// Durably records the current time. Do not pass a wall clock reading that is suspected to be wrong.
     pub async fn write_time(&self, now: Timestamp) -> Result<(), DiskError> {
-        clock_file::write(&self.disk, now).await
+        self.write_clock(now, None).await
+    }
+
+    /// Like [`Directory::write_time`], with the jump that the time does not include.
+    #[doc(hidden)]
+    pub async fn write_clock(&self, now: Timestamp, jump: Option<ClockJump>) -> Result<(), DiskError> {
+        clock_file::write(&self.disk, (now, jump)).await
     }
 
     /// Replaces the high watermarks of all partitions, durably.

@@ -12,6 +12,7 @@
 //! after a log directory failure. A write error causes such a failure, unless the disk is full.
 
 mod progress;
+mod saved_clock;
 mod table;
 mod task;
 

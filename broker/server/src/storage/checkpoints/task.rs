@@ -1,10 +1,11 @@
 //! The checkpoint task: applies the messages from its handles, and decides when to write each file.
 
 use super::progress::RecoveryProgress;
+use super::saved_clock::SavedClock;
 use super::table::CheckpointTable;
 use super::{CheckpointMessage, CheckpointedState, DurableUpdate, INBOX_MAX, LogOffsets};
 use crate::storage::dir_failure::LogDirFailure;
-use log::{Directory, PartitionName, Recovery};
+use log::{ClockJump, Directory, PartitionName, Recovery};
 use model::time::Duration;
 use model::{BrokerEpoch, Instant, Offset, RetentionClock, Timestamp, Uuid};
 use runtime::internal::Event;
@@ -17,6 +18,10 @@ use tracing::warn;
 
 /// How often changed recovery points are written: Kafka's `log.flush.offset.checkpoint.interval.ms`.
 const WRITE_INTERVAL: Duration = Duration::from_secs(60);
+
+/// How often the time is written while a jump of the clock is unconfirmed. A process that lives until its
+/// first retention check has then shortened the wait.
+const CLOCK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Delay of a requested early write, so that one write serves all shards that request it.
 const WRITE_SOON: Duration = Duration::from_millis(10);
@@ -31,7 +36,9 @@ pub(super) struct CheckpointTask<R: Runtime> {
     rt: R,
     directory: Directory<R::Disk>,
     dir_failure: LogDirFailure,
-    retention_clock: RetentionClock,
+    clock: SavedClock,
+    /// When to write the time; `None` without an unconfirmed jump.
+    clock_at: Option<Instant>,
     table: CheckpointTable,
     /// Recovery state of closed logs that may be reopened. At most one entry for each log.
     closed_at: BTreeMap<PartitionName, Recovery>,
@@ -64,11 +71,12 @@ impl<R: Runtime> CheckpointTask<R> {
         let logs = directory.last_time().map_or(0, |_| directory.logs_to_recover());
         CheckpointTask {
             progress: RecoveryProgress::start(logs, rt.now()),
+            clock: SavedClock::resume(retention_clock, directory.last_jump(), rt.now()),
             rt,
             table: CheckpointTable::of(&directory),
             directory,
             dir_failure,
-            retention_clock,
+            clock_at: None,
             closed_at: BTreeMap::new(),
             waiting: Vec::new(),
             handled: 0,
@@ -88,10 +96,12 @@ impl<R: Runtime> CheckpointTask<R> {
         marked_unclean: Arc<SetOnce<()>>,
     ) {
         self.next_write = self.rt.now() + WRITE_INTERVAL;
+        self.read_clock();
         self.write_first_time().await;
         let (epoch, reply) = loop {
             let high_watermarks_at = self.high_watermarks_at.unwrap_or_default();
             let early_write = self.early_write.unwrap_or_default();
+            let clock_at = self.clock_at.unwrap_or_default();
             tokio::select! { biased;
                 why = self.dir_failure.wait(), if !marked_unclean.initialized() => {
                     self.mark_unclean(why).await;
@@ -107,6 +117,7 @@ impl<R: Runtime> CheckpointTask<R> {
                 () = self.rt.sleep_until(high_watermarks_at), if self.high_watermarks_at.is_some() => {
                     self.write_high_watermarks().await;
                 }
+                () = self.rt.sleep_until(clock_at), if self.clock_at.is_some() => self.write_clock().await,
             }
             self.handled += usize::from(!self.waiting.is_empty());
             if inbox.is_empty() || self.handled >= INBOX_MAX {
@@ -255,6 +266,16 @@ impl<R: Runtime> CheckpointTask<R> {
         }
     }
 
+    async fn write_clock(&mut self) {
+        let (time, jump) = self.read_clock();
+        if !self.dir_failure.has_failed()
+            && let Err(error) = self.directory.write_clock(time, jump).await
+        {
+            warn!(%error, "cannot save the time; a restart may delay time-based retention");
+            self.handle_write_error(&error);
+        }
+    }
+
     /// The periodic write of the checkpoints and the current time.
     async fn write_changes(&mut self) {
         self.changed = false;
@@ -262,10 +283,10 @@ impl<R: Runtime> CheckpointTask<R> {
         if self.dir_failure.has_failed() {
             return;
         }
-        let wall_time = self.wall_time();
+        let (time, jump) = self.read_clock();
         let write = async {
             self.table.write(&self.directory).await?;
-            self.directory.write_time(wall_time).await
+            self.directory.write_clock(time, jump).await
         };
         let written = write.await;
         self.check_recovery_points(written);
@@ -336,9 +357,9 @@ impl<R: Runtime> CheckpointTask<R> {
         if self.dir_failure.has_failed() {
             return Ok(false);
         }
-        let wall_time = self.wall_time();
+        let (time, jump) = self.read_clock();
         self.table.write_all(&self.directory).await?;
-        self.directory.write_time(wall_time).await?;
+        self.directory.write_clock(time, jump).await?;
         if !self.directory.journal().is_empty() {
             // A log that was never opened may need it.
             return Ok(false);
@@ -355,8 +376,11 @@ impl<R: Runtime> CheckpointTask<R> {
         Ok(true)
     }
 
-    fn wall_time(&mut self) -> Timestamp {
-        self.retention_clock.read(self.rt.now(), Timestamp(self.rt.wall_ms()))
+    /// Also schedules the next write of the time, if there is a jump.
+    fn read_clock(&mut self) -> (Timestamp, Option<ClockJump>) {
+        let (time, jump) = self.clock.read(self.rt.now(), Timestamp(self.rt.wall_ms()));
+        self.clock_at = jump.map(|_| self.rt.now() + CLOCK_INTERVAL);
+        (time, jump)
     }
 
     /// Fails the log directory after an error of a background write, unless the disk is full.
