@@ -10,9 +10,13 @@ use model::{Instant, RetentionClock, Timestamp};
 
 /// The longest time for which a jump must persist, as in [`RetentionClock`].
 const WAIT_MS_MAX: u64 = 3_600_000;
+/// The largest step that is a routine adjustment, as in [`RetentionClock`].
+const TOLERANCE_MS: u64 = 60_000;
 
 pub(super) struct SavedClock {
     clock: RetentionClock,
+    /// What is left of the jump at startup. Only that one may be confirmed in less than an hour.
+    downtime_ms: u64,
     /// The part of the clock's unconfirmed jump that has persisted long enough across restarts.
     confirmed_ms: u64,
     /// The length of the next part, and the time at which it is confirmed.
@@ -20,10 +24,10 @@ pub(super) struct SavedClock {
 }
 
 impl SavedClock {
-    /// `jump` is the one that the previous process saved.
+    /// `jump` is the one that the previous process saved. Call `read` at once, which measures the downtime.
     pub(super) fn resume(clock: RetentionClock, jump: Option<ClockJump>, now: Instant) -> SavedClock {
         let waiting = jump.map(|jump| (jump.ms, after(now, jump.wait_ms)));
-        SavedClock { clock, confirmed_ms: 0, waiting }
+        SavedClock { clock, downtime_ms: u64::MAX, confirmed_ms: 0, waiting }
     }
 
     /// The time and the jump to save. The wait for a jump begins with the first call that returns it.
@@ -34,7 +38,9 @@ impl SavedClock {
         let confirmed = self.waiting.take_if(|(_, until)| now >= *until).map_or(0, |(ms, _)| ms);
         self.confirmed_ms = self.confirmed_ms.saturating_add(confirmed).min(jump_ms);
         let rest_ms = jump_ms - self.confirmed_ms;
-        let (ms, until) = self.waiting.unwrap_or((rest_ms, after(now, rest_ms)));
+        self.downtime_ms = self.downtime_ms.min(jump_ms);
+        let rest_wait_ms = if jump_ms - self.downtime_ms <= TOLERANCE_MS { rest_ms } else { WAIT_MS_MAX };
+        let (ms, until) = self.waiting.unwrap_or((rest_ms, after(now, rest_wait_ms)));
         self.waiting = (rest_ms > 0).then_some((ms.min(rest_ms), until));
         let wait_ms = (until.0 - now.0).div_ceil(1_000_000);
         let time = Timestamp(accepted.0.saturating_add_unsigned(self.confirmed_ms));

@@ -62,3 +62,13 @@ fn wait_for_a_short_downtime_confirms_no_longer_jump() {
     assert_eq!(node.run(100, 90), 90);
     assert_eq!(node.run(MONTH_S, 20), 210);
 }
+
+#[test]
+fn short_jump_after_startup_must_persist_for_an_hour() {
+    let start = Instant::default();
+    let mut clock = SavedClock::resume(RetentionClock::default(), None, start);
+    for (now_s, wall_s, saved_s) in [(0, 0, 0), (1, 601, 1), (3600, 4200, 3600), (3601, 4201, 4201)] {
+        let (saved, _) = clock.read(start + Duration::from_secs(now_s), Timestamp(wall_s * 1000));
+        assert_eq!(saved, Timestamp(saved_s * 1000));
+    }
+}
