@@ -35,6 +35,12 @@ ACTIVITIES = [
     ("driver", "killed"),
 ]
 ROLES = ("partition-leader", "group-coordinator", "transaction-coordinator", "share-coordinator")
+# The errors that a kill explains. Java's share consumer reports a disconnect as UnknownServerException.
+EXPECTED_ERRORS = {
+    (SHARE, "NetworkException"),
+    (SHARE, "NotLeaderOrFollowerException"),
+    (SHARE, "UnknownServerException"),
+}
 
 
 class Resource(NamedTuple):
@@ -77,6 +83,13 @@ def failed(history: History) -> Iterator[str]:
     """No node or client exits by itself, no valid record is rejected, and no invalid one is accepted."""
     for event in history.everywhere("failed"):
         yield f"{event.workload}: {event.detail}"
+
+
+def unexpected_error(history: History) -> Iterator[str]:
+    """A client gets only errors that a kill explains, even if its retry succeeds."""
+    for event in history.everywhere("error"):
+        if (event.workload, event.key) not in EXPECTED_ERRORS:
+            yield f"{event.workload} got {event.key}: {event.detail!r}"
 
 
 def unfinished(history: History) -> Iterator[str]:

@@ -142,6 +142,10 @@ class VerdictTest(unittest.TestCase):
     def test_retention_deletes_nothing(self) -> None:
         self.expect(edited(f"late:{NUMBERS}", "log-start", offset=0), "not_deleted")
 
+    def test_error_that_no_kill_explains(self) -> None:
+        self.expect([*CORRECT, Event(SHARE, "error", key="NetworkException")])
+        self.expect([*CORRECT, Event(SHARE, "error", key="CorruptRecordException")], "unexpected_error")
+
     def test_producer_does_not_finish(self) -> None:
         self.expect(edited(NUMBERS, "finished"), "unfinished")
 

@@ -21,6 +21,7 @@ from events import (
 
 RULES: tuple[Callable[[History], Iterator[str]], ...] = (
     run_rules.failed,
+    run_rules.unexpected_error,
     run_rules.unfinished,
     record_rules.lost,
     record_rules.changed,
