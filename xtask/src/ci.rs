@@ -69,6 +69,10 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     {
         return child::main(schedule::find(STAGES, name)?);
     }
+    if args.iter().any(|arg| arg == "--help" || arg == "-h") {
+        print_usage();
+        return Ok(());
+    }
     let mut names: Vec<&str> = Vec::new();
     for arg in args {
         match GROUPS.iter().find(|(group, _)| group == arg) {
@@ -78,6 +82,16 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     }
     let xtask = std::env::current_exe().map_err(|why| format!("the path of xtask: {why}"))?;
     schedule::run(&schedule::select(STAGES, &names)?, |stage| child::run(&xtask, stage)).print()
+}
+
+fn print_usage() {
+    println!(
+        "usage: cargo xtask ci [STAGE…]\n\nRuns these stages and those that they need, or all stages.\n"
+    );
+    println!("stages: {}", Vec::from_iter(STAGES.iter().map(|stage| stage.name)).join(" "));
+    for (group, members) in GROUPS {
+        println!("`{group}` selects: {}", members.join(" "));
+    }
 }
 
 /// Whether `CI=true`, in which case no check may be skipped.
