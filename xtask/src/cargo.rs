@@ -4,6 +4,7 @@
 //! environment replaces that file's flags, so the flag is appended here when the variable is set.
 
 use crate::Outcome;
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -30,9 +31,15 @@ pub(crate) fn cores() -> usize {
 
 /// A cargo command in the workspace root, with `--cfg madsim` added to any flags from the environment.
 pub(crate) fn command(args: &[&str]) -> Command {
-    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    let mut command = Command::new(cargo);
-    command.args(args).current_dir(root());
+    let mut command = caller(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.args(args);
+    command
+}
+
+/// A command for a program that may run cargo. It has the directory and the environment of [`command`].
+pub(crate) fn caller(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    command.current_dir(root());
     // `cargo run` has set these for xtask. ring's build script watches them, so a build from here and one
     // from the shell would each compile ring and all its dependents again.
     for (name, _) in std::env::vars_os() {

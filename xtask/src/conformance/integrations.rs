@@ -2,7 +2,6 @@
 //! its result. An example builds the release binary, unless `TIDEMARK_BIN` names a binary.
 
 use crate::{Outcome, cargo};
-use std::process::Command;
 
 const EXAMPLES: &[&str] = &["pipeline", "streams", "spark", "flink", "storm", "hdfs"];
 
@@ -13,8 +12,7 @@ pub(super) fn run(args: &[String]) -> Outcome {
     let (mut passed, mut failed) = (0, Vec::new());
     for name in EXAMPLES.iter().filter(|name| args.is_empty() || args.iter().any(|arg| arg == *name)) {
         println!("{name}");
-        let mut python = Command::new("python3");
-        let status = python.arg("-u").arg(format!("examples/{name}.py")).current_dir(cargo::root()).status();
+        let status = cargo::caller("python3").arg("-u").arg(format!("examples/{name}.py")).status();
         if status.map_err(|why| format!("cannot run python3: {why}; install Python 3"))?.success() {
             passed += 1;
         } else {
