@@ -184,7 +184,7 @@ def index_bit(cluster: Cluster, node: Member, rng: random.Random) -> str:
 
 
 def checkpoint_bit(cluster: Cluster, node: Member, rng: random.Random) -> str:
-    """Only the log start offsets have a checksum. The node may refuse to start if it names the file."""
+    """Not every checkpoint has a checksum. The node may refuse to start if it names the file."""
     cluster.stop(node, "clean")
     file = rng.choice(sorted(node.data.glob(rng.choice(CHECKPOINTS))))
     bit = ChangedBit(cluster, file, rng.randrange(file.stat().st_size), rng)

@@ -10,10 +10,10 @@
 //! A replacement writes and fsyncs a new file, renames it over the old one, and fsyncs the directory. A crash
 //! leaves either the old or the new content.
 //!
-//! A changed digit in a log start offset would delete records, so that file has a checksum. Kafka's format
-//! has no field for one, and a separate file would be stale after Kafka or an earlier release has run. So the
-//! last line ends with a space and the bits of the CRC-32C, as spaces and tabs. Those programs ignore and
-//! drop them.
+//! A changed digit in a log start offset or a leader epoch could delete records, so those files have a
+//! checksum. Kafka's format has no field for one, and a separate file would be stale after Kafka or an
+//! earlier release has run. So the last line ends with a space and the bits of the CRC-32C, as spaces and
+//! tabs. Those programs ignore and drop them.
 
 use crate::PartitionName;
 use bytes::Bytes;
@@ -152,9 +152,25 @@ pub(crate) fn encode_lines<T: fmt::Display>(entries: impl ExactSizeIterator<Item
     Bytes::from(text)
 }
 
+/// As [`encode_lines`], with a checksum if there is an entry. Kafka allows no blank after the count.
+pub(crate) fn encode_checked_lines<T: fmt::Display>(entries: impl ExactSizeIterator<Item = T>) -> Bytes {
+    if entries.len() == 0 {
+        return encode_lines(entries);
+    }
+    let bytes = encode_lines(entries);
+    let content = str::from_utf8(&bytes).expect("encoded as text").trim_end();
+    Bytes::from([content, &checksum_text(content)].concat())
+}
+
 /// Parses the lines of a checkpoint file, or describes the problem. As in Kafka, an empty file has no
 /// entries.
 pub(crate) fn decode_lines<T>(text: &str, entry: impl Fn(&[&str]) -> Option<T>) -> Result<Vec<T>, String> {
+    let content = text.trim_end_matches([' ', '\t', '\n']);
+    let end = &text[content.len()..];
+    // A corrupt checksum may be shorter. Stray blanks from an editor are not one.
+    if end.len() > 16 && end != checksum_text(content) {
+        return Err("checksum mismatch".into());
+    }
     let mut lines = text.lines();
     let Some(version) = lines.next() else { return Ok(Vec::new()) };
     if version != VERSION {
@@ -181,12 +197,6 @@ pub(crate) async fn read_offsets<D: Disk>(
     path: &Path,
 ) -> Result<OffsetCheckpoint, CheckpointError> {
     let text = read_text(disk, path).await?.unwrap_or_default();
-    let content = text.trim_end_matches([' ', '\t', '\n']);
-    let end = &text[content.len()..];
-    // A corrupt checksum may be shorter. Stray blanks from an editor are not one.
-    if end.len() > 16 && end != checksum_text(content) {
-        return Err(malformed(path, "checksum mismatch".into()));
-    }
     let entries = decode_lines(&text, |fields| match fields {
         [topic, index, offset] => {
             let index = PartitionIndex(index.parse().ok()?);
@@ -203,7 +213,7 @@ pub(crate) async fn write_offsets<D: Disk>(
     name: &str,
     offsets: &OffsetCheckpoint,
 ) -> Result<(), DiskError> {
-    replace(disk, Path::new(""), name, encode_offsets(offsets)).await
+    replace(disk, Path::new(""), name, encode_lines(offset_lines(offsets))).await
 }
 
 /// As [`write_offsets`], with a checksum.
@@ -212,16 +222,11 @@ pub(crate) async fn write_checked_offsets<D: Disk>(
     name: &str,
     offsets: &OffsetCheckpoint,
 ) -> Result<(), DiskError> {
-    let mut bytes = encode_offsets(offsets);
-    if !offsets.is_empty() {
-        let content = str::from_utf8(&bytes).expect("encoded as text").trim_end();
-        bytes = Bytes::from([content, &checksum_text(content)].concat());
-    }
-    replace(disk, Path::new(""), name, bytes).await
+    replace(disk, Path::new(""), name, encode_checked_lines(offset_lines(offsets))).await
 }
 
-fn encode_offsets(offsets: &OffsetCheckpoint) -> Bytes {
-    encode_lines(offsets.iter().map(|(name, offset)| format!("{} {} {offset}", name.topic, name.index)))
+fn offset_lines(offsets: &OffsetCheckpoint) -> impl ExactSizeIterator<Item = String> {
+    offsets.iter().map(|(name, offset)| format!("{} {} {offset}", name.topic, name.index))
 }
 
 /// The end of the last line of a file with this content.

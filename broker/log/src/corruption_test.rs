@@ -98,6 +98,25 @@ fn corrupt_length_field_is_detected_by_checksum() {
 }
 
 #[test]
+fn changed_digit_in_the_epoch_checkpoint_is_repaired_from_the_batches() {
+    const EPOCHS: &str = "t-0/leader-epoch-checkpoint";
+    for recovery in [Recovery { clean: true, ..point(5) }, killed(5)] {
+        let disk = disk_with_log(5);
+        let log = open(&disk, point(5));
+        let epoch = log.epoch_at(Offset(4));
+        finish(log.close()).expect("closes");
+        let stored = disk.content(EPOCHS).expect("the epochs");
+        let mut changed = stored.clone();
+        changed["0\n1\n".len()] ^= 4;
+        disk.put(EPOCHS, &changed);
+
+        let log = open(&disk, recovery);
+        assert_eq!((log.epoch_at(Offset(4)), log.end()), (epoch, LogEnd(Offset(5))));
+        assert_eq!(disk.content(EPOCHS), Some(stored));
+    }
+}
+
+#[test]
 fn only_unreadable_segments_fail_open() {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, point(0));

@@ -5,7 +5,7 @@
 //! those in the batches. It must contain all epochs below, so the sync that makes an epoch's first batch
 //! durable also writes the file.
 
-use crate::checkpoint::{CheckpointError, decode_lines, encode_lines, read_text, replace_or_remove};
+use crate::checkpoint::{CheckpointError, decode_lines, encode_checked_lines, read_text, replace_or_remove};
 use bytes::Bytes;
 use model::{EpochEnd, EpochStart, LeaderEpoch, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind};
@@ -109,7 +109,7 @@ impl LeaderEpochCache {
 
     /// Content of the checkpoint file.
     pub(crate) fn encode(&self) -> Bytes {
-        encode_lines(self.entries.iter().map(|entry| format!("{} {}", entry.epoch, entry.start)))
+        encode_checked_lines(self.entries.iter().map(|entry| format!("{} {}", entry.epoch, entry.start)))
     }
 
     fn decode(text: &str) -> Result<LeaderEpochCache, String> {
@@ -136,7 +136,7 @@ impl LeaderEpochCache {
     }
 }
 
-/// Reads the checkpoint. Returns `None` if it is missing, empty, unreadable or malformed. Recovery then
+/// Reads the checkpoint. Returns `None` if it is missing, empty, unreadable or corrupt. Recovery then
 /// rebuilds it from the batches.
 pub(crate) async fn load<D: Disk>(disk: &D, dir: &Path) -> Result<Option<LeaderEpochCache>, DiskError> {
     match read_text(disk, &dir.join(FILE)).await {

@@ -86,7 +86,8 @@ fn truncate_from_start_advances_oldest_epoch() {
 
 #[test]
 fn checkpoint_matches_kafka_format() {
-    assert_eq!(&epochs(&[(0, 0), (5, 42)]).encode()[..], b"0\n2\n0 0\n5 42\n");
+    assert_eq!(epochs(&[(0, 0), (5, 42)]).encode().trim_ascii_end(), b"0\n2\n0 0\n5 42");
+    assert_eq!(&epochs(&[]).encode()[..], b"0\n0\n");
     assert_eq!(LeaderEpochCache::decode("0\n2\n0 0\n5 42\n"), Ok(epochs(&[(0, 0), (5, 42)])));
     for bad in ["1\n0\n", "0\n2\n0 0\n", "0\n1\n-1 0\n", "0\n1\n0 x\n", "0\nx\n", "0\n1\n0 0 0\n"] {
         assert!(LeaderEpochCache::decode(bad).is_err(), "{bad:?}");
@@ -108,6 +109,19 @@ fn missing_or_corrupt_checkpoint_loads_as_none() {
 }
 
 proptest! {
+    #[test]
+    fn no_changed_bit_yields_other_epochs(pairs in prop::collection::vec((0i32..200, 0i64..3000), 0..6)) {
+        let known = epochs(&pairs);
+        let stored = known.encode();
+        for bit in 0..stored.len() * 8 {
+            let mut changed = stored.to_vec();
+            changed[bit / 8] ^= 1 << (bit % 8);
+            if let Ok(read) = LeaderEpochCache::decode(&String::from_utf8_lossy(&changed)) {
+                prop_assert_eq!(&read, &known, "bit {}", bit);
+            }
+        }
+    }
+
     #[test]
     fn any_assignments_leave_ascending_epochs(pairs in prop::collection::vec((0i32..9, 0i64..30), 0..20)) {
         let mut known = LeaderEpochCache::default();

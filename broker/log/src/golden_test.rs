@@ -46,7 +46,7 @@ fn log_files_match_kafka_byte_for_byte() {
     let disk = MemoryDisk::default();
     assert_eq!(write(&disk), Offset(18));
     let file = |name: &str| disk.content(PathBuf::from("golden-0").join(name)).expect(name);
-    assert_eq!(file("leader-epoch-checkpoint"), b"0\n2\n0 0\n3 8\n");
+    assert_eq!(file("leader-epoch-checkpoint").trim_ascii_end(), b"0\n2\n0 0\n3 8", "without the checksum");
 
     assert_eq!(file("00000000000000000000.log").len(), 6 * 87);
     // More than 150 bytes precede the batches at 174 and 348. The timestamp of batch 3 goes backwards, so

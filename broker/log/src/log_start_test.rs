@@ -38,7 +38,7 @@ fn only_segments_entirely_below_log_start_are_deleted() {
     assert_eq!(log.start(), Offset(9));
     sync(&disk, &mut log);
     let stored = disk.content("t-0/leader-epoch-checkpoint").expect("the epochs");
-    assert_eq!(String::from_utf8(stored).expect("text"), "0\n1\n2 9\n");
+    assert_eq!(String::from_utf8(stored).expect("text").trim_end(), "0\n1\n2 9");
     let closed = finish(log.close()).expect("closes");
     let log = open(&disk, Recovery { clean: true, ..with_start(9, closed.0) });
     assert_eq!((log.start(), log.end().0, log.latest_epoch()), (Offset(9), Offset(11), Some(LeaderEpoch(2))));

@@ -249,7 +249,8 @@ fn recovery_removes_epochs_of_truncated_records() {
     }
     finish(log.truncate(Offset(0))).unwrap();
     drop(log);
-    assert_eq!(disk.content("t-0/leader-epoch-checkpoint").unwrap(), b"0\n2\n0 0\n1 1\n", "not synced since");
+    let epochs = disk.content("t-0/leader-epoch-checkpoint").unwrap();
+    assert_eq!(epochs.trim_ascii_end(), b"0\n2\n0 0\n1 1", "not synced since");
     drop(fresh(&disk));
     assert_eq!(disk.content("t-0/leader-epoch-checkpoint").unwrap(), b"0\n0\n");
 }

@@ -228,7 +228,7 @@ fn check_epoch_checkpoint(log: &Log<'_>, bytes: &[u8]) -> Option<String> {
 
 fn epoch_entries(bytes: &[u8]) -> Vec<(i32, i64)> {
     let text = String::from_utf8_lossy(bytes);
-    let lines = text.lines().skip(2).filter_map(|line| line.split_once(' '));
+    let lines = text.trim_end().lines().skip(2).filter_map(|line| line.split_once(' '));
     lines.filter_map(|(epoch, start)| Some((epoch.parse().ok()?, start.parse().ok()?))).collect()
 }
 
