@@ -5,13 +5,13 @@
 //! point again, in place, and then fsyncs them. That needs no free space, and a crash cannot harm the batches
 //! that are on the device, because they are overwritten with the same bytes.
 
-use crate::checkpoint::non_retriable;
+use crate::checkpoint::{non_retriable, read_whole};
 use crate::names::segment_file;
 use crate::staged_files::StagedFiles;
 use crate::temp_segment::temp_path;
 use bytes::Bytes;
 use model::Offset;
-use runtime::{Disk, DiskError, File, OpenMode};
+use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::path::Path;
 
 /// Size of one write in bytes.
@@ -73,7 +73,7 @@ impl<F: File> SegmentRewrite<F> {
     }
 }
 
-/// Stages a replacement for an index file.
+/// Stages a replacement for an index file. On a full disk, a correct index is instead written again in place.
 pub(crate) async fn replace_index<D: Disk>(
     disk: &D,
     dir: &Path,
@@ -82,10 +82,30 @@ pub(crate) async fn replace_index<D: Disk>(
     suffix: &str,
     staged: &mut StagedFiles<'_, D>,
 ) -> Result<(), DiskError> {
-    let temp = temp_path(dir, base, suffix);
-    let file = disk.open(&temp, OpenMode::Truncate).await?;
-    if !content.is_empty() {
-        file.write_at(0, vec![content]).await?;
+    let (temp, path) = (temp_path(dir, base, suffix), segment_file(dir, base, suffix));
+    match write_file(disk, &temp, OpenMode::Truncate, &content).await {
+        Ok(file) => staged.add(file, temp, path).await,
+        Err(error) if error.kind == DiskErrorKind::NoSpace => {
+            if !read_whole(disk, &path).await.is_ok_and(|stored| stored.as_ref() == Some(&content)) {
+                return Err(error);
+            }
+            // The next start removes a temporary file that remains.
+            let _ = disk.remove_file(&temp).await;
+            write_file(disk, &path, OpenMode::Write, &content).await?.sync().await.map_err(non_retriable)
+        }
+        Err(error) => Err(error),
     }
-    staged.add(file, temp, segment_file(dir, base, suffix)).await
+}
+
+async fn write_file<D: Disk>(
+    disk: &D,
+    path: &Path,
+    mode: OpenMode,
+    content: &Bytes,
+) -> Result<D::File, DiskError> {
+    let file = disk.open(path, mode).await?;
+    if !content.is_empty() {
+        file.write_at(0, vec![content.clone()]).await?;
+    }
+    Ok(file)
 }

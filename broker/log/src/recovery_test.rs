@@ -188,8 +188,30 @@ fn killed_recovery_is_not_reported_as_corruption() {
 }
 
 #[test]
+fn recovery_of_sealed_segments_with_correct_indexes_needs_no_space_or_inode() {
+    for (space, files) in [(Some(0), None), (Some(5), None), (None, Some(0)), (None, Some(1))] {
+        for seed in 0..8 {
+            let disk = MemoryDisk::default();
+            append(&mut open(&disk, point(0)), 8);
+            let indexes = || {
+                let paths = disk.paths().into_iter().filter(|path| path.contains("index"));
+                Vec::from_iter(paths.map(|path| (disk.content(&path), path)))
+            };
+            let before = indexes();
+            assert_eq!(before.len(), 4);
+            disk.set_space(space);
+            disk.set_files_left(files);
+            check(&open(&disk, point(0)), 8);
+            disk.power_loss(seed);
+            assert_eq!(indexes(), before, "the indexes are durable");
+        }
+    }
+}
+
+#[test]
 fn recovery_on_full_disk_removes_its_temporary_files() {
     let disk = disk_after_kill();
+    disk.delete("t-0/00000000000000000006.index");
     disk.set_space(Some(10));
     let opened = finish(Log::open(disk.clone(), PathBuf::from("t-0"), config(), point(5)));
     assert!(matches!(opened.err(), Some(OpenError::Disk(error)) if error.kind == DiskErrorKind::NoSpace));
