@@ -152,6 +152,8 @@ impl ValidPrefix {
             }
             Damage::End | Damage::Start => (segments.len(), epochs::load(disk, dir).await?),
         };
+        // Without a usable checkpoint, the epochs come from the batches of all segments.
+        let first = if stored.is_some() { first } else { 0 };
         // If the damage is at the start of a segment, the prefix ends in an earlier one.
         for first in (0..first.max(1).min(segments.len())).rev() {
             let mut search =

@@ -40,6 +40,16 @@ fn contents(disk: &MemoryDisk, suffixes: &[&str]) -> Vec<Vec<u8>> {
 }
 
 #[test]
+fn prefix_has_the_epochs_of_earlier_segments_despite_a_corrupt_checkpoint() {
+    let disk = written(11);
+    disk.flip(format!("{DIR}/{}", epochs::FILE), 4, 4);
+    for damage in [Damage::Segment(Offset(9)), Damage::End] {
+        let first = find(&disk, damage, 11).records_up_to(LeaderEpoch(0));
+        assert_eq!(first, EpochEnd { epoch: LeaderEpoch(0), end: Offset(4) }, "{damage:?}");
+    }
+}
+
+#[test]
 fn batch_with_a_raised_offset_or_epoch_is_not_part_of_the_prefix() {
     for byte in [7, 14] {
         let (disk, len) = (written(8), batch(0).head.len());
