@@ -36,6 +36,17 @@ impl Fixture {
         }
     }
 
+    /// Sends one record of an idempotent producer to `t`, with a timeout of a second.
+    async fn produce_in_sequence(&self, node: usize, sequence: i32) -> ErrorCode {
+        let topic = Topic { name: "t".to_owned(), id: TopicId(Uuid::ZERO) };
+        let mut batch = BatchBuilder::produced().producer(model::ProducerId(7), 0, sequence);
+        batch.push(Timestamp(self.client.wall_ms()), None, Some(b"x"));
+        let request = single::produce(&topic, PartitionIndex(0), -1, 1_000, batch.build());
+        let deadline = self.client.now() + Duration::from_secs(60);
+        let response = self.connect(node).await.call(PRODUCE, &request, deadline).await.unwrap();
+        ErrorCode::from_code(single::produced(&response).unwrap().error_code)
+    }
+
     /// Pauses the nodes now, and resumes them after `seconds`.
     fn pause_for(&self, nodes: impl Iterator<Item = usize>, seconds: u64) {
         for node in nodes.map(|node| self.nodes[node].clone()) {
@@ -110,6 +121,26 @@ fn leader_with_paused_followers_acknowledges_acks_1_and_holds_acks_all() {
             assert!(fixture.ms_since(began) < 400, "seed {seed}");
             assert_eq!(fixture.produce(&mut connection, "t").await, ErrorCode::None, "seed {seed}");
             assert_eq!(fixture.fetch(leader, "t", 0, NO_EPOCH).await, Ok(3), "seed {seed}");
+        });
+    }
+}
+
+#[test]
+fn replaced_leader_with_uncommitted_records_reports_no_sequence_gap() {
+    for seed in 0..4 {
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            let (old, _) = fixture.with_record().await;
+            let others: Vec<_> = others(old).map(|node| fixture.nodes[node].id()).collect();
+            fixture.world.net().partition(&[fixture.nodes[old].id()], &others);
+            assert_eq!(fixture.produce_in_sequence(old, 0).await, ErrorCode::RequestTimedOut);
+            fixture.seconds(5).await;
+            let new = fixture.leader_of((old + 1) % 3, "t").await;
+            for sequence in [0, 1] {
+                assert_eq!(fixture.produce_in_sequence(new, sequence).await, ErrorCode::None);
+            }
+            assert_eq!(fixture.produce_in_sequence(old, 2).await, ErrorCode::RequestTimedOut);
+            assert_eq!(fixture.produce_in_sequence(new, 3).await, ErrorCode::OutOfOrderSequenceNumber);
+            assert_eq!(fixture.produce_in_sequence(new, 2).await, ErrorCode::None);
         });
     }
 }

@@ -98,6 +98,9 @@ impl<R: Runtime> Shard<R> {
         let took = if has_request_quota { self.rt.now().since(began) } else { Duration::ZERO };
         for (delayed_produce, (acks, deadline, applied)) in delayed_produces.into_iter().zip(replies) {
             let mut waits = delayed_produce.waits(acks);
+            if acks == Acks::All {
+                waits.extend(self.sequence_error_waits(&delayed_produce));
+            }
             waits.retain(|wait| self.watched_offset(wait.partition, wait.watched) < wait.threshold);
             if waits.is_empty() {
                 delayed_produce.done();

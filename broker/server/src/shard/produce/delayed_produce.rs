@@ -39,6 +39,21 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
+    /// The waits of the batches that are out of order: the log against which they were validated must commit.
+    /// A replaced leader lacks the batches of its successor, and that error is fatal for librdkafka. Its log
+    /// cannot commit, so the producer gets a retriable error instead.
+    pub(crate) fn sequence_error_waits(&self, produce: &DelayedProduce) -> impl Iterator<Item = Wait> {
+        produce.parts.iter().filter_map(|(partition, produced)| {
+            produced
+                .result
+                .as_ref()
+                .err()
+                .filter(|error| error.code == ErrorCode::OutOfOrderSequenceNumber)?;
+            let threshold = self.partitions.get(partition)?.log.end().0;
+            Some(Wait { partition: *partition, watched: WatchedOffset::Committed, threshold })
+        })
+    }
+
     /// Handles a request whose deadline has passed while the `open` waits are unsatisfied.
     pub(crate) fn produce_expired(&mut self, produce: DelayedProduce, open: Vec<Wait>, now: Instant) {
         let waited = now.since(produce.began);
