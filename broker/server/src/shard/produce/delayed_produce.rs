@@ -39,9 +39,9 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// The waits of the batches that are out of order: the log against which they were validated must commit.
-    /// A replaced leader lacks the batches of its successor, and that error is fatal for librdkafka. Its log
-    /// cannot commit, so the producer gets a retriable error instead.
+    /// The waits that delay OUT_OF_ORDER_SEQUENCE_NUMBER until the high watermark reaches the log end. That
+    /// error can be fatal for librdkafka, and a replaced leader sees a gap where its successor has batches.
+    /// Such a leader cannot advance its high watermark, so the producer gets a retriable error instead.
     pub(crate) fn sequence_error_waits(&self, produce: &DelayedProduce) -> impl Iterator<Item = Wait> {
         produce.parts.iter().filter_map(|(partition, produced)| {
             produced
