@@ -12,6 +12,7 @@ use crate::checkpoint::non_retriable;
 use crate::names::{self, TEMPORARY, segment_file};
 use crate::producers::files;
 use crate::recovery::index_mark::{self, IndexMark};
+use crate::recovery::index_sync::IndexSync;
 use crate::{AppendError, Log};
 use bytes::Bytes;
 use model::Offset;
@@ -36,13 +37,18 @@ pub(crate) struct SnapshotState {
     covered: u64,
     /// The job for the next sync.
     prepared: Option<SnapshotJob>,
-    /// Whether an outstanding sync ticket has a job.
-    is_running: bool,
+    /// Set while an outstanding sync ticket has a job.
+    running: Option<IndexSync>,
 }
 
 impl SnapshotState {
     pub(crate) fn is_prepared(&self) -> bool {
         self.prepared.is_some()
+    }
+
+    /// Orders an fsync of the active indexes with that of the running job, if there is one.
+    pub(crate) fn index_sync(&self) -> IndexSync {
+        self.running.clone().unwrap_or_default()
     }
 
     /// Records that another segment has become active.
@@ -52,7 +58,7 @@ impl SnapshotState {
 
     /// Prepares a truncation or a reset.
     pub(crate) fn discard(&mut self) {
-        assert!(!self.is_running, "a snapshot is being stored");
+        assert!(self.running.is_none(), "a snapshot is being stored");
         self.rolled();
     }
 }
@@ -72,6 +78,7 @@ pub(crate) struct SnapshotJob {
     high_watermark: Offset,
     /// The snapshots to remove.
     obsolete: Vec<Offset>,
+    index_sync: IndexSync,
     is_stored: bool,
 }
 
@@ -109,7 +116,7 @@ impl SnapshotJob {
             file.write_at(0, vec![content.clone()]).await?;
             files.push(file);
         }
-        disk.sync_many(files).await.map_err(non_retriable)?;
+        self.index_sync.sync(disk, dir, files).await?;
         if self.producers.is_some() {
             disk.rename(temp, &segment_file(dir, self.at, names::PRODUCERS)).await?;
         }
@@ -153,6 +160,7 @@ impl<D: Disk> Log<D> {
             mark: None,
             high_watermark,
             obsolete: Vec::new(),
+            index_sync: IndexSync::default(),
             is_stored: false,
         });
         Ok(())
@@ -173,14 +181,14 @@ impl<D: Disk> Log<D> {
         let kept: Vec<Offset> = committed.chain(job.obsolete.first()).copied().collect();
         job.obsolete.retain(|at| !kept.contains(at));
         job.mark = self.durability.snapshot.mark;
-        self.durability.snapshot.is_running = true;
+        self.durability.snapshot.running = Some(job.index_sync.clone());
         Some(job)
     }
 
     /// Records the result of a ticket's job, which may not have run.
     pub(crate) fn finish_snapshot(&mut self, job: SnapshotJob) {
         let state = &mut self.durability.snapshot;
-        (state.mark, state.is_running) = (job.mark, false);
+        (state.mark, state.running) = (job.mark, None);
         if !job.is_stored {
             state.covered = 0;
             return;
@@ -203,7 +211,7 @@ impl<D: Disk> Log<D> {
     /// Removes the mark after a roll, unless a ticket is using it. A crash may safely restore it.
     pub(crate) async fn remove_sealed_mark(&mut self) -> Result<(), DiskError> {
         let state = &mut self.durability.snapshot;
-        if !state.is_running {
+        if state.running.is_none() {
             state.mark = index_mark::replace(&self.disk, &self.dir, state.mark, None).await?;
         }
         Ok(())

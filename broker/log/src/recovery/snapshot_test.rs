@@ -181,6 +181,25 @@ fn roll_during_a_snapshot_keeps_both_segments_valid() {
 }
 
 #[test]
+fn failed_index_fsync_fails_both_the_snapshot_and_the_roll() {
+    for is_roll_first in [false, true] {
+        let (disk, mut log) = with_snapshot(5);
+        append(&mut log, 5);
+        sync(&disk, &mut log);
+        finish(log.prepare_snapshot(Offset::ZERO)).expect("prepares");
+        let mut job = log.begin_snapshot().expect("prepared");
+        let mark = names(&disk, ".deleted");
+        disk.fail_syncs(1);
+        if is_roll_first {
+            finish(log.roll()).expect_err("its fsync fails");
+        }
+        finish(job.run(&disk, "t-0".as_ref())).expect_err("the indexes are not durable");
+        finish(log.roll()).expect_err("the indexes are not durable");
+        assert_eq!((names(&disk, ".log").len(), names(&disk, ".deleted")), (1, mark));
+    }
+}
+
+#[test]
 fn log_keeps_the_last_two_snapshots_and_two_below_the_high_watermark() {
     let (disk, mut log) = with_snapshot(4);
     for _ in 0..6 {
