@@ -1,6 +1,7 @@
 //! The data directory: directory operations and locks, all relative to one open directory descriptor.
 
 use crate::dir_io::DirIo;
+use crate::dir_syncs::DirSyncs;
 use crate::errno::{disk_error, sync_error, uninterrupted};
 use crate::file::TokioFile;
 use crate::platform::{FileSystem, Platform};
@@ -31,6 +32,7 @@ pub struct TokioDisk {
     root: Arc<OwnedFd>,
     /// The state of `syncfs` on `root`.
     syncfs_state: Arc<SyncState>,
+    dir_syncs: Arc<DirSyncs>,
     file_system: FileSystem,
     pub(crate) io: Arc<DirIo>,
 }
@@ -53,7 +55,7 @@ impl TokioDisk {
         let file_system = platform.file_system(root.as_fd());
         let io = Arc::new(DirIo::new(platform, file_system.is_remote)?);
         let (root, syncfs_state) = (Arc::new(root), Arc::default());
-        Ok(TokioDisk { root, syncfs_state, file_system, io })
+        Ok(TokioDisk { root, syncfs_state, dir_syncs: Arc::default(), file_system, io })
     }
 
     /// Syncs `files` with `strategy` instead of the automatically chosen one. After an error, the sync counts
@@ -161,10 +163,10 @@ impl Disk for TokioDisk {
     /// treat an error as a failed fsync.
     async fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
         loop {
-            let io = self.io.clone();
+            let (io, dir_syncs) = (self.io.clone(), self.dir_syncs.clone());
             let synced = self.blocking("sync_dir", path, move |root, path| {
                 let fd = open_dir(root, path)?;
-                let synced = io.fsyncs.time(|| io.platform.sync_dir(fd.as_fd()));
+                let synced = dir_syncs.run(path, || io.fsyncs.time(|| io.platform.sync_dir(fd.as_fd())));
                 Ok(synced.map_err(|errno| sync_error(path, errno)))
             });
             match synced.await {

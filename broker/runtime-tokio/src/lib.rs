@@ -32,6 +32,7 @@ mod buffers;
 mod config_file;
 mod counters;
 mod dir_io;
+mod dir_syncs;
 mod direct_io;
 mod disk;
 mod errno;
