@@ -63,7 +63,9 @@ class Producing:
         # When each unanswered record was sent, oldest first.
         self.unanswered: dict[str, float] = {}
         config = {"bootstrap.servers": options.bootstrap, "enable.idempotence": True, "acks": "all", "linger.ms": 1}
-        config |= {"message.timeout.ms": int(DEADLINE_S * 1000), "reconnect.backoff.max.ms": 200, "log_level": 0}
+        config |= {"message.timeout.ms": int(DEADLINE_S * 1000), "reconnect.backoff.max.ms": 200}
+        # Standard error then says why the producer raised its epoch, which can duplicate records.
+        config |= {"debug": "eos"}
         self.producer = Producer(config | login_settings())
 
     def run(self, stopping):
