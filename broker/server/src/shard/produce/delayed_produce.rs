@@ -41,7 +41,7 @@ impl<R: Runtime> Shard<R> {
 
     /// The waits that delay OUT_OF_ORDER_SEQUENCE_NUMBER until the high watermark reaches the log end. That
     /// error can be fatal for librdkafka, and a replaced leader sees a gap where its successor has batches.
-    /// Such a leader cannot advance its high watermark, so the producer gets a retriable error instead.
+    /// If such a leader has uncommitted records, the producer gets a retriable error instead.
     pub(crate) fn sequence_error_waits(&self, produce: &DelayedProduce) -> impl Iterator<Item = Wait> {
         produce.parts.iter().filter_map(|(partition, produced)| {
             produced
