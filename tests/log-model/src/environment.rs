@@ -171,6 +171,27 @@ impl Environment {
         required(self.advance(pin!(work), Steps::All)?.ok_or("the operation never ends"))
     }
 
+    /// Runs `work` to its end. While it waits for `task`, advances that task, which keeps its result.
+    pub(crate) fn run_beside<T, U: 'static>(
+        &self,
+        task: &mut Option<Task<U>>,
+        work: impl Future<Output = T>,
+    ) -> Outcome<T> {
+        let mut work = pin!(work);
+        loop {
+            if let Some(output) = self.advance(work.as_mut(), Steps::All)? {
+                return Ok(output);
+            }
+            let operations = self.disk.operations();
+            if let Some(result) = self.resume(task, Steps::DiskOperations(1))? {
+                *task = Some(Box::pin(std::future::ready(result)));
+            }
+            if self.disk.operations() == operations {
+                return self.run(work);
+            }
+        }
+    }
+
     /// Accepts an error only after an injected I/O error. It ends the process.
     #[track_caller]
     pub(crate) fn unless_failed<T>(&self, result: Result<T, impl Debug>) -> Outcome<T> {

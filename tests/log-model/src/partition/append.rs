@@ -76,9 +76,9 @@ impl Partition {
         let result = match is_buffered {
             true => self
                 .env
-                .run(self.log.prepare_append(&calls, Some(now)))?
+                .run_beside(&mut self.tasks.sync, self.log.prepare_append(&calls, Some(now)))?
                 .map(|()| self.log.append_to_buffer(&calls, Some(now))),
-            false => self.env.run(self.log.append_at(&calls, now))?,
+            false => self.env.run_beside(&mut self.tasks.sync, self.log.append_at(&calls, now))?,
         };
         if !self.had_space(result)? {
             // A crash could restore these batches in place of the next ones.
@@ -132,7 +132,7 @@ impl Partition {
 
     pub(crate) fn roll(&mut self) -> Outcome<bool> {
         let base = self.log.active_base();
-        let result = self.env.run(self.log.roll())?;
+        let result = self.env.run_beside(&mut self.tasks.sync, self.log.roll())?;
         if !self.had_space(result)? {
             return Ok(false);
         }
