@@ -68,7 +68,8 @@ def retry(call: Callable[[], None]) -> None:
 
 
 def transactions(protocol: str) -> None:
-    producer = Producer(orders.CLUSTER | {"transactional.id": "workload"})
+    # Without an idle timeout, send_offsets_to_transaction can block forever. See docs/use/transactions.md.
+    producer = Producer(orders.CLUSTER | {"transactional.id": "workload", "connections.max.idle.ms": 10_000})
     retry(producer.init_transactions)
     consumer = member(protocol)
     for number, records in enumerate(orders.batches(consumer, PARTITIONS)):
