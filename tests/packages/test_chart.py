@@ -237,7 +237,7 @@ class Chart(unittest.TestCase):
         (self.network.volume("cgroup") / "memory.max").write_text(f"{2 << 30}\n")
         self.start([pod])
         metrics = pod.run("curl", "-sSf", "http://localhost:9092/metrics")
-        self.assertIn(f'tidemark_pool_capacity_bytes{{pool="responses"}} {(256 << 20) * 37 // 100}', metrics)
+        self.assertIn(f'tidemark_pool_capacity_bytes{{pool="responses"}} {(256 << 20) * 36 // 100}', metrics)
         pod.stop()
         for value, message in [("controllers=3", "controllers=1"), (f"clusterId={'A' * 22}", "set clusterId=")]:
             self.objects = render("controllers=1", value)
