@@ -129,12 +129,14 @@ fn valid_broker_default_is_a_valid_topic_value() {
 #[test]
 fn listing_has_kafka_4_4_configs_and_hides_unset_internal_ones() {
     let none = Overrides::new();
-    let entries = Layers::fixed(&none, &none).entries();
-    assert_eq!(entries.len(), 37);
-    assert!(entries.iter().all(|entry| entry.name != "internal.segment.bytes"));
+    let names = |layers: &Layers| Vec::from_iter(layers.entries().iter().map(|entry| entry.name));
+    let rows = include_str!("../../testdata/kafka-4.4.0-configs.tsv").lines();
+    let kafka = Vec::from_iter(rows.filter_map(|row| row.strip_prefix("topic\t")?.split('\t').next()));
+    let public = Vec::from_iter(kafka.iter().copied().filter(|name| *name != "internal.segment.bytes"));
+    assert_eq!(names(&Layers::fixed(&none, &none)), public);
     let with = overrides(&[("internal.segment.bytes", "4096")]);
     let layers = Layers { own: &with, ..Layers::fixed(&none, &none) };
-    assert_eq!(layers.entries().len(), 38);
+    assert_eq!(names(&layers), kafka);
     assert_eq!(TopicConfig::resolve(&layers).unwrap().segment_bytes, 4096);
 }
 

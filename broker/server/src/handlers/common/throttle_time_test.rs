@@ -43,40 +43,40 @@ fn starts_with_throttle_time<Q: Request>() -> bool {
     (offered.min..=offered.max).all(is_first_field::<Q::Response>)
 }
 
+/// The key of an API whose responses must start with `throttle_time_ms`.
+fn checked_key<Q: Request>() -> ApiKey {
+    assert!(starts_with_throttle_time::<Q>(), "{:?}", Q::KEY);
+    Q::KEY
+}
+
 #[test]
 fn metadata_change_responses_start_with_throttle_time() {
-    let changes = [
-        starts_with_throttle_time::<CreateTopicsRequest>(),
-        starts_with_throttle_time::<messages::delete_topics::DeleteTopicsRequest>(),
-        starts_with_throttle_time::<messages::create_partitions::CreatePartitionsRequest>(),
-        starts_with_throttle_time::<
-            messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest,
-        >(),
-        starts_with_throttle_time::<messages::alter_client_quotas::AlterClientQuotasRequest>(),
-        starts_with_throttle_time::<messages::alter_configs::AlterConfigsRequest>(),
-        starts_with_throttle_time::<messages::incremental_alter_configs::IncrementalAlterConfigsRequest>(),
-        starts_with_throttle_time::<messages::elect_leaders::ElectLeadersRequest>(),
-        starts_with_throttle_time::<messages::unregister_broker::UnregisterBrokerRequest>(),
-        starts_with_throttle_time::<messages::unregister_controller::UnregisterControllerRequest>(),
-        starts_with_throttle_time::<messages::add_raft_voter::AddRaftVoterRequest>(),
-        starts_with_throttle_time::<messages::remove_raft_voter::RemoveRaftVoterRequest>(),
-        starts_with_throttle_time::<messages::update_features::UpdateFeaturesRequest>(),
-        starts_with_throttle_time::<messages::create_acls::CreateAclsRequest>(),
-        starts_with_throttle_time::<messages::delete_acls::DeleteAclsRequest>(),
-        starts_with_throttle_time::<messages::alter_user_scram_credentials::AlterUserScramCredentialsRequest>(
-        ),
+    let mut changes = [
+        checked_key::<CreateTopicsRequest>(),
+        checked_key::<messages::delete_topics::DeleteTopicsRequest>(),
+        checked_key::<messages::create_partitions::CreatePartitionsRequest>(),
+        checked_key::<messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest>(),
+        checked_key::<messages::alter_client_quotas::AlterClientQuotasRequest>(),
+        checked_key::<messages::alter_configs::AlterConfigsRequest>(),
+        checked_key::<messages::incremental_alter_configs::IncrementalAlterConfigsRequest>(),
+        checked_key::<messages::elect_leaders::ElectLeadersRequest>(),
+        checked_key::<messages::unregister_broker::UnregisterBrokerRequest>(),
+        checked_key::<messages::unregister_controller::UnregisterControllerRequest>(),
+        checked_key::<messages::add_raft_voter::AddRaftVoterRequest>(),
+        checked_key::<messages::remove_raft_voter::RemoveRaftVoterRequest>(),
+        checked_key::<messages::update_features::UpdateFeaturesRequest>(),
+        checked_key::<messages::create_acls::CreateAclsRequest>(),
+        checked_key::<messages::delete_acls::DeleteAclsRequest>(),
+        checked_key::<messages::alter_user_scram_credentials::AlterUserScramCredentialsRequest>(),
     ];
-    assert_eq!(changes, [true; 16]);
+    changes.sort_by_key(|key| *key as i16);
     assert!(starts_with_throttle_time::<messages::fetch::FetchRequest>());
     assert!(!starts_with_throttle_time::<messages::produce::ProduceRequest>(), "the Produce handler sets it");
-    assert_eq!(
-        supported()
-            .iter()
-            .filter(|range| api_table::find(range.key as i16).unwrap().is_metadata_write())
-            .filter(|range| !is_last_field(range.key))
-            .count(),
-        changes.len()
-    );
+    let keys = supported().iter().map(|range| range.key);
+    let writes = keys.filter(|key| api_table::find(*key as i16).unwrap().is_metadata_write());
+    let mut expected = Vec::from_iter(writes.filter(|key| !is_last_field(*key)));
+    expected.sort_by_key(|key| *key as i16);
+    assert_eq!(changes[..], expected);
 }
 
 #[test]
