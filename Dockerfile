@@ -4,11 +4,11 @@ ARG TIDEMARK_COMMIT
 WORKDIR /src
 COPY . .
 RUN cargo xtask licences --out target/third-party
-RUN cargo build --locked --profile dist && strip target/dist/tidemark
+RUN cargo build --locked --release && strip target/release/tidemark
 
 FROM debian:bookworm-slim
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
-COPY --from=build /src/target/dist/tidemark /usr/bin/tidemark
+COPY --from=build /src/target/release/tidemark /usr/bin/tidemark
 COPY --from=build /src/target/third-party /usr/share/doc/tidemark/third-party
 COPY LICENSE /usr/share/doc/tidemark/LICENSE
 COPY deploy/docker/start.sh /usr/bin/tidemark-start

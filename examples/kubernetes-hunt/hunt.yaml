@@ -31,7 +31,7 @@ spec:
       containers:
         - name: hunt
           image: YOUR_IMAGE
-          command: [/tidemark/target/sim/tidemark-sim, hunt]
+          command: [/tidemark/target/release/tidemark-sim, hunt]
           # Kubernetes sets JOB_COMPLETION_INDEX, which counts from 0.
           args:
             - --hours=1

@@ -11,7 +11,7 @@ spec:
       containers:
         - name: merge
           image: YOUR_IMAGE
-          command: [sh, -c, "/tidemark/target/sim/tidemark-sim merge /results/*.jsonl"]
+          command: [sh, -c, "/tidemark/target/release/tidemark-sim merge /results/*.jsonl"]
           volumeMounts:
             - name: results
               mountPath: /results

@@ -147,7 +147,7 @@ class Container:
         command: list[str] = []
         for line in (ROOT / "Dockerfile").read_text().split("\nFROM ")[-1].splitlines()[1:]:
             match line.split():
-                case ["COPY", "--from=build", "/src/target/dist/tidemark", target]:
+                case ["COPY", "--from=build", "/src/target/release/tidemark", target]:
                     self.mount(given("BINARY"), target)
                 case ["COPY", "--from=build", "/src/target/third-party", target]:
                     self.mount(given("NOTICES"), target)

@@ -132,7 +132,7 @@ fn binaries(built: Option<&Path>) -> Result<[PathBuf; 3], String> {
     match built {
         Some(folder) => Ok(["tidemark-chaos", "tidemark", "tidemark-sim"].map(|name| folder.join(name))),
         None => {
-            let checker = simulate::build("sim")?;
+            let checker = simulate::build(simulate::OPTIMIZED)?;
             Ok([build("tidemark-chaos")?, build("tidemark")?, checker])
         }
     }

@@ -32,7 +32,7 @@ struct Options {
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
     /// The cargo profile of the simulator
-    #[arg(long, value_name = "NAME", default_value = "sim")]
+    #[arg(long, value_name = "NAME", default_value = "release")]
     profile: String,
 }
 

@@ -6,7 +6,7 @@ pub(crate) mod testing;
 pub(crate) mod wheel;
 
 use crate::cargo::run_command;
-use crate::{Outcome, arguments, cargo, licences};
+use crate::{Outcome, arguments, cargo, licences, simulate};
 use clap::Parser;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -32,11 +32,11 @@ const NOTICES: &str = "share/doc/tidemark/third-party";
 /// Writes a tarball, a Debian package and a Python wheel to target/dist.
 #[derive(Parser)]
 struct Options {
-    /// Package this binary, instead of building one with the profile `dist`.
+    /// Package this binary, instead of the release build.
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
-    /// Package this simulator. The default is the `tidemark-sim` beside --binary if there is one, or else a
-    /// build with the profile `sim`.
+    /// Package this simulator. The default is the `tidemark-sim` beside --binary if there is one, or else the
+    /// release build.
     #[arg(long, value_name = "FILE")]
     simulator: Option<PathBuf>,
     /// Also test the packages, the image's commands, the compose files and the Helm chart. Needs root, Go,
@@ -114,21 +114,25 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     Ok(())
 }
 
+/// Builds the broker that `cargo run --release` and the long tests run, and keeps a copy with its symbols
+/// beside the packages.
 fn build_broker() -> Result<PathBuf, String> {
-    run_command(&mut cargo::command(&["build", "--locked", "--profile", "dist"]))?;
-    Ok(cargo::target_dir().join("dist/tidemark"))
+    run_command(&mut cargo::command(&["build", "--locked", "--release"]))?;
+    let kept = cargo::target_dir().join("dist/tidemark");
+    copy(&cargo::target_dir().join("release/tidemark"), &kept)?;
+    Ok(kept)
 }
 
-/// Builds the simulator with the profile of hunts, which has overflow checks. It must be linked dynamically,
-/// because madsim finds the functions of libc that it overrides with `dlsym`.
+/// Builds the simulator of hunts. It must be linked dynamically, because madsim finds the functions of libc
+/// that it overrides with `dlsym`.
 fn build_simulator() -> Result<PathBuf, String> {
-    let mut build = cargo::command(&["build", "--locked", "--profile", "sim", "--package", SIMULATOR]);
+    let mut build = cargo::command(&["build", "--locked", "--release", "--bin", SIMULATOR]);
     // See sim/runner/build.rs.
-    run_command(build.env("TIDEMARK_SIM_STANDALONE", "1"))?;
-    Ok(cargo::target_dir().join("sim").join(SIMULATOR))
+    run_command(build.args(simulate::BOTH_PROGRAMS).env("TIDEMARK_SIM_STANDALONE", "1"))?;
+    Ok(cargo::target_dir().join("release").join(SIMULATOR))
 }
 
-/// Writes the tarball and the Debian package to `output`, which may also be the directory of a cargo profile.
+/// Writes the tarball and the Debian package to `output`.
 pub(crate) fn package(
     programs: &Programs,
     output: &Path,

@@ -68,7 +68,7 @@ struct Options {
     /// With --blind: the first seed of each hunt [default: 1000000]
     #[arg(long, value_name = "SEED", requires = "blind", conflicts_with_all = ["check", "plant", "unplant"])]
     from: Option<u64>,
-    /// The cargo profile of the simulator [default: sim]
+    /// The cargo profile of the simulator [default: release]
     #[arg(long, value_name = "NAME", conflicts_with_all = ["check", "plant", "unplant"])]
     profile: Option<String>,
     /// With --blind: hunt only in these scenarios
@@ -82,7 +82,7 @@ impl Options {
     }
 
     fn profile(&self) -> &str {
-        self.profile.as_deref().unwrap_or("sim")
+        self.profile.as_deref().unwrap_or(crate::simulate::OPTIMIZED)
     }
 }
 

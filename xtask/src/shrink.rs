@@ -11,7 +11,7 @@ const USAGE: &str = "usage: cargo xtask shrink SCENARIO --seed S | --file SCENAR
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     let args = arguments(args)?;
-    let binary = simulate::build("sim")?;
+    let binary = simulate::build(simulate::OPTIMIZED)?;
     let status = Command::new(&binary)
         .arg("shrink")
         .args(&args)

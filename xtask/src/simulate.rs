@@ -1,12 +1,18 @@
 //! `cargo xtask simulate`: builds and runs the simulator.
 //!
 //! The simulator is a separate binary, because xtask must not depend on it.
-//! `sim/runner/src/runner/arguments.rs` has its arguments. It is optimised like a release (profile `sim`)
-//! unless `--profile NAME` is given.
+//! `sim/runner/src/runner/arguments.rs` has its arguments. It shares the crates of the broker's release
+//! build, unless `--profile NAME` is given.
 
 use crate::{Outcome, cargo};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+
+/// The profile of hunts, and of the broker that users run.
+pub(crate) const OPTIMIZED: &str = "release";
+
+/// Selects both programs, so that cargo resolves the features of the broker's own build.
+pub(crate) const BOTH_PROGRAMS: [&str; 4] = ["--package", "tidemark", "--package", "tidemark-sim"];
 
 /// The simulator's subcommands. Otherwise the arguments name a scenario to run, or none for a hunt.
 const COMMANDS: &[&str] =
@@ -25,16 +31,16 @@ pub(crate) fn run(args: &[String]) -> Outcome {
             args.remove(at);
             Some(args.remove(at))
         }
-        Some(_) => return Err("--profile needs a name: sim, dev, release".to_string()),
+        Some(_) => return Err("--profile needs a name: release, replay, dev".to_string()),
         None => None,
     };
-    let optimized = cargo::target_dir().join("sim/tidemark-sim");
+    let optimized = binary(&cargo::target_dir(), OPTIMIZED);
     if profile.is_none() && replays_one_seed(&args) && is_outdated(&optimized) {
         eprintln!("the code has changed: building the simulator incrementally, which is slow the first time");
         return call(&build_incrementally()?, args);
     }
     eprintln!("building the simulator");
-    let profile = profile.as_deref().unwrap_or("sim");
+    let profile = profile.as_deref().unwrap_or(OPTIMIZED);
     call(&build(profile)?, args)
 }
 
@@ -99,7 +105,9 @@ fn names_no_scenario(args: &[String]) -> bool {
 /// Builds the simulator, and returns its path.
 pub(crate) fn build(profile: &str) -> Result<PathBuf, String> {
     let target_dir = cargo::target_dir();
-    let output = cargo::command(&["build", "--quiet", "--profile", profile, "--package", "tidemark-sim"])
+    let packages = if profile == OPTIMIZED { &BOTH_PROGRAMS[..] } else { &["--package", "tidemark-sim"] };
+    let output = cargo::command(&["build", "--quiet", "--profile", profile, "--bin", "tidemark-sim"])
+        .args(packages)
         .args(["--jobs", &cargo::cores().to_string()])
         .current_dir(cargo::root())
         .env("CARGO_TARGET_DIR", &target_dir)

@@ -15,7 +15,6 @@ use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt::format::{FormatFields, debug_fn};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::reload::{self, Handle};
-use tracing_subscriber::util::SubscriberInitExt;
 
 /// The prefix of every log target in this binary.
 const TARGET_PREFIX: &str = "tidemark";
@@ -34,7 +33,9 @@ impl Logging {
             .with_writer(std::io::stderr)
             // Ignore write errors: a closed standard error is no reason to exit.
             .log_internal_errors(false);
-        tracing_subscriber::registry().with(levels).with(lines).init();
+        // `init` would also print the messages that libraries write with the crate `log`.
+        tracing::subscriber::set_global_default(tracing_subscriber::registry().with(levels).with(lines))
+            .expect("the process installs one subscriber");
         Logging(handle)
     }
 }

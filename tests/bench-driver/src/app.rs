@@ -10,7 +10,7 @@ use super::report::{self, Line};
 use super::sample::Spread;
 use super::summary::Group;
 use super::targets::{self, Limit};
-use super::{Outcome, Programs, build_with_profile};
+use super::{Outcome, Programs, build_with};
 use run::{Figures, Subject};
 use std::num::NonZeroUsize;
 
@@ -51,7 +51,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
 fn runs(options: &Options, programs: &Programs) -> Measurement<[Vec<Figures>; 2]> {
     let simulator = match &options.simulator {
         Some(path) => path.canonicalize().map_err(|why| format!("{}: {why}", path.display()))?,
-        None => build_with_profile("sim", "tidemark-sim", "")?,
+        None => build_with(&["tidemark"], "tidemark-sim", "")?,
     };
     let (mut simulated, mut real) = (Vec::new(), Vec::new());
     let mut order = [(Subject::Simulator(&simulator), &mut simulated), (Subject::Real, &mut real)];

@@ -282,15 +282,16 @@ fn prepare(options: &Options) -> Result<Programs, String> {
 
 /// Builds a package's release binary.
 fn build(package: &str, features: &str) -> Result<PathBuf, String> {
-    build_with_profile("release", package, features)
+    build_with(&[], package, features)
 }
 
-fn build_with_profile(profile: &str, package: &str, features: &str) -> Result<PathBuf, String> {
-    let built =
-        cargo::command(&["build", "--profile", profile, "--package", package, "--features", features])
-            .status();
+/// Builds a package's release binary together with other packages, whose libraries it then shares.
+fn build_with(others: &[&str], package: &str, features: &str) -> Result<PathBuf, String> {
+    let built = cargo::command(&["build", "--release", "--package", package, "--features", features])
+        .args(others.iter().flat_map(|other| ["--package", other]))
+        .status();
     match built.map_err(|error| error.to_string())?.success() {
-        true => Ok(cargo::target_dir().join(profile).join(package)),
+        true => Ok(cargo::target_dir().join("release").join(package)),
         false => Err(format!("cannot build {package}")),
     }
 }

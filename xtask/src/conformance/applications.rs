@@ -48,7 +48,7 @@ pub(super) fn run(args: &[String]) -> Outcome {
     let options: Options = arguments::parse(args)?;
     let cases = cases::select(&options.filters)?;
     let state = cargo::target_dir().join("conformance/applications");
-    let binary = options.simulator.map_or_else(|| simulate::build("sim"), Ok)?;
+    let binary = options.simulator.map_or_else(|| simulate::build(simulate::OPTIMIZED), Ok)?;
     let simulator = Simulator::install(&binary, &state)?;
     let commands = programs::build(&cases, &state)?;
 
