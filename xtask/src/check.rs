@@ -7,8 +7,8 @@ mod affected;
 
 use crate::cargo::run_command;
 use crate::ci::{Tally, run_and_count};
-use crate::workspace::{self, BENCH, EXCLUDE_BENCH, Package};
-use crate::{Outcome, arguments, cargo, git, simulate, tidy};
+use crate::workspace::{self, BENCH, EXCLUDE_BENCH, Package, TestProgram};
+use crate::{Outcome, arguments, cargo, docs, git, last_passed, simulate, tidy};
 use affected::SIMULATOR;
 use clap::Parser;
 use std::collections::BTreeSet;
@@ -30,18 +30,19 @@ const SEEDS: &str = "0..2";
 const LEFT_TO_CI: &str = "Only `cargo xtask ci` runs:
   the tests of the other crates, including those that compare Markdown pages with the code
   sim/tests/system, all other scenarios and the regressions
-  the tests with real processes: tests/tests, the differential test and the chaos test
-  doc tests, rustdoc, loom, the script linters and the libraries without the adapters
-  the released API";
+  the tests with real processes: tests/tests, the console and the differential test
+  doc tests, the script linters and the released API";
 
 /// Runs rustfmt, tidy, clippy, and the tests of the changed crates and their dependents. After a change in
-/// the broker or the simulator, also runs a few simulation seeds.
+/// the broker or the simulator, also runs a few simulation seeds. Rewrites the pages that those crates
+/// generate.
 #[derive(Parser)]
 #[command(bin_name = "cargo xtask check")]
 struct Options {
-    /// The commit to compare the working tree with. Untracked files always count as changed
-    #[arg(long, value_name = "COMMIT", default_value = "HEAD")]
-    base: String,
+    /// The commit to compare the working tree with. Untracked files always count as changed [default: the
+    /// last commit that passed this command or `cargo xtask ci`; without one, every crate is tested]
+    #[arg(long, value_name = "COMMIT")]
+    base: Option<String>,
     /// Run only the tests of this crate, such as `server`. Unlike `cargo test -p`, this reuses the build
     #[arg(short, long, value_name = "CRATE")]
     package: Option<String>,
@@ -55,24 +56,35 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     if let Some(name) = package {
         return test_one(&workspace::packages()?, &name, test.as_deref());
     }
-    let began = Instant::now();
-    let (changed, packages) = (git::changed_since(&base)?, workspace::packages()?);
-    let mut affected = affected::packages(&packages, &changed);
+    let (began, tested, passed) = (Instant::now(), last_passed::Candidate::now(), last_passed::commit());
+    // A run from another base leaves out changes that may never have been tested.
+    let covers_all = base.as_ref().is_none_or(|base| git::resolve(&cargo::root(), base) == passed);
+    let (base, packages) = (base.or(passed), workspace::packages()?);
+    let mut affected = match &base {
+        Some(base) => affected::packages(&packages, &git::changed_since(base)?),
+        None => packages.iter().map(|package| package.name.as_str()).collect(),
+    };
     let affects_bench = affected.remove(BENCH);
     step("fmt", || run_command(&mut cargo::command(&["fmt", "--all", "--check"])))?;
     step("tidy", || tidy::run(&[]))?;
-    if affected.is_empty() {
-        println!("\nNo crate to test has changed since {base}. To include commits, use --base COMMIT.");
-    } else {
-        println!("\nAffected since {base}: {}", Vec::from_iter(affected.iter().copied()).join(" "));
+    match &base {
+        Some(base) => println!("\nAffected since {base}: {}", list(&affected)),
+        None => println!("\nNo commit has passed in this checkout, so every crate is tested."),
+    }
+    if !affected.is_empty() {
         check_packages(&packages, &affected)?;
     }
     println!("\n{LEFT_TO_CI}");
     if affects_bench {
         println!("The change also affects {BENCH}, which only `cargo xtask bench` builds.");
     }
-    println!("\ncheck passed in {:.0} s", began.elapsed().as_secs_f64());
-    Ok(())
+    let verdict = if affected.is_empty() { "fmt and tidy passed, and no test ran," } else { "check passed" };
+    println!("\n{verdict} in {:.0} s", began.elapsed().as_secs_f64());
+    if covers_all { tested.record() } else { Ok(()) }
+}
+
+fn list(names: &BTreeSet<&str>) -> String {
+    if names.is_empty() { "no crate".to_string() } else { Vec::from_iter(names.iter().copied()).join(" ") }
 }
 
 fn check_packages(packages: &[Package], affected: &BTreeSet<&str>) -> Outcome {
@@ -88,7 +100,7 @@ fn check_packages(packages: &[Package], affected: &BTreeSet<&str>) -> Outcome {
         let mut programs = step("build", || workspace::build_tests(packages, &integration_tests))?;
         programs.retain(|program| affected.contains(program.package.name.as_str()));
         let linted = scope.spawn(|| clippy.output().map_err(|why| why.to_string()));
-        step("test", || workspace::run_each(&programs, run_command))?;
+        step("test", || test_and_rewrite_pages(&programs))?;
         if let Some(build) = simulator {
             step("simulate", || run_scenarios(&build.join().expect("the thread only runs a command")?))?;
         }
@@ -98,6 +110,16 @@ fn check_packages(packages: &[Package], affected: &BTreeSet<&str>) -> Outcome {
             if output.status.success() { Ok(()) } else { Err(output.status.to_string()) }
         })
     })
+}
+
+/// Runs the tests, of which some rewrite a generated page, and names the files that they changed.
+fn test_and_rewrite_pages(programs: &[TestProgram<'_>]) -> Outcome {
+    let before = git::changed_since("HEAD")?;
+    let outcome = workspace::run_each(programs, |command| run_command(command.env(docs::UPDATE, "1")));
+    for page in git::changed_since("HEAD")?.iter().filter(|path| !before.contains(path)) {
+        println!("{page} was stale, and has been rewritten. Commit it with the change.");
+    }
+    outcome
 }
 
 /// Runs the tests of one crate whose names contain `filter`.

@@ -1,7 +1,8 @@
 //! `cargo xtask ci`: runs the checks that every commit must pass.
 //!
-//! Tests with real processes mostly wait, and the compiler never does. So a full run builds the broker first,
-//! and tests it while the rest compiles at the lowest priority. [`STAGES`] has the order.
+//! The tests of the cores and clippy come first, because they fail most often. Tests with real processes
+//! mostly wait, and the compiler never does. So the broker is built next, and tested while the rest compiles
+//! at the lowest priority. [`STAGES`] has the order, and `--all` adds the stages that few changes can break.
 //!
 //! A check that cannot run because a tool is missing is listed and counted as skipped. With `CI=true`, which
 //! `.ci/run` sets, a skip fails the run.
@@ -17,9 +18,10 @@ mod summary;
 mod tally;
 
 use crate::cargo::command_line;
-use crate::{Outcome, api, licences, lint, tidy};
+use crate::{Outcome, api, last_passed, licences, lint, tidy};
 pub(crate) use analysis::clippy;
-pub(crate) use builds::{PROFILE, compile};
+use builds::Part;
+pub(crate) use builds::{PROFILE, compile, first_selection};
 pub(crate) use effects::list as list_effects;
 use schedule::Queue::{Cargo, Exclusive, Jvm, Processes, Simulation};
 use schedule::Stage;
@@ -32,36 +34,45 @@ pub(crate) use tally::Tally;
 const STAGES: &[Stage] = &[
     Stage::new("fmt", Exclusive, analysis::fmt),
     Stage::new("tidy", Exclusive, |_| tidy::run(&[])),
-    Stage::new("broker", Cargo, builds::broker),
-    Stage::new("build", Cargo, builds::all).needs(&["broker"]),
-    Stage::new("doctests", Cargo, analysis::doctests).needs(&["build"]),
+    Stage::new("build-cores", Cargo, |_| Part::Cores.build()),
     Stage::new("clippy", Cargo, |_| crate::cargo::run_command(&mut clippy(&[]))),
     Stage::new("api", Cargo, |_| api::check()),
-    Stage::new("alone", Cargo, analysis::libraries_alone),
-    Stage::new("doc", Cargo, analysis::doc),
-    Stage::new("loom", Cargo, analysis::loom),
+    Stage::new("broker", Cargo, |_| Part::Broker.build()).needs(&["build-cores"]),
+    Stage::new("build", Cargo, |_| Part::Simulator.build()).needs(&["broker"]),
+    Stage::new("doctests", Cargo, analysis::doctests).needs(&["build"]),
+    Stage::new("build-drivers", Cargo, |_| Part::Drivers.build()).needs(&["build"]).only_with_all(),
+    Stage::new("alone", Cargo, analysis::libraries_alone).only_with_all(),
+    Stage::new("doc", Cargo, analysis::doc).only_with_all(),
+    Stage::new("loom", Cargo, analysis::loom).only_with_all(),
     Stage::new("downloads", Jvm, programs::downloads),
     Stage::new("serial", Jvm, programs::serial_clients).needs(&["broker", "downloads"]),
     Stage::new("differential", Jvm, programs::compare_with_kafka).needs(&["broker"]),
+    Stage::new("cores", Processes, |checks| programs::test(Part::Cores, checks)).needs(&["build-cores"]),
     Stage::new("lint", Processes, |checks| lint::run(|why| checks.skips.push(why))),
-    Stage::new("licences", Processes, |_| licences::run(&[])),
+    Stage::new("unit", Processes, |checks| programs::test(Part::Broker, checks)).needs(&["broker"]),
     Stage::new("parallel", Processes, programs::parallel_clients).needs(&["broker", "downloads"]),
     Stage::new("console", Processes, programs::test_console).needs(&["broker", "downloads"]),
-    Stage::new("packages", Processes, programs::packages).needs(&["build"]),
-    Stage::new("wheel", Processes, programs::wheel).needs(&["build"]),
+    Stage::new("system", Processes, |checks| programs::test(Part::Simulator, checks)).needs(&["build"]),
     Stage::new("kill", Processes, programs::kill_loop).needs(&["build", "downloads"]),
-    Stage::new("report", Processes, programs::test_report).needs(&["build"]),
-    Stage::new("test", Processes, programs::test).needs(&["build"]),
+    Stage::new("licences", Processes, |_| licences::run(&[])).only_with_all(),
+    Stage::new("packages", Processes, programs::packages).needs(&["build"]).only_with_all(),
+    Stage::new("wheel", Processes, programs::wheel).needs(&["build"]).only_with_all(),
+    Stage::new("report", Processes, programs::test_report).needs(&["build"]).only_with_all(),
+    Stage::new("drivers", Processes, programs::test_drivers).needs(&["build-drivers"]).only_with_all(),
     Stage::new("simulate", Simulation, programs::simulation).needs(&["build"]),
-    Stage::new("chaos", Exclusive, programs::chaos_round).needs(&["build"]),
+    Stage::new("twice", Simulation, programs::simulation_twice).needs(&["build"]).only_with_all(),
+    Stage::new("disks", Exclusive, programs::disks).needs(&["broker"]),
 ];
 
 /// Names that select several stages.
 const GROUPS: &[(&str, &[&str])] = &[
     ("analysis", &["clippy", "api", "alone", "doc", "loom"]),
-    ("clients", &["serial", "parallel", "kill"]),
-    ("test", &["test", "doctests"]),
+    ("clients", &["serial", "parallel", "kill", "disks"]),
+    ("test", &["cores", "unit", "system", "doctests"]),
 ];
+
+/// Selects every stage.
+const ALL: &str = "--all";
 
 pub(crate) fn run(args: &[String]) -> Outcome {
     if let [flag, name] = args
@@ -77,18 +88,25 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     for arg in args {
         match GROUPS.iter().find(|(group, _)| group == arg) {
             Some((_, members)) => names.extend(*members),
+            None if arg == ALL => names.extend(STAGES.iter().map(|stage| stage.name)),
             None => names.push(arg),
         }
     }
     let xtask = std::env::current_exe().map_err(|why| format!("the path of xtask: {why}"))?;
-    schedule::run(&schedule::select(STAGES, &names)?, |stage| child::run(&xtask, stage)).print()
+    let (stages, tested) = (schedule::select(STAGES, &names)?, last_passed::Candidate::now());
+    let summary = schedule::run(&stages, |stage| child::run(&xtask, stage));
+    let is_complete = summary.results.iter().all(|result| result.checks.skips.is_empty())
+        && (args.is_empty() || args.iter().any(|arg| arg == ALL));
+    summary.print()?;
+    if is_complete { tested.record() } else { Ok(()) }
 }
 
 fn print_usage() {
-    println!(
-        "usage: cargo xtask ci [STAGE…]\n\nRuns these stages and those that they need, or all stages.\n"
-    );
-    println!("stages: {}", Vec::from_iter(STAGES.iter().map(|stage| stage.name)).join(" "));
+    println!("usage: cargo xtask ci [{ALL} | STAGE…]\n\nA named stage also runs those that it needs.\n");
+    for (title, optional) in [("by default", false), ("with --all", true)] {
+        let stages = STAGES.iter().filter(|stage| stage.optional == optional);
+        println!("{title}: {}", Vec::from_iter(stages.map(|stage| stage.name)).join(" "));
+    }
     for (group, members) in GROUPS {
         println!("`{group}` selects: {}", members.join(" "));
     }

@@ -11,6 +11,9 @@ use std::path::Path;
 
 const PREFIX: &str = "generated_page_";
 
+/// The variable that makes such a test rewrite its page.
+pub(crate) const UPDATE: &str = "TIDEMARK_UPDATE_DOCS";
+
 /// Rewrites the generated pages, by running the tests named generated_page_* with TIDEMARK_UPDATE_DOCS=1.
 #[derive(Parser)]
 #[command(bin_name = "cargo xtask docs")]
@@ -36,7 +39,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     let mut tally = Tally::default();
     for program in workspace::build_tests(&packages, &integration_tests)? {
         if owners.contains(&program.package.name) {
-            ci::run_and_count(program.command().arg(PREFIX).env("TIDEMARK_UPDATE_DOCS", "1"), &mut tally)?;
+            ci::run_and_count(program.command().arg(PREFIX).env(UPDATE, "1"), &mut tally)?;
         }
     }
     if tally.passed == 0 {

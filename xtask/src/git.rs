@@ -1,6 +1,7 @@
-//! Lists the files of the checkout with git.
+//! Asks git for the files and commits of the checkout.
 
-use crate::cargo;
+use crate::{cargo, dist};
+use std::path::Path;
 use std::process::Command;
 
 /// The existing files that git tracks or would track, relative to the root.
@@ -16,6 +17,21 @@ pub(crate) fn changed_since(base: &str) -> Result<Vec<String>, String> {
     let mut changed = paths(&["diff", "-z", "--name-only", "--no-renames", "--end-of-options", base, "--"])?;
     changed.extend(paths(&["ls-files", "-z", "--others", "--exclude-standard"])?);
     Ok(changed)
+}
+
+/// The hash of a commit, if the repository at `root` has it.
+pub(crate) fn resolve(root: &Path, name: &str) -> Option<String> {
+    line(root, &["rev-parse", "--verify", "--end-of-options", &format!("{name}^{{commit}}")])
+}
+
+/// The hash of HEAD, if no file of the working tree differs from it.
+pub(crate) fn clean_head(root: &Path) -> Option<String> {
+    line(root, &["status", "--porcelain", "--untracked-files=all"]).filter(String::is_empty)?;
+    resolve(root, "HEAD")
+}
+
+fn line(root: &Path, args: &[&str]) -> Option<String> {
+    Some(dist::output_of(Command::new("git").args(args).current_dir(root)).ok()?.trim().to_string())
 }
 
 fn paths(args: &[&str]) -> Result<Vec<String>, String> {

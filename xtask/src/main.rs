@@ -21,6 +21,7 @@ mod dist;
 mod docs;
 mod file_lock;
 mod git;
+mod last_passed;
 mod licences;
 mod lint;
 mod mutants;
@@ -50,7 +51,7 @@ struct Command {
 const COMMANDS: &[Command] = &[
     Command { name: "check", help: "runs the quick checks for the crates that changed", run: check::run },
     Command { name: "docs", help: "rewrites the generated pages in docs/", run: docs::run },
-    Command { name: "ci", help: "runs the checks of every commit; STAGE… selects stages", run: ci::run },
+    Command { name: "ci", help: "runs the checks of every commit; --all adds more", run: ci::run },
     Command {
         name: "release-check",
         help: "runs the checks that are too long for CI; STAGE… selects stages",

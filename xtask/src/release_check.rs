@@ -32,6 +32,7 @@ const STAGES: &[Stage] = &[
             "xtask chaos --minutes 10",
             "xtask chaos --minutes 10 --partitions 1000",
             "xtask chaos --minutes 10 --secure",
+            "xtask chaos disks --fault all --shards 64 --nodes 1",
             "xtask chaos disks --minutes 20",
         ],
     },

@@ -7,6 +7,7 @@
 //! search. tidy checks that those lints are not disabled.
 
 mod docs;
+mod features;
 mod frozen_types;
 pub(crate) mod layers;
 mod long_functions;
@@ -63,6 +64,7 @@ pub(crate) fn run(_args: &[String]) -> Outcome {
     let files = files(&root)?;
     let metadata = layers::metadata()?;
     let mut violations = layers::check(&metadata);
+    violations.extend(features::check()?);
     violations.extend(untested_targets::check(&metadata, &files));
     violations.extend(docs::check(&files, &git::files()?, &metadata));
     violations.extend(mutants::check(&files));

@@ -2,7 +2,7 @@
 //!
 //! The scripts in `tests/file-systems` mount the file systems, start the brokers and check the records.
 
-use tidemark_tests::{Broker, binary, file_system_script, free_port, full, has_xfs, root, run};
+use tidemark_tests::{Broker, binary, file_system_script, free_port, full, has_xfs, run};
 
 fn inject(fault: &str, options: &[&str]) {
     if Broker::skips_own() {
@@ -11,30 +11,6 @@ fn inject(fault: &str, options: &[&str]) {
     let Some(mut script) = file_system_script("faults.py") else { return };
     script.arg(fault).arg("--binary").arg(binary()).args(["--port", &free_port().to_string()]);
     println!("{}", run(script.args(options), b"").expect(fault).text());
-}
-
-/// Runs one round of `cargo xtask chaos disks`.
-fn chaos_round(faults: &str, file_system: &str, shards: &str, nodes: &str) {
-    if Broker::skips_own() {
-        return;
-    }
-    let Some(mut script) = file_system_script("chaos.py") else { return };
-    script.arg("--binary").arg(binary()).arg("--keep").arg(root().join("target").join("chaos-disks"));
-    script.args(["--seed", "1", "--rate", "256", "--fault", faults]);
-    script.args(["--file-system", file_system, "--shards", shards, "--nodes", nodes]);
-    println!("{}", run(&mut script, b"").expect("chaos.py").text());
-}
-
-#[test]
-fn single_node_with_64_shards_recovers_from_each_fault_of_ext4() {
-    chaos_round("all", "ext4", "64", "1");
-}
-
-#[test]
-fn three_nodes_recover_and_repair_replicas_on_xfs() {
-    if has_xfs() {
-        chaos_round("writeback-errors,no-space,power-cut,segment-bit,journal-bit", "xfs", "2", "3");
-    }
 }
 
 #[test]

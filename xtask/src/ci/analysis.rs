@@ -2,10 +2,10 @@
 //!
 //! They use the profile of the builds, and so reuse its macros and C libraries.
 
-use super::{Checks, PROFILE, compile};
+use super::{Checks, PROFILE, Part, compile};
 use crate::cargo::run_command;
 use crate::tidy::layers;
-use crate::workspace::EXCLUDE_BENCH;
+use crate::workspace::{self, EXCLUDE_BENCH};
 use crate::{Outcome, cargo};
 use std::process::Command;
 
@@ -29,7 +29,8 @@ pub(super) fn libraries_alone(_: &mut Checks) -> Outcome {
 }
 
 pub(super) fn doctests(_: &mut Checks) -> Outcome {
-    run_command(compile("test").args(["--doc", "--no-fail-fast"]).args(EXCLUDE_BENCH))
+    let packages = workspace::packages()?;
+    run_command(compile("test").args(["--doc", "--no-fail-fast"]).args(Part::Simulator.selection(&packages)))
 }
 
 /// Tests the shared-memory primitives under every interleaving that loom explores.

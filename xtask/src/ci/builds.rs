@@ -1,18 +1,96 @@
-//! The two builds of a run, and what they leave for the other stages.
+//! The builds of a run, and what they leave for the other stages.
 //!
-//! Those stages start the programs without cargo, which would wait for the build that is still running.
+//! Each build adds packages to the one before it, so that the tests of the lower crates start early. The
+//! other stages start the programs without cargo, which would wait for a build that is still running.
 
-use super::Checks;
-use crate::workspace::{self, EXCLUDE_BENCH, Package, TestProgram};
+use crate::tidy::layers;
+use crate::workspace::{self, BENCH, Package, TestProgram};
 use crate::{Outcome, cargo};
 use std::path::PathBuf;
 use std::process::Command;
 
-/// The profile for tests, the simulator and the broker: optimised but quick to build, with all assertions on.
+/// The profile for tests, the simulator and the broker: optimised but quick to build.
 pub(crate) const PROFILE: &str = "ci";
 
 /// The test program that runs stock clients against real brokers.
 pub(super) const CLIENTS: &str = "clients";
+
+/// Every build selects this package, whose manifest enables the features of all builds.
+const BROKER: &str = "tidemark";
+
+/// The packages outside `broker/` that test the broker's binary.
+const BROKER_TESTS: &[&str] = &["tidemark-differential", "tidemark-tests", "tidemark-wire-tests"];
+
+/// The programs that only the benchmarks, `release-check` and a release run.
+const DRIVERS: &[&str] = &["tidemark-api-recorder", "tidemark-bench-driver", "tidemark-chaos"];
+
+/// A part of the workspace, in the order of the builds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Part {
+    /// The pure crates and the log.
+    Cores,
+    /// The other crates of the broker, its binary, and the programs that test it from outside.
+    Broker,
+    /// The simulator and the remaining tools.
+    Simulator,
+    /// [`DRIVERS`].
+    Drivers,
+}
+
+impl Part {
+    fn of(package: &Package) -> Part {
+        let name = package.name.as_str();
+        if cores().contains(&name) {
+            Part::Cores
+        } else if package.directory.starts_with("broker") || BROKER_TESTS.contains(&name) {
+            Part::Broker
+        } else if DRIVERS.contains(&name) {
+            Part::Drivers
+        } else {
+            Part::Simulator
+        }
+    }
+
+    /// Cargo's arguments for this part and the earlier ones.
+    pub(super) fn selection(self, packages: &[Package]) -> Vec<&str> {
+        let is_selected = |it: &&Package| it.name == BROKER || (it.name != BENCH && Part::of(it) <= self);
+        packages.iter().filter(is_selected).flat_map(|package| ["--package", &package.name]).collect()
+    }
+
+    /// Builds the tests of this part and, except for the cores, its binaries and examples.
+    pub(super) fn build(self) -> Outcome {
+        let targets: &[&str] =
+            if self == Part::Cores { &["--tests"] } else { &["--bins", "--tests", "--examples"] };
+        let mut build = compile("build");
+        build.args(self.selection(&workspace::packages()?)).args(targets).arg("--timings");
+        let (messages, path) = (workspace::build_messages(&mut build)?, self.messages_path());
+        std::fs::write(&path, messages).map_err(|why| format!("{}: {why}", path.display()))
+    }
+
+    /// The test programs of this part, once it is built.
+    pub(super) fn test_programs(self, packages: &[Package]) -> Result<Vec<TestProgram<'_>>, String> {
+        let path = self.messages_path();
+        let messages = std::fs::read_to_string(&path).map_err(|why| format!("{}: {why}", path.display()))?;
+        let mut programs = workspace::test_programs(packages, &messages)?;
+        programs.retain(|program| Part::of(program.package) == self);
+        if programs.is_empty() { Err(format!("{} lists no test", path.display())) } else { Ok(programs) }
+    }
+
+    fn messages_path(self) -> PathBuf {
+        directory().join(format!("{self:?}-messages.json").to_lowercase())
+    }
+}
+
+fn cores() -> Vec<&'static str> {
+    let [mut pure, _] = layers::library_groups();
+    pure.push("tidemark-log");
+    pure
+}
+
+/// Cargo's arguments for the first build.
+pub(crate) fn first_selection() -> Vec<&'static str> {
+    cores().into_iter().chain([BROKER]).flat_map(|package| ["--package", package]).collect()
+}
 
 /// A cargo command that compiles with [`PROFILE`], and leaves most test programs unoptimized.
 pub(crate) fn compile(verb: &str) -> Command {
@@ -26,35 +104,6 @@ pub(super) fn directory() -> PathBuf {
     cargo::target_dir().join(PROFILE)
 }
 
-/// Builds the broker, and the programs that test it from outside.
-pub(super) fn broker(_: &mut Checks) -> Outcome {
-    build("broker", &["--bin", "tidemark", "--bin", "tidemark-differential", "--test", CLIENTS])
-}
-
-/// Builds the simulator and all other tests.
-pub(super) fn all(_: &mut Checks) -> Outcome {
-    build("build", &["--bins", "--tests", "--examples"])
-}
-
-/// Both builds select the same packages and a test, so that cargo resolves the same features.
-fn build(stage: &str, targets: &[&str]) -> Outcome {
-    let messages =
-        workspace::build_messages(compile("build").args(EXCLUDE_BENCH).args(targets).arg("--timings"))?;
-    let path = messages_path(stage);
-    std::fs::write(&path, messages).map_err(|why| format!("{}: {why}", path.display()))
-}
-
-/// The test programs that a stage has built.
-pub(super) fn test_programs<'a>(
-    stage: &str,
-    packages: &'a [Package],
-) -> Result<Vec<TestProgram<'a>>, String> {
-    let path = messages_path(stage);
-    let messages = std::fs::read_to_string(&path).map_err(|why| format!("{}: {why}", path.display()))?;
-    let programs = workspace::test_programs(packages, &messages)?;
-    if programs.is_empty() { Err(format!("the stage {stage} has built no test")) } else { Ok(programs) }
-}
-
-fn messages_path(stage: &str) -> PathBuf {
-    directory().join(format!("{stage}-messages.json"))
-}
+#[cfg(test)]
+#[path = "builds_test.rs"]
+mod tests;

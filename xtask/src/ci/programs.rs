@@ -1,19 +1,27 @@
 //! The stages that run built programs: tests, the simulator, and real brokers with their clients.
 
-use super::builds::{self, CLIENTS};
+use super::builds::{self, CLIENTS, Part};
 use super::{Checks, effects, is_ci, skips};
 use crate::cargo::run_command;
 use crate::{Outcome, cargo, chaos, console, differential, dist, python, report, simulate, workspace};
 use std::process::Command;
 
-/// The seeds per scenario, enough to detect a broken scenario. Each runs twice to check that the hashes
-/// match. Use `cargo xtask simulate` to search for bugs.
-const SEEDS: &str = "0..1";
-const SIMULATION: [&str; 4] = ["all", "--seeds", SEEDS, "--twice"];
+/// The seeds per scenario, enough to detect a broken scenario. Use `cargo xtask simulate` to search for bugs.
+const SEEDS: [&str; 2] = ["--seeds", "0..1"];
 const CORES: [&str; 4] = ["run", "cores", "--seeds", "0..16"];
 
-/// One minute, in which this seed injects seven different faults. Use `cargo xtask chaos` for longer runs.
-const CHAOS: [&str; 6] = ["--minutes", "1", "--seed", "2771", "--clients", "librdkafka"];
+/// The scenarios whose hashes every run compares. Together they use each coordinator, HTTP, logins,
+/// compaction and reassignment. The stage `twice` compares those of all scenarios.
+const REPEATED: &[&str] = &[
+    "acls_and_credentials_through_failovers",
+    "compacted_logs_of_replicas_agree",
+    "consumer_groups_through_failovers",
+    "groups_on_the_topics_of_transactions",
+    "reassignment_under_faults",
+    "registry_through_failovers",
+    "share_groups_through_failovers",
+    "streams_groups_through_failovers",
+];
 
 /// The same cases in every run, so that the stage fails only after a change in Tidemark or in the generators.
 const DIFFERENTIAL: [&str; 5] = ["--seed", "0", "--cases", "120", "--skip-without-java"];
@@ -25,6 +33,8 @@ const SERIAL: &str = "::serial_";
 const KILL: &str = "kill::";
 /// Selects the tests of the simulator's released interfaces.
 const SIMULATOR: &str = "released::simulator_";
+/// Select the client tests on real file systems, whose timing other stages would disturb.
+const DISKS: [&str; 2] = ["file_systems::", "full_disk::"];
 
 /// Downloads the clients and the browser tests' packages while the broker compiles.
 pub(super) fn downloads(_: &mut Checks) -> Outcome {
@@ -41,10 +51,10 @@ pub(super) fn downloads(_: &mut Checks) -> Outcome {
     Ok(())
 }
 
-/// Runs all test programs except the stock clients.
-pub(super) fn test(checks: &mut Checks) -> Outcome {
+/// Runs the test programs of one part of the workspace, except the stock clients.
+pub(super) fn test(part: Part, checks: &mut Checks) -> Outcome {
     let packages = workspace::packages()?;
-    let mut programs = builds::test_programs("build", &packages)?;
+    let mut programs = part.test_programs(&packages)?;
     programs.retain(|program| program.target != CLIENTS);
     // The result must not depend on a lucky seed.
     let seed = std::env::var("PROPTEST_RNG_SEED").unwrap_or_else(|_| "1".into());
@@ -53,12 +63,26 @@ pub(super) fn test(checks: &mut Checks) -> Outcome {
     })
 }
 
+/// Runs the unit tests of the drivers, including the soak's.
+pub(super) fn test_drivers(checks: &mut Checks) -> Outcome {
+    test(Part::Drivers, checks).and(chaos::soak::test_rules())
+}
+
+/// The arguments that leave out the client tests of the stages `kill` and `disks`.
+fn without_later_clients() -> Vec<&'static str> {
+    [KILL, SIMULATOR].into_iter().chain(DISKS).flat_map(|name| ["--skip", name]).collect()
+}
+
 pub(super) fn serial_clients(checks: &mut Checks) -> Outcome {
-    clients(checks, &[SERIAL, "--skip", KILL, "--skip", SIMULATOR, "--test-threads=1"])
+    clients(checks, &[&[SERIAL, "--test-threads=1"][..], &without_later_clients()].concat())
 }
 
 pub(super) fn parallel_clients(checks: &mut Checks) -> Outcome {
-    clients(checks, &["--skip", SERIAL, "--skip", KILL, "--skip", SIMULATOR, "--test-threads=2"])
+    clients(checks, &[&["--skip", SERIAL, "--test-threads=2"][..], &without_later_clients()].concat())
+}
+
+pub(super) fn disks(checks: &mut Checks) -> Outcome {
+    clients(checks, &[&DISKS[..], &["--test-threads=1"]].concat())
 }
 
 pub(super) fn kill_loop(checks: &mut Checks) -> Outcome {
@@ -68,7 +92,12 @@ pub(super) fn kill_loop(checks: &mut Checks) -> Outcome {
 /// Tests the broker binary with stock clients.
 fn clients(checks: &mut Checks, args: &[&str]) -> Outcome {
     let (packages, built) = (workspace::packages()?, builds::directory());
-    workspace::run_each(&builds::test_programs("broker", &packages)?, |command| {
+    let mut programs = Part::Broker.test_programs(&packages)?;
+    programs.retain(|program| program.target == CLIENTS);
+    if programs.is_empty() {
+        return Err(format!("the test program {CLIENTS} was not built"));
+    }
+    workspace::run_each(&programs, |command| {
         command.env("TIDEMARK_BIN", built.join("tidemark")).env("TIDEMARK_SIM", built.join("tidemark-sim"));
         skips::collect(command.args(args), &mut checks.skips, run_command)
     })
@@ -100,16 +129,25 @@ pub(super) fn compare_with_kafka(checks: &mut Checks) -> Outcome {
 
 /// Runs fixed seeds, and fails if a run fails or if the named scenarios lack a required effect.
 pub(super) fn simulation(_: &mut Checks) -> Outcome {
-    let binary = builds::directory().join("tidemark-sim");
-    let call =
-        |args: &[&[&str]]| simulate::call(&binary, args.concat().into_iter().map(String::from).collect());
     let results = cargo::target_dir().join("simulate/ci.jsonl");
-    call(&[&CORES])?;
-    call(&[&SIMULATION, &["--results", &results.display().to_string()]])?;
-    effects::require(&results)
+    let cores = run_simulator(&[&CORES]);
+    let scenarios = run_simulator(&[&["all"], &SEEDS, &["--results", &results.display().to_string()]]);
+    cores.and(scenarios)?;
+    effects::require(&results)?;
+    REPEATED.iter().try_for_each(|name| run_simulator(&[&[name], &SEEDS, &["--twice"]]))
 }
 
-/// Packages the test build, and installs and starts the packages. That needs root, as the chaos run does.
+/// Runs each scenario twice, and fails if the hashes differ.
+pub(super) fn simulation_twice(_: &mut Checks) -> Outcome {
+    run_simulator(&[&["all"], &SEEDS, &["--twice"]])
+}
+
+fn run_simulator(args: &[&[&str]]) -> Outcome {
+    let args = args.concat().into_iter().map(String::from).collect();
+    simulate::call(&builds::directory().join("tidemark-sim"), args)
+}
+
+/// Packages the test build, and installs and starts the packages. That needs root.
 pub(super) fn packages(checks: &mut Checks) -> Outcome {
     if chaos::user_id()? != "0" && !is_ci() {
         checks.skips.push("the tests need root; .ci/run uses sudo for them".to_string());
@@ -132,20 +170,4 @@ pub(super) fn wheel(_: &mut Checks) -> Outcome {
     let programs = dist::Programs::in_directory(&builds::directory());
     let output = cargo::target_dir().join("packages-test");
     dist::wheel::test(&dist::wheel::package(&programs, &output, dist::Compression::Fast)?)
-}
-
-/// The unit tests of the soak, and a short chaos run with librdkafka.
-/// The run needs root. With `CI=true`, any other user runs the driver through sudo.
-pub(super) fn chaos_round(checks: &mut Checks) -> Outcome {
-    chaos::soak::test_rules()?;
-    let mut args = CHAOS.map(String::from).to_vec();
-    if chaos::user_id()? != "0" {
-        if !is_ci() {
-            checks.skips.push("the test needs root; .ci/run uses sudo for it".to_string());
-            return Ok(());
-        }
-        args.push("--sudo".to_string());
-    }
-    args.extend(["--built".to_string(), builds::directory().display().to_string()]);
-    chaos::run(&args)
 }

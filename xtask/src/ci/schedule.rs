@@ -24,16 +24,22 @@ pub(super) struct Stage {
     pub queue: Queue,
     /// The earlier stages whose output it uses.
     needs: &'static [&'static str],
+    /// Whether it runs only if it is named, or with `--all`.
+    pub optional: bool,
     pub run: fn(&mut Checks) -> Outcome,
 }
 
 impl Stage {
     pub const fn new(name: &'static str, queue: Queue, run: fn(&mut Checks) -> Outcome) -> Stage {
-        Stage { name, queue, needs: &[], run }
+        Stage { name, queue, needs: &[], optional: false, run }
     }
 
     pub const fn needs(self, needs: &'static [&'static str]) -> Stage {
         Stage { needs, ..self }
+    }
+
+    pub const fn only_with_all(self) -> Stage {
+        Stage { optional: true, ..self }
     }
 
     fn waits_for(&self, earlier: &Stage) -> bool {
@@ -52,14 +58,15 @@ pub(super) fn find<'a>(stages: &'a [Stage], name: &str) -> Result<&'a Stage, Str
     })
 }
 
-/// The named stages and those that they need. No name selects all stages.
+/// The named stages and those that they need. No name selects all stages that are not optional.
 pub(super) fn select<'a>(stages: &'a [Stage], names: &[&str]) -> Result<Vec<&'a Stage>, String> {
     let (mut wanted, mut pending) = (Vec::new(), names.to_vec());
     while let Some(name) = pending.pop() {
         pending.extend(find(stages, name)?.needs);
         wanted.push(name);
     }
-    Ok(stages.iter().filter(|stage| names.is_empty() || wanted.contains(&stage.name)).collect())
+    let is_selected = |stage: &&Stage| wanted.contains(&stage.name) || (names.is_empty() && !stage.optional);
+    Ok(stages.iter().filter(is_selected).collect())
 }
 
 /// Calls `execute` for each stage as soon as it may run. A stage that depends on a failed one also fails.

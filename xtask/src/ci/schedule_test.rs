@@ -8,6 +8,7 @@ const STAGES: &[Stage] = &[
     Stage::new("build", Queue::Cargo, |_| Ok(())),
     Stage::new("lint", Queue::Cargo, |_| Ok(())),
     Stage::new("test", Queue::Processes, |_| Ok(())).needs(&["build"]),
+    Stage::new("rare", Queue::Processes, |_| Ok(())).needs(&["build"]).only_with_all(),
     Stage::new("last", Queue::Exclusive, |_| Ok(())),
 ];
 
@@ -45,6 +46,20 @@ fn selection_includes_the_needed_stages() {
     let names: Vec<_> = select(STAGES, &["test"]).unwrap().iter().map(|stage| stage.name).collect();
     assert_eq!(names, ["build", "test"]);
     assert!(select(STAGES, &["tset"]).is_err());
+}
+
+#[test]
+fn optional_stage_runs_only_if_it_is_named() {
+    let has_rare = |names: &[&str]| select(STAGES, names).unwrap().iter().any(|stage| stage.name == "rare");
+    assert_eq!([has_rare(&[]), has_rare(&["rare"])], [false, true]);
+}
+
+#[test]
+fn default_stages_of_ci_need_no_optional_one() {
+    let stages = crate::ci::STAGES;
+    for stage in stages.iter().filter(|stage| !stage.optional) {
+        assert!(stage.needs.iter().all(|name| !find(stages, name).unwrap().optional), "{}", stage.name);
+    }
 }
 
 #[test]
