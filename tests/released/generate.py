@@ -3,6 +3,7 @@
     generate.py 1 PATH_OF_A_c6f19e4_BINARY
     generate.py 2 PATH_OF_AN_8c868d33_BINARY
     generate.py 2.1 PATH_OF_A_7257aa88_BINARY
+    generate.py 2.5 PATH_OF_AN_f3398f3e_BINARY
 
 It needs Linux, the packages of tests/clients/requirements.txt, and from format 2 Debian's libfaketime. The
 archives hold the data directories as the binary left them, except for `drop_unsynced_batches` and `archive`.
@@ -34,6 +35,7 @@ ENDINGS = {
     "1": ["stopped", "killed"],
     "2": ["stopped", "killed", "power-loss"],
     "2.1": ["killed", "power-loss"],
+    "2.5": ["stopped", "killed", "power-loss"],
 }
 
 # A node updates the journal's manifest at most 2 s after its last write.
@@ -128,7 +130,8 @@ def generate(binary: Path, storage_format: str, count: int, ending: str) -> None
             nodes.end(nodes.ids, signal.SIGTERM if ending == "stopped" else signal.SIGKILL)
         for data in nodes.directory.iterdir():
             check_files(data, clean=ending == "stopped")
-            equal(any(data.glob("*.journal-manifest")), has_journal_manifest, f"{data.name} has a manifest")
+            keeps_manifest = has_journal_manifest and ending != "stopped"
+            equal(any(data.glob("*.journal-manifest")), keeps_manifest, f"{data.name} has a manifest")
             if ending == "power-loss":
                 drop_unsynced_batches(data)
         archive(nodes.directory, target / f"{name}.tar.gz")

@@ -10,10 +10,20 @@ from content import groups, schemas
 from content.manifest import Writer, batch_of
 
 from listings.json_fields import documents, empty_arrays, fields
-from listings.program import Program
+from listings.program import NODE, Program
 
-# Arrays of numbers or strings that may stay empty. Every other array must have an element in some run.
-MAY_BE_EMPTY = ("lagging_controllers", "tasks.standby")
+# Arrays that may stay empty, so that their elements are not listed. Every other array must have an element in
+# some run.
+MAY_BE_EMPTY = (
+    "lagging_controllers",
+    "not_open",
+    "other_replicas",
+    "partitions[].transactions",
+    "tasks.standby",
+    "warmup_tasks",
+)
+# The commands that take no broker's address.
+WITHOUT_CLUSTER = ("local", "log", "profiles")
 
 
 class Runs:
@@ -26,9 +36,9 @@ class Runs:
 
     def run(self, command: str, arguments: str = "", case: str = "", stdin: str = "") -> list[Any]:
         """Runs a command and returns its documents. `case` names a variant that is listed separately."""
-        options = "" if command.startswith("local") else f"-b {self.client.addresses[1]}"
+        options = "" if command.startswith(WITHOUT_CLUSTER) else f"-b {self.client.addresses[1]}"
         options += "" if "--format" in arguments else " --output json"
-        result = self.program.run(f"{command} {arguments} {options}", stdin)
+        result = self.program.run(f"{command} {arguments} {options}", stdin, TIDEMARK_CONFIG_DIR="config")
         source = f"tidemark {command} ({case})" if case else f"tidemark {command}"
         if result.returncode != 0 and not case:
             print(f"{source} {arguments}: {result.stderr}")
@@ -170,6 +180,7 @@ def healthy_cluster(runs: Runs) -> None:
         "local status",
         "cluster",
         "cluster brokers",
+        "cluster health",
         "cluster quorum",
         "cluster features",
     ):
@@ -189,11 +200,43 @@ def stopped_node(runs: Runs) -> None:
     runs.client.wait_for_isr([1, 2])
     runs.wait_for_metadata()
     runs.run("status", case="unhealthy")
+    runs.run("cluster health", case="unhealthy")
     runs.change("reassign start", "- --no-wait", "no wait", plan([2, 3]))
     runs.run("reassign list")
     runs.run("reassign throttle", "1MB")
     runs.run("reassign cancel", "--all")
     runs.run("cluster unregister", "3 --force")
+    runs.change("cluster set-feature", "metadata.version 33")
+    runs.run("cluster unregister-controller", "3 --force")
+
+
+def profiles(runs: Runs) -> None:
+    """`profiles`."""
+    runs.run("profiles create", "dev -b 127.0.0.1:1")
+    for action in ("use", "show"):
+        runs.run(f"profiles {action}", "dev")
+    runs.run("profiles list")
+    runs.run("profiles delete", "dev")
+
+
+def stored_files(runs: Runs) -> None:
+    """`log`, on the directory of a stopped single node, before and after a bit changes in a batch."""
+    program = runs.program.in_new_directory()
+    with program.start(NODE) as node:
+        brokers = f"-b {program.node_address()}"
+        program.run(f"topics create stored --partitions 1 {brokers}").check_returncode()
+        for value in ("first", "second", "third"):
+            program.run(f"produce stored {brokers}", f"{value}\n").check_returncode()
+        node.terminate()
+        node.wait()
+    data = program.directory / "data"
+    segment = data / "stored-0" / f"{0:020}.log"
+    runs.run("log dump", f"{segment} --records")
+    runs.run("log verify", str(data))
+    segment.write_bytes(segment.read_bytes().replace(b"second", b"Second"))
+    runs.run("log verify", str(data), "corrupt")
+    runs.run("log salvage", str(segment.parent), "preview")
+    runs.run("log salvage", f"{segment.parent} --execute")
 
 
 def run_all(program: Program, writer: Writer) -> Runs:
@@ -208,6 +251,8 @@ def run_all(program: Program, writer: Writer) -> Runs:
         registry,
         healthy_cluster,
         stopped_node,
+        profiles,
+        stored_files,
     ):
         step(runs)
     # Whether the stopped node is already reported as lagging differs between runs.

@@ -91,6 +91,13 @@ def environment_variables(program: Program, other_cluster: str) -> Iterator[str]
         if "DEBUG" in program.log():
             yield "TIDEMARK_LOG"
 
+        program.run(f"profiles create dev -b {address}", TIDEMARK_CONFIG_DIR="config")
+        if (program.directory / "config/profiles/dev.properties").exists():
+            yield "TIDEMARK_CONFIG_DIR"
+            variables = {"TIDEMARK_CONFIG_DIR": "config", "TIDEMARK_PROFILE": "missing"}
+            if "missing" in program.run(f"status -b {address}", **variables).stderr:
+                yield "TIDEMARK_PROFILE"
+
         # No command may fall back to the default address, so the others run only if this variable works.
         if (
             "missing.properties"
