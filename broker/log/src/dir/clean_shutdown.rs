@@ -4,7 +4,11 @@
 //! The file is valid for one start only. It is durably removed before anything else in the data directory
 //! changes. Otherwise a crash while logs are being opened would leave a half-opened directory marked as
 //! clean.
+//!
+//! A clean shutdown removes the journal first. So a file beside a journal is *stale*: a copy has mixed two
+//! states of the directory, or a program that ignores the journal has run since a crash.
 
+use crate::JournalReplay;
 use crate::checkpoint::{CheckpointError, read_whole, replace};
 use bytes::Bytes;
 use model::BrokerEpoch;
@@ -27,6 +31,11 @@ pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Option<CleanShutdown>, Che
     Ok(found.map(|content| CleanShutdown { broker_epoch: decode(&content) }))
 }
 
+/// Whether the directory has changed since the file was written, so that the file does not count.
+pub(crate) async fn is_stale<D: Disk>(disk: &D) -> Result<bool, DiskError> {
+    Ok(JournalReplay::without_entries(&disk.list(Path::new("")).await?).has_files())
+}
+
 /// Durably removes the file if it exists.
 pub(crate) async fn remove<D: Disk>(disk: &D) -> Result<(), DiskError> {
     match disk.remove_file(Path::new(FILE)).await {
@@ -39,6 +48,8 @@ pub(crate) async fn remove<D: Disk>(disk: &D) -> Result<(), DiskError> {
 
 /// Writes the file, durably. Every log must have been closed.
 pub(crate) async fn write<D: Disk>(disk: &D, epoch: BrokerEpoch) -> Result<(), DiskError> {
+    // A power loss must not restore the journal beside the file.
+    disk.sync_dir(Path::new("")).await?;
     let content = format!("{{\"version\":0,\"brokerEpoch\":{}}}", epoch.0);
     replace(disk, Path::new(""), FILE, Bytes::from(content)).await
 }

@@ -14,7 +14,7 @@ use clean_shutdown::CleanShutdown;
 use clock_file::{ClockFile, ClockJump};
 use std::sync::Arc;
 
-use crate::{JournalReplay, PartitionName, Recovery};
+use crate::{JournalReplay, PartitionName, Recovery, journal};
 use meta_properties::MetaProperties;
 use model::{BrokerEpoch, Offset, Timestamp, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind};
@@ -85,6 +85,8 @@ pub struct Directory<D: Disk> {
     _lock: D::Lock,
     meta: Option<MetaProperties>,
     clean: Option<CleanShutdown>,
+    /// Whether there was a clean shutdown file that does not count.
+    has_stale_shutdown: bool,
     boot: Option<BootFile>,
     clock: Option<ClockFile>,
     /// Whether [`Directory::begin`] has consumed the clean shutdown file.
@@ -123,11 +125,13 @@ impl<D: Disk> Directory<D> {
         let boot = boot_id::read(&disk).await?;
         let clock = clock_file::read(&disk).await?;
         let clean = clean_shutdown::read(&disk).await?;
+        let has_stale_shutdown = clean.is_some() && clean_shutdown::is_stale(&disk).await?;
         Ok(Directory {
             disk,
             _lock: lock,
             meta,
-            clean,
+            clean: clean.filter(|_| !has_stale_shutdown),
+            has_stale_shutdown,
             boot,
             clock,
             begun: false,
@@ -179,6 +183,12 @@ impl<D: Disk> Directory<D> {
         self.clean
     }
 
+    /// Whether the directory has changed since its clean shutdown file was written. The file is then ignored.
+    #[doc(hidden)]
+    pub fn has_stale_shutdown(&self) -> bool {
+        self.has_stale_shutdown
+    }
+
     /// Durably removes the clean shutdown file. Call it before changing anything else. If this process is
     /// later killed during the same kernel boot (`boot`), the next process inherits the state that this one
     /// found.
@@ -186,6 +196,13 @@ impl<D: Disk> Directory<D> {
     /// A killed process may have left data only in the page cache. If the disk supports it, this method
     /// fsyncs everything at once, which saves several fsyncs for each of thousands of idle logs.
     pub async fn begin(&mut self, boot: Option<&str>, incarnation: Uuid) -> Result<(), DiskError> {
+        if self.has_stale_shutdown {
+            // Another program may have written other records at the offsets of the journal's entries.
+            match journal::request_quarantine(&self.disk).await {
+                Err(error) if error.kind != DiskErrorKind::NoSpace => return Err(error),
+                _ => {}
+            }
+        }
         let listing = self.disk.list(Path::new("")).await?;
         if self.clean.is_none() {
             self.killed =
@@ -196,7 +213,7 @@ impl<D: Disk> Directory<D> {
             self.journal = Arc::new(JournalReplay::read_listed(&self.disk, &listing).await?);
             self.unreplayed = partitions_in(&listing).collect();
         } else {
-            // A broker without a journal may have run since these files were written, and changed the logs.
+            // A permission to lose records must not apply to a later journal.
             let stale = JournalReplay::without_entries(&listing);
             if !stale.is_empty() {
                 stale.remove_files(&self.disk).await?;

@@ -185,13 +185,25 @@ fn directory_keeps_the_journal_until_every_log_is_replayed() {
 }
 
 #[test]
-fn journal_is_discarded_after_a_clean_shutdown_of_a_broker_that_ignored_it() {
-    let disk = MemoryDisk::default();
-    assert!(commit(&mut JournalWriter::new(disk.clone(), 0, BLOCK, 2), &mut [joined(&disk, 0)]));
+fn journal_beside_a_clean_shutdown_file_is_replayed_and_kept() {
+    let (disk, name) = (MemoryDisk::default(), PartitionName::new("t", PartitionIndex(0)));
+    let mut logs = [joined(&disk, 0)];
+    let fsynced = disk.content("t-0/00000000000000000000.log").unwrap().len() as u64;
+    assert!(commit(&mut JournalWriter::new(disk.clone(), 0, BLOCK, 2), &mut logs));
+    lose_segment(&disk, fsynced);
     finish(finish(Directory::open(disk.clone())).unwrap().close(BrokerEpoch(1))).unwrap();
+
     let mut directory = finish(Directory::open(disk.clone())).unwrap();
+    assert!(directory.has_stale_shutdown());
+    assert_eq!((directory.clean_shutdown(), directory.predecessor(None)), (None, None));
     finish(directory.begin(None, Uuid::ZERO)).unwrap();
-    assert!(journal_files(&disk).is_empty() && directory.journal().is_empty());
+    let recovery = directory.recovery(&name);
+    let (mut log, _) = finish(Log::open(disk.clone(), name.dir(), LogConfig::default(), recovery)).unwrap();
+    assert!(finish(log.restore_from_journal(&directory.journal(), false)).unwrap().bytes > 0);
+    assert_eq!(log.end(), logs[0].end());
+    finish(directory.recovered(&name)).unwrap();
+    assert!(journal_files(&disk).is_empty());
+    assert!(disk.paths().iter().any(|path| path.ends_with(".journal-corrupt")));
 }
 
 #[test]

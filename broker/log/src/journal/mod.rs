@@ -42,6 +42,7 @@ pub(crate) use format::parse_token;
 pub use inspect::{
     JournalEntryReport, JournalFileReport, JournalFrameReport, JournalReport, inspect_journal,
 };
+pub(crate) use removal::request_quarantine;
 pub use replay::{JournalReplay, Replayed, RestoreError};
 pub use tickets::{JournalDone, JournalTicket, TICKET_BYTES_MAX};
 pub(crate) use tickets::{JournalState, create_token};

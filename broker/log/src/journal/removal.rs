@@ -12,7 +12,7 @@ pub(super) const QUARANTINE_FILE: &str = ".tidemark-quarantine-journal";
 pub(super) const ACCEPT_LOSS_FILE: &str = "accept-journal-loss";
 
 /// Durably makes [`remove`] keep the journal files.
-pub(super) async fn request_quarantine<D: Disk>(disk: &D) -> Result<(), DiskError> {
+pub(crate) async fn request_quarantine<D: Disk>(disk: &D) -> Result<(), DiskError> {
     let file = disk.open(Path::new(QUARANTINE_FILE), OpenMode::Truncate).await?;
     file.sync().await.map_err(non_retriable)?;
     sync_names(disk).await

@@ -156,10 +156,12 @@ impl JournalReplay {
 
     /// Whether there are no files.
     pub fn is_empty(&self) -> bool {
-        self.files.is_empty()
-            && self.manifests.is_empty()
-            && !self.is_loss_accepted
-            && !self.is_quarantine_requested
+        !self.has_files() && !self.is_loss_accepted && !self.is_quarantine_requested
+    }
+
+    /// Whether there are files that a journal's writer has created.
+    pub(crate) fn has_files(&self) -> bool {
+        !self.files.is_empty() || !self.manifests.is_empty()
     }
 
     /// Whether any entry belongs to the log in `dir`.

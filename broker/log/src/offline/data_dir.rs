@@ -63,6 +63,7 @@ impl<D: Disk> DataDir<D> {
         let mut findings = Vec::new();
         let meta = tolerate(MetaProperties::read(&disk).await, &mut findings)?;
         let clean = tolerate(clean_shutdown::read(&disk).await, &mut findings)?.flatten().is_some();
+        let clean = clean && !clean_shutdown::is_stale(&disk).await?;
         let last_boot = tolerate(boot_id::read(&disk).await, &mut findings)?.flatten();
         let (mut checkpoints, mut corrupt_checkpoints) = (BTreeMap::new(), Vec::new());
         for checkpoint in Checkpoint::ALL {
@@ -89,7 +90,6 @@ impl<D: Disk> DataDir<D> {
         if is_data_dir {
             dir.check_bootstrap().await?;
         }
-        // After a clean shutdown, a start ignores the journal.
         if is_data_dir && !clean {
             dir.read_journal().await?;
         }

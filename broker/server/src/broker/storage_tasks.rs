@@ -25,6 +25,7 @@ use runtime::{Disk, Runtime};
 use std::sync::Arc;
 use sync::Budget;
 use tokio::sync::mpsc;
+use tracing::warn;
 
 /// This run of the node on its log directory.
 pub(super) struct Incarnation {
@@ -54,6 +55,12 @@ pub(super) async fn open_directory<R: Runtime>(
     let dir_failure = LogDirFailure::new();
     let space = DiskSpaceMonitor::start(rt, settings, &dir_failure).await;
     let (id, boot) = (Uuid::from_random_bits(rt.draw(), rt.draw()), rt.boot());
+    if directory.has_stale_shutdown() {
+        warn!(
+            "ignoring .kafka_cleanshutdown, because the directory has changed since it was written; \
+             recovering all logs, and keeping any journal as *.journal-corrupt"
+        );
+    }
     let predecessor = directory.predecessor(boot.as_deref());
     directory.begin(boot.as_deref(), id).await.map_err(|error| StartError::Directory(error.into()))?;
     Ok((OpenDirectory { directory, dir_failure, space }, Incarnation { id, meta, boot, predecessor }))

@@ -29,12 +29,11 @@ pub(super) struct Journal(Vec<Entry>);
 
 impl Journal {
     pub(super) fn read(files: &Files) -> Journal {
-        // A clean shutdown leaves no journal, so such files are from an earlier run.
-        let listed = || files.iter().filter(|_| !files.contains_key(".kafka_cleanshutdown"));
-        let manifests: Vec<Manifest> = listed().filter_map(|(path, bytes)| manifest(path, bytes)).collect();
+        let manifests: Vec<Manifest> =
+            files.iter().filter_map(|(path, bytes)| manifest(path, bytes)).collect();
         let is_needed =
             |path: &str| !manifests.iter().any(|it| number(path).is_some_and(|n| it.spare.contains(&n)));
-        let needed = listed().filter(|(path, _)| is_needed(path));
+        let needed = files.iter().filter(|(path, _)| is_needed(path));
         let contents: BTreeMap<_, _> =
             needed.filter_map(|(path, bytes)| Some(((number(path)?, salt(path)?), bytes))).collect();
         let mut tables: BTreeMap<(FileId, usize), &[u8]> = BTreeMap::new();

@@ -144,7 +144,7 @@ impl Reader<'_> {
 
     fn journal(&mut self) -> &Journal {
         self.journal.get_or_insert_with(|| {
-            let wanted = |name: &str| salt(name).is_some() || name == ".kafka_cleanshutdown";
+            let wanted = |name: &str| salt(name).is_some();
             let files = Files::from_iter(self.removal.surviving_files("", wanted));
             Journal::read(&files)
         })
