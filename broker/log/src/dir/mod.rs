@@ -405,6 +405,7 @@ impl<D: Disk> Directory<D> {
     pub async fn close(self, epoch: BrokerEpoch) -> Result<(), DiskError> {
         let found = self.clean.and_then(|clean| clean.broker_epoch);
         let epoch = found.filter(|_| epoch.0 < 0).unwrap_or(epoch);
+        journal::kafka_guard::remove(&self.disk).await?;
         clean_shutdown::write(&self.disk, epoch).await
     }
 }

@@ -207,6 +207,23 @@ fn journal_beside_a_clean_shutdown_file_is_replayed_and_kept() {
 }
 
 #[test]
+fn directory_that_kafka_rejects_exists_from_the_first_frame_until_a_clean_shutdown() {
+    let disk = MemoryDisk::default();
+    let is_guarded = || disk.paths().iter().any(|path| path == super::kafka_guard::DIR);
+    assert!(!super::kafka_guard::DIR.contains('-'), "Kafka would take it for a partition");
+    assert!(commit(&mut JournalWriter::new(disk.clone(), 0, BLOCK, 2), &mut [joined(&disk, 0)]));
+    disk.power_loss(0);
+    let mut directory = finish(Directory::open(disk.clone())).unwrap();
+    finish(directory.begin(None, Uuid::ZERO)).unwrap();
+    assert!(is_guarded());
+    assert_eq!(directory.logs_to_recover(), 1);
+    finish(directory.recovered(&PartitionName::new("t", PartitionIndex(0)))).unwrap();
+    finish(directory.close(BrokerEpoch(1))).unwrap();
+    disk.power_loss(0);
+    assert!(!is_guarded());
+}
+
+#[test]
 fn entries_do_not_continue_a_log_that_another_program_rewrote() {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, 0);

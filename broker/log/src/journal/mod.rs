@@ -25,12 +25,14 @@
 //! | `manifest` | the list of the files that the logs need, with their fsynced lengths |
 //! | `integrity` | distinguishes corruption from a torn write |
 //! | `removal` | removes or quarantines the files of an earlier process |
+//! | `kafka_guard` | keeps Apache Kafka from starting while a journal exists |
 
 mod checksum;
 mod format;
 mod frames;
 mod inspect;
 mod integrity;
+pub(crate) mod kafka_guard;
 mod manifest;
 mod removal;
 mod replay;

@@ -2,6 +2,7 @@
 //! fsyncs, so it can run while the writer adds frames to the active file.
 
 use super::format::FileId;
+use super::kafka_guard;
 use super::manifest::Manifest;
 use super::removal::remove_durably;
 use crate::checkpoint::{non_retriable, replace_or_remove};
@@ -77,6 +78,7 @@ impl NextFile {
             disk.rename(&spare.path(), &self.id.path()).await?;
             file
         } else {
+            kafka_guard::create(disk).await?;
             disk.open(&self.id.path(), OpenMode::CreateNew).await?
         };
         if let (None, Some(bytes)) = (self.spare, self.allocate) {
