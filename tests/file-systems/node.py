@@ -93,11 +93,9 @@ class Node:
         self.reboot()
 
     def reboot(self) -> None:
-        """Kills the broker, and mounts its file system again."""
+        """Kills the broker, and mounts its file system again. The broker must notice that by itself."""
         self.kill()
         self.disk.remount()
-        # This file has the kernel's boot id. A reboot would change the id.
-        (self.data / ".tidemark-boot").unlink(missing_ok=True)
 
 
 @contextlib.contextmanager

@@ -34,6 +34,8 @@ pub struct TokioDisk {
     syncfs_state: Arc<SyncState>,
     dir_syncs: Arc<DirSyncs>,
     file_system: FileSystem,
+    /// See [`Platform::boot_id`]. It cannot change, because `root` keeps the file system mounted.
+    pub(crate) boot_id: Option<Arc<str>>,
     pub(crate) io: Arc<DirIo>,
 }
 
@@ -54,8 +56,9 @@ impl TokioDisk {
         let root = rustix::fs::open(data_dir, flags, Mode::empty())?;
         let file_system = platform.file_system(root.as_fd());
         let io = Arc::new(DirIo::new(platform, file_system.is_remote)?);
+        let boot_id = platform.boot_id(root.as_fd()).map(Arc::from);
         let (root, syncfs_state) = (Arc::new(root), Arc::default());
-        Ok(TokioDisk { root, syncfs_state, dir_syncs: Arc::default(), file_system, io })
+        Ok(TokioDisk { root, syncfs_state, dir_syncs: Arc::default(), file_system, boot_id, io })
     }
 
     /// Syncs `files` with `strategy` instead of the automatically chosen one. After an error, the sync counts

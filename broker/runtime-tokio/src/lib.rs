@@ -145,7 +145,7 @@ impl Runtime for TokioRuntime {
     }
 
     fn boot(&self) -> Option<String> {
-        self.disk.io.platform.boot_id()
+        self.disk.boot_id.as_deref().map(str::to_owned)
     }
 
     async fn sleep_until(&self, deadline: Instant) {

@@ -13,9 +13,8 @@
 //! process that starts after a power loss may be killed before it has recovered all logs, and torn writes
 //! then remain. So the file records whether all logs have been recovered.
 //!
-//! A failed fsync may drop written data from the page cache, so the broker then removes the file. Remounting
-//! the file system without a reboot may also lose data, which this file cannot detect. See
-//! docs/operate/recovery.md.
+//! A failed fsync may drop written data from the page cache, so the broker then removes the file. A failed
+//! file system cannot do that, so the runtime's boot ID also changes when the file system is mounted again.
 
 use crate::checkpoint::{CheckpointError, read_whole};
 use bytes::Bytes;

@@ -2,8 +2,8 @@
 
 use crate::errno::uninterrupted;
 use rustix::fd::{AsFd, BorrowedFd};
-use rustix::fs::{major, minor};
-use std::path::Path;
+use rustix::fs::{AtFlags, StatxFlags, major, minor};
+use std::path::{Path, PathBuf};
 
 // File system magic numbers from `statfs(2)`.
 const EXT4: u64 = 0xef53;
@@ -13,6 +13,9 @@ const NFS: u64 = 0x6969;
 const SMB: u64 = 0x517b;
 const SMB2: u64 = 0xfe53_4d42;
 const CIFS: u64 = 0xff53_4d42;
+
+/// From `statx(2)`. rustix lacks it.
+const STATX_MNT_ID_UNIQUE: u32 = 0x4000;
 
 /// The first Linux version whose `syncfs` reports writeback errors.
 const SYNCFS_REPORTS_ERRORS_SINCE: (u32, u32) = (5, 8);
@@ -38,12 +41,40 @@ pub(crate) fn sync_all(root: BorrowedFd<'_>) -> rustix::io::Result<()> {
 
 /// Whether the ext4 file system of `root` has a journal. Returns false if the kernel does not report it.
 fn has_journal(root: &impl AsFd) -> bool {
-    let Ok(device) = rustix::fs::fstat(root).map(|stat| stat.st_dev) else { return false };
-    let link = format!("/sys/dev/block/{}:{}", major(device), minor(device));
-    let Ok(device) = std::fs::read_link(link) else { return false };
-    let Some(name) = device.file_name() else { return false };
-    let task = std::fs::read_to_string(Path::new("/sys/fs/ext4").join(name).join("journal_task"));
+    let Some(dir) = sysfs_dir(root) else { return false };
+    let task = std::fs::read_to_string(dir.join("journal_task"));
     task.is_ok_and(|task| is_journal_task(&task))
+}
+
+/// The directory that the kernel creates in sysfs when it mounts an ext4 or XFS file system.
+fn sysfs_dir(root: &impl AsFd) -> Option<PathBuf> {
+    let parent = match kind(root)? {
+        EXT4 => "/sys/fs/ext4",
+        XFS => "/sys/fs/xfs",
+        _ => return None,
+    };
+    let device = rustix::fs::fstat(root).ok()?.st_dev;
+    let device = std::fs::read_link(format!("/sys/dev/block/{}:{}", major(device), minor(device))).ok()?;
+    Some(Path::new(parent).join(device.file_name()?))
+}
+
+/// An ID that changes if the file system of `root` is unmounted and mounted again. It is unique until the
+/// kernel restarts.
+///
+/// sysfs does not reuse inode numbers, and all containers see the same ones. The ID of the mount also changes
+/// with each new container, although the page cache stays, so it is the second choice.
+pub(crate) fn mount_id(root: BorrowedFd<'_>) -> Option<String> {
+    match sysfs_dir(&root).and_then(|dir| rustix::fs::stat(dir).ok()) {
+        Some(dir) => Some(format!("sysfs-{}", dir.st_ino)),
+        None => unique_mount_id(root).map(|id| format!("mount-{id}")),
+    }
+}
+
+/// Returns `None` before Linux 6.8, which reuses the IDs of mounts.
+fn unique_mount_id(root: BorrowedFd<'_>) -> Option<u64> {
+    let wanted = StatxFlags::from_bits_retain(STATX_MNT_ID_UNIQUE);
+    let stat = rustix::fs::statx(root, "", AtFlags::EMPTY_PATH, wanted).ok()?;
+    (stat.stx_mask & STATX_MNT_ID_UNIQUE != 0).then_some(stat.stx_mnt_id)
 }
 
 /// Whether the content of `journal_task` names a task: its ID, or 0 if it is in another PID namespace.

@@ -21,3 +21,12 @@ fn numeric_journal_task_means_a_journal() {
     assert!(is_journal_task("28736\n") && is_journal_task("0\n"));
     assert!(!is_journal_task("<none>\n") && !is_journal_task(""));
 }
+
+/// `tests/file-systems` mounts a file system again between two starts.
+#[test]
+fn mount_id_is_the_same_only_within_one_file_system() {
+    let id = |path: &Path| mount_id(std::fs::File::open(path).unwrap().as_fd());
+    let (one, other) = (crate::tests::directory(), crate::tests::directory());
+    assert_eq!(id(one.path()), id(other.path()));
+    assert!(id(one.path()).is_none_or(|it| Some(it) != id(Path::new("/proc"))));
+}

@@ -22,10 +22,11 @@ impl Platform for Linux {
         rustix::rand::getrandom(buffer, rustix::rand::GetRandomFlags::empty())
     }
 
-    /// A container sees the host's boot ID, which is correct because it also shares the host's page cache.
-    fn boot_id(&self) -> Option<String> {
-        let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
-        Some(id.trim().to_owned()).filter(|id| !id.is_empty())
+    /// The kernel's boot ID alone is not enough: a volume can fail or be restored, and be mounted again.
+    fn boot_id(&self, root: BorrowedFd<'_>) -> Option<String> {
+        let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+        let boot = Some(boot.trim()).filter(|id| !id.is_empty())?;
+        Some(format!("{boot}/{}", file_system::mount_id(root)?))
     }
 
     fn file_system(&self, root: BorrowedFd<'_>) -> FileSystem {

@@ -45,7 +45,8 @@ pub(crate) trait Platform: Debug + Sync + std::panic::RefUnwindSafe {
     /// Reads from the kernel's cryptographic generator, and returns the number of bytes.
     fn read_random(&self, buffer: &mut [u8]) -> Result<usize>;
 
-    fn boot_id(&self) -> Option<String>;
+    /// An ID that changes whenever the file system of `root` may have lost writes that were not fsynced.
+    fn boot_id(&self, root: BorrowedFd<'_>) -> Option<String>;
 
     fn file_system(&self, root: BorrowedFd<'_>) -> FileSystem;
 

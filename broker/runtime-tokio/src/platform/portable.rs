@@ -36,7 +36,7 @@ impl Platform for Portable {
     }
 
     /// Without an ID, the broker recovers from a kill as it does from a power loss.
-    fn boot_id(&self) -> Option<String> {
+    fn boot_id(&self, _root: BorrowedFd<'_>) -> Option<String> {
         None
     }
 
