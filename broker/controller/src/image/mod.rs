@@ -6,6 +6,7 @@
 //! [`ClusterImage::visible`].
 
 pub(crate) mod acls;
+pub(crate) mod adding;
 pub(crate) mod broker;
 pub(crate) mod configs;
 pub(crate) mod credentials;

@@ -20,9 +20,10 @@
 //! replicas then leave the ISR and ELR, and a removed leader is replaced. Removing any replica bumps the
 //! leader epoch, which fences its delayed requests.
 //!
-//! An *unclean* election, if the topic allows it, is the last resort and accepts any available replica. A log
-//! comparison chooses among several. Records that the new leader lacks are lost: it becomes the whole ISR,
-//! and the ELR is cleared.
+//! An *unclean* election, if the topic allows it, is the last resort and accepts any available original
+//! replica. A log comparison chooses among several, and only a comparison can choose a replica that is being
+//! added (`image::adding`). Records that the new leader lacks are lost: it becomes the whole ISR, and the ELR
+//! is cleared.
 
 use super::reassignment::Assignment;
 use crate::image::replay::LEADER_UNCHANGED;
@@ -38,7 +39,7 @@ pub(crate) enum Election {
     Preferred,
     /// Keep the current leader if it is still eligible.
     Online,
-    /// Like `Online`, but elect any available replica if none is eligible.
+    /// Like `Online`, but elect any available original replica if none is eligible.
     Unclean,
 }
 
@@ -47,8 +48,8 @@ pub(crate) enum Election {
 pub(crate) enum LogComparison {
     /// The logs have not been compared. If there are several candidates, no leader is elected yet.
     Pending,
-    /// The replica with the best log. With `None`, the last leader or else the first available replica is
-    /// elected.
+    /// The replica with the best log. With `None`, the last leader or else the first available original
+    /// replica is elected.
     Best(Option<BrokerId>),
 }
 
@@ -114,7 +115,7 @@ pub(crate) fn change(
     elr.retain(|member| assignment.replicas.contains(member));
     let (leader, unclean) = elect(
         partition,
-        Candidates { replicas: &assignment.replicas, isr: &isr, elr: &elr },
+        Candidates { assignment: &assignment, isr: &isr, elr: &elr },
         election,
         compared,
         rules,
@@ -226,7 +227,7 @@ fn sorted(mut ids: Vec<BrokerId>) -> Vec<BrokerId> {
 
 /// The replicas among which an election chooses, as they are after the change.
 struct Candidates<'a> {
-    replicas: &'a [BrokerId],
+    assignment: &'a Assignment,
     isr: &'a [BrokerId],
     elr: &'a [BrokerId],
 }
@@ -234,12 +235,13 @@ struct Candidates<'a> {
 /// Returns the new leader, and whether it may lack committed records.
 fn elect(
     partition: &Partition,
-    Candidates { replicas, isr, elr }: Candidates<'_>,
+    Candidates { assignment, isr, elr }: Candidates<'_>,
     election: Election,
     compared: LogComparison,
     rules: ElectionRules,
     may_lead: &dyn Fn(BrokerId) -> bool,
 ) -> (Option<BrokerId>, bool) {
+    let replicas = assignment.replicas.as_slice();
     let set = if isr.is_empty() { elr } else { isr };
     let eligible = |id: &BrokerId| set.contains(id) && may_lead(*id);
     let first = |candidates: &[BrokerId]| candidates.iter().copied().find(|id| eligible(id));
@@ -262,7 +264,7 @@ fn elect(
         _ => None,
     };
     let any_available = || match election {
-        Election::Unclean => replicas.iter().copied().find(|id| may_lead(*id)),
+        Election::Unclean => assignment.original_replicas().find(|id| may_lead(*id)),
         Election::Preferred | Election::Online => None,
     };
     let Some(unclean) = last.or_else(any_available) else { return (None, true) };

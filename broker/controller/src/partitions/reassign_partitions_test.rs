@@ -6,10 +6,18 @@ use crate::{AlterPartition, AlterPartitions, LeaderRecovery, ReplicaAssignment};
 
 /// Brokers 1 to 5, and one partition on brokers 1 and 2 with `min.insync.replicas` 2, led by broker 1.
 fn five_brokers() -> Fixture {
+    topic_on(&[1, 2], false)
+}
+
+/// Brokers 1 to 5, and one partition on `replicas` with `min.insync.replicas` 2.
+fn topic_on(replicas: &[i32], allows_unclean: bool) -> Fixture {
     let mut fixture = Fixture::with_brokers(&[1, 2, 3, 4, 5]);
     let mut topic = fixture.topic("orders");
-    topic.assignments = vec![ReplicaAssignment { partition: 0, brokers: vec![1, 2] }];
-    topic.configs = vec![("min.insync.replicas".to_owned(), Some("2".to_owned()))];
+    topic.assignments = vec![ReplicaAssignment { partition: 0, brokers: replicas.to_vec() }];
+    topic.configs = vec![
+        ("min.insync.replicas".to_owned(), Some("2".to_owned())),
+        ("unclean.leader.election.enable".to_owned(), Some(allows_unclean.to_string())),
+    ];
     fixture.create(vec![topic]).unwrap().remove(0).1.unwrap();
     fixture
 }
@@ -185,4 +193,38 @@ fn invalid_reassignments_are_rejected() {
     let outcomes = fixture.append(decision);
     assert_eq!((outcomes[0].1[0].1.is_ok(), outcomes[0].1[1].1.is_ok()), (true, false));
     assert_eq!(outcomes[1], ("none".to_owned(), vec![]));
+}
+
+#[test]
+fn move_off_a_fenced_broker_waits_for_it_despite_unclean_elections() {
+    let mut fixture = topic_on(&[1], true);
+    fixture.fence(1);
+    assert_eq!(reassign(&mut fixture, &[2]), "2 1 +2 -1, isr , -1 leads in 1");
+    assert_eq!(fixture.controller.recoveries(), []);
+    fixture.unfence(1);
+    assert_eq!(in_sync(&mut fixture, &[1, 2]), "NewLeaderElected: 2 + -, isr 2, 2 leads in 3");
+}
+
+#[test]
+fn fencing_the_source_elects_a_lagging_original_replica_but_no_partial_copy() {
+    let mut fixture = topic_on(&[1, 2], true);
+    reassign(&mut fixture, &[3, 4]);
+    fixture.fence(2);
+    fixture.unfence(2);
+    // Broker 2 leaves the ELR.
+    in_sync(&mut fixture, &[1, 3]);
+    fixture.fence(3);
+    fixture.fence(1);
+    let decision = fixture.controller.recover(&fixture.controller.recoveries()).unwrap();
+    fixture.append(decision);
+    assert_eq!(state(&fixture), "3 4 1 2 +3 4 -1 2, isr 2, 2 leads in 2");
+}
+
+#[test]
+fn new_target_does_not_make_a_partial_copy_an_original_replica() {
+    let mut fixture = topic_on(&[1], true);
+    reassign(&mut fixture, &[2, 3, 4]);
+    in_sync(&mut fixture, &[1, 2]);
+    fixture.fence(1);
+    assert_eq!(reassign(&mut fixture, &[4, 5]), "4 5 2 1 +4 5 -2 1, isr 2, 2 leads in 2");
 }

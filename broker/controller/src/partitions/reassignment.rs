@@ -7,8 +7,9 @@
 //!         └─────────── cancel ───────────┘
 //! ```
 //!
-//! During a reassignment, `replicas` lists the target replicas in order, followed by those being removed. All
-//! of them count until it completes. `replicas` minus `adding` is therefore always the original set.
+//! During a reassignment, `replicas` lists the target replicas in order, followed by those being removed.
+//! `replicas` minus `adding` is therefore always the original set. `image::adding` defines the role of the
+//! others.
 //!
 //! **Completion.** All new replicas must be in sync, and so must at least `min.insync.replicas` of the target
 //! replicas, so that committed records keep their guaranteed number of copies. Kafka requires only the new
@@ -17,8 +18,8 @@
 //!
 //! **A new target** cancels the ongoing reassignment and starts another, so the replicas that the first was
 //! adding are removed immediately. Kafka keeps them until the end, and forever if the new target is the
-//! original assignment. If removing them would leave too few copies of committed records, the new
-//! reassignment starts from the current replicas instead.
+//! original assignment. If removing them would leave too few copies of committed records, those that have
+//! the records stay until the new reassignment completes, as original replicas.
 
 use crate::image::topic::{Partition, directory_of};
 use model::{BrokerId, DirectoryId};
@@ -52,6 +53,11 @@ impl Assignment {
         directory_of(id, &self.replicas, &self.directories)
     }
 
+    /// The replicas without those that the reassignment is adding.
+    pub(crate) fn original_replicas(&self) -> impl Iterator<Item = BrokerId> + '_ {
+        self.replicas.iter().copied().filter(|id| !self.adding.contains(id))
+    }
+
     /// The assignment before the reassignment started.
     pub(crate) fn cancelled(&self) -> Assignment {
         self.without(&self.adding)
@@ -66,7 +72,11 @@ impl Assignment {
     ) -> Assignment {
         let now = Assignment::of(partition);
         let begun = now.moved(&now.cancelled().replicas, target);
-        if begun.keeps_enough(partition, min_isr) { begun } else { now.moved(&now.replicas, target) }
+        if begun.keeps_enough(partition, min_isr) {
+            return begun;
+        }
+        let is_needed = |id: &BrokerId| !partition.is_copying(*id) && !begun.adding.contains(id);
+        now.moved(&Vec::from_iter(now.replicas.iter().copied().filter(is_needed)), target)
     }
 
     /// Whether the partition can safely be reduced to these replicas: either no possibly complete replica is

@@ -20,6 +20,9 @@
 //! one of the others has all committed records, and the best log is safe if it contains all that may be that
 //! one. In any other case, only an unclean election chooses a leader.
 //!
+//! A replica that is still copying (`image::adding`) wins only if an operator has requested the election, or
+//! if all its sources have reported worse logs.
+//!
 //! No replica appends during the comparison, because each responds in the leaderless epoch. The server sends
 //! the queries and sets their timeout.
 
@@ -62,6 +65,8 @@ pub struct Recovery {
     last_leader: Option<BrokerId>,
     /// The available replicas, in assignment order.
     candidates: Vec<Candidate>,
+    /// The replicas that must respond before a copying replica can win. Empty for a requested election.
+    sources: Vec<BrokerId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,6 +82,7 @@ struct Candidate {
     is_marked_lost: bool,
     /// Whether a reassignment is adding it, so that earlier records were committed without it.
     is_adding: bool,
+    is_copying: bool,
     /// Whether it has responded for a corrupt log that it could not open.
     is_closed: bool,
 }
@@ -94,6 +100,7 @@ impl Recovery {
             is_incomplete: !broker.has_online(partition.directory(broker.id)),
             is_marked_lost: partition.directory(broker.id) == Some(DirectoryId::LOST),
             is_adding: partition.adding.contains(&broker.id),
+            is_copying: partition.is_copying(broker.id),
             is_closed: false,
         };
         // Without the ELR feature, the last leader stays in the ISR.
@@ -108,6 +115,7 @@ impl Recovery {
             partition_epoch: partition.partition_epoch,
             last_leader: last_leader.and_then(active).map(|broker| broker.id),
             candidates: partition.replicas.iter().filter_map(active).map(candidate).collect(),
+            sources: Vec::new(),
         })
     }
 
@@ -153,9 +161,12 @@ impl Recovery {
         }
     }
 
-    /// Whether the responses so far allow an election. Only an incomplete last leader prevents one.
+    /// Whether the responses so far allow an election. An incomplete last leader can prevent one.
     #[doc(hidden)]
     pub fn can_elect(&self) -> bool {
+        if self.awaits_source() {
+            return false;
+        }
         let (Some(copies), Some(last), Some(best)) = (self.copies_min, self.last(), self.best()) else {
             return true;
         };
@@ -173,6 +184,21 @@ impl Recovery {
         !last.is_incomplete || is_restored || (has_complete && intact().all(is_covered))
     }
 
+    fn may_win(&self, candidate: &Candidate) -> bool {
+        let has_responded =
+            |id: &BrokerId| self.candidates.iter().any(|it| it.broker.id == *id && it.tip.is_some());
+        !candidate.is_copying || self.sources.iter().all(has_responded)
+    }
+
+    /// Whether a copying replica that cannot win yet has records that the best replica has lost. The election
+    /// would truncate them. An unclean election accepts that for a replica that only lags.
+    fn awaits_source(&self) -> bool {
+        let Some(best) = self.best().filter(|it| it.tip.is_some()) else { return false };
+        let has_more = |it: &Candidate| it.tip > best.tip && it.contains(best) != Some(false);
+        (self.copies_min.is_some() || best.is_incomplete)
+            && self.candidates.iter().any(|it| !self.may_win(it) && has_more(it))
+    }
+
     fn is_last_leader(&self, candidate: &Candidate) -> bool {
         Some(candidate.broker.id) == self.last_leader
     }
@@ -183,7 +209,8 @@ impl Recovery {
 
     /// The best leader according to the responses so far.
     fn best(&self) -> Option<&Candidate> {
-        let (last, first) = (self.last(), self.candidates.iter().min_by_key(|it| it.is_incomplete));
+        let candidates = || self.candidates.iter().filter(|it| self.may_win(it));
+        let (last, first) = (self.last(), candidates().min_by_key(|it| (it.is_incomplete, it.is_copying)));
         // The replica that would lead without a comparison is not skipped just because it has not responded.
         if let Some(default) = last.or(first).filter(|it| it.tip.is_none() && !it.is_incomplete) {
             return Some(default);
@@ -192,8 +219,10 @@ impl Recovery {
         let is_eligible =
             |it: &&Candidate| it.tip.is_some() && floor.is_none_or(|floor| it.contains(floor) == Some(true));
         // `max_by_key` returns the last maximum, so the reversal favours assignment order in a tie.
-        let eligible = self.candidates.iter().rev().filter(is_eligible);
-        eligible.max_by_key(|it| (it.tip, !it.is_incomplete, self.is_last_leader(it))).or(first)
+        let eligible = candidates().rev().filter(is_eligible);
+        eligible
+            .max_by_key(|it| (it.tip, !it.is_incomplete, self.is_last_leader(it), !it.is_copying))
+            .or(first)
     }
 
     /// The result for the election. It is pending if the partition or the set of available replicas has
@@ -238,7 +267,8 @@ pub(crate) fn due(image: &ClusterImage, settings: &Settings) -> Vec<Recovery> {
 
 fn due_for(image: &ClusterImage, key: PartitionKey, rules: &mut ElectionRulesCache<'_>) -> Option<Recovery> {
     let (rules, partition) = (rules.for_topic(image.topic(key.topic)?), image.partition(key)?);
-    let recovery = Recovery::of(image, key).filter(|it| !it.candidates.is_empty())?;
+    let recovery = Recovery { sources: image.copy_sources(partition), ..Recovery::of(image, key)? };
+    recovery.best()?;
     let is_incomplete =
         |id: &BrokerId| image.broker(*id).is_some_and(|it| !it.has_online(partition.directory(*id)));
     let awaits_member = !partition.isr.iter().chain(&partition.elr).all(is_incomplete);
@@ -289,8 +319,8 @@ pub(crate) fn recover(
         let key = recovery.key;
         let (Some(topic), Some(partition)) = (image.topic(key.topic), image.partition(key)) else { continue };
         // The topic's configs may have changed since the queries.
-        let Some(Recovery { copies_min, .. }) = due_for(image, key, &mut rules) else { continue };
-        let compared = Recovery { copies_min, ..recovery.clone() }.comparison(image);
+        let Some(Recovery { copies_min, sources, .. }) = due_for(image, key, &mut rules) else { continue };
+        let compared = Recovery { copies_min, sources, ..recovery.clone() }.comparison(image);
         let Some(record) = elect(image, key, partition, rules.for_topic(topic), compared) else { continue };
         let leader = BrokerId(record.leader);
         others.extend((recovery.last_leader != Some(leader)).then_some((key, leader)));

@@ -118,10 +118,19 @@ pub(super) fn compare_logs(node: &mut Node, logs: ByBroker<&[i32]>) -> Checked {
         let active =
             || old.replicas.iter().copied().filter(|id| before.broker(*id).is_some_and(|it| it.is_active()));
         let last = active().find(|id| old.isr.first().or(old.last_known_elr.first()) == Some(id));
-        if new.leader.is_none() && last.is_some_and(|id| is_lost(old, id)) {
+        let is_copying = |id: &BrokerId| {
+            old.adding.contains(id) && ![&old.isr[..], &old.elr, &old.last_known_elr].concat().contains(id)
+        };
+        let has_reported = |id: &BrokerId| {
+            before.broker(*id).is_some_and(|it| it.is_active() || !it.has_online(old.directory(*id)))
+        };
+        let awaits_source = !old.replicas.iter().all(|id| is_copying(id) || has_reported(id));
+        let has_waiting_copy = awaits_source && active().any(|id| is_copying(&id));
+        if new.leader.is_none() && (has_waiting_copy || last.is_some_and(|id| is_lost(old, id))) {
             continue;
         }
         let leader = new.leader.required()?;
+        ensure!(!(awaits_source && is_copying(&leader)), "a copying replica is elected: {old:?}, {new:?}");
         if old.is_moving()
             || (!is_lost(old, leader) && (old.isr.contains(&leader) || old.elr.contains(&leader)))
         {

@@ -92,6 +92,12 @@ pub(super) fn check_partition_changes(
                 is_unclean || is_last_leader || has_moved || allows_unclean_election(newer, &topic),
                 "an election is unclean: {before:?}, {after:?}"
             );
+            let is_added = !before.is_replica(leader) || before.adding.contains(&leader);
+            let has_joined = has_moved && after.recovery == LeaderRecovery::Recovered;
+            ensure!(
+                !is_added || is_unclean || has_joined || before.last_known_elr.contains(&leader),
+                "an added replica is elected without a log comparison: {before:?}, {after:?}"
+            );
         }
     }
     Ok(())

@@ -1,6 +1,9 @@
 //! The controller: each request has its specified effect, and the images match the log and its snapshots
 //! through commits, resignations and restarts.
 
+#[cfg(test)]
+#[path = "additions_test.rs"]
+mod additions;
 mod brokers;
 mod elections;
 mod features;
