@@ -12,6 +12,8 @@ pub struct Isr {
     members: BTreeSet<BrokerId>,
     /// `min.insync.replicas`, as configured.
     min: usize,
+    /// The upper limit of the effective minimum.
+    cap: usize,
 }
 
 impl Isr {
@@ -23,6 +25,7 @@ impl Isr {
             replicas: replicas.iter().copied().collect(),
             members: members.iter().copied().collect(),
             min,
+            cap: replicas.len(),
         };
         assert!(isr.members.is_subset(&isr.replicas), "in-sync replicas {members:?} of {replicas:?}");
         isr
@@ -31,6 +34,18 @@ impl Isr {
     /// Returns this ISR with a different `min.insync.replicas`.
     pub fn with_min(self, min: usize) -> Isr {
         Isr { min, ..self }
+    }
+
+    /// Returns this ISR with its effective minimum capped at `cap` instead of the number of replicas, so that
+    /// the replicas that a reassignment is adding do not raise it.
+    #[doc(hidden)]
+    pub fn with_cap(self, cap: usize) -> Isr {
+        Isr { cap, ..self }
+    }
+
+    /// The upper limit of the effective minimum.
+    pub(crate) fn cap(&self) -> usize {
+        self.cap
     }
 
     /// Returns this ISR with different members. Panics as [`Isr::new`] does.
@@ -75,9 +90,9 @@ impl Isr {
         self.members.contains(&broker)
     }
 
-    /// Effective minimum ISR size for a commit. As in Kafka, it is capped at the number of replicas.
+    /// Effective minimum ISR size for a commit. It is capped at the replication factor.
     pub fn required(&self) -> usize {
-        self.min.min(self.replicas.len())
+        self.min.min(self.cap)
     }
 
     /// Whether the ISR is below the minimum size, so that nothing can commit.

@@ -135,7 +135,13 @@ impl Membership {
         if partition_epoch > self.partition_epoch {
             *self = Membership::new(isr, partition_epoch);
         } else {
-            self.isr = self.isr.clone().with_min(isr.min());
+            // The controller's response does not show that an expansion has completed a reassignment.
+            let cap = if partition_epoch == self.partition_epoch { isr.cap() } else { self.isr.cap() };
+            self.isr = self.isr.clone().with_min(isr.min()).with_cap(cap);
         }
     }
 }
+
+#[cfg(test)]
+#[path = "membership_test.rs"]
+mod tests;

@@ -25,6 +25,14 @@ impl Partition {
         self.original_replicas().count()
     }
 
+    /// The value at which the leader caps `min.insync.replicas`: the replication factor, as in the
+    /// controller. Those of Kafka and of 0.2.0 count the added replicas too, and may therefore keep an ELR
+    /// beside an ISR of that size. The leader must not commit without that ELR, so it then uses their cap.
+    #[doc(hidden)]
+    pub fn min_isr_cap(&self) -> usize {
+        if self.elr.is_empty() { self.replication_factor() } else { self.replicas.len() }
+    }
+
     /// Whether a reassignment is adding the broker's replica, and the replica is not in the ISR, in the ELR
     /// or the last leader. It may have any part of the log, or none.
     #[doc(hidden)]

@@ -58,7 +58,7 @@ pub(crate) enum LogComparison {
 pub(crate) struct ElectionRules {
     /// Whether the ELR feature is finalized.
     pub elr: bool,
-    /// `min.insync.replicas`: the ISR size needed to commit, capped at the replica count.
+    /// `min.insync.replicas`: the ISR size needed to commit, capped at the replication factor.
     pub min_isr: usize,
     /// `unclean.leader.election.enable`.
     pub unclean: bool,
@@ -108,7 +108,7 @@ pub(crate) fn change(
     let Target { mut assignment, mut isr, mut recovery, lost, election, compared } = target;
     complete(&mut assignment, &mut isr, rules);
     let mut elr = match rules.elr {
-        true => eligible(partition, &isr, lost, rules.min_isr.min(assignment.replicas.len())),
+        true => eligible(partition, &isr, lost, assignment.needed(rules.min_isr)),
         // An ELR left from when the feature was finalized is valid until this first change clears it.
         false => sorted(partition.elr.clone()),
     };
@@ -132,7 +132,7 @@ pub(crate) fn change(
         complete(&mut assignment, &mut isr, rules);
         // If the new leader can commit alone, the ELR is invalid. The minimum ISR may have dropped since the
         // ELR grew.
-        if isr.len() >= rules.min_isr.min(assignment.replicas.len()) {
+        if isr.len() >= assignment.needed(rules.min_isr) {
             elr.clear();
         }
     }

@@ -106,7 +106,7 @@ impl Model {
         self.check_copies(&before, &after);
         assert!(after.leader.is_none_or(|leader| self.available.contains(&leader)));
         assert!(
-            after.isr.len() < self.rules.min_isr || after.elr.is_empty(),
+            after.isr.len() < self.rules.min_isr.min(after.replication_factor()) || after.elr.is_empty(),
             "the ELR is empty at or above the minimum ISR"
         );
         if after.leader.is_none() {
@@ -137,7 +137,7 @@ impl Model {
         let copies = |partition: &Partition| partition.isr.len() + partition.elr.len();
         let removed = before.replicas.iter().filter(|id| !after.is_replica(**id));
         if removed.clone().next().is_some() {
-            let promised = self.rules.min_isr.min(after.replicas.len());
+            let promised = self.rules.min_isr.min(after.replication_factor());
             assert!(copies(after) >= copies(before).min(promised), "{before:?} became {after:?}");
         }
         removed.for_each(|id| self.ends[id.0 as usize] = 0);
@@ -163,7 +163,7 @@ impl Model {
     fn commit(&mut self) {
         let partition = self.partition();
         if partition.leader.is_some()
-            && partition.isr.len() >= self.rules.min_isr.min(partition.replicas.len())
+            && partition.isr.len() >= self.rules.min_isr.min(partition.replication_factor())
         {
             let least = partition.isr.iter().map(|id| self.end(*id)).min().unwrap();
             self.committed = self.committed.max(least);

@@ -228,3 +228,17 @@ fn new_target_does_not_make_a_partial_copy_an_original_replica() {
     fixture.fence(1);
     assert_eq!(reassign(&mut fixture, &[4, 5]), "4 5 2 1 +4 5 -2 1, isr 2, 2 leads in 2");
 }
+
+#[test]
+fn added_replicas_do_not_raise_the_minimum_isr() {
+    let mut fixture = topic_on(&[1], false);
+    reassign(&mut fixture, &[2, 3]);
+    assert_eq!(partition(&fixture).min_isr_cap(), 1);
+    in_sync(&mut fixture, &[1, 2]);
+    in_sync(&mut fixture, &[1]);
+    assert_eq!(partition(&fixture).elr, [], "broker 1 commits without broker 2");
+    let under_kafka = Partition { elr: vec![BrokerId(2)], ..partition(&fixture) };
+    assert_eq!(under_kafka.min_isr_cap(), 3, "broker 1 must not get ahead of an eligible replica");
+    in_sync(&mut fixture, &[1, 2, 3]);
+    assert_eq!(partition(&fixture).min_isr_cap(), 2);
+}

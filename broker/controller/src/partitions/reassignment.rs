@@ -102,9 +102,9 @@ impl Assignment {
         (joined && in_sync >= needed).then_some(remaining)
     }
 
-    /// The required number of copies of committed records.
-    fn needed(&self, min_isr: usize) -> usize {
-        min_isr.min(self.replicas.len()).max(1)
+    /// The required number of copies of committed records: `min_isr`, capped at the replication factor.
+    pub(crate) fn needed(&self, min_isr: usize) -> usize {
+        min_isr.min(self.original_replicas().count()).max(1)
     }
 
     /// The assignment for a reassignment from `original` to `target`.

@@ -325,7 +325,8 @@ impl<R: Runtime> LocalReplicas<R> {
             let (epoch, leader) = (partition.leader_epoch, partition.leader);
             let role = if leader == Some(me) {
                 let min = config.min_insync_replicas as usize;
-                let isr = Isr::new(&partition.replicas, &partition.isr, min);
+                let isr =
+                    Isr::new(&partition.replicas, &partition.isr, min).with_cap(partition.min_isr_cap());
                 Role::Leader(Leadership { epoch, isr, partition_epoch: partition.partition_epoch })
             } else {
                 Role::Follower { epoch, leader }

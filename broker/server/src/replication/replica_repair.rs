@@ -219,7 +219,7 @@ impl<R: Runtime> ReplicaRepairer<R> {
         let settings = &self.cluster.settings;
         let config = image.topic_config(&topic.name, settings.node_id, &settings.given);
         let others = partition.isr.iter().filter(|id| **id != settings.node_id).count();
-        others >= (config.min_insync_replicas as usize).min(partition.replicas.len())
+        others >= (config.min_insync_replicas as usize).min(partition.min_isr_cap())
     }
 
     /// Reports replicas to the controller. Returns those whose partition has a complete leader.

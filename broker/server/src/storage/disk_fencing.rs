@@ -35,7 +35,7 @@ pub fn coordinators_need(image: &ClusterImage, me: BrokerId, given: &Overrides) 
     INTERNAL_TOPICS.iter().filter_map(|name| image.topic_named(name)).any(|topic| {
         let min = ElectionConfig::resolve(&image.layers(&topic.name, me, given)).min_insync_replicas as usize;
         topic.partitions.values().filter(|partition| partition.is_replica(me)).any(|partition| {
-            partition.isr.iter().filter(|id| **id != me).count() < min.min(partition.replicas.len())
+            partition.isr.iter().filter(|id| **id != me).count() < min.min(partition.min_isr_cap())
                 && partition.replicas.len() > 1
         })
     })

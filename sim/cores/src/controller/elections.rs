@@ -71,7 +71,7 @@ pub(super) fn check_change(
         ensure!(is_alone && new.recovery == LeaderRecovery::Recovering, "an unclean election gives {new:?}");
     } else if has_elr(newer)
         && new.recovery == LeaderRecovery::Recovered
-        && new.isr.len() < minimum
+        && new.isr.len() < minimum.min(new.replicas.len() - new.adding.len())
         && old.isr.iter().any(|id| !new.isr.contains(id))
     {
         for id in old.isr.iter().chain(&old.elr) {

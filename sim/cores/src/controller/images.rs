@@ -71,7 +71,7 @@ pub(super) fn check_partition_changes(
             );
         }
         if after.leader.is_some() && !after.elr.is_empty() {
-            let min_isr = min_isr(newer, &topic)?;
+            let min_isr = min_isr(newer, &topic)?.min(after.replicas.len() - after.adding.len());
             ensure!(after.isr.len() < min_isr, "the leader can commit without the ELR: {after:?}");
         }
         let Some(before) = before else { continue };

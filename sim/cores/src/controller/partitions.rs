@@ -243,7 +243,8 @@ pub(super) fn configure(node: &mut Node, name: Option<usize>, min_isr: u8, uncle
     ensure_eq!(outcome.is_ok(), name.is_none() || before.topic_named(named).is_some(), "{outcome:?}");
     if let Some(topic) = node.image().topic_named(named) {
         let commits = |partition: &Partition| {
-            partition.leader.is_some() && partition.isr.len() >= partition.replicas.len().min(min_isr.into())
+            let factor = partition.replicas.len() - partition.adding.len();
+            partition.leader.is_some() && partition.isr.len() >= factor.min(min_isr.into())
         };
         ensure!(topic.partitions.values().all(|partition| !commits(partition) || partition.elr.is_empty()));
     }

@@ -98,7 +98,8 @@ fn broken_state(
         return Some(format!("has the fenced broker {fenced} in its ISR"));
     }
     // The high watermark can advance, so the other replicas may lack committed records.
-    (!elr.is_empty() && isr.len() >= min_isr())
+    let factor = partition.replicas.len() - partition.adding.len();
+    (!elr.is_empty() && isr.len() >= min_isr().min(factor))
         .then(|| format!("has the ELR {elr:?} beside the sufficient ISR {isr:?}"))
 }
 
