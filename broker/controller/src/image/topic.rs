@@ -64,9 +64,10 @@ impl Topic {
         PartitionKey { topic: self.id, index }
     }
 
-    /// The replica count of the first partition, which is taken as the topic's replication factor.
+    /// The replica count of the first partition, which is taken as the topic's replication factor. It
+    /// excludes the replicas that a reassignment is adding.
     pub fn replication_factor(&self) -> usize {
-        self.partitions.values().next().map_or(0, |partition| partition.replicas.len())
+        self.partitions.values().next().map_or(0, |partition| partition.replication_factor())
     }
 }
 

@@ -2,7 +2,10 @@
 
 use super::*;
 use crate::fixture::Fixture;
-use crate::{AlterPartition, AlterPartitions, LeaderRecovery, ReplicaAssignment};
+use crate::{
+    AlterPartition, AlterPartitions, CreatePartitions, LeaderRecovery, MorePartitions, Permits,
+    ReplicaAssignment,
+};
 
 /// Brokers 1 to 5, and one partition on brokers 1 and 2 with `min.insync.replicas` 2, led by broker 1.
 fn five_brokers() -> Fixture {
@@ -241,4 +244,18 @@ fn added_replicas_do_not_raise_the_minimum_isr() {
     assert_eq!(under_kafka.min_isr_cap(), 3, "broker 1 must not get ahead of an eligible replica");
     in_sync(&mut fixture, &[1, 2, 3]);
     assert_eq!(partition(&fixture).min_isr_cap(), 2);
+}
+
+#[test]
+fn partition_created_during_a_reassignment_gets_the_original_replication_factor() {
+    for assignments in [None, Some(vec![vec![4, 5]])] {
+        let mut fixture = five_brokers();
+        reassign(&mut fixture, &[3, 2, 4]);
+        let topics = vec![MorePartitions { name: "orders".to_owned(), count: 2, assignments, start: 0 }];
+        let request = CreatePartitions { topics, validate_only: false };
+        let decision = fixture.controller.create_partitions(&request, &mut Permits::unlimited()).unwrap();
+        fixture.append(decision).remove(0).1.unwrap();
+        let topic = fixture.image().topic_named("orders").unwrap();
+        assert_eq!(topic.partition(PartitionIndex(1)).unwrap().replicas.len(), 2);
+    }
 }

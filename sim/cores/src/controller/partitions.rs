@@ -323,6 +323,9 @@ pub(super) fn grow(node: &mut Node, name: &str, count: i32, start: u64) -> Check
         Ok(()) => {
             let topic = node.image().topic_named(name).required()?;
             ensure_eq!(topic.partitions.len() as i32, count);
+            let [first, last] = [0, count - 1].map(|index| topic.partition(PartitionIndex(index)));
+            let (first, last) = (first.required()?, last.required()?);
+            ensure_eq!(last.replicas.len(), without(&first.replicas, &first.adding).len());
         }
         Err(_) => ensure_eq!(node.image(), &before, "a rejected request changes nothing"),
     }
