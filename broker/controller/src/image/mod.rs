@@ -11,6 +11,7 @@ pub(crate) mod broker;
 pub(crate) mod configs;
 pub(crate) mod credentials;
 pub(crate) mod delta;
+mod original_order;
 pub(crate) mod quotas;
 pub(crate) mod replay;
 pub(crate) mod snapshot;
@@ -56,6 +57,8 @@ pub struct ClusterImage {
     pub(crate) imbalanced: OrdSet<PartitionKey>,
     /// The partitions that are being reassigned.
     pub(crate) moving: OrdSet<PartitionKey>,
+    /// The original replicas of those partitions, where the reassignment has changed their order.
+    pub(crate) original_orders: OrdMap<PartitionKey, Vec<BrokerId>>,
     /// The number of replicas assigned to each broker that has any.
     pub(crate) replicas: OrdMap<BrokerId, usize>,
     pub(crate) next_producer_id: ProducerId,
@@ -94,6 +97,7 @@ impl ClusterImage {
             eligible: OrdSet::new(),
             imbalanced: OrdSet::new(),
             moving: OrdSet::new(),
+            original_orders: OrdMap::new(),
             replicas: OrdMap::new(),
             next_producer_id: ProducerId(0),
             acls: Acls::default(),
@@ -302,6 +306,7 @@ impl ClusterImage {
         assert_eq!(replicas, self.replicas, "the replica counts are correct");
         assert_eq!(imbalanced, self.imbalanced.len(), "the preferred leader index has no extra entries");
         assert_eq!(moving, self.moving.len(), "the reassignment index has no extra entries");
+        assert!(self.original_orders.keys().all(|key| self.moving.contains(key)), "an order is left over");
         assert_eq!(eligible, self.eligible.len(), "the ELR index has no extra entries");
         for (resource, configs) in &self.configs {
             assert!(!configs.is_empty(), "{resource:?} is listed without a config");

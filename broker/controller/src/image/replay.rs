@@ -256,6 +256,7 @@ impl ClusterImage {
         };
         flag(&mut self.imbalanced, |partition| !partition.has_preferred_leader());
         flag(&mut self.moving, Partition::is_moving);
+        self.track_original_order(key, before, after);
     }
 
     /// Clears the ELR of one topic, or of all topics if the name is empty.

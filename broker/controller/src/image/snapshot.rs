@@ -40,7 +40,7 @@ impl ClusterImage {
             .map(|(name, level)| FeatureLevelRecord { name: name.to_owned(), feature_level: level }.into())
             .chain(visible.brokers.values().map(|broker| broker.record().into()))
             .chain(visible.controllers.values().map(|controller| controller.record().into()))
-            .chain(visible.topics.values().flat_map(|topic| topic_records(topic)))
+            .chain(visible.topics.values().flat_map(|topic| topic_records(visible, topic)))
             .chain(visible.configs.iter().flat_map(|(resource, configs)| config_records(resource, configs)))
             .chain(visible.quotas().flat_map(|(entity, quotas)| {
                 quotas.iter().map(|(key, value)| quotas::record(entity, key, Some(*value)).into())
@@ -54,10 +54,13 @@ impl ClusterImage {
     }
 }
 
-fn topic_records(topic: &Topic) -> impl Iterator<Item = MetadataRecord> + '_ {
+fn topic_records<'a>(image: &'a ClusterImage, topic: &'a Topic) -> impl Iterator<Item = MetadataRecord> + 'a {
     let record = TopicRecord { name: topic.name.to_string(), topic_id: topic.id.0 };
-    let partitions =
-        topic.partitions.iter().map(|(index, partition)| partition.record(topic.key(*index)).into());
+    let partitions = topic.partitions.iter().flat_map(|(index, partition)| {
+        let key = topic.key(*index);
+        let original = image.in_original_order(key).map(|it| it.record(key));
+        original.into_iter().chain([partition.record(key)]).map(MetadataRecord::from)
+    });
     std::iter::once(record.into()).chain(partitions)
 }
 

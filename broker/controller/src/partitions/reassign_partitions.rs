@@ -107,7 +107,7 @@ fn begin(
     Ok(partition_change::change(topic.key(PartitionIndex(index)), partition, target, rules, &may_lead))
 }
 
-/// Cancels the ongoing reassignment and restores the original replicas.
+/// Cancels the ongoing reassignment and restores the original replicas in their original order.
 fn cancel(
     image: &ClusterImage,
     topic: &Topic,
@@ -118,7 +118,8 @@ fn cancel(
     if !partition.is_moving() {
         return reject(Reason::NoReassignmentInProgress, "No partition reassignment is in progress.");
     }
-    let before = Assignment::of(partition).cancelled();
+    let reordered = image.in_original_order(topic.key(PartitionIndex(index)));
+    let before = Assignment::of(reordered.as_ref().unwrap_or(partition)).cancelled();
     let enough = before.keeps_enough(partition, rules.min_isr);
     let election = if rules.unclean { Election::Unclean } else { Election::Online };
     let mut target = target_with(partition, before, election);

@@ -259,3 +259,26 @@ fn partition_created_during_a_reassignment_gets_the_original_replication_factor(
         assert_eq!(topic.partition(PartitionIndex(1)).unwrap().replicas.len(), 2);
     }
 }
+
+#[test]
+fn cancellation_restores_the_order_of_the_replicas_also_from_a_snapshot() {
+    let targets: [&[&[i32]]; 4] = [&[&[4, 2, 3]], &[&[3, 2, 1, 4]], &[&[5, 3]], &[&[4, 3, 2], &[2, 5, 1]]];
+    for targets in targets {
+        let mut fixture = topic_on(&[1, 2, 3], false);
+        let original = partition(&fixture);
+        for target in targets {
+            reassign(&mut fixture, target);
+            in_sync(&mut fixture, &[1, 2]);
+        }
+        let mut loaded = ClusterImage::new(fixture.image().cluster_id().clone());
+        for record in fixture.image().records() {
+            loaded.replay(loaded.end(), &record).unwrap();
+        }
+        assert_eq!(loaded.topics, fixture.image().topics);
+        assert_eq!(loaded.original_orders, fixture.image().original_orders);
+        cancel(&mut fixture);
+        let restored = partition(&fixture);
+        assert_eq!((restored.replicas, restored.directories), (original.replicas, original.directories));
+        assert!(fixture.image().original_orders.is_empty());
+    }
+}

@@ -153,7 +153,10 @@ pub(super) fn reassign(node: &mut Node, name: &str, brokers: &Option<Vec<i32>>) 
     if let Some(key) = before.topic_named(name).map(|it| it.key(PartitionIndex(0))) {
         let (old, new) = (before.partition(key).required()?, node.image().partition(key).required()?);
         match brokers {
-            Some(ids) => check_start(&before, name, [old, new], ids, is_accepted)?,
+            Some(ids) => {
+                check_start(&before, name, [old, new], ids, is_accepted)?;
+                check_original_order(node, name, [old, new])?;
+            }
             None => check_cancellation(&before, name, [old, new], is_accepted)?,
         }
     }
@@ -199,6 +202,22 @@ fn check_start(
     Ok(())
 }
 
+/// Cancelling a reassignment that has just started would restore the order of the replicas.
+fn check_original_order(node: &Node, name: &str, [old, new]: [&Partition; 2]) -> Checked {
+    if old.is_moving() || !new.is_moving() {
+        return Ok(());
+    }
+    let topics = vec![(name.to_owned(), vec![ReassignedPartition { index: 0, replicas: None }])];
+    let request = ReassignPartitions { topics, allow_factor_change: true };
+    let mut image = node.image().clone();
+    for record in node.controller.reassign_partitions(&request).required()?.records {
+        image.replay(image.end(), &record).required()?;
+    }
+    let restored = image.topic_named(name).required()?.partition(PartitionIndex(0)).required()?;
+    ensure_eq!((&restored.replicas, restored.is_moving()), (&old.replicas, false));
+    Ok(())
+}
+
 /// A cancellation restores the original replicas, unless too few of them have the committed records.
 fn check_cancellation(
     image: &ClusterImage,
@@ -212,7 +231,8 @@ fn check_cancellation(
     if is_safe || !allows_unclean_election(image, topic) {
         ensure_eq!(is_accepted, is_safe && old.is_moving(), "the cancellation has a wrong result: {old:?}");
     }
-    ensure!(!is_accepted || new.replicas == original, "the cancellation of {old:?} gives {new:?}");
+    let is_restored = new.replicas.len() == original.len() && without(&original, &new.replicas).is_empty();
+    ensure!(!is_accepted || is_restored, "the cancellation of {old:?} gives {new:?}");
     Ok(())
 }
 
