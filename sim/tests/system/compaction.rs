@@ -26,7 +26,7 @@ const COMPACT: &[(&str, &str)] = &[
 type LastOffsets = BTreeMap<u8, i64>;
 
 impl Fixture {
-    async fn put(&self, key: u8, value: Option<&[u8]>) -> i64 {
+    pub(super) async fn put(&self, key: u8, value: Option<&[u8]>) -> i64 {
         let mut batch = BatchBuilder::produced();
         batch.push(Timestamp(self.client.wall_ms()), Some(&[key]), value);
         let request = single::produce(&topic(), PARTITION, -1, 30_000, batch.build());
@@ -48,7 +48,7 @@ impl Fixture {
     }
 
     /// Consumes the log up to `end` and returns the last offset of each remaining key.
-    async fn replay(&self, end: i64) -> LastOffsets {
+    pub(super) async fn replay(&self, end: i64) -> LastOffsets {
         let (mut from, mut last_offsets) = (0, LastOffsets::new());
         while from < end {
             let request = single::fetch(&topic(), PARTITION, Offset(from), LIMITS);

@@ -34,6 +34,7 @@ mod probes;
 mod quorum_admin;
 mod quotas;
 mod reading;
+mod reassignments;
 mod recoveries;
 mod recovery_cost;
 mod released_scenario;

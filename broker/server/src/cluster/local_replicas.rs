@@ -7,13 +7,15 @@
 //!
 //! A directory of an existing topic whose replica has moved elsewhere is deleted. One of an unknown topic is
 //! a stray and is kept for the operator. A corrupt log that the controller has marked as lost is closed and
-//! assigned again, for its repair (`replication::replica_repair`).
+//! assigned again, for its repair (`replication::replica_repair`). The old log of a replica that is added
+//! again becomes a stray too (`added_replicas`).
 //!
 //! The steps run in order, so a directory name has one user at a time, and a recreated topic starts empty.
 //! Nothing is done until the image has this incarnation, because an earlier image may be older than the data
 //! on disk. A deletion may use the whole disk reserve, and is retried every second if that is not enough.
 //! Until then, a shard that opens a log under that name renames the old directory itself.
 
+use super::added_replicas::AddedReplicas;
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
 use crate::shard::replica::messages::{AssignReplica, RemoveReplica, Role};
@@ -60,6 +62,7 @@ pub struct LocalReplicas<R: Runtime> {
     pub(crate) producer_expiration_ms: u64,
     /// Removed partitions whose directories may still exist. Size limit: the partitions that this broker had.
     pub(crate) pending_deletion: BTreeMap<PartitionName, TopicId>,
+    added: AddedReplicas,
     /// The per-topic counters that the shards update.
     pub(crate) traffic: TopicStatsRegistry,
 }
@@ -92,28 +95,34 @@ impl<R: Runtime> LocalReplicas<R> {
             brokers: Arc::default(),
             producer_expiration_ms: settings.producers.expiration_ms,
             pending_deletion: BTreeMap::new(),
+            added: AddedReplicas::default(),
             traffic: TopicStatsRegistry::default(),
         }
     }
 
     /// Applies the image to the shards.
     pub(crate) async fn apply_image(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
+        let me = self.settings.node_id;
         let before = match self.applied_image.take() {
             Some(before) => before,
             None => {
                 self.reject_tiered_topics(image)?;
                 self.rename_strays(image).await?;
+                if is_being_added(image, me) {
+                    self.added = AddedReplicas::load(self.rt.disk()).await;
+                }
                 ClusterImage::new(image.cluster_id().clone())
             }
         };
         let changes = image.changes_since(&before);
         self.leave(&changes.partitions).await?;
+        self.close_outdated(image, &changes.partitions).await?;
         self.configure(&before, image, &changes).await?;
         self.send_producer_expiration(image).await?;
         self.send_eligible_brokers(image).await?;
         self.assign(image, &changes.partitions).await?;
+        self.replace_outdated(image).await?;
         // From here on, a directory with that name belongs to the newly assigned partition.
-        let me = self.settings.node_id;
         self.pending_deletion
             .retain(|name, _| held(image, name).is_none_or(|partition| !partition.is_replica(me)));
         self.applied_image = Some(image.clone());
@@ -169,8 +178,7 @@ impl<R: Runtime> LocalReplicas<R> {
         for change in changes {
             let is_removed = change.replica_change(self.settings.node_id) == Some(ReplicaChange::Lost);
             if is_removed {
-                self.pending_deletion
-                    .insert(PartitionName::new(&*change.topic, change.key.index), change.key.topic);
+                self.pending_deletion.insert(name_of(change), change.key.topic);
             } else if !self.is_given_up(change).await? {
                 continue;
             }
@@ -186,8 +194,79 @@ impl<R: Runtime> LocalReplicas<R> {
         self.delete_pending().await
     }
 
+    /// Finds the old logs of the replicas that are being added, and closes those that must be renamed.
+    async fn close_outdated(
+        &mut self,
+        image: &ClusterImage,
+        changes: &[PartitionChange],
+    ) -> Result<(), ShardStopped> {
+        let me = self.settings.node_id;
+        let mut unconfirmed = Vec::new();
+        for change in changes {
+            let is_compacted = || config(&self.settings, image, &change.topic).cleanup.compact;
+            if self.added.may_be_outdated(change, me, is_compacted) {
+                unconfirmed.push(change);
+            }
+        }
+        if unconfirmed.is_empty() {
+            return Ok(());
+        }
+        // Without a listing, each replica may have an old log.
+        let dirs = dir_rename::dirs(self.rt.disk()).await.ok();
+        let mut closing = Vec::new();
+        for change in unconfirmed {
+            if dirs.as_ref().is_some_and(|dirs| !dirs.contains(&name_of(change).to_string())) {
+                self.added.starts_empty(change);
+            } else if self.added.has_old_log(change) {
+                let (done, closed) = oneshot::channel();
+                let removal = RemoveReplica { partition: change.key, is_corrupt: false, done };
+                self.send(change.key, Message::RemoveReplica(removal)).await?;
+                closing.push(closed);
+            }
+        }
+        self.wait_all(closing).await
+    }
+
+    /// Renames the old logs of added replicas, assigns those replicas, and checkpoints the copies.
+    async fn replace_outdated(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
+        if !self.added.outdated.is_empty() {
+            let names = self.added.outdated.values().map(name_of).collect();
+            let renamed =
+                dir_rename::rename_dirs(self.rt.disk(), &self.checkpoints, names, RenameReason::Stray).await;
+            if renamed.is_err() {
+                return self.handle_rename_result(renamed);
+            }
+            let changes = Vec::from_iter(std::mem::take(&mut self.added.outdated).into_values());
+            for change in &changes {
+                self.rt.report(Event::Left { partition: change.key });
+                self.added.starts_empty(change);
+            }
+            self.assign(image, &changes).await?;
+        }
+        match self.added.save(self.rt.disk()).await {
+            Err(error) if error.kind != DiskErrorKind::NoSpace => {
+                error!(%error, "cannot checkpoint the replicas that are being added");
+                Err(self.fail_dir())
+            }
+            // After a full disk, the next image repeats the write.
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether a full disk has prevented a rename.
+    pub(crate) fn has_pending_renames(&self) -> bool {
+        !self.pending_deletion.is_empty() || !self.added.outdated.is_empty()
+    }
+
+    /// Repeats the renames that a full disk has prevented.
+    pub(crate) async fn retry_renames(&mut self) -> Result<(), ShardStopped> {
+        self.delete_pending().await?;
+        let Some(image) = self.applied_image.clone() else { return Ok(()) };
+        self.replace_outdated(&image).await
+    }
+
     /// Renames the directories of removed replicas for deletion, if there are any.
-    pub(crate) async fn delete_pending(&mut self) -> Result<(), ShardStopped> {
+    async fn delete_pending(&mut self) -> Result<(), ShardStopped> {
         if self.pending_deletion.is_empty() {
             return Ok(());
         }
@@ -278,12 +357,16 @@ impl<R: Runtime> LocalReplicas<R> {
             }
             Err(error) => {
                 error!(%error, "cannot rename partition directories");
-                if self.dir_failure.fail(OfflineReason::WriteFailed) {
-                    self.rt.report(Event::Fenced(OfflineReason::WriteFailed));
-                }
-                Err(ShardStopped)
+                Err(self.fail_dir())
             }
         }
+    }
+
+    fn fail_dir(&self) -> ShardStopped {
+        if self.dir_failure.fail(OfflineReason::WriteFailed) {
+            self.rt.report(Event::Fenced(OfflineReason::WriteFailed));
+        }
+        ShardStopped
     }
 
     /// Sends new configs for the partitions that are otherwise unchanged. For the others, `assign` sends the
@@ -302,7 +385,7 @@ impl<R: Runtime> LocalReplicas<R> {
     }
 
     /// Sends the roles of the changed partitions to the shards, and waits until the logs that this broker
-    /// leads are open.
+    /// leads are open. It skips the replicas whose old logs are not renamed yet.
     async fn assign(
         &mut self,
         image: &ClusterImage,
@@ -314,6 +397,9 @@ impl<R: Runtime> LocalReplicas<R> {
             let Some(partition) = after.as_ref().filter(|partition| partition.is_replica(me)) else {
                 continue;
             };
+            if self.added.outdated.contains_key(key) {
+                continue;
+            }
             let role = if partition.leader == Some(me) { &mut leaders } else { &mut followers };
             role.push((key, topic, partition));
         }
@@ -411,6 +497,15 @@ fn is_marked_lost(PartitionChange { before, after, .. }: &PartitionChange, me: B
         && after.directory(me) == Some(DirectoryId::LOST)
         && after.leader_epoch > before.leader_epoch
         && !counted.iter().any(|members| members.contains(&me))
+}
+
+/// Whether a reassignment is adding a replica to this broker.
+fn is_being_added(image: &ClusterImage, me: BrokerId) -> bool {
+    image.partitions_moving().any(|key| image.partition(key).is_some_and(|it| it.adding.contains(&me)))
+}
+
+fn name_of(change: &PartitionChange) -> PartitionName {
+    PartitionName::new(&*change.topic, change.key.index)
 }
 
 /// The partition with this name in the image.

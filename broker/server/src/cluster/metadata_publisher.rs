@@ -18,7 +18,7 @@ use sync::Snapshot;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::debug;
 
-/// Backoff after a full disk has prevented the deletion of a partition.
+/// Backoff after a full disk has prevented the rename of a partition's directory.
 const DELETION_RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
 /// The task's state.
@@ -102,13 +102,13 @@ impl<R: Runtime> MetadataPublisher<R> {
         let mut drained = Vec::with_capacity(INBOX_MAX);
         let (rt, mut retry_at) = (self.local_replicas.rt.clone(), None);
         loop {
-            let is_pending = !self.local_replicas.pending_deletion.is_empty();
+            let is_pending = self.local_replicas.has_pending_renames();
             retry_at = is_pending.then(|| retry_at.unwrap_or(rt.now() + DELETION_RETRY_BACKOFF));
             tokio::select! { biased;
                 () = rt.sleep_until(retry_at.unwrap_or_default()), if is_pending => {
                     retry_at = None;
                     if self.local_replicas.dir_failure.has_failed()
-                        || self.local_replicas.delete_pending().await.is_err()
+                        || self.local_replicas.retry_renames().await.is_err()
                     {
                         return;
                     }

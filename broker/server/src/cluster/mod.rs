@@ -1,6 +1,7 @@
 //! The broker's part in the cluster: registration and heartbeats, applying committed metadata, and requests
 //! to the active controller.
 
+mod added_replicas;
 pub(crate) mod auto_join;
 pub(crate) mod broker_lifecycle;
 pub(crate) mod catch_up;

@@ -70,7 +70,7 @@ pub async fn rename_dirs<D: Disk>(
         if reason == RenameReason::Deleted {
             info!(dir = %name, renamed_to, "renaming a partition directory for deletion");
         } else {
-            warn!(dir = %name, renamed_to, "renaming a stray partition directory: its topic is unknown");
+            warn!(dir = %name, renamed_to, "renaming a stray partition directory: its topic is unknown, or its replica may have been removed");
         }
         match disk.rename(&name.dir(), Path::new(&renamed_to)).await {
             Err(error) if error.kind != DiskErrorKind::NotFound => return Err(error),
