@@ -73,6 +73,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use thread_pool::ThreadPool;
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
@@ -91,6 +92,8 @@ struct Shared {
     started_ms: i64,
     counts: Counts,
     lookups: Lookups,
+    /// For CPU-bound work, and for files outside the data directory.
+    compute: Arc<ThreadPool>,
 }
 
 impl TokioRuntime {
@@ -99,10 +102,10 @@ impl TokioRuntime {
     ///
     /// Panics outside a tokio runtime with I/O and time enabled. [`Threads::run`] sets one up.
     pub fn new(data_dir: &Path) -> io::Result<TokioRuntime> {
-        TokioRuntime::on(platform::NATIVE, data_dir)
+        TokioRuntime::on(platform::NATIVE, data_dir, Threads::default().blocking_max)
     }
 
-    fn on(platform: &'static dyn Platform, data_dir: &Path) -> io::Result<TokioRuntime> {
+    fn on(platform: &'static dyn Platform, data_dir: &Path, blocking_max: usize) -> io::Result<TokioRuntime> {
         let handle = Handle::current();
         let disk = TokioDisk::root_at(platform, data_dir)?;
         let origin = std::time::Instant::now();
@@ -112,6 +115,7 @@ impl TokioRuntime {
             started_ms: wall_ms(),
             counts: Counts::default(),
             lookups: Lookups::new()?,
+            compute: Arc::new(ThreadPool::new("tidemark-compute", blocking_max)?),
         };
         Ok(TokioRuntime { shared: Arc::new(shared), disk, loggers: None })
     }
@@ -170,7 +174,12 @@ impl Runtime for TokioRuntime {
     }
 
     async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
-        threads::join_blocking(threads::spawn_blocking(&self.shared.handle, work)).await
+        let handle = self.shared.handle.clone();
+        let in_context = move || {
+            let _context = handle.enter();
+            work()
+        };
+        self.shared.compute.run(in_context).await
     }
 
     fn draw(&self) -> u64 {
@@ -195,8 +204,7 @@ impl Runtime for TokioRuntime {
 
     async fn read_file(&self, path: &str, bytes_max: usize) -> io::Result<Vec<u8>> {
         let path = path.to_owned();
-        let read = threads::spawn_blocking(&self.shared.handle, move || config_file::read(&path, bytes_max));
-        read.await.map_err(io::Error::other)?
+        self.shared.compute.run(move || config_file::read(&path, bytes_max)).await
     }
 
     fn observe(&self, event: runtime::Event) {

@@ -5,7 +5,6 @@ use crate::file::TokioFile;
 use crate::platform::Platform;
 use crate::sync_state::SyncState;
 use crate::thread_pool::ThreadPool;
-use crate::threads::join_blocking;
 use runtime::DiskError;
 use rustix::fd::{AsFd, OwnedFd};
 use std::path::Path;
@@ -74,7 +73,7 @@ pub(crate) async fn sync_in_parallel(
     }
     let mut outcome = Ok(());
     for chunk in running {
-        outcome = outcome.and(join_blocking(chunk).await);
+        outcome = outcome.and(chunk.join().await);
     }
     outcome
 }

@@ -6,8 +6,6 @@ use std::io;
 use std::path::Path;
 use std::pin::Pin;
 use std::time::{Duration, Instant};
-use tokio::runtime::Handle;
-use tokio::task::JoinHandle;
 
 /// Time that blocking calls get to finish after `main`.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -47,17 +45,21 @@ impl Threads {
         timeout: Duration,
         main: impl FnOnce(TokioRuntime) -> F,
     ) -> io::Result<F::Output> {
-        let (mut output, mut dir_io) = (None, None);
+        let (mut output, mut pools) = (None, None);
         self.block_on(
             timeout,
             Box::pin(async {
-                let rt = TokioRuntime::new(data_dir)?;
-                dir_io = Some(rt.disk.io.clone());
+                let rt = TokioRuntime::on(platform::NATIVE, data_dir, self.blocking_max)?;
+                pools = Some((rt.disk.io.clone(), rt.shared.compute.clone()));
                 output = Some(main(rt).await);
                 Ok(())
             }),
         )?;
-        dir_io.into_iter().for_each(|io| io.shut_down(Instant::now() + timeout));
+        if let Some((dir_io, compute)) = pools {
+            let deadline = Instant::now() + timeout;
+            dir_io.shut_down(deadline);
+            compute.shut_down(Some(deadline));
+        }
         Ok(output.expect("the future has completed"))
     }
 
@@ -71,6 +73,7 @@ impl Threads {
         if self.workers > 0 {
             builder.worker_threads(self.workers);
         }
+        // Only a user's own tasks use tokio's blocking threads.
         builder
             .max_blocking_threads(self.blocking_max.max(1))
             .thread_name("tidemark")
@@ -88,24 +91,6 @@ pub(crate) fn boxed<T>(
     future: impl Future<Output = T> + Send + 'static,
 ) -> Pin<Box<dyn Future<Output = T> + Send>> {
     Box::pin(future)
-}
-
-/// Starts a call on a blocking thread. Its type is erased for the same reason as in [`boxed`].
-pub(crate) fn spawn_blocking<T: Send + 'static>(
-    handle: &Handle,
-    call: impl FnOnce() -> T + Send + 'static,
-) -> JoinHandle<T> {
-    handle.spawn_blocking(Box::new(call) as Box<dyn FnOnce() -> T + Send>)
-}
-
-/// Awaits a call on a blocking thread.
-pub(crate) async fn join_blocking<T>(call: JoinHandle<T>) -> T {
-    match call.await {
-        Ok(output) => output,
-        Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-        // The runtime is shutting down. It rejected the call and will not poll this task again.
-        Err(_) => std::future::pending().await,
-    }
 }
 
 /// Raises the soft limit on open files. It is often 1,024 or less for the sake of `select`, but a broker

@@ -4,7 +4,6 @@
 use crate::dir_io::DirIo;
 use crate::file::TokioFile;
 use crate::sync_strategy::SYNC_THREADS;
-use crate::threads::join_blocking;
 use runtime::{AfterWrite, DiskError, FileWrite};
 
 /// Performs the writes on one thread, or on several if they wait for the device.
@@ -24,7 +23,7 @@ pub(crate) async fn write_many(io: &DirIo, writes: Vec<FileWrite<TokioFile>>) ->
         }));
     }
     for chunk in running {
-        results.extend(join_blocking(chunk).await);
+        results.extend(chunk.join().await);
     }
     results
 }

@@ -9,7 +9,7 @@ use runtime::{Disk, File, OpenMode, Runtime};
 fn on_portable(test: impl AsyncFnOnce(&TokioRuntime)) {
     let dir = directory();
     let tokio = tokio::runtime::Runtime::new().unwrap();
-    tokio.block_on(async { test(&TokioRuntime::on(&Portable, dir.path()).unwrap()).await });
+    tokio.block_on(async { test(&TokioRuntime::on(&Portable, dir.path(), 2).unwrap()).await });
 }
 
 async fn create(rt: &TokioRuntime) -> TokioFile {

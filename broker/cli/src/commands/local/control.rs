@@ -175,7 +175,8 @@ impl Listener {
         std::thread::spawn(move || {
             for stream in listener.incoming().map_while(Result::ok) {
                 let calls = calls.clone();
-                std::thread::spawn(move || serve(stream, &calls));
+                // If the system denies the thread, this closes the connection and the cluster keeps running.
+                let _ = std::thread::Builder::new().spawn(move || serve(stream, &calls));
             }
         });
         Ok(Listener(path))
