@@ -32,10 +32,20 @@ pub struct TokioListener(TcpListener);
 impl TokioStream {
     /// Connects to `addr`, with only the kernel's own timeout.
     pub(crate) async fn connect(addr: SocketAddr) -> io::Result<TokioStream> {
-        let stream = TcpStream::connect(addr).await?;
+        let stream = socket_for(addr)?.connect(addr).await?;
         set_options(&stream)?;
         Ok(TokioStream(stream))
     }
+}
+
+/// An IPv6 socket also serves IPv4, whatever `net.ipv6.bindv6only` is, as in Java.
+fn socket_for(addr: SocketAddr) -> io::Result<TcpSocket> {
+    if addr.is_ipv4() {
+        return TcpSocket::new_v4();
+    }
+    let socket = TcpSocket::new_v6()?;
+    socket2::SockRef::from(&socket).set_only_v6(false)?;
+    Ok(socket)
 }
 
 /// Turns Nagle's algorithm off, and has the kernel detect a peer that has disappeared, as Kafka does.
@@ -87,7 +97,7 @@ impl Stream for TokioStream {
 impl TokioListener {
     /// Binds with SO_REUSEADDR, so that a restart need not wait for old connections to time out.
     pub(crate) async fn bind(addr: SocketAddr) -> io::Result<TokioListener> {
-        let socket = if addr.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+        let socket = socket_for(addr)?;
         socket.set_reuseaddr(true)?;
         socket.bind(addr)?;
         socket.listen(BACKLOG).map(TokioListener)
