@@ -8,23 +8,22 @@
 //! is set up to use neither the system's clock nor tokio's.
 
 use crate::monitoring::{self, METHODS, Text};
-use crate::node::{BoxFuture, Client, Duplex};
+use crate::node::{BoxFuture, Client};
+use crate::response_body::ResponseBody;
 use crate::service::Service;
+use crate::socket::Socket;
 use crate::transport::{HEAD_TIMEOUT, READ_BYTES_MAX, Timeout, Transport, Watch};
 use axum::body::Body;
-use axum::http::{Request, Response, StatusCode};
-use bytes::Bytes;
-use hyper::body::{Frame, Incoming, SizeHint};
+use axum::http::{Method, Request, Response, StatusCode, Version};
+use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use model::time::{Duration, Instant};
 use std::convert::Infallible;
 use std::future::poll_fn;
 use std::io;
-use std::pin::{Pin, pin};
+use std::pin::pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, ready};
 use sync::Counter;
-use tokio::io::AsyncWriteExt;
 use tracing::debug;
 
 /// Maximum bytes of the request line and headers. Enough for browsers, which send more than other clients.
@@ -33,6 +32,9 @@ const HEAD_BYTES_MAX: usize = 16 << 10;
 /// Maximum time to discard what a client still sends after the last response. Closing a socket with unread
 /// bytes resets the connection, and the client could lose that response.
 const LINGER_MAX: Duration = Duration::from_secs(2);
+
+/// The time before a reset, in which the kernel can still send the line that gives the cause.
+const RESET_DELAY: Duration = Duration::from_millis(200);
 
 /// Whether the first bytes of a connection are the beginning of an HTTP request.
 pub fn is_request(prefix: [u8; 4]) -> bool {
@@ -50,13 +52,15 @@ impl Drop for Open<'_> {
 
 impl Service {
     /// Serves a connection until it ends. `ahead` are the bytes that the caller has already read.
-    pub async fn serve(self: &Arc<Self>, stream: Duplex, ahead: Vec<u8>, client: Arc<dyn Client>) {
+    #[doc(hidden)]
+    pub async fn serve_socket(self: &Arc<Self>, socket: Socket, ahead: Vec<u8>, client: Arc<dyn Client>) {
         self.stats.opened.add(1);
         let _open = Open(&self.stats.closed);
         let watch = Watch::new(self.node.clone(), self.stats.response_memory.clone(), self.config.idle_max);
         let watch = Arc::new(watch);
-        let mut transport = Transport { stream, ahead: Bytes::new(), watch: watch.clone() };
+        let mut transport = Transport::new(socket, watch.clone());
         match watch.run(self.serve_requests(&mut transport, ahead, client)).await {
+            Ok(Ok(())) if transport.resets() => self.node.sleep_until(self.node.now() + RESET_DELAY).await,
             Ok(Ok(())) => self.linger(transport).await,
             Ok(Err(error)) => debug!(%error, "HTTP connection closed"),
             Err(why) => {
@@ -129,7 +133,7 @@ impl Service {
     async fn linger(&self, mut transport: Transport) {
         let discard = async {
             // This fails if hyper has already done it.
-            let _ = transport.stream.shutdown().await;
+            let _ = transport.shut_down().await;
             while let Ok(1..) = poll_fn(|cx| transport.poll_bytes(cx, READ_BYTES_MAX, <[u8]>::len)).await {
                 runtime::yield_now().await;
             }
@@ -189,56 +193,21 @@ struct Handler {
 }
 
 impl hyper::service::Service<Request<Incoming>> for Handler {
-    type Response = Response<WatchedBody>;
+    type Response = Response<ResponseBody>;
     type Error = Infallible;
-    type Future = BoxFuture<'static, Result<Response<WatchedBody>, Infallible>>;
+    type Future = BoxFuture<'static, Result<Response<ResponseBody>, Infallible>>;
 
     fn call(&self, request: Request<Incoming>) -> Self::Future {
         let Handler { service, client, watch } = self.clone();
         let (method, path) = (request.method().as_str().as_bytes(), request.uri().path().as_bytes());
         watch.begin_response(monitoring::is_responsible(method, path));
+        let lacks_chunks = request.version() == Version::HTTP_10 && request.method() != Method::HEAD;
         Box::pin(async move {
             let arrived = service.node.now();
             let response = service.respond(&client, request.map(Body::new)).await;
             service.count(response.status(), arrived);
-            Ok(response.map(|body| WatchedBody { body, watch }))
+            Ok(response.map(|body| ResponseBody::new(body, watch, lacks_chunks)))
         })
-    }
-}
-
-/// A response body that reports its memory and its end.
-struct WatchedBody {
-    body: Body,
-    watch: Arc<Watch>,
-}
-
-impl hyper::body::Body for WatchedBody {
-    type Data = Bytes;
-    type Error = axum::Error;
-
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
-        let frame = ready!(Pin::new(&mut self.body).poll_frame(cx));
-        if let Some(Ok(frame)) = &frame {
-            self.watch.hold(frame.data_ref().map_or(0, Bytes::len));
-        }
-        Poll::Ready(frame)
-    }
-
-    fn is_end_stream(&self) -> bool {
-        self.body.is_end_stream()
-    }
-
-    fn size_hint(&self) -> SizeHint {
-        self.body.size_hint()
-    }
-}
-
-impl Drop for WatchedBody {
-    fn drop(&mut self) {
-        self.watch.end_response();
     }
 }
 

@@ -11,7 +11,7 @@ use crate::response;
 use crate::routes::Routes;
 use crate::service::Config;
 use crate::session::Session;
-use tokio::io::{AsyncReadExt, DuplexStream};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use tokio::time::sleep;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -36,10 +36,11 @@ fn fixture() -> Fixture {
         "done."
     });
     routes.get("/events", "", async |session: Session| {
-        let (sender, response) = response::streamed("text/event-stream");
+        let (sender, response) = response::stream("text/event-stream");
         tokio::spawn(async move {
             sender.send("first.").await.unwrap();
             session.stopping().await;
+            sender.end(Ok(()));
         });
         response
     });

@@ -3,11 +3,12 @@
 
 use crate::login::Login;
 use crate::monitoring::Readiness;
-use crate::node::{BoxFuture, Challenges, Client, Duplex, Identity, Node};
+use crate::node::{BoxFuture, Challenges, Client, Duplex, Identity, Node, Writer};
 use crate::origin::AllowedHosts;
 use crate::registry_service::{RegistryService, SubjectSchema};
 use crate::routes::RouteSet;
 use crate::service::{Config, Service};
+use crate::socket::{Socket, SocketWriter};
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::HeaderMap;
@@ -18,9 +19,11 @@ use model::time::{Duration, Instant};
 use schema::Schema;
 use std::io;
 use std::net::Ipv4Addr;
+use std::pin::Pin;
 use std::sync::Arc;
-use sync::Counter;
-use tokio::io::DuplexStream;
+use std::task::{Context, Poll};
+use sync::{Counter, Locked};
+use tokio::io::{AsyncWrite, DuplexStream};
 use tokio::sync::Semaphore;
 
 /// The fixture's limit on a request body.
@@ -129,6 +132,33 @@ pub(crate) fn duplex(stream: DuplexStream) -> Duplex {
     Duplex { reader: Box::new(reader), writer: Box::new(writer) }
 }
 
+struct Resettable {
+    writer: Writer,
+    resets: Arc<Locked<bool>>,
+}
+
+impl SocketWriter for Resettable {
+    fn set_reset_on_close(&mut self, resets: bool) -> io::Result<()> {
+        self.resets.with(|it| *it = resets);
+        Ok(())
+    }
+}
+
+impl AsyncWrite for Resettable {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.writer).poll_write(cx, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.writer).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context) -> Poll<io::Result<()>> {
+        assert!(!self.resets.with(|resets| *resets), "FIN must not precede a reset");
+        Pin::new(&mut self.writer).poll_shutdown(cx)
+    }
+}
+
 /// A registry in which no subject has a version. A test that needs more supplies its own.
 struct UnusedRegistry;
 
@@ -210,6 +240,16 @@ impl Fixture {
         let (service, mock) = (self.service.clone(), Arc::new(MockClient(self.login.clone())));
         tokio::spawn(async move { service.serve(duplex(server), Vec::new(), mock).await });
         client
+    }
+
+    /// Like [`Fixture::connect`], and also returns whether the node's socket is set to send a reset.
+    pub fn connect_resettable(&self) -> (DuplexStream, Arc<Locked<bool>>) {
+        let ((client, server), resets) = (tokio::io::duplex(64 << 10), Arc::new(Locked::new(false)));
+        let Duplex { reader, writer } = duplex(server);
+        let socket = Socket { reader, writer: Box::new(Resettable { writer, resets: resets.clone() }) };
+        let (service, mock) = (self.service.clone(), Arc::new(MockClient(self.login.clone())));
+        tokio::spawn(async move { service.serve_socket(socket, Vec::new(), mock).await });
+        (client, resets)
     }
 
     /// Gives the next requests and connections a login that ends after this many seconds.

@@ -15,6 +15,7 @@
 
 mod body;
 mod connection;
+mod deprecated;
 mod error;
 mod extract;
 #[cfg(test)]
@@ -30,16 +31,19 @@ mod origin;
 mod registry;
 mod registry_service;
 mod response;
+mod response_body;
 mod rest;
 mod routes;
 mod service;
 mod session;
 mod session_runtime;
+mod socket;
 mod stats;
 mod transport;
 
 pub use body::RequestBody;
 pub use connection::is_request;
+pub use deprecated::streamed;
 pub use error::ApiError;
 pub use frontend::{Frontend, Gateway};
 #[doc(hidden)]
@@ -52,9 +56,13 @@ pub use monitoring::is_probe;
 pub use node::{BoxFuture, Challenges, Client, Duplex, Identity, Node, Reader, Writer};
 pub use origin::AllowedHosts;
 pub use registry_service::{RegistryService, SubjectSchema};
-pub use response::{BodySender, Closed, streamed};
+#[doc(hidden)]
+pub use response::stream;
+pub use response::{BodySender, Closed};
 pub use rest::{Framed, InvalidTimestamp, Millis, ReadLimit, ReadPermit, SchemaCache, Side};
 pub use service::{Config, Service};
 pub use session::Session;
 pub use session_runtime::SessionRuntime;
+#[doc(hidden)]
+pub use socket::{Socket, SocketWriter};
 pub use stats::Stats;

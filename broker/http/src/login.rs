@@ -10,14 +10,14 @@
 //! | shared producers (`rest::producers`) | no record is submitted; earlier ones still get their outcomes |
 //! | the registry (`session`) | requests fail |
 //! | the handler ([`respond_during`]) | a read gets 401; a change has [`CHANGE_TIME_MAX`] to report its result |
-//! | a streamed response ([`respond_during`]) | the connection is closed, unless the route sets [`AtLoginEnd`] |
+//! | a streamed response ([`respond_during`]) | the transfer fails, unless the route sets [`AtLoginEnd`] |
 
 use crate::error::ApiError;
 use crate::node::{BoxFuture, Node};
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header::CONNECTION;
-use axum::http::{HeaderValue, StatusCode, Version};
+use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use hyper::body::{Body as _, Frame};
@@ -113,7 +113,7 @@ pub(crate) async fn respond_during<F: Future<Output = Response>>(
     request: Request,
     handler: impl FnOnce(Request) -> F,
 ) -> Response {
-    let (is_read, version) = (request.method().is_safe(), request.version());
+    let is_read = request.method().is_safe();
     let timeout = async {
         login.ended(&**node).await;
         node.sleep_until(node.now() + if is_read { READ_TIME_MAX } else { CHANGE_TIME_MAX }).await;
@@ -125,8 +125,6 @@ pub(crate) async fn respond_during<F: Future<Output = Response>>(
     let last_chunk = match response.extensions_mut().remove() {
         Some(AtLoginEnd::Finish) => return response,
         Some(AtLoginEnd::Send(chunk)) => Some(chunk),
-        // HTTP/1.0 has no chunks, so a closed connection would look like the end of the body.
-        None if version == Version::HTTP_10 => Some(format!("\n{}\n", ended_error().to_json()).into()),
         None => None,
     };
     // A part of the result may be missing, because the handler has lost its access.

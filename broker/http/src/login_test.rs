@@ -17,13 +17,14 @@ const LAST_CHUNK: &str = "\r\n0\r\n\r\n";
 
 /// Sends `<0>` to `<4>`, with a pause after each.
 fn count(pause: u64, at_end: Option<AtLoginEnd>) -> Response {
-    let (sender, mut response) = response::streamed("text/plain");
+    let (sender, mut response) = response::stream("text/plain");
     at_end.map(|at_end| response.extensions_mut().insert(at_end));
     tokio::spawn(async move {
         for number in 0..5 {
             sender.send(format!("<{number}>")).await?;
             sleep(Duration::from_secs(pause)).await;
         }
+        sender.end(Ok(()));
         Ok::<(), response::Closed>(())
     });
     response

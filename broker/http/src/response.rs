@@ -1,5 +1,6 @@
 //! Builds responses: complete ones, and ones that a task writes piece by piece.
 
+use crate::error::ApiError;
 use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderValue, StatusCode};
@@ -7,9 +8,10 @@ use axum::response::Response;
 use bytes::Bytes;
 use hyper::body::Frame;
 use serde::Serialize;
+use std::error::Error;
 use std::pin::Pin;
-use std::task::{Context, Poll};
-use tokio::sync::mpsc;
+use std::task::{Context, Poll, ready};
+use tokio::sync::{mpsc, oneshot};
 
 pub(crate) const JSON: &str = "application/json";
 
@@ -23,11 +25,30 @@ pub(crate) fn json(status: StatusCode, content_type: &'static str, value: &impl 
     bytes(status, content_type, serde_json::to_vec(value).expect("a response type serializes to JSON"))
 }
 
-/// A 200 response of unknown length, and the sender of its body. The body ends when the sender is dropped.
-pub fn streamed(content_type: &'static str) -> (BodySender, Response) {
+/// A 200 response of unknown length, and the sender of its body. The body is complete only after
+/// [`BodySender::end`], so a task that is cancelled cannot leave a part that looks like the whole.
+#[doc(hidden)]
+pub fn stream(content_type: &'static str) -> (BodySender, Response) {
+    with_sender(content_type, Err(incomplete()))
+}
+
+/// `at_drop` is how the body ends if its sender is dropped.
+pub(crate) fn with_sender(content_type: &'static str, at_drop: Result<(), ApiError>) -> (BodySender, Response) {
     // With room for one chunk, a client that reads slowly makes the sender wait and holds little memory.
-    let (sender, chunks) = mpsc::channel(1);
-    (BodySender(sender), with_body(StatusCode::OK, content_type, Body::new(Streamed(chunks))))
+    let ((chunk_sender, chunks), (end_sender, end)) = (mpsc::channel(1), oneshot::channel());
+    let body = Body::new(Streamed { chunks, end, at_drop: Some(at_drop) });
+    (BodySender { chunks: chunk_sender, end: end_sender }, with_body(StatusCode::OK, content_type, body))
+}
+
+fn incomplete() -> ApiError {
+    ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, "the response is incomplete")
+}
+
+/// The line that tells a client why the body of a response has failed.
+pub(crate) fn error_line(error: &axum::Error) -> Bytes {
+    let mut causes = std::iter::successors(error.source(), |cause| (*cause).source());
+    let error = causes.find_map(|cause| cause.downcast_ref().cloned()).unwrap_or_else(incomplete);
+    format!("\n{}\n", error.to_json()).into()
 }
 
 fn with_body(status: StatusCode, content_type: &'static str, body: Body) -> Response {
@@ -43,33 +64,51 @@ fn with_body(status: StatusCode, content_type: &'static str, body: Body) -> Resp
 pub struct Closed;
 
 /// Writes the body of a streamed response.
-pub struct BodySender(mpsc::Sender<Result<Bytes, Closed>>);
+pub struct BodySender {
+    chunks: mpsc::Sender<Bytes>,
+    end: oneshot::Sender<Result<(), ApiError>>,
+}
 
 impl BodySender {
     /// Sends a chunk, once the connection has taken the previous one.
     pub async fn send(&self, chunk: impl Into<Bytes>) -> Result<(), Closed> {
-        self.0.send(Ok(chunk.into())).await.map_err(|_| Closed)
+        self.chunks.send(chunk.into()).await.map_err(|_| Closed)
     }
 
     /// Completes when the connection has closed.
     pub async fn closed(&self) {
-        self.0.closed().await;
+        self.chunks.closed().await;
+    }
+
+    /// Ends the body after the chunks that were sent. With an error, the client sees a failed transfer.
+    #[doc(hidden)]
+    pub fn end(self, result: Result<(), ApiError>) {
+        // The send fails if the connection has already closed. It precedes the drop of `chunks`.
+        let _ = self.end.send(result);
     }
 
     /// Closes the connection without ending the body, so that the client knows that it is incomplete.
     pub async fn abort(self) {
-        // The send fails if the connection has already closed.
-        let _ = self.0.send(Err(Closed)).await;
+        self.end(Err(incomplete()));
     }
 }
 
-struct Streamed(mpsc::Receiver<Result<Bytes, Closed>>);
+struct Streamed {
+    chunks: mpsc::Receiver<Bytes>,
+    end: oneshot::Receiver<Result<(), ApiError>>,
+    /// `None` after the end.
+    at_drop: Option<Result<(), ApiError>>,
+}
 
 impl hyper::body::Body for Streamed {
     type Data = Bytes;
-    type Error = Closed;
+    type Error = ApiError;
 
-    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context) -> Poll<Option<Result<Frame<Bytes>, Closed>>> {
-        self.0.poll_recv(cx).map(|chunk| chunk.map(|chunk| chunk.map(Frame::data)))
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context) -> Poll<Option<Result<Frame<Bytes>, ApiError>>> {
+        if let Some(chunk) = ready!(self.chunks.poll_recv(cx)) {
+            return Poll::Ready(Some(Ok(Frame::data(chunk))));
+        }
+        let end = self.at_drop.take().map(|at_drop| self.end.try_recv().unwrap_or(at_drop));
+        Poll::Ready(end.and_then(Result::err).map(Err))
     }
 }

@@ -3,9 +3,13 @@
 //! [`Transport`] and the response bodies record what the connection waits for in a [`Watch`].
 //! [`Watch::run`] polls the connection, and then the one timer for that wait. All of it runs in one task, so
 //! no change needs a wake-up.
+//!
+//! In HTTP/1.0, the end of the connection is the end of a streamed body. Until such a body is complete, the
+//! socket is set to send a reset. So no error, timeout or kill can make a part look like the whole.
 
 use crate::body::{STEP_TIME_MAX, UNPOOLED_BYTES, pool_time, step_bytes};
-use crate::node::{BoxFuture, Duplex, Node};
+use crate::node::{BoxFuture, Node};
+use crate::socket::Socket;
 use bytes::Bytes;
 use hyper::rt::ReadBufCursor;
 use model::time::{Duration, Instant};
@@ -16,7 +20,7 @@ use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use sync::{Holder, Lease, Locked, Pool};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 
 /// Maximum time from the first byte of a request to the end of its headers.
 pub(crate) const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
@@ -50,6 +54,15 @@ enum Phase {
     Serving,
 }
 
+/// How the client finds the end of the response's body.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BodyEnd {
+    /// By its length or its last chunk.
+    Framed,
+    /// By the end of the connection.
+    Close { is_complete: bool },
+}
+
 struct State {
     phase: Phase,
     /// Whether to ignore that the client has closed its side.
@@ -58,6 +71,7 @@ struct State {
     step: Option<(Instant, usize)>,
     /// The memory of the response that is not flushed yet.
     unsent: Option<Lease>,
+    body_end: BodyEnd,
 }
 
 /// What one connection waits for.
@@ -72,7 +86,7 @@ pub(crate) struct Watch {
 impl Watch {
     /// For a connection whose first request has begun to arrive.
     pub fn new(node: Arc<dyn Node>, memory: Pool, idle_max: Duration) -> Watch {
-        let state = State { phase: Phase::Head(node.now()), ignores_end: false, step: None, unsent: None };
+        let state = State { phase: Phase::Head(node.now()), ignores_end: false, step: None, unsent: None, body_end: BodyEnd::Framed };
         Watch { node, memory, holder: Holder::default(), idle_max, state: Locked::new(state) }
     }
 
@@ -87,6 +101,15 @@ impl Watch {
             Some(lease) => lease.resize(lease.bytes() + bytes),
             None => state.unsent = (bytes > UNPOOLED_BYTES).then(|| self.memory.charge(bytes)),
         });
+    }
+
+    /// A body that ends with the connection has begun, or is complete.
+    pub fn set_body_end(&self, body_end: BodyEnd) {
+        self.state.with(|state| state.body_end = body_end);
+    }
+
+    fn body_end(&self) -> BodyEnd {
+        self.state.with(|state| state.body_end)
     }
 
     /// The connection has taken all of a response.
@@ -170,13 +193,37 @@ impl Watch {
 
 /// A connection's socket, with hyper's traits.
 pub(crate) struct Transport {
-    pub stream: Duplex,
+    socket: Socket,
+    /// Whether the socket is set to send a reset when it is closed.
+    resets: bool,
     /// Bytes that were read from the socket before hyper took over.
     pub ahead: Bytes,
     pub watch: Arc<Watch>,
 }
 
 impl Transport {
+    pub fn new(socket: Socket, watch: Arc<Watch>) -> Transport {
+        Transport { socket, resets: false, ahead: Bytes::new(), watch }
+    }
+
+    /// Whether dropping the transport resets the connection.
+    pub fn resets(&self) -> bool {
+        self.resets
+    }
+
+    fn set_resets(&mut self, resets: bool) -> io::Result<()> {
+        if resets != self.resets {
+            self.socket.writer.set_reset_on_close(resets)?;
+            self.resets = resets;
+        }
+        Ok(())
+    }
+
+    /// Ends the output. The socket must not be set to send a reset.
+    pub async fn shut_down(&mut self) -> io::Result<()> {
+        self.socket.writer.shutdown().await
+    }
+
     /// Writes and flushes `parts`, without hyper.
     pub async fn send(&mut self, parts: &[Bytes]) -> io::Result<()> {
         self.watch.hold(parts.iter().map(Bytes::len).sum());
@@ -200,7 +247,7 @@ impl Transport {
     ) -> Poll<io::Result<T>> {
         let mut scratch = [MaybeUninit::uninit(); READ_BYTES_MAX];
         let mut received = ReadBuf::uninit(&mut scratch[..max.min(READ_BYTES_MAX)]);
-        ready!(Pin::new(&mut self.stream).poll_read(cx, &mut received))?;
+        ready!(Pin::new(&mut self.socket.reader).poll_read(cx, &mut received))?;
         Poll::Ready(Ok(take(received.filled())))
     }
 }
@@ -241,7 +288,10 @@ impl hyper::rt::Write for Transport {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let result = Pin::new(&mut self.stream).poll_write_vectored(cx, slices);
+        // Also for a complete body, until the socket has taken all of it.
+        let resets = self.watch.body_end() != BodyEnd::Framed;
+        self.set_resets(resets)?;
+        let result = Pin::new(&mut self.socket.writer).poll_write_vectored(cx, slices);
         self.watch.wrote(&result);
         result
     }
@@ -252,7 +302,7 @@ impl hyper::rt::Write for Transport {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let result = Pin::new(&mut self.stream).poll_flush(cx);
+        let result = Pin::new(&mut self.socket.writer).poll_flush(cx);
         match result {
             Poll::Ready(_) => self.watch.flushed(),
             Poll::Pending => self.watch.wrote(&Poll::Pending),
@@ -261,7 +311,12 @@ impl hyper::rt::Write for Transport {
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let result = Pin::new(&mut self.stream).poll_shutdown(cx);
+        ready!(self.as_mut().poll_flush(cx))?;
+        if self.watch.body_end() == (BodyEnd::Close { is_complete: false }) {
+            return Poll::Ready(Ok(()));
+        }
+        self.set_resets(false)?;
+        let result = Pin::new(&mut self.socket.writer).poll_shutdown(cx);
         if result.is_pending() {
             self.watch.wrote(&Poll::Pending);
         }

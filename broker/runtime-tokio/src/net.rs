@@ -7,6 +7,7 @@ use std::mem::MaybeUninit;
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll};
+use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -70,6 +71,15 @@ impl Stream for TokioStream {
         let socket = socket2::SockRef::from(&self.0);
         send.map_or(Ok(()), |bytes| socket.set_send_buffer_size(bytes as usize))?;
         receive.map_or(Ok(()), |bytes| socket.set_recv_buffer_size(bytes as usize))
+    }
+
+    fn set_reset_on_close(writer: &OwnedWriteHalf, resets: bool) -> io::Result<()> {
+        let socket: &TcpStream = writer.as_ref();
+        socket2::SockRef::from(socket).set_linger(resets.then_some(Duration::ZERO))
+    }
+
+    fn drop_without_fin(writer: OwnedWriteHalf) {
+        writer.forget();
     }
 
     async fn send_range(writer: &mut OwnedWriteHalf, range: &FileRange) -> io::Result<usize> {

@@ -27,6 +27,17 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
         Ok(())
     }
 
+    /// Chooses whether the peer gets a reset instead of FIN when the socket is closed, also if the process is
+    /// killed. A reset discards the unsent bytes. It needs [`Stream::drop_without_fin`] for the write half.
+    #[doc(hidden)]
+    fn set_reset_on_close(_writer: &Self::Writer, _resets: bool) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// Drops the write half, and sends nothing that the peer could take for the end of the stream.
+    #[doc(hidden)]
+    fn drop_without_fin(_writer: Self::Writer) {}
+
     /// Sends the start of `range`, and returns the number of bytes sent: 0 if the file has been truncated.
     /// Cancel-safe. A runtime whose files return ranges must implement it.
     fn send_range(

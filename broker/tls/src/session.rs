@@ -41,7 +41,7 @@ impl<S: Stream> TlsStream<S> {
         connection.set_buffer_limit(Some(BATCH_BYTES));
         let connection = Arc::new(Locked::new(connection));
         let reader = TlsReader { socket: reader, connection: connection.clone(), unread: Vec::new() };
-        TlsStream { reader, writer: TlsWriter { socket: writer, connection }, address }
+        TlsStream { reader, writer: TlsWriter { socket: Some(writer), connection }, address }
     }
 
     pub(crate) fn peer_certificate(&self) -> Option<CertificateDer<'static>> {
@@ -113,22 +113,35 @@ impl<R: AsyncRead + Unpin> TlsReader<R> {
 
 /// The write half. A write may leave ciphertext unsent, so the caller must flush after its last write.
 pub struct TlsWriter<W: AsyncWrite + Unpin> {
-    socket: W,
+    /// `None` only in the destructor that follows [`TlsWriter::into_socket`].
+    socket: Option<W>,
     connection: Arc<Locked<Connection>>,
 }
 
+const HAS_SOCKET: &str = "a writer has its socket until it is dropped";
+
 impl<W: AsyncWrite + Unpin> TlsWriter<W> {
+    pub(crate) fn socket(&self) -> &W {
+        self.socket.as_ref().expect(HAS_SOCKET)
+    }
+
+    /// Ends the session without close_notify.
+    pub(crate) fn into_socket(mut self) -> W {
+        self.socket.take().expect(HAS_SOCKET)
+    }
+
     /// Encrypts up to [`BATCH_BYTES`] as full records, however small the buffers are.
     pub(crate) fn poll_write(
         &mut self,
         cx: &mut Context<'_>,
         buffers: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        let socket = self.socket.as_mut().expect(HAS_SOCKET);
         self.connection.with(|connection| {
-            ready!(poll_send(connection, &mut self.socket, cx))?;
+            ready!(poll_send(connection, socket, cx))?;
             let bytes = connection.writer().write_vectored(buffers)?;
             // The bytes count as written even if the socket is full.
-            let _ = poll_send(connection, &mut self.socket, cx)?;
+            let _ = poll_send(connection, socket, cx)?;
             Poll::Ready(Ok(bytes))
         })
     }
@@ -146,12 +159,13 @@ impl<W: AsyncWrite + Unpin> TlsWriter<W> {
     }
 
     pub(crate) fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.connection.with(|connection| poll_send(connection, &mut self.socket, cx))
+        let socket = self.socket.as_mut().expect(HAS_SOCKET);
+        self.connection.with(|connection| poll_send(connection, socket, cx))
     }
 
     pub(crate) fn poll_shutdown(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         ready!(self.poll_close_notify(cx))?;
-        Pin::new(&mut self.socket).poll_shutdown(cx)
+        Pin::new(self.socket.as_mut().expect(HAS_SOCKET)).poll_shutdown(cx)
     }
 
     /// rustls queues close_notify only once, and not after a fatal alert.
@@ -164,7 +178,9 @@ impl<W: AsyncWrite + Unpin> TlsWriter<W> {
 impl<W: AsyncWrite + Unpin> Drop for TlsWriter<W> {
     /// Sends close_notify, or the alert of a failed read, if the socket has space. The socket then sends FIN.
     fn drop(&mut self) {
-        let _ = self.poll_close_notify(&mut Context::from_waker(Waker::noop()));
+        if self.socket.is_some() {
+            let _ = self.poll_close_notify(&mut Context::from_waker(Waker::noop()));
+        }
     }
 }
 

@@ -75,7 +75,7 @@ fn the_peer_responds_after_a_half_close_with_or_without_close_notify() {
         let TlsStream { reader, mut writer, .. } = inner(client);
         run(async {
             if !notify {
-                writer.socket.shutdown().await.unwrap();
+                writer.socket.as_mut().unwrap().shutdown().await.unwrap();
             }
             drop(writer);
             assert_eq!(server.read(&mut [0; 1]).await.unwrap(), 0);
@@ -86,10 +86,18 @@ fn the_peer_responds_after_a_half_close_with_or_without_close_notify() {
 }
 
 #[test]
+fn writer_that_is_dropped_without_fin_sends_no_close_notify() {
+    let (client, server) = connected("", 4096);
+    MaybeTls::<Pipe>::drop_without_fin(server.into_split().1);
+    assert_eq!(run(inner(client).reader.socket.read(&mut [0; 64])).unwrap(), 0);
+}
+
+#[test]
 fn a_corrupt_record_fails_the_read() {
     let (client, mut server) = connected("", 4096);
     let mut client = inner(client);
-    run(client.writer.socket.write_all(&[&[0x17, 3, 3, 0, 32][..], &[0; 32]].concat())).unwrap();
+    let socket = client.writer.socket.as_mut().unwrap();
+    run(socket.write_all(&[&[0x17, 3, 3, 0, 32][..], &[0; 32]].concat())).unwrap();
     assert!(HandshakeError::of(&run(server.read_u8()).unwrap_err()).is_some());
 }
 

@@ -64,6 +64,20 @@ impl<S: Stream> Stream for MaybeTls<S> {
         }
     }
 
+    fn set_reset_on_close(writer: &Self::Writer, resets: bool) -> io::Result<()> {
+        match writer {
+            Writer::Plain(plain) => S::set_reset_on_close(plain, resets),
+            Writer::Tls(tls) => S::set_reset_on_close(tls.socket(), resets),
+        }
+    }
+
+    fn drop_without_fin(writer: Self::Writer) {
+        S::drop_without_fin(match writer {
+            Writer::Plain(plain) => plain,
+            Writer::Tls(tls) => tls.into_socket(),
+        });
+    }
+
     async fn send_range(writer: &mut Self::Writer, range: &FileRange) -> io::Result<usize> {
         match writer {
             Writer::Plain(plain) => S::send_range(plain, range).await,

@@ -1,7 +1,7 @@
 //! Downloads all matches of a search as a file, one partition after another and oldest first.
 //!
-//! An error in the first step gets an error page. A later one closes the connection without ending the body,
-//! so the browser reports the download as failed.
+//! An error in the first step gets an error page. A later one fails the transfer, so the browser reports the
+//! download as failed.
 
 use super::decode::{Side, bytes_of};
 use super::leaders::{Leaders, describe_failures};
@@ -64,7 +64,7 @@ pub(super) async fn export(
     let mut export =
         Export { leaders, search, remaining, hits, format, writer: Writer::new(format, options) };
     let first = export.next_chunk().await?;
-    let (sender, response) = http::streamed(content_type);
+    let (sender, response) = http::stream(content_type);
     let stopping = cx.session.stopping();
     let task = async move {
         let sent = tokio::select! {
@@ -73,10 +73,10 @@ pub(super) async fn export(
             () = stopping => Err(PageError::unavailable("The node is shutting down.")),
             sent = export.send_all(first, &sender) => sent,
         };
-        if let Err(error) = sent {
+        if let Err(error) = &sent {
             tracing::info!(error = ?error.message, "closing an HTTP connection: cannot export all records");
-            sender.abort().await;
         }
+        sender.end(sent.map_err(|error| http::ApiError::new(error.status, error.message)));
         drop(permit);
     };
     cx.session.node().spawn("console-export", Box::pin(task));

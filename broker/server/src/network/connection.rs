@@ -14,7 +14,7 @@
 use super::acceptor::Shared;
 use super::admission::Slot;
 use super::frame_reader::{FrameError, FrameReader};
-use super::http::{HttpConnection, duplex};
+use super::http::HttpConnection;
 use super::login::pending::PendingLogin;
 use super::login::{self, LoginClient, Protocol, Session};
 use super::progress::Peer;
@@ -24,7 +24,6 @@ use crate::context::Context;
 use crate::diagnostics::counts::ListenerIndex;
 use crate::handlers::{ConnectionState, ListenerType};
 use crate::security::listener::SecuredListener;
-use http::Duplex;
 use model::config::BrokerSettings;
 use model::time::Duration;
 use runtime::internal::Event;
@@ -134,7 +133,7 @@ async fn serve<R: Runtime>(
                 Accepted::Started(stream, ahead) => (stream, ahead),
             };
             Some(match is_http_only {
-                true => Protocol::Http(HttpConnection::new(duplex(stream), ahead)),
+                true => Protocol::Http(HttpConnection::new(stream, ahead)),
                 false => Protocol::Kafka(stream, ahead, None),
             })
         }
@@ -208,8 +207,7 @@ pub(super) async fn serve_requests<R: Runtime, S: Stream>(
             tokio::select! { biased;
                 ended = &mut responder_task => {
                     if let (Some((reader, ahead)), Ok(Some(Ended::Drained(writer)))) = (http_reader, ended) {
-                        let stream = Duplex { reader: Box::new(reader), writer: Box::new(writer) };
-                        let mut handed_over = HttpConnection::new(stream, ahead);
+                        let mut handed_over = HttpConnection::of_halves::<S>((reader, writer), ahead);
                         handed_over.login = session.map(|session| session.client);
                         return Some(handed_over);
                     }

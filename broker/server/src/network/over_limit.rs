@@ -12,7 +12,7 @@ use super::acceptor::Shared;
 use super::admission::Verdict;
 use super::connection::{self, Accepted};
 use super::connection_quota;
-use super::http::{HttpConnection, duplex};
+use super::http::HttpConnection;
 use super::login::pending::PendingLogin;
 use super::login::{self, LoginClient};
 use model::Instant;
@@ -86,7 +86,7 @@ pub(super) async fn serve<R: Runtime>(
     };
     let Some((stream, ahead, is_probe)) = in_place(&shared, &place, peer, in_time).await else { return };
     if is_probe {
-        let mut probe = HttpConnection::new(duplex(stream), ahead);
+        let mut probe = HttpConnection::new(stream, ahead);
         (probe.login, probe.pending) = (client, Some(place));
         return Box::pin(http.serve(rt, probe, ip, *port)).await;
     }

@@ -1,7 +1,7 @@
 //! `GET /topics/{topic}/records`: returns a range of records as a file, one partition after another.
 //!
 //! A small range is one response, so any error has its status. A large one is streamed, and an error then
-//! closes the connection without ending the body.
+//! fails the transfer.
 
 use super::encoder::Encoder;
 use super::query::{self, Parameters};
@@ -81,7 +81,7 @@ pub(super) async fn export(
     if is_last {
         return Ok(response::bytes(StatusCode::OK, query::media_type(format), first));
     }
-    let (sender, response) = response::streamed(query::media_type(format));
+    let (sender, response) = response::stream(query::media_type(format));
     let stream = async move {
         export.stream(first, sender).await;
         drop(permit);
@@ -143,10 +143,10 @@ impl Export {
             () = stopping => Err(error::retriable("the node is shutting down")),
             sent = send_all => sent,
         };
-        if let Err(error) = sent {
+        if let Err(error) = &sent {
             tracing::info!(error = ?error.message, "closing an HTTP connection: cannot read all records of the response");
-            sender.abort().await;
         }
+        sender.end(sent);
     }
 
     async fn preview(&mut self) -> Result<(), ApiError> {

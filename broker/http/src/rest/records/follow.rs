@@ -95,7 +95,7 @@ pub(super) async fn follow(
         return Err(error::partition_not_found());
     }
     let first = stream.poll(FIRST_FETCH_TIME).await?;
-    let (sender, mut response) = response::streamed(media::EVENT_STREAM);
+    let (sender, mut response) = response::stream(media::EVENT_STREAM);
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     response.extensions_mut().insert(AtLoginEnd::Send(error_event(&login::ended_error()).into()));
     let stopping = session.stopping();
@@ -103,13 +103,14 @@ pub(super) async fn follow(
         let ended = tokio::select! {
             biased;
             () = sender.closed() => Ok(()),
-            () = stopping => Ok(()),
+            () = stopping => Err(error::retriable("the node is shutting down")),
             ended = stream.send_all(first, &sender) => ended,
         };
         if let Err(error) = ended {
             // The connection may have closed.
             let _ = sender.send(error_event(&error)).await;
         }
+        sender.end(Ok(()));
         drop(permit);
     };
     session.node().spawn("rest-follow", Box::pin(task));

@@ -83,7 +83,7 @@ impl List {
         }
         let session = self.cluster.session.clone();
         let permit = self.cluster.streamed_lists.acquire(&session.identity().principal)?;
-        let (sender, response) = response::streamed(JSON);
+        let (sender, response) = response::stream(JSON);
         let stream = async move {
             self.stream(sender).await;
             drop(permit);
@@ -106,10 +106,10 @@ impl List {
             () = stopping => Err(error::retriable("the node is shutting down")),
             sent = send_all => sent,
         };
-        if let Err(error) = sent {
+        if let Err(error) = &sent {
             tracing::info!(error = ?error.message, "closing an HTTP connection: cannot complete a list");
-            sender.abort().await;
         }
+        sender.end(sent);
     }
 
     /// Adds resources until the text has `bytes`. Returns true if the list is complete.

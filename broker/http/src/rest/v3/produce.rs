@@ -84,7 +84,7 @@ pub(super) async fn produce(
     let session = cluster.session.clone();
     let (submitter, queue, outcomes) = start(cluster, producers, memory);
     if headers.contains_key(TRANSFER_ENCODING) {
-        let (sender, mut response) = response::streamed(JSON);
+        let (sender, mut response) = response::stream(JSON);
         // The records that were submitted before the end still get their lines.
         response.extensions_mut().insert(AtLoginEnd::Finish);
         let stream = async move {
@@ -93,6 +93,7 @@ pub(super) async fn produce(
                 () = sender.closed() => {}
                 _ = async { tokio::join!(biased; submitter.run(body, queue), outcomes.stream(&sender)) } => {}
             }
+            sender.end(Ok(()));
         };
         session.node().spawn("rest-produce-stream", Box::pin(stream));
         return Ok(response);

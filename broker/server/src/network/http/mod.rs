@@ -6,6 +6,7 @@ mod pipe;
 mod registry;
 mod relay;
 mod sessions;
+mod socket;
 
 use self::client::HttpClient;
 use super::acceptor::ConnectionPermits;
@@ -14,7 +15,7 @@ use super::login::LoginClient;
 use super::login::pending::PendingLogin;
 use crate::context::Context;
 use crate::support::node_security::NodeSecurity;
-use http::{AllowedHosts, Config, Duplex, Service};
+use http::{AllowedHosts, Config, Duplex, Service, Socket};
 use model::time::Duration;
 use node::HttpNode;
 use runtime::{Runtime, Stream};
@@ -37,7 +38,7 @@ pub(crate) struct HttpServer {
 
 /// A connection that speaks HTTP.
 pub(crate) struct HttpConnection {
-    stream: Duplex,
+    socket: Socket,
     /// The bytes that have already been read.
     ahead: Vec<u8>,
     /// Set on a secured listener.
@@ -47,13 +48,17 @@ pub(crate) struct HttpConnection {
 }
 
 impl HttpConnection {
-    pub(super) fn new(stream: Duplex, ahead: Vec<u8>) -> Box<HttpConnection> {
-        Box::new(HttpConnection { stream, ahead, login: None, pending: None })
+    pub(super) fn new<S: Stream>(stream: S, ahead: Vec<u8>) -> Box<HttpConnection> {
+        HttpConnection::of_halves::<S>(stream.into_split(), ahead)
+    }
+
+    pub(super) fn of_halves<S: Stream>(halves: (S::Reader, S::Writer), ahead: Vec<u8>) -> Box<HttpConnection> {
+        Box::new(HttpConnection { socket: socket::socket::<S>(halves), ahead, login: None, pending: None })
     }
 }
 
 /// Erases the type of a stream.
-pub(super) fn duplex(stream: impl Stream) -> Duplex {
+fn duplex(stream: impl Stream) -> Duplex {
     let (reader, writer) = stream.into_split();
     Duplex { reader: Box::new(reader), writer: Box::new(writer) }
 }
@@ -96,7 +101,7 @@ impl HttpServer {
         peer: IpAddr,
         port: Port,
     ) {
-        let HttpConnection { stream, ahead, login, pending } = *connection;
+        let HttpConnection { socket, ahead, login, pending } = *connection;
         let (context, service) = (self.context.clone(), self.service.clone());
         let client = Arc::new(HttpClient::new(rt.clone(), context, service, peer, port, login));
         let evicted = async {
@@ -109,7 +114,7 @@ impl HttpServer {
             std::future::pending::<()>().await;
         };
         tokio::select! { biased;
-            () = self.service.serve(stream, ahead, client.clone()) => {}
+            () = self.service.serve_socket(socket, ahead, client.clone()) => {}
             () = evicted => {}
         }
     }

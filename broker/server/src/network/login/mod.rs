@@ -14,7 +14,7 @@ mod users;
 pub(super) use authenticator::Reply;
 
 use super::connection::{Accepted, Port};
-use super::http::{HttpConnection, duplex};
+use super::http::HttpConnection;
 use crate::context::Context;
 use crate::handlers::{self, ConnectionState, ListenerType, Outcome};
 use crate::security::audit::FailedLogin;
@@ -188,7 +188,7 @@ pub(super) async fn log_in<R: Runtime>(
                 return Some(Protocol::Kafka(stream, ahead, Some(session)));
             }
             Ok((stream, Start::Http(ahead))) => {
-                let mut handed_over = HttpConnection::new(duplex(stream), ahead);
+                let mut handed_over = HttpConnection::new(stream, ahead);
                 (handed_over.login, handed_over.pending) = (Some(session.client), Some(pending));
                 return Some(Protocol::Http(handed_over));
             }
