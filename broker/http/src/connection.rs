@@ -9,11 +9,11 @@
 
 use crate::monitoring::{self, METHODS, Text};
 use crate::node::{BoxFuture, Client};
+use crate::request_body;
 use crate::response_body::ResponseBody;
-use crate::service::Service;
+use crate::service::{Service, closing};
 use crate::socket::Socket;
 use crate::transport::{HEAD_TIMEOUT, READ_BYTES_MAX, Timeout, Transport, Watch};
-use axum::body::Body;
 use axum::http::{Method, Request, Response, StatusCode, Version};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -204,7 +204,13 @@ impl hyper::service::Service<Request<Incoming>> for Handler {
         let lacks_chunks = request.version() == Version::HTTP_10 && request.method() != Method::HEAD;
         Box::pin(async move {
             let arrived = service.node.now();
-            let response = service.respond(&client, request.map(Body::new)).await;
+            let (request, tracker) = request_body::track(request);
+            let mut response = service.respond(&client, request).await;
+            if let Some(tracker) = tracker
+                && !tracker.before_response(&service.node, &watch).await
+            {
+                response = closing(response);
+            }
             service.count(response.status(), arrived);
             Ok(response.map(|body| ResponseBody::new(body, watch, lacks_chunks)))
         })

@@ -30,6 +30,7 @@ mod openapi;
 mod origin;
 mod registry;
 mod registry_service;
+mod request_body;
 mod response;
 mod response_body;
 mod rest;

@@ -33,7 +33,10 @@ pub fn stream(content_type: &'static str) -> (BodySender, Response) {
 }
 
 /// `at_drop` is how the body ends if its sender is dropped.
-pub(crate) fn with_sender(content_type: &'static str, at_drop: Result<(), ApiError>) -> (BodySender, Response) {
+pub(crate) fn with_sender(
+    content_type: &'static str,
+    at_drop: Result<(), ApiError>,
+) -> (BodySender, Response) {
     // With room for one chunk, a client that reads slowly makes the sender wait and holds little memory.
     let ((chunk_sender, chunks), (end_sender, end)) = (mpsc::channel(1), oneshot::channel());
     let body = Body::new(Streamed { chunks, end, at_drop: Some(at_drop) });
@@ -104,7 +107,10 @@ impl hyper::body::Body for Streamed {
     type Data = Bytes;
     type Error = ApiError;
 
-    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context) -> Poll<Option<Result<Frame<Bytes>, ApiError>>> {
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context,
+    ) -> Poll<Option<Result<Frame<Bytes>, ApiError>>> {
         if let Some(chunk) = ready!(self.chunks.poll_recv(cx)) {
             return Poll::Ready(Some(Ok(Frame::data(chunk))));
         }

@@ -185,7 +185,7 @@ impl Service {
 }
 
 /// A response after which the connection is closed.
-fn closing(response: impl IntoResponse) -> Response {
+pub(crate) fn closing(response: impl IntoResponse) -> Response {
     let mut response = response.into_response();
     response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
     response

@@ -86,7 +86,13 @@ pub(crate) struct Watch {
 impl Watch {
     /// For a connection whose first request has begun to arrive.
     pub fn new(node: Arc<dyn Node>, memory: Pool, idle_max: Duration) -> Watch {
-        let state = State { phase: Phase::Head(node.now()), ignores_end: false, step: None, unsent: None, body_end: BodyEnd::Framed };
+        let state = State {
+            phase: Phase::Head(node.now()),
+            ignores_end: false,
+            step: None,
+            unsent: None,
+            body_end: BodyEnd::Framed,
+        };
         Watch { node, memory, holder: Holder::default(), idle_max, state: Locked::new(state) }
     }
 
@@ -115,6 +121,15 @@ impl Watch {
     /// The connection has taken all of a response.
     pub fn end_response(&self) {
         self.state.with(|state| state.phase = Phase::Idle(self.node.now()));
+    }
+
+    /// The bytes since the last response were the end of its request, and not the head of the next.
+    pub fn end_discarded_body(&self) {
+        self.state.with(|state| {
+            if let Phase::Head(_) = state.phase {
+                state.phase = Phase::Idle(self.node.now());
+            }
+        });
     }
 
     /// Runs `connection` until it completes or the client is too slow.

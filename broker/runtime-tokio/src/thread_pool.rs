@@ -63,7 +63,8 @@ impl ThreadPool {
         let (state, queued, exited) = Default::default();
         let shared = Arc::new(Shared { name, threads_max, idle_max, state, queued, exited });
         shared.start_thread(&mut shared.lock()).map_err(|error| {
-            let message = format!("cannot start a thread: {error}; check ulimit -u and the cgroup's pids.max");
+            let message =
+                format!("cannot start a thread: {error}; check ulimit -u and the cgroup's pids.max");
             io::Error::new(error.kind(), message)
         })?;
         Ok(ThreadPool(shared))
@@ -139,7 +140,8 @@ impl Shared {
             } else if has_timed_out {
                 break;
             } else {
-                let waited = self.queued.wait_timeout(state, self.idle_max).expect("the lock is not poisoned");
+                let waited =
+                    self.queued.wait_timeout(state, self.idle_max).expect("the lock is not poisoned");
                 (state, has_timed_out) = (waited.0, waited.1.timed_out());
             }
         }

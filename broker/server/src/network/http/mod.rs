@@ -52,7 +52,10 @@ impl HttpConnection {
         HttpConnection::of_halves::<S>(stream.into_split(), ahead)
     }
 
-    pub(super) fn of_halves<S: Stream>(halves: (S::Reader, S::Writer), ahead: Vec<u8>) -> Box<HttpConnection> {
+    pub(super) fn of_halves<S: Stream>(
+        halves: (S::Reader, S::Writer),
+        ahead: Vec<u8>,
+    ) -> Box<HttpConnection> {
         Box::new(HttpConnection { socket: socket::socket::<S>(halves), ahead, login: None, pending: None })
     }
 }
