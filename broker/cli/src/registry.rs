@@ -189,15 +189,20 @@ impl Registry {
         let endpoint = &self.endpoints[0];
         let authorization = self.authorization(endpoint).await?;
         let request = JsonRequest { method, path, authorization: authorization.as_ref(), body };
-        let (status, body) = endpoint.call(&self.rt, request, RESPONSE_BYTES_MAX, deadline).await.map_err(|error| match error {
-            HttpError::Failed(why) if self.is_on_brokers && !why.starts_with("connect:") => RegistryError::Unavailable(format!(
-                "no schema registry responded at {endpoint} ({why}); Apache Kafka has none, and a TLS listener needs --command-config"
-            )),
-            HttpError::Failed(_) | HttpError::TimedOut => {
-                RegistryError::Unavailable(format!("no schema registry responded at {endpoint} ({error})"))
-            }
-            _ => RegistryError::Failed(format!("schema registry {endpoint}: {error}")),
-        })?;
+        let (status, body) = endpoint.call(&self.rt, request, RESPONSE_BYTES_MAX, deadline).await.map_err(
+            |error| match error {
+                HttpError::Failed(why) if self.is_on_brokers && !why.starts_with("connect:") => {
+                    RegistryError::Unavailable(format!(
+                        "no schema registry responded at {endpoint} ({why}); Apache Kafka has none{}",
+                        if endpoint.uses_tls() { "" } else { ", and a TLS listener needs --command-config" }
+                    ))
+                }
+                HttpError::Failed(_) | HttpError::TimedOut => RegistryError::Unavailable(format!(
+                    "no schema registry responded at {endpoint} ({error})"
+                )),
+                _ => RegistryError::Failed(format!("schema registry {endpoint}: {error}")),
+            },
+        )?;
         Err(match (status, serde_json::from_slice::<ErrorBody>(&body)) {
             (200..300, _) => return Ok(body.to_vec()),
             (401, _) => RegistryError::Failed(format!(

@@ -18,10 +18,11 @@ use model::text::escape;
 use model::time::Instant;
 use proxy::Proxy;
 use runtime::Runtime;
+use std::error::Error;
 use std::pin::Pin;
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll, Waker, ready};
 use std::{fmt, io};
-use tls::{Connector, MaybeTls, TlsSettings};
+use tls::{Connector, HandshakeError, MaybeTls, TlsSettings};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use url::Url;
 
@@ -111,6 +112,12 @@ impl HttpEndpoint {
         let (address, authority) = (broker.clone(), broker.to_string());
         let url = Url { is_https: tls.is_some(), address, authority, target: String::new() };
         HttpEndpoint { url, proxy: None, tls, tls_without_key: None }
+    }
+
+    /// Whether the URL is `https://`.
+    #[doc(hidden)]
+    pub fn uses_tls(&self) -> bool {
+        self.tls.is_some()
     }
 
     /// Whether others on the network can read a request: there is no TLS, and the host is not loopback.
@@ -303,21 +310,40 @@ fn body_of_success(response: Response<Bytes>) -> Result<Bytes, HttpError> {
     Err(HttpError::Status { status, text: escape(text.trim()).into_owned() })
 }
 
+/// A TLS alert can follow the handshake: in TLS 1.3, that is how a server rejects the client's certificate.
 async fn exchange(
     stream: impl AsyncRead + AsyncWrite + Send + Unpin,
     request: Request<Full<Bytes>>,
     bytes_max: usize,
 ) -> Result<Response<Bytes>, HttpError> {
-    let failed = |error: hyper::Error| HttpError::Failed(error.to_string());
-    let handshake =
-        hyper::client::conn::http1::Builder::new().max_buf_size(HEAD_BYTES_MAX).handshake(HyperIo(stream));
-    let (mut sender, connection) = handshake.await.map_err(failed)?;
+    let mut io = HyperIo { stream, tls_error: None };
+    let result = exchange_with_hyper(&mut io, request, bytes_max).await;
+    let Err(HttpError::Failed(_)) = result else { return result };
+    // A write may have failed before hyper has read the alert.
+    let mut scratch = [0; 1];
+    let _ = io.poll_stream(&mut Context::from_waker(Waker::noop()), &mut ReadBuf::new(&mut scratch));
+    io.tls_error.map_or(result, |why| Err(HttpError::Tls(why)))
+}
+
+/// hyper's errors print only their kind, and have the cause as their source.
+fn failed(error: &dyn Error) -> HttpError {
+    let causes = std::iter::successors(Some(error), |cause| (*cause).source());
+    HttpError::Failed(causes.map(ToString::to_string).collect::<Vec<_>>().join(": "))
+}
+
+async fn exchange_with_hyper(
+    io: &mut HyperIo<impl AsyncRead + AsyncWrite + Send + Unpin>,
+    request: Request<Full<Bytes>>,
+    bytes_max: usize,
+) -> Result<Response<Bytes>, HttpError> {
+    let handshake = hyper::client::conn::http1::Builder::new().max_buf_size(HEAD_BYTES_MAX).handshake(io);
+    let (mut sender, connection) = handshake.await.map_err(|error| failed(&error))?;
     let receiving = async {
-        let (head, body) = sender.send_request(request).await.map_err(failed)?.into_parts();
+        let (head, body) = sender.send_request(request).await.map_err(|error| failed(&error))?.into_parts();
         match (head.status.as_u16(), Limited::new(body, bytes_max).collect().await) {
             (_, Ok(body)) => Ok(Response::from_parts(head, body.to_bytes())),
-            (200, Err(error)) if error.is::<LengthLimitError>() => Err(HttpError::TooLong(bytes_max)),
-            (200, Err(error)) => Err(HttpError::Failed(error.to_string())),
+            (200..300, Err(error)) if error.is::<LengthLimitError>() => Err(HttpError::TooLong(bytes_max)),
+            (200..300, Err(error)) => Err(failed(&*error)),
             (_, Err(_)) => Ok(Response::from_parts(head, Bytes::new())),
         }
     };
@@ -332,7 +358,21 @@ async fn exchange(
 }
 
 /// Adapts a stream to hyper's I/O traits.
-struct HyperIo<S>(S);
+struct HyperIo<S> {
+    stream: S,
+    /// The TLS error that has failed a read. hyper does not always pass it on.
+    tls_error: Option<String>,
+}
+
+impl<S: AsyncRead + Unpin> HyperIo<S> {
+    fn poll_stream(&mut self, cx: &mut Context<'_>, to: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let result = ready!(Pin::new(&mut self.stream).poll_read(cx, to));
+        if let Some(error) = result.as_ref().err().and_then(HandshakeError::of) {
+            self.tls_error.get_or_insert_with(|| error.to_string());
+        }
+        Poll::Ready(result)
+    }
+}
 
 impl<S: AsyncRead + Unpin> hyper::rt::Read for HyperIo<S> {
     fn poll_read(
@@ -344,7 +384,7 @@ impl<S: AsyncRead + Unpin> hyper::rt::Read for HyperIo<S> {
         let mut chunk = [0; 4096];
         let length = chunk.len().min(to.remaining());
         let mut read = ReadBuf::new(&mut chunk[..length]);
-        ready!(Pin::new(&mut self.0).poll_read(cx, &mut read))?;
+        ready!(self.poll_stream(cx, &mut read))?;
         to.put_slice(read.filled());
         Poll::Ready(Ok(()))
     }
@@ -352,15 +392,15 @@ impl<S: AsyncRead + Unpin> hyper::rt::Read for HyperIo<S> {
 
 impl<S: AsyncWrite + Unpin> hyper::rt::Write for HyperIo<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write(cx, bytes)
+        Pin::new(&mut self.stream).poll_write(cx, bytes)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_flush(cx)
+        Pin::new(&mut self.stream).poll_flush(cx)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_shutdown(cx)
+        Pin::new(&mut self.stream).poll_shutdown(cx)
     }
 }
 

@@ -64,6 +64,33 @@ fn https_verifies_the_host_name() {
 }
 
 #[test]
+fn missing_client_certificate_is_named_in_both_tls_versions() {
+    for protocol in ["TLSv1.2", "TLSv1.3"] {
+        mock_runtime::run(&[("broker", &["10.0.0.1"])], Vec::new(), async |rt| {
+            let authority = authority(&rt, "ca");
+            serve(&rt, Some(acceptor(&rt, &authority, "required").await), vec![response(200, "keys")]);
+            let ssl = [
+                ("ssl.truststore.type", "PEM"),
+                ("ssl.truststore.certificates", authority.certificate_pem()),
+                ("ssl.enabled.protocols", protocol),
+            ];
+            let result = get(&rt, "https://broker:8080", &ssl).await;
+            assert!(matches!(&result, Err(HttpError::Tls(why)) if why.contains("certificate")), "{result:?}");
+        });
+    }
+}
+
+#[test]
+fn malformed_body_of_any_success_is_an_error_with_its_cause() {
+    mock_runtime::run(&[], Vec::new(), async |rt| {
+        let malformed = "HTTP/1.1 201 Created\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n";
+        serve(&rt, None, vec![malformed.to_owned()]);
+        let result = get(&rt, "http://10.0.0.1:8080", &[]).await;
+        assert!(matches!(&result, Err(HttpError::Failed(why)) if why.contains("chunk size")), "{result:?}");
+    });
+}
+
+#[test]
 fn invalid_urls_are_rejected_without_being_shown() {
     mock_runtime::run(&[], Vec::new(), async |rt| {
         for url in

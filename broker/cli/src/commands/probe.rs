@@ -76,9 +76,11 @@ async fn probe(rt: TokioRuntime, target: Target, options: &Probe) -> Result<(), 
             if status == 200 { Ok(()) } else { Err(Exit::Unhealthy) }
         }
         Ok((status, _)) => Err(Exit::Client(format!("{node} does not serve {path}: HTTP status {status}"))),
-        Err(HttpError::Failed(why)) if !why.starts_with("connect:") => Err(Exit::Client(format!(
-            "{node} did not respond to {path} ({why}); a TLS listener needs --command-config"
-        ))),
+        Err(HttpError::Failed(why)) if !why.starts_with("connect:") && !endpoint.uses_tls() => {
+            Err(Exit::Client(format!(
+                "{node} did not respond to {path} ({why}); a TLS listener needs --command-config"
+            )))
+        }
         Err(error) => Err(Exit::Client(format!("{node} did not respond to {path}: {error}"))),
     }
 }
