@@ -206,9 +206,11 @@ impl hyper::service::Service<Request<Incoming>> for Handler {
             let arrived = service.node.now();
             let (request, tracker) = request_body::track(request);
             let mut response = service.respond(&client, request).await;
-            if let Some(tracker) = tracker
-                && !tracker.before_response(&service.node, &watch).await
-            {
+            let is_reusable = match tracker {
+                Some(tracker) => tracker.before_response(&service.node, &watch).await,
+                None => true,
+            };
+            if !is_reusable || watch.is_near_send_limit() {
                 response = closing(response);
             }
             service.count(response.status(), arrived);

@@ -153,6 +153,15 @@ async fn connection_serves_many_requests_and_logs_each_one_in() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn request_near_the_send_limit_gets_its_response_with_connection_close() {
+    let mut stream = fixture().connect_failing(1, runtime::SEND_LIMIT);
+    send(&mut stream, "GET /slow", "").await;
+    let (text, seconds) = read_all(&mut stream).await;
+    expect(&text, 200, "Connection: close\r\n");
+    assert!(text.ends_with("done.") && seconds == 1, "{text}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn request_that_is_rejected_before_its_route_ends_the_connection() {
     let fixture = fixture();
     for (request, status, part) in [

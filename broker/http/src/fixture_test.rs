@@ -3,7 +3,7 @@
 
 use crate::login::Login;
 use crate::monitoring::Readiness;
-use crate::node::{BoxFuture, Challenges, Client, Duplex, Identity, Node, Writer};
+use crate::node::{BoxFuture, Challenges, Client, Duplex, Identity, Node, Reader, Writer};
 use crate::origin::AllowedHosts;
 use crate::registry_service::{RegistryService, SubjectSchema};
 use crate::routes::RouteSet;
@@ -23,7 +23,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use sync::{Counter, Locked};
-use tokio::io::{AsyncWrite, DuplexStream};
+use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 use tokio::sync::Semaphore;
 
 /// The fixture's limit on a request body.
@@ -130,6 +130,23 @@ impl Node for MockNode {
 pub(crate) fn duplex(stream: DuplexStream) -> Duplex {
     let (reader, writer) = tokio::io::split(stream);
     Duplex { reader: Box::new(reader), writer: Box::new(writer) }
+}
+
+struct FailsOnce {
+    reader: Reader,
+    bytes_left: Option<usize>,
+    error: io::ErrorKind,
+}
+
+impl AsyncRead for FailsOnce {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context, buffer: &mut ReadBuf) -> Poll<io::Result<()>> {
+        if self.bytes_left.take_if(|left| *left == 0).is_some() {
+            return Poll::Ready(Err(self.error.into()));
+        }
+        let result = Pin::new(&mut self.reader).poll_read(cx, buffer);
+        self.bytes_left = self.bytes_left.map(|left| left.saturating_sub(buffer.filled().len()));
+        result
+    }
 }
 
 struct Resettable {
@@ -239,6 +256,16 @@ impl Fixture {
         let (client, server) = tokio::io::duplex(64 << 10);
         let (service, mock) = (self.service.clone(), Arc::new(MockClient(self.login.clone())));
         tokio::spawn(async move { service.serve(duplex(server), Vec::new(), mock).await });
+        client
+    }
+
+    /// Like [`Fixture::connect`], but one read fails with `error` after the node has read `bytes`.
+    pub fn connect_failing(&self, bytes: usize, error: io::ErrorKind) -> DuplexStream {
+        let (client, server) = tokio::io::duplex(64 << 10);
+        let Duplex { reader, writer } = duplex(server);
+        let reader = Box::new(FailsOnce { reader, bytes_left: Some(bytes), error });
+        let (service, mock) = (self.service.clone(), Arc::new(MockClient(self.login.clone())));
+        tokio::spawn(async move { service.serve(Duplex { reader, writer }, Vec::new(), mock).await });
         client
     }
 

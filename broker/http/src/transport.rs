@@ -72,6 +72,7 @@ struct State {
     /// The memory of the response that is not flushed yet.
     unsent: Option<Lease>,
     body_end: BodyEnd,
+    is_near_send_limit: bool,
 }
 
 /// What one connection waits for.
@@ -92,6 +93,7 @@ impl Watch {
             step: None,
             unsent: None,
             body_end: BodyEnd::Framed,
+            is_near_send_limit: false,
         };
         Watch { node, memory, holder: Holder::default(), idle_max, state: Locked::new(state) }
     }
@@ -116,6 +118,11 @@ impl Watch {
 
     fn body_end(&self) -> BodyEnd {
         self.state.with(|state| state.body_end)
+    }
+
+    /// Whether the next response must be the last. See [`runtime::SEND_LIMIT`].
+    pub fn is_near_send_limit(&self) -> bool {
+        self.state.with(|state| state.is_near_send_limit)
     }
 
     /// The connection has taken all of a response.
@@ -262,7 +269,13 @@ impl Transport {
     ) -> Poll<io::Result<T>> {
         let mut scratch = [MaybeUninit::uninit(); READ_BYTES_MAX];
         let mut received = ReadBuf::uninit(&mut scratch[..max.min(READ_BYTES_MAX)]);
-        ready!(Pin::new(&mut self.socket.reader).poll_read(cx, &mut received))?;
+        while let Err(error) = ready!(Pin::new(&mut self.socket.reader).poll_read(cx, &mut received)) {
+            if error.kind() != runtime::SEND_LIMIT {
+                return Poll::Ready(Err(error));
+            }
+            tracing::info!(%error, "closing an HTTP connection after its next response");
+            self.watch.state.with(|state| state.is_near_send_limit = true);
+        }
         Poll::Ready(Ok(take(received.filled())))
     }
 }

@@ -27,6 +27,8 @@ pub use loggers::{LogLevel, Loggers};
 #[doc(hidden)]
 pub use metrics::DiskMetrics;
 pub use metrics::{CounterSample, LATENCY_BUCKETS, LatencyHistogram, Process, RuntimeMetrics};
+#[doc(hidden)]
+pub use net::SEND_LIMIT;
 pub use net::{Listener, Stream};
 #[doc(hidden)]
 pub use replay_check::{ReplayCheck, ReplaySource, StateOwner};

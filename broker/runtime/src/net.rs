@@ -7,6 +7,12 @@ use std::mem::MaybeUninit;
 use std::net::SocketAddr;
 use tokio::io::{AsyncRead, AsyncWrite};
 
+/// The error of a stream that limits how much it may send, as TLS 1.2 does. Well before the limit, one read
+/// fails with it and consumes nothing: a server then takes no further request, responds to the earlier ones
+/// and closes the connection. At the limit, writes fail with it.
+#[doc(hidden)]
+pub const SEND_LIMIT: io::ErrorKind = io::ErrorKind::QuotaExceeded;
+
 /// A connected byte stream with Nagle's algorithm off. Dropping both halves closes it.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
     /// The read half. Dropping it while the write half exists closes nothing.

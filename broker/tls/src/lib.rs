@@ -9,6 +9,7 @@
 //! connector.rs    the client side
 //! handshake.rs    runs a handshake within a byte limit
 //! session.rs      encrypts and decrypts after the handshake
+//! record_limit.rs the records that a TLS 1.2 connection may send
 //! stream.rs       a stream that is either plain or TLS
 //! name.rs         distinguished names as Java prints them
 //! authority.rs    a certificate authority for local clusters
@@ -28,6 +29,7 @@ mod handshake;
 mod handshake_error;
 mod identity;
 mod name;
+mod record_limit;
 mod session;
 mod settings;
 mod store;

@@ -4,6 +4,7 @@
 //! ranges pass through the stack, so an idle connection holds no buffer for them.
 
 use crate::handshake_error::{Cause, HandshakeError};
+use crate::record_limit::{self, RecordLimit};
 use crate::verify::Role;
 use runtime::{FileRange, Stream};
 use rustls::Connection;
@@ -39,9 +40,15 @@ impl<S: Stream> TlsStream<S> {
         address: Result<SocketAddr, io::ErrorKind>,
     ) -> TlsStream<S> {
         connection.set_buffer_limit(Some(BATCH_BYTES));
+        let limit = RecordLimit::of(&connection);
         let connection = Arc::new(Locked::new(connection));
-        let reader = TlsReader { socket: reader, connection: connection.clone(), unread: Vec::new() };
-        TlsStream { reader, writer: TlsWriter { socket: Some(writer), connection }, address }
+        let reader = TlsReader {
+            socket: reader,
+            connection: connection.clone(),
+            unread: Vec::new(),
+            limit: limit.clone(),
+        };
+        TlsStream { reader, writer: TlsWriter { socket: Some(writer), connection, limit }, address }
     }
 
     pub(crate) fn peer_certificate(&self) -> Option<CertificateDer<'static>> {
@@ -63,12 +70,17 @@ pub struct TlsReader<R> {
     connection: Arc<Locked<Connection>>,
     /// Ciphertext for which the caller's buffer had no space. At most [`RECORD_BYTES`].
     unread: Vec<u8>,
+    /// `None` after the read that reports it. See [`runtime::SEND_LIMIT`].
+    limit: Option<Arc<RecordLimit>>,
 }
 
 impl<R: AsyncRead + Unpin> TlsReader<R> {
     // Not inlined, so that a plain read does not get this stack frame.
     #[inline(never)]
     pub(crate) fn poll_read(&mut self, cx: &mut Context<'_>, out: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        if self.limit.take_if(|limit| limit.is_near()).is_some() {
+            return Poll::Ready(Err(record_limit::error()));
+        }
         let space = out.remaining();
         let unread = std::mem::take(&mut self.unread);
         let mut ended = self.decrypt(&unread, out)?;
@@ -116,6 +128,7 @@ pub struct TlsWriter<W: AsyncWrite + Unpin> {
     /// `None` only in the destructor that follows [`TlsWriter::into_socket`].
     socket: Option<W>,
     connection: Arc<Locked<Connection>>,
+    limit: Option<Arc<RecordLimit>>,
 }
 
 const HAS_SOCKET: &str = "a writer has its socket until it is dropped";
@@ -139,7 +152,8 @@ impl<W: AsyncWrite + Unpin> TlsWriter<W> {
         let socket = self.socket.as_mut().expect(HAS_SOCKET);
         self.connection.with(|connection| {
             ready!(poll_send(connection, socket, cx))?;
-            let bytes = connection.writer().write_vectored(buffers)?;
+            let bytes = connection.writer().write_vectored(buffers).map_err(record_limit::explain)?;
+            self.limit.iter().for_each(|limit| limit.count(bytes));
             // The bytes count as written even if the socket is full.
             let _ = poll_send(connection, socket, cx)?;
             Poll::Ready(Ok(bytes))

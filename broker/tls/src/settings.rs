@@ -35,7 +35,7 @@ pub struct TlsSettings {
     pub(crate) allow_dn_changes: bool,
     pub(crate) allow_san_changes: bool,
     /// In order of preference. Invariant: not empty, and each is of an enabled protocol.
-    suites: Vec<SupportedCipherSuite>,
+    pub(crate) suites: Vec<SupportedCipherSuite>,
     /// Configured protocols and cipher suites that are not supported.
     ignored: Vec<String>,
 }

@@ -15,6 +15,7 @@ use super::acceptor::Shared;
 use super::admission::Slot;
 use super::frame_reader::{FrameError, FrameReader};
 use super::http::HttpConnection;
+use super::lingering_close;
 use super::login::pending::PendingLogin;
 use super::login::{self, LoginClient, Protocol, Session};
 use super::progress::Peer;
@@ -32,6 +33,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use sync::Holder;
 use tls::MaybeTls;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::mpsc;
 use tracing::{debug, info};
 
@@ -186,13 +188,9 @@ pub(super) async fn serve_requests<R: Runtime, S: Stream>(
     let requests = RequestLoop::new(rt, context, listener_type, &client, queue);
     let end = requests.run(&mut reader, &mut session, &mut connection, idle_max).await;
     // Any other connection frees its buffers now.
-    let http_reader = matches!(end, CloseReason::Http).then_some(reader).map(FrameReader::into_parts);
-    if http_reader.is_none() {
-        debug!(%peer, %end, "connection closed");
-    }
-    if let CloseReason::Frame(FrameError::Length(_)) | CloseReason::Malformed(_) = &end {
-        log_invalid_request(rt, context, peer, &end);
-    }
+    let reads_on = matches!(end, CloseReason::Http | CloseReason::SendLimit(_));
+    let reader = reads_on.then_some(reader).map(FrameReader::into_parts);
+    log_end(rt, context, peer, &end);
     if let (Some(broker), CloseReason::Frame(_)) = (connection.heartbeat_sender, &end) {
         context.metadata.heartbeat_connection_closed(broker);
     }
@@ -202,18 +200,22 @@ pub(super) async fn serve_requests<R: Runtime, S: Stream>(
         | CloseReason::Malformed(_)
         | CloseReason::Closing
         | CloseReason::Login
+        | CloseReason::SendLimit(_)
         | CloseReason::Http => {
-            let timeout = rt.sleep_until(rt.now() + idle_max.min(DRAIN_TIMEOUT));
-            tokio::select! { biased;
-                ended = &mut responder_task => {
-                    if let (Some((reader, ahead)), Ok(Some(Ended::Drained(writer)))) = (http_reader, ended) {
-                        let mut handed_over = HttpConnection::of_halves::<S>((reader, writer), ahead);
-                        handed_over.login = session.map(|session| session.client);
-                        return Some(handed_over);
-                    }
+            let ended = tokio::select! { biased;
+                ended = &mut responder_task => ended.ok().flatten(),
+                () = rt.sleep_until(rt.now() + idle_max.min(DRAIN_TIMEOUT)) => {
+                    responder_task.abort();
+                    None
                 }
-                () = timeout => responder_task.abort(),
+            };
+            let ((reader, ahead), Ended::Drained(writer)) = reader.zip(ended)? else { return None };
+            if let CloseReason::Http = end {
+                let mut handed_over = HttpConnection::of_halves::<S>((reader, writer), ahead);
+                handed_over.login = session.map(|session| session.client);
+                return Some(handed_over);
             }
+            Box::pin(linger(rt, context, reader, writer)).await;
         }
         CloseReason::Frame(FrameError::Broken(_)) | CloseReason::Idle | CloseReason::NotReady => {
             responder_task.abort()
@@ -231,6 +233,31 @@ pub(super) async fn serve_requests<R: Runtime, S: Stream>(
         }
     }
     None
+}
+
+async fn linger<R: Runtime>(
+    rt: &R,
+    context: &Context,
+    reader: impl AsyncRead + Unpin,
+    writer: impl AsyncWrite + Unpin,
+) {
+    tokio::select! { biased;
+        () = context.closing() => {}
+        () = rt.sleep_until(rt.now() + DRAIN_TIMEOUT) => {}
+        () = lingering_close::close(reader, writer) => {}
+    }
+}
+
+/// Logs why a connection reads no further Kafka requests.
+fn log_end<R: Runtime>(rt: &R, context: &Context, peer: SocketAddr, end: &CloseReason) {
+    match end {
+        CloseReason::Http => {}
+        CloseReason::SendLimit(_) => info!(%peer, %end, "closing connection after its pending responses"),
+        _ => debug!(%peer, %end, "connection closed"),
+    }
+    if let CloseReason::Frame(FrameError::Length(_)) | CloseReason::Malformed(_) = end {
+        log_invalid_request(rt, context, peer, end);
+    }
 }
 
 /// Logs, with a rate limit, that a client sent an invalid request. The usual cause is TLS, and the client

@@ -7,6 +7,7 @@ pub(crate) mod connection_quota;
 pub(crate) mod connections_per_ip;
 pub(crate) mod frame_reader;
 pub(crate) mod http;
+mod lingering_close;
 pub(crate) mod listeners;
 pub(crate) mod login;
 mod over_limit;

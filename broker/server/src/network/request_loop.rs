@@ -13,7 +13,8 @@ use crate::support::deadline_timer::DeadlineTimer;
 use bytes::Bytes;
 use model::Instant;
 use model::time::Duration;
-use runtime::Runtime;
+use runtime::{Runtime, SEND_LIMIT};
+use std::io;
 use std::pin::pin;
 use std::sync::Arc;
 use sync::Lease;
@@ -48,6 +49,8 @@ pub(super) enum CloseReason {
     Login,
     /// The client has begun an HTTP request.
     Http,
+    /// The stream may send little more than the responses to the requests that were applied.
+    SendLimit(io::Error),
     /// A response could not be written, or a pool evicted the connection.
     Unwritable,
 }
@@ -62,6 +65,7 @@ impl std::fmt::Display for CloseReason {
             CloseReason::Closing => f.write_str("the broker is shutting down"),
             CloseReason::Login => f.write_str("the client is no longer logged in"),
             CloseReason::Http => f.write_str("the client continues with HTTP"),
+            CloseReason::SendLimit(error) => write!(f, "{error}"),
             CloseReason::Unwritable => f.write_str("the client stalled or does not read responses"),
         }
     }
@@ -128,6 +132,9 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
                 frame = next_frame(rt, reader, context, peer, &mut self.class) => match frame {
                     Ok(frame) => frame,
                     Err(end) if end.is_http_request() => return CloseReason::Http,
+                    Err(CloseReason::Frame(FrameError::Broken(error))) if error.kind() == SEND_LIMIT => {
+                        return CloseReason::SendLimit(error);
+                    }
                     Err(end) => return end,
                 },
                 () = self.queue.closed() => return CloseReason::Unwritable,

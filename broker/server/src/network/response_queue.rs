@@ -17,8 +17,9 @@ use model::Instant;
 use model::time::Duration;
 use protocol::ApiKey;
 use runtime::internal::Event;
-use runtime::{Runtime, Stream};
+use runtime::{Runtime, SEND_LIMIT, Stream};
 use std::future::poll_fn;
+use std::io;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
@@ -206,7 +207,10 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
             tokio::select! { biased;
                 written = rest.write::<S>(writer) => match written {
                     Ok(written) => progress.moved(written, lease.as_mut()),
-                    Err(_) => return false,
+                    Err(error) => {
+                        log_write_error(peer, &error);
+                        return false;
+                    }
                 },
                 never = progress.watch(lease.as_mut()) => match never {},
                 () = async { rt.sleep_until(deadline).await } => {
@@ -224,5 +228,13 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
             history.publish(after);
         }
         true
+    }
+}
+
+/// Any error but the stream's own limit means that the client or the network has ended the connection.
+fn log_write_error(peer: &Peer, error: &io::Error) {
+    match error.kind() {
+        SEND_LIMIT => warn!(peer = %peer.addr, %error, "closing connection: cannot send all responses"),
+        _ => debug!(peer = %peer.addr, %error, "closing connection: cannot write a response"),
     }
 }
