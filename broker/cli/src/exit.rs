@@ -11,6 +11,9 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+/// The exit code after a second signal.
+pub(crate) const INTERRUPTED: u8 = 6;
+
 /// A reason to exit with a non-zero code.
 #[derive(Debug)]
 pub enum Exit {
@@ -62,7 +65,7 @@ impl Exit {
             Exit::Address(_) => 3,
             Exit::Directory { .. } => 4,
             Exit::Fatal(_) => 5,
-            Exit::ShutdownInterrupted | Exit::ClientInterrupted(_) => 6,
+            Exit::ShutdownInterrupted | Exit::ClientInterrupted(_) => INTERRUPTED,
             Exit::Node(_) => 7,
             Exit::Client(_) => 8,
         })
