@@ -1,7 +1,7 @@
 //! HTTP on the ports of the real binary: the hand-over from Kafka listeners, the settings, sessions and
 //! shutdown. `security.rs` tests it with logins and ACLs.
 
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::process::Command;
 use std::time::Duration;
@@ -120,7 +120,41 @@ fn any_node_reaches_all_leaders_and_stops_without_waiting_for_its_http_clients()
     let (log, mut rest) = (nodes[0].output(), String::new());
     assert!(!log.contains("still in progress") && !log.contains("did not drain"), "{log}");
     events.read_to_string(&mut rest).expect("the end of the stream");
-    assert!(rest.ends_with("0\r\n\r\n"), "{rest:?}");
+    assert!(rest.contains("event: error\n") && rest.ends_with("0\r\n\r\n"), "{rest:?}");
+}
+
+/// Sends a GET request in HTTP/1.0, and reads the status line.
+fn begin_without_chunks(broker: &Broker, path: &str) -> BufReader<TcpStream> {
+    let (mut stream, mut status) = (BufReader::new(connect(broker.port())), String::new());
+    stream.get_mut().write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).expect("a request");
+    stream.read_line(&mut status).expect("a status");
+    assert_eq!(status, "HTTP/1.0 200 OK\r\n", "{path}");
+    stream
+}
+
+#[test]
+fn export_without_chunks_is_reset_after_an_error_a_shutdown_or_a_kill() {
+    let Some(mut broker) = Broker::start_own(&[]) else { return };
+    // More than the sockets buffer. The last record has a field that the header of a CSV file lacks.
+    let lines = format!("{{\"text\":\"{}\"}}\n", "x".repeat(4000)).repeat(1000);
+    for lines in [&*lines; 6].into_iter().chain(["{\"late\":1}\n"]) {
+        assert_eq!(curl(broker.port(), "/topics/t/records?format=jsonl", &[], lines).0, 200);
+    }
+    let rest = |mut stream: BufReader<TcpStream>| {
+        let mut bytes = Vec::new();
+        let end = stream.read_to_end(&mut bytes).map(drop).map_err(|error| error.kind());
+        (end, String::from_utf8_lossy(&bytes).lines().last().unwrap_or_default().to_owned())
+    };
+    let all = "/topics/t/records?format=jsonl&metadata=none";
+    assert_eq!(rest(begin_without_chunks(&broker, all)), (Ok(()), r#"{"late":1}"#.to_owned()));
+    let reset = Err(ErrorKind::ConnectionReset);
+    assert_eq!(rest(begin_without_chunks(&broker, "/topics/t/records?format=csv")).0, reset);
+    for end in [Broker::stop, Broker::kill] {
+        let stream = begin_without_chunks(&broker, all);
+        end(&mut broker);
+        assert_eq!(rest(stream).0, reset);
+        broker.restart();
+    }
 }
 
 /// Every client has ClusterAction here, and the one listener is the inter-broker listener.

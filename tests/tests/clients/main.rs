@@ -24,6 +24,7 @@ mod guides;
 mod http;
 mod idempotence;
 mod kcat;
+mod kernel;
 mod kill;
 mod local;
 mod log_commands;
