@@ -9,6 +9,7 @@ use bytes::Bytes;
 use hyper::body::Frame;
 use serde::Serialize;
 use std::error::Error;
+use std::panic::AssertUnwindSafe;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tokio::sync::{mpsc, oneshot};
@@ -40,7 +41,10 @@ pub(crate) fn with_sender(
     // With room for one chunk, a client that reads slowly makes the sender wait and holds little memory.
     let ((chunk_sender, chunks), (end_sender, end)) = (mpsc::channel(1), oneshot::channel());
     let body = Body::new(Streamed { chunks, end, at_drop: Some(at_drop) });
-    (BodySender { chunks: chunk_sender, end: end_sender }, with_body(StatusCode::OK, content_type, body))
+    (
+        BodySender { chunks: chunk_sender, end: AssertUnwindSafe(end_sender) },
+        with_body(StatusCode::OK, content_type, body),
+    )
 }
 
 fn incomplete() -> ApiError {
@@ -69,7 +73,8 @@ pub struct Closed;
 /// Writes the body of a streamed response.
 pub struct BodySender {
     chunks: mpsc::Sender<Bytes>,
-    end: oneshot::Sender<Result<(), ApiError>>,
+    /// The released type is unwind-safe, and a panic cannot leave this channel in a partial state.
+    end: AssertUnwindSafe<oneshot::Sender<Result<(), ApiError>>>,
 }
 
 impl BodySender {
@@ -87,7 +92,7 @@ impl BodySender {
     #[doc(hidden)]
     pub fn end(self, result: Result<(), ApiError>) {
         // The send fails if the connection has already closed. It precedes the drop of `chunks`.
-        let _ = self.end.send(result);
+        let _ = self.end.0.send(result);
     }
 
     /// Closes the connection without ending the body, so that the client knows that it is incomplete.
