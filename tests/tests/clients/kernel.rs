@@ -6,7 +6,7 @@ use std::io::{PipeWriter, Write};
 use std::net::{Ipv4Addr, Ipv6Addr, TcpStream};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::process::{Child, Command};
+use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::sleep;
@@ -147,10 +147,11 @@ fn commands_whose_output_is_not_read_end_after_the_second_signal() {
     let (_reader, pipe) = std::io::pipe().expect("a pipe");
     let output = || pipe.try_clone().expect("a descriptor");
     fill(output());
-    for arguments in ["consume t --from-beginning", "consume t --from-beginning --group g", "perf produce t"]
+    for arguments in
+        ["consume t --from-beginning", "consume t --from-beginning --group g", "perf produce t -n 9"]
     {
         let mut command = tidemark(&broker.address(), arguments);
-        let running = Running(command.stdout(output()).stderr(output()).spawn().expect("a start"));
+        let running = Running(command.stdout(output()).stderr(Stdio::null()).spawn().expect("a start"));
         wait_until(arguments, || running.is_blocked());
         assert_eq!(running.interrupt_twice(arguments), Some(INTERRUPTED), "{arguments}");
     }

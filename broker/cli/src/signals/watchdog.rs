@@ -31,7 +31,7 @@ pub(super) fn start() {
 pub(super) fn count_request() {
     if let Some(mut requests) = REQUESTS.get().and_then(Option::as_ref) {
         // The socket is full only after the second request.
-        let _ = requests.write(&[0]);
+        let _ = requests.write_all(&[0]);
     }
 }
 
