@@ -10,7 +10,9 @@
 //! ```
 //!
 //! The producer table has the open transactions. This file adds the history that a high watermark below the
-//! log end needs.
+//! log end needs. The two may come from different replays, and a replay that has no snapshot in the remaining
+//! segments misses the deleted start of a transaction. The lower of their offsets counts, so that the last
+//! stable offset never falls while the high watermark rises.
 
 use crate::{Log, OpenError};
 use model::Offset;
@@ -27,7 +29,7 @@ const CAPACITY_MIN: usize = 64;
 /// The markers that have moved the first unstable offset.
 #[derive(Debug, Default)]
 pub(crate) struct UnstableHistory {
-    /// In offset order. Size limit: the markers above the high watermark.
+    /// In the order of both offsets. Size limit: the markers above the high watermark.
     ended: VecDeque<Ended>,
     /// The history has every such marker from this offset on.
     known_from: Offset,
@@ -55,6 +57,8 @@ impl UnstableHistory {
     pub(crate) fn record(&mut self, first: Offset, marker: Offset) {
         // The replay after a truncation repeats markers.
         if marker >= self.known_from && self.ended.back().is_none_or(|last| last.marker < marker) {
+            // Earlier markers have not moved the first unstable offset past this transaction.
+            self.ended.iter_mut().rev().take_while(|it| it.first > first).for_each(|it| it.first = first);
             self.ended.push_back(Ended { first, marker });
         }
     }
@@ -89,7 +93,7 @@ impl<D: Disk> Log<D> {
     /// [`Log::forget_unstable`], except after a truncation to a lower offset.
     pub fn last_stable_offset(&self, high_watermark: Offset) -> Offset {
         let ended = self.producer_state.unstable.first_ended_from(high_watermark);
-        match ended.or_else(|| self.producers().first_open_offset()) {
+        match ended.into_iter().chain(self.producers().first_open_offset()).min() {
             Some(first) => first.max(self.start).min(high_watermark),
             None => high_watermark,
         }

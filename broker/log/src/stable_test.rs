@@ -78,3 +78,25 @@ fn transaction_whose_marker_was_deleted_after_the_last_snapshot_is_not_open() {
     let log = open(&disk, Recovery { log_start: Offset(7), ..point(9) });
     assert_eq!((log.producers().open_transactions(), stable_from(&log, 9)), (0, vec![9]));
 }
+
+#[test]
+fn stable_offset_never_falls_if_only_the_latest_snapshot_has_the_start_of_a_transaction() {
+    let disk = MemoryDisk::default();
+    let mut log = open(&disk, point(0));
+    append(&mut log, &[Write(1)]);
+    finish(log.roll()).unwrap();
+    append(&mut log, &[Commit(3), Write(2), Commit(2), Write(1)]);
+    sync(&disk, &mut log);
+    finish(log.advance_start(Offset(1))).unwrap();
+    let snapshot = log.dir().join("00000000000000000001.snapshot");
+    finish(log.close()).unwrap();
+    assert!(disk.content(&snapshot).is_some());
+    disk.delete(&snapshot);
+
+    let mut log = open(&disk, Recovery { clean: true, log_start: Offset(1), ..point(5) });
+    // This replay takes the transaction of producer 2 for the oldest.
+    finish(log.restore_unstable(Offset(2))).unwrap();
+    assert_eq!(stable_from(&log, 2), [1, 1, 1, 1]);
+    append(&mut log, &[Commit(1)]);
+    assert_eq!(stable_from(&log, 2), [1, 1, 1, 1, 6]);
+}

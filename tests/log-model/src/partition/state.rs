@@ -144,7 +144,8 @@ impl Partition {
         let may_forget = forgotten.deleted.max(forgotten.compacted) > Offset::ZERO;
         let remaining = may_forget.then(|| Transactions::of(self.expected.from(start)));
         let ends = self.expected.from(high_watermark).iter().map(|it| it.next_offset());
-        for at in ends.chain([high_watermark, end]) {
+        let mut previous = Offset::ZERO;
+        for at in [high_watermark].into_iter().chain(ends).chain([end]) {
             let [lowest, highest] =
                 [all, remaining.as_ref().unwrap_or(all)].map(|it| it.last_stable(at).max(start));
             let found = self.log.last_stable_offset(at);
@@ -152,6 +153,8 @@ impl Partition {
                 (lowest..=highest).contains(&found),
                 "the last stable offset at {at} is {found}, not {lowest}..={highest}"
             );
+            ensure!(previous <= found, "the last stable offset falls from {previous} to {found} at {at}");
+            previous = found;
         }
         Ok(())
     }
