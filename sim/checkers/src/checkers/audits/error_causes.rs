@@ -17,7 +17,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 const NO_UNKNOWN_ERROR: Rule = Rule::new(
     "no_unknown_error",
-    "No client gets UNKNOWN_SERVER_ERROR, unless a share-partition has no state yet.",
+    "No client gets UNKNOWN_SERVER_ERROR, unless a share-partition has no state yet, or a replaced share \
+     coordinator lacks it.",
 );
 const STORAGE: Rule = Rule::new(
     "storage",
@@ -109,11 +110,16 @@ pub(crate) struct ErrorCauses {
 
 impl ErrorCauses {
     /// Whether the error may report a share-partition without state, for which Kafka has no other code.
+    ///
+    /// The state may be missing from the log. Or the leader has read it from a replaced share coordinator,
+    /// which lacks what its successor has stored. As in Kafka, a read that fails writes nothing, so it does
+    /// not show the coordinator that it has been replaced.
     fn may_lack_share_state(&self, error: &ClientError, context: &Context) -> bool {
         error.response.code == ErrorCode::UnknownServerError
             && matches!(error.response.request.api, ApiKey::ShareFetch | ApiKey::ShareAcknowledge)
             && error.partition(context).is_some_and(|(topic, index)| {
                 self.delivered.get(&(topic.to_owned(), index)).is_none_or(|at| error.sent < *at)
+                    || context.had_replaced_leader(SHARE_STATE_TOPIC, earlier_by(error.sent, SLACK))
             })
     }
 }

@@ -122,6 +122,32 @@ fn share_partition_without_a_delivery_may_lack_state() {
 }
 
 #[test]
+fn replaced_share_coordinator_may_lack_state_until_it_stops_acting() {
+    let history = || {
+        let delivered = BTreeMap::from([(("t".to_owned(), 0), START)]);
+        HistoryBuilder::with(Checkers::only(ErrorCauses { delivered, ..ErrorCauses::default() }))
+            .elected(SHARE_STATE_TOPIC, 1, 0)
+            .elected(OFFSETS_TOPIC, 1, 0)
+    };
+    let replaced = || history().elected(SHARE_STATE_TOPIC, 2, 1).later(60);
+    for (history, api, has_cause) in [
+        (replaced(), ApiKey::ShareFetch, true),
+        (replaced().power_lost(), ApiKey::ShareFetch, true),
+        (replaced().power_lost().later(4), ApiKey::ShareFetch, false),
+        (replaced(), ApiKey::Fetch, false),
+        (history().elected(SHARE_STATE_TOPIC, 1, 1).later(1), ApiKey::ShareFetch, false),
+        (history().elected(OFFSETS_TOPIC, 2, 1).later(1), ApiKey::ShareFetch, false),
+    ] {
+        let (request, partition) = (RequestFields::of(api), Some((Topic::Name("t".into()), 0)));
+        let error = ErrorResponse { broker: B1, request, code: ErrorCode::UnknownServerError, partition };
+        history
+            .audited(1, Observation::Error(error))
+            .audited(2_000, Observation::WorkDone)
+            .assert_violations(if has_cause { &[] } else { &["error_causes"] });
+    }
+}
+
+#[test]
 fn offsets_are_unavailable_until_the_leader_has_committed_the_earlier_epochs() {
     for (committed, has_cause) in [(4, true), (5, false)] {
         let history = HistoryBuilder::with(Checkers::only(ErrorCauses::default())).created(true, 3);
