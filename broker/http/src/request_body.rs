@@ -7,7 +7,7 @@
 //! |---|---|
 //! | read to its end | none |
 //! | dropped, and the rest is short and arrives at once | the rest is discarded |
-//! | dropped otherwise | the response gets `Connection: close` |
+//! | dropped otherwise, or malformed | the response gets `Connection: close` |
 //! | still in use | `100 Continue` precedes the response; what the route leaves is discarded later |
 
 use crate::body::UNPOOLED_BYTES;
@@ -37,8 +37,8 @@ const DISCARD_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The connection's side of a body that a route has.
 pub(crate) struct BodyTracker {
-    /// Gets the rest of the body if the route drops it before its end.
-    rest: oneshot::Receiver<Incoming>,
+    /// Gets the rest of the body if the route drops it before its end, or `None` if it is malformed.
+    rest: oneshot::Receiver<Option<Incoming>>,
     /// Closed when the route first polls the body or drops it. `None` without `Expect: 100-continue`.
     first_poll: Option<oneshot::Receiver<()>>,
 }
@@ -69,7 +69,8 @@ impl BodyTracker {
         }
         match rest {
             Err(TryRecvError::Closed) => true,
-            Ok(rest) => {
+            Ok(None) => false,
+            Ok(Some(rest)) => {
                 // A poll would ask a client that expects 100 for a body that has no use.
                 let is_short = rest.size_hint().lower() <= UNPOOLED_BYTES as u64 && self.first_poll.is_none();
                 is_short && discard(&**node, rest, UNPOOLED_BYTES, SHORT_BODY_TIMEOUT).await
@@ -77,7 +78,7 @@ impl BodyTracker {
             Err(TryRecvError::Empty) => {
                 let (for_task, watch) = (node.clone(), watch.clone());
                 let task = async move {
-                    if let Ok(rest) = self.rest.await
+                    if let Ok(Some(rest)) = self.rest.await
                         && discard(&*for_task, rest, usize::MAX, DISCARD_TIMEOUT).await
                     {
                         watch.end_discarded_body();
@@ -113,7 +114,7 @@ async fn discard(node: &dyn Node, mut body: Incoming, bytes_max: usize, timeout:
 /// The route's side of a body.
 struct TrackedBody {
     /// The body, and the channel that returns it. `None` after its end.
-    unfinished: Option<(Incoming, oneshot::Sender<Incoming>)>,
+    unfinished: Option<(Incoming, oneshot::Sender<Option<Incoming>>)>,
     polled: Option<oneshot::Sender<()>>,
 }
 
@@ -130,9 +131,11 @@ impl hyper::body::Body for TrackedBody {
         let is_at_length = body.is_end_stream();
         self.polled = None;
         let frame = ready!(frame);
-        // After an error, hyper announces the end of the connection itself.
-        if is_at_length || !matches!(frame, Some(Ok(_))) {
-            self.unfinished = None;
+        if let Some((_, returned)) =
+            self.unfinished.take_if(|_| is_at_length || !matches!(frame, Some(Ok(_))))
+            && matches!(frame, Some(Err(_)))
+        {
+            let _ = returned.send(None);
         }
         Poll::Ready(frame)
     }
@@ -150,7 +153,7 @@ impl Drop for TrackedBody {
     fn drop(&mut self) {
         if let Some((body, returned)) = self.unfinished.take() {
             // The connection may have closed.
-            let _ = returned.send(body);
+            let _ = returned.send(Some(body));
         }
     }
 }

@@ -97,9 +97,8 @@ async fn rest_of_a_body_is_discarded_for_a_limited_time_after_a_streamed_respons
         let mut stream = post("/echo-first", CHUNKED, &chunk(3)).await;
         assert!(read(&mut stream).await.ends_with(&(chunk(3) + LAST_CHUNK)));
         stream.write_all((chunk(200_000) + if ends { LAST_CHUNK } else { "" }).as_bytes()).await.unwrap();
-        sleep(Duration::from_secs(8)).await;
+        sleep(Duration::from_secs(15)).await;
         assert_eq!(timeout(Duration::ZERO, stream.read_u8()).await.is_err(), ends, "whether it is open");
-        sleep(Duration::from_secs(60)).await;
         assert_eq!(serves_next_request(&mut stream).await, ends);
     }
 }
