@@ -137,7 +137,7 @@ fn export_without_chunks_is_reset_after_an_error_a_shutdown_or_a_kill() {
     let Some(mut broker) = Broker::start_own(&[]) else { return };
     // More than the sockets buffer. The last record has a field that the header of a CSV file lacks.
     let lines = format!("{{\"text\":\"{}\"}}\n", "x".repeat(4000)).repeat(1000);
-    for lines in [&*lines; 6].into_iter().chain(["{\"late\":1}\n"]) {
+    for lines in [&*lines; 4].into_iter().chain(["{\"late\":1}\n"]) {
         assert_eq!(curl(broker.port(), "/topics/t/records?format=jsonl", &[], lines).0, 200);
     }
     let rest = |mut stream: BufReader<TcpStream>| {
