@@ -137,6 +137,15 @@ fn cells_without_a_type_lose_no_digits() {
 }
 
 #[test]
+fn cells_and_names_in_single_quotes_keep_both() {
+    let file = "'2024',b,c,d,e\n'40-49','-1','left','',\"'1,5'\"\n";
+    let expected = r#"{"'2024'":"'40-49'","b":"'-1'","c":"'left'","d":"''","e":"'1,5'"}"#;
+    assert_eq!(values(Csv, &plain(), file), [expected]);
+    let expected = [r#"{"a":"'007'"}"#, r#"{"a":"007"}"#, r#"{"a":"'007'"}"#];
+    assert_eq!(values(Csv, &avro_field("\"string\""), "a\n'007'\n'007\n''007'\n"), expected);
+}
+
+#[test]
 fn a_decimal_field_keeps_all_digits() {
     let options = avro_field(r#"{"type":"bytes","logicalType":"decimal","precision":30,"scale":2}"#);
     let expected = [r#"{"a":"12345678901234567890.12"}"#, r#"{"a":"0.05"}"#];

@@ -3,6 +3,15 @@
 //! Quotes do not do that: a spreadsheet evaluates `"=1+1"` and reads `"007"` as 7. The writer puts an
 //! apostrophe before such text. The reader removes an apostrophe only where the writer would have put one, so
 //! `'tis` stays as it is.
+//!
+//! Other programs put text in single quotes, as in `'40-49'`, and the reader keeps both. So the writer never
+//! gives text that ends with an apostrophe exactly one at its start:
+//!
+//! | text | cell |
+//! |---|---|
+//! | `5'` | `'''5'` |
+//! | `'5'` | `''5'` |
+//! | `''5'` | `''''5'` |
 
 use super::number;
 use std::borrow::Cow;
@@ -28,12 +37,30 @@ pub(super) const MONTHS: [&str; 12] = [
 
 /// The cell for `text`.
 pub(super) fn mark(text: &str) -> Cow<'_, str> {
-    if needs_mark(text) { Cow::Owned(format!("'{text}")) } else { Cow::Borrowed(text) }
+    let marks = match opening_quotes(text) {
+        _ if !needs_mark(text) => return Cow::Borrowed(text),
+        None | Some(1) => "'",
+        Some(0) => "'''",
+        Some(_) => "''",
+    };
+    Cow::Owned([marks, text].concat())
 }
 
 /// The text of a marked cell, or `None` if `cell` is not marked.
 pub(super) fn unmark(cell: &str) -> Option<&str> {
-    cell.strip_prefix('\'').filter(|text| needs_mark(text))
+    let rest = cell.strip_prefix('\'')?;
+    let text = match opening_quotes(cell) {
+        Some(1) => return None,
+        None | Some(0 | 2) => rest,
+        Some(3) => &cell[3..],
+        Some(_) => &cell[2..],
+    };
+    needs_mark(text).then_some(text)
+}
+
+/// If `text` ends with an apostrophe, the number of other apostrophes at its start.
+fn opening_quotes(text: &str) -> Option<usize> {
+    Some(text.strip_suffix('\'')?.bytes().take_while(|byte| *byte == b'\'').count())
 }
 
 /// Whether a spreadsheet or the reader could take `text` for anything but this text.
@@ -71,3 +98,7 @@ fn is_iso_date(text: &str) -> bool {
             .enumerate()
             .all(|(at, byte)| if at == 4 || at == 7 { byte == b'-' } else { byte.is_ascii_digit() })
 }
+
+#[cfg(test)]
+#[path = "text_mark_prop.rs"]
+mod properties;
