@@ -66,6 +66,30 @@ pub(crate) fn import(
     }
 }
 
+/// The options for a file that can be read again.
+pub(crate) fn stored(read: ReadOptions) -> ImportOptions {
+    ImportOptions { read, can_restart: true, ..ImportOptions::default() }
+}
+
+/// An option as the command line has it.
+pub(crate) fn spell(name: &str, value: &str) -> String {
+    format!("--{name} {value}").trim_end().to_owned()
+}
+
+/// The values and the notices of a CSV file, or the message. Small pieces make the importer decide early.
+pub(crate) fn explained(
+    options: &ImportOptions,
+    file: impl AsRef<[u8]>,
+) -> Result<(Vec<String>, Vec<String>), String> {
+    let [whole, pieces] = [1 << 20, 1].map(|size| {
+        let (records, importer) = import(Format::Csv, options, file.as_ref(), size);
+        let records = records.map_err(|error| error.explain(spell))?.into_iter();
+        Ok((records.map(|record| value_json(&options.read, record)).collect(), importer.notices(spell)))
+    });
+    assert_eq!(whole, pieces);
+    whole
+}
+
 #[track_caller]
 pub(crate) fn assert_rejected(format: Format, options: &ReadOptions, file: impl AsRef<[u8]>, start: &str) {
     let message = Reader::read_all(format, options.clone(), file.as_ref()).expect_err(start).to_string();

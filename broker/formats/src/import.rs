@@ -136,12 +136,12 @@ impl Importer {
         }
     }
 
-    /// The decisions so far that the user may not expect.
-    pub fn notices(&self) -> Vec<String> {
+    /// The decisions so far that the user may not expect. `spell` writes an option's name and its value.
+    pub fn notices(&self, spell: impl Fn(&str, &str) -> String) -> Vec<String> {
         let encoding = "the text is not UTF-8, and is read as Windows-1252";
         let mut notices = Vec::from_iter(self.text.is_guessed().then(|| encoding.to_owned()));
         if let Source::Csv(csv) = &self.source {
-            notices.extend(csv.notices());
+            notices.extend(csv.notices(&spell));
         }
         notices
     }

@@ -1,7 +1,7 @@
 //! A column that is written in one convention is read as written, or gets an error that names an option.
 
 use crate::Format::Csv;
-use crate::fixture::{avro_field, import, value_json};
+use crate::fixture::{avro_field, explained, import, stored, value_json};
 use crate::{DateOrder, Decimal, ImportOptions, ReadOptions};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -59,6 +59,27 @@ proptest! {
             // Four groups alone are an IP address.
             let expected = spell(*units, places, Decimal::Point, false).parse().ok();
             prop_assert!(value.as_f64() == expected || (value == cell && cell.matches('.').count() == 3));
+        }
+    }
+
+    #[test]
+    fn other_columns_change_no_number_without_a_notice(
+        rows in vec((
+            select(vec!["1.125", "1.250", "1,125", "1,250", "2", "750", "2500", "0.5", "0,5"]),
+            select(vec!["1.100.204", "1,100,204", "1.2", "2,50", "7", "x"]),
+        ), 1..4),
+        delimiter in select(vec![',', ';', '\t']),
+    ) {
+        let read = |has_others: bool| {
+            let row = |(a, b): &(&str, &str)| format!("\"{a}\"{delimiter}\"{}\"\n", if has_others { b } else { "" });
+            let file = format!("a{delimiter}b\n{}", rows.iter().map(row).collect::<String>());
+            let (values, notices) = explained(&stored(ReadOptions::default()), file).ok()?;
+            let field = |value: &String| serde_json::from_str::<Value>(value).unwrap()["a"].take();
+            Some((values.iter().map(field).collect::<Vec<_>>(), notices))
+        };
+        if let Some((values, notices)) = read(true) {
+            let is_reported = notices.iter().any(|notice| notice.contains("\"a\"") && notice.contains("--decimal"));
+            prop_assert!(is_reported || read(false).map(|(alone, _)| alone) == Some(values));
         }
     }
 

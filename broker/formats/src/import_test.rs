@@ -1,18 +1,16 @@
 //! Tests the files of spreadsheets, databases, pandas and R, and the decisions about their columns.
 
 use crate::Format::{Csv, Json, JsonLines};
-use crate::fixture::{ORDER, assert_rejected, avro, avro_field, import, registered, value_json, values};
-use crate::{Cause, DateOrder, ImportOptions, Problem, ReadOptions, Record, TopicLimits};
+use crate::fixture::{
+    ORDER, assert_rejected, avro, avro_field, explained, import, registered, spell, stored, values,
+};
+use crate::{Cause, DateOrder, ImportOptions, Problem, ReadOptions, TopicLimits};
 use serde_json::Value;
 
 const DATE: &str = r#"{"type":"int","logicalType":"date"}"#;
 const TIME: &str = r#"{"type":"int","logicalType":"time-millis"}"#;
 const TIMESTAMP: &str = r#"{"type":"long","logicalType":"timestamp-millis"}"#;
 const LOCAL: &str = r#"{"type":"long","logicalType":"local-timestamp-millis"}"#;
-
-fn stored(read: ReadOptions) -> ImportOptions {
-    ImportOptions { read, can_restart: true, ..ImportOptions::default() }
-}
 
 fn plain() -> ImportOptions {
     stored(ReadOptions::default())
@@ -22,16 +20,9 @@ fn typed(field_type: &str) -> ImportOptions {
     stored(avro_field(field_type))
 }
 
-/// The values of a CSV file, or the message. Small pieces make the importer decide early.
+/// The values of a CSV file, or the message.
 fn read(options: &ImportOptions, file: impl AsRef<[u8]>) -> Result<Vec<String>, String> {
-    let json =
-        |records: Vec<Record>| records.into_iter().map(|record| value_json(&options.read, record)).collect();
-    let [whole, pieces] = [1 << 20, 1].map(|size| {
-        let spell = |name: &str, value: &str| format!("--{name} {value}");
-        import(Csv, options, file.as_ref(), size).0.map(json).map_err(|error| error.explain(spell))
-    });
-    assert_eq!(whole, pieces);
-    whole
+    explained(options, file).map(|(values, _)| values)
 }
 
 /// The JSON of the field `a` for cells that are separated by ` | `, in a file with this delimiter.
@@ -300,7 +291,7 @@ fn windows_1252_is_recognized_and_other_encodings_need_an_option() {
     let file = b"a\nK\xe4se 5 \x80 \x84gro\xdf\x93 caf\xe9";
     assert_eq!(read(&plain(), file).unwrap(), [r#"{"a":"Käse 5 € „groß“ café"}"#]);
     assert_eq!(
-        import(Csv, &plain(), file, 9).1.notices(),
+        import(Csv, &plain(), file, 9).1.notices(spell),
         ["the text is not UTF-8, and is read as Windows-1252"]
     );
     for (label, file, text) in [
@@ -338,7 +329,7 @@ fn columns_and_notices_describe_the_decisions() {
         "column 1 has no name and numbers the rows; it is skipped",
         "column \"code\" has numbers, but is text because of line 5",
     ];
-    assert_eq!(importer.notices(), notices);
+    assert_eq!(importer.notices(spell), notices);
 }
 
 #[test]

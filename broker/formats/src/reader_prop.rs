@@ -1,6 +1,6 @@
 //! No input makes a reader panic, and neither the encoding nor the size of the pieces changes the records.
 
-use crate::fixture::{avro_field, import, read_pieces, utf16};
+use crate::fixture::{avro_field, import, read_pieces, spell, utf16};
 use crate::{Format, ImportOptions, ReadOptions, Reader};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -73,7 +73,7 @@ proptest! {
                 Ok(records) => prop_assert_eq!(&Ok(records), &whole),
                 // Only later rows can resolve an error. They show a title, or an option can resolve it too.
                 Err(error) => prop_assert!(
-                    whole.is_err() || !importer.notices().is_empty() || !error.problem.options().is_empty(),
+                    whole.is_err() || !importer.notices(spell).is_empty() || !error.problem.options().is_empty(),
                     "{}", error
                 ),
             }

@@ -136,7 +136,7 @@ impl CellReader<'_> {
     ) -> Result<FieldValue<'a>, Problem> {
         let number = Number::parse(text, decimal).ok_or_else(|| self.not_a_number(text))?;
         // Where commas separate cells, "1,2" is as likely a list.
-        let may_be_list = self.readings.has_comma_delimiter
+        let may_be_list = self.readings.delimiter == b','
             && self.readings.declared_decimal.is_none()
             && decimal == Decimal::Comma
             && !number.is_grouped;

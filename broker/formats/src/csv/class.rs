@@ -58,6 +58,13 @@ impl Class {
     /// A [`Class::NUMBER_OR_CODE`] that is not in JSON's notation, as `1E5` is.
     pub(super) const SPELLED: Class = Class(1 << 21);
 
+    /// A [`Class::WHOLE`] number of three digits, which is much closer to 1200 than to 1.2.
+    pub(super) const HUNDREDS: Class = Class(1 << 22);
+    /// `1.200` or `1,200`. A program that writes `2` without decimal places would write 1.2 without zeros.
+    pub(super) const TRAILING_ZERO: Class = Class(1 << 23);
+    /// A [`Class::COMMA`] number that has the comma: `2,50`, but not `1.100.204`, which may be a code.
+    pub(super) const COMMA_FRACTION: Class = Class(1 << 24);
+
     pub(super) const NUMERIC: Class = Class(Class::NUMBER.0 | Class::NUMBER_OR_CODE.0 | Class::CODE.0);
     pub(super) const AMBIGUOUS: Class = Class(Class::AMBIGUOUS_POINT.0 | Class::AMBIGUOUS_COMMA.0);
 
@@ -112,17 +119,24 @@ pub(super) fn of_plain_number(bytes: &[u8]) -> Option<Class> {
         ([] | [b'0', _, ..], _) => return None,
         (_, []) => {
             (Class::NO_FIXED_PLACES | Class::WHOLE).when(integer != b"0")
+                | Class::HUNDREDS.when(integer.len() == 3)
                 | Class::UNGROUPED.when(integer.len() > 3)
         }
         (_, [b'.', fraction @ ..]) if !fraction.is_empty() && fraction.iter().all(u8::is_ascii_digit) => {
             match fraction.len() == 3 && integer.len() <= 3 && integer != b"0" {
-                true => Class::AMBIGUOUS_POINT | Class::NO_FIXED_PLACES.when(fraction != b"000"),
+                true => Class::AMBIGUOUS_POINT | of_last_digits(fraction),
                 false => Class::POINT,
             }
         }
         _ => return None,
     };
     Some(Class::NUMBER | Class::JSON | format)
+}
+
+/// What the end of an ambiguous number shows.
+#[inline]
+fn of_last_digits(digits: &[u8]) -> Class {
+    Class::NO_FIXED_PLACES.when(!digits.ends_with(b"000")) | Class::TRAILING_ZERO.when(digits.ends_with(b"0"))
 }
 
 fn of_other(text: &str, declared: Option<Decimal>) -> Class {
@@ -145,14 +159,15 @@ fn of_number(text: &str, declared: Option<Decimal>) -> Option<Class> {
     let format = match (point, comma) {
         _ if !text.contains(['.', ',']) => {
             (Class::NO_FIXED_PLACES | Class::WHOLE).when(number.integer != "0")
+                | Class::HUNDREDS.when(number.integer.len() == 3 && !number.has_leading_zeros())
                 | Class::UNGROUPED.when(!number.is_grouped && number.integer.len() > 3)
         }
         (Some(_), Some(_)) => {
             let separator = if text.contains('.') { Class::AMBIGUOUS_POINT } else { Class::AMBIGUOUS_COMMA };
-            separator | Class::NO_FIXED_PLACES.when(!text.ends_with("000"))
+            separator | of_last_digits(text.as_bytes())
         }
         (Some(_), None) => Class::POINT,
-        (None, _) => Class::COMMA,
+        (None, _) => Class::COMMA | Class::COMMA_FRACTION.when(!number.fraction.is_empty()),
     };
     let is_whole = number.fraction.is_empty();
     let is_phone = number.has_plus && is_whole && number.integer.len() >= PHONE_DIGITS_MIN;

@@ -10,6 +10,7 @@ mod class;
 pub(crate) mod date;
 mod header;
 mod layout;
+pub(crate) mod notices;
 mod number;
 pub(crate) mod reader;
 mod readings;

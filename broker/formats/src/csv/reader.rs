@@ -2,6 +2,7 @@
 
 use super::class::Class;
 use super::layout::Search;
+use super::notices::{Spell, notices};
 use super::readings::Evidence;
 use super::report;
 use super::rows::{Cell, Cells};
@@ -95,8 +96,8 @@ impl CsvReader {
         self.table.as_ref().map(report::columns).unwrap_or_default()
     }
 
-    pub(crate) fn notices(&self) -> Vec<String> {
-        self.table.as_ref().map(report::notices).unwrap_or_default()
+    pub(crate) fn notices(&self, spell: Spell<'_>) -> Vec<String> {
+        self.table.as_ref().map(|table| notices(table, spell)).unwrap_or_default()
     }
 
     /// Replaces the batch. With `decides`, it ends before a row that changes the values of earlier batches.

@@ -2,6 +2,7 @@
 //!
 //! A decision depends only on the set of [classes](Class) of the cells, and so not on their order. Other
 //! columns can confirm or question the separator in `1.234`, but cannot alone make it a thousands separator.
+//! `notices` has a notice for each decision that the column's cells do not prove.
 
 use super::class::{self, Class};
 use super::date;
@@ -41,6 +42,16 @@ pub(super) struct Reading {
     pub(super) order: Option<DateOrder>,
 }
 
+/// What has decided a column's decimal separator.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Basis {
+    /// A cell of the column has only one reading.
+    Cells,
+    IntegerField,
+    OtherColumns,
+    Delimiter,
+}
+
 /// What the cells of one column have shown.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Evidence {
@@ -59,8 +70,8 @@ pub(super) struct Readings {
     /// The decimal separators that the numeric columns show.
     separators: Class,
     pub(super) declared_decimal: Option<Decimal>,
-    declared_order: Option<DateOrder>,
-    pub(super) has_comma_delimiter: bool,
+    pub(super) declared_order: Option<DateOrder>,
+    pub(super) delimiter: u8,
 }
 
 impl Readings {
@@ -79,7 +90,7 @@ impl Readings {
             separators: Class::NONE,
             declared_decimal: options.read.decimal,
             declared_order: options.date_order,
-            has_comma_delimiter: delimiter == b',',
+            delimiter,
         };
         readings.current = readings.decide_all(header);
         readings
@@ -155,15 +166,16 @@ impl Readings {
         self.separators = numeric.fold(Class::NONE, |all, ((_, seen), _)| all | seen);
         let decide = |((column, seen), kind): ((&Column, Class), Kind)| Reading {
             kind,
-            decimal: self.declared_decimal.or_else(|| self.decimal(column, seen)),
+            decimal: self.declared_decimal.or_else(|| Some(self.decimal(column, seen)?.0)),
             order: self.declared_order.or_else(|| order(seen)),
         };
         columns().zip(kinds).map(decide).collect()
     }
 
-    fn decimal(&self, column: &Column, seen: Class) -> Option<Decimal> {
+    /// The decimal separator of a column with these classes, if no option gives it.
+    pub(super) fn decimal(&self, column: &Column, seen: Class) -> Option<(Decimal, Basis)> {
         if seen.has(Class::POINT | Class::COMMA) {
-            return only_separator(seen);
+            return Some((only_separator(seen)?, Basis::Cells));
         }
         // The reading in which the separator of the ambiguous numbers is a decimal one, and the other one.
         let (fraction, thousands) = match (seen.has(Class::AMBIGUOUS_POINT), seen.has(Class::AMBIGUOUS_COMMA))
@@ -173,25 +185,45 @@ impl Readings {
             _ => return None,
         };
         let others = only_separator(self.separators);
-        // Programs that separate cells with commas write a decimal point.
-        let expects_point = self.has_comma_delimiter && !self.separators.has(Class::COMMA);
         if column.cell_type.kind == FieldType::Integer {
             let is_grouped = seen.has(Class::NO_FIXED_PLACES) && !seen.has(Class::UNGROUPED);
-            let is_usual = if expects_point { thousands == Decimal::Point } else { is_grouped };
-            return (is_usual && others != Some(fraction)).then_some(thousands);
+            let is_usual = if self.expects_point() { thousands == Decimal::Point } else { is_grouped };
+            return (is_usual && others != Some(fraction)).then_some((thousands, Basis::IntegerField));
         }
         match fraction {
-            _ if others == Some(fraction) => others,
-            Decimal::Point if expects_point => Some(Decimal::Point),
-            // `750` beside `1.200` confirms what the other columns show.
-            _ if seen.has(Class::WHOLE) && !seen.has(Class::UNGROUPED) => others,
-            _ => others.filter(|_| expects_point),
+            _ if others == Some(fraction) => Some((fraction, Basis::OtherColumns)),
+            Decimal::Point if self.expects_point() => Some((fraction, Basis::Delimiter)),
+            _ => (others == Some(thousands) && self.has_thousands(seen, thousands))
+                .then_some((thousands, Basis::OtherColumns)),
+        }
+    }
+
+    /// Programs that separate cells with commas write a decimal point.
+    fn expects_point(&self) -> bool {
+        self.delimiter == b',' && !self.separators.has(Class::COMMA)
+    }
+
+    /// Whether a column's cells show thousands separators, where the other columns have this `decimal`.
+    /// `1.125` beside `2` shows none. The weaker the evidence of the other columns, the more the cells need.
+    fn has_thousands(&self, seen: Class, decimal: Decimal) -> bool {
+        let has_hundreds = seen.has(Class::HUNDREDS);
+        let has_zeros = seen.has(Class::WHOLE) && seen.has(Class::TRAILING_ZERO);
+        match (decimal, self.delimiter) {
+            _ if seen.has(Class::UNGROUPED) => false,
+            // Such a file has a comma in a number only between thousands, and quotes the cell for it.
+            (Decimal::Point, b',') => true,
+            // The `1.2` of another column may be a version.
+            (Decimal::Point, b';') => has_hundreds,
+            (Decimal::Point, _) => has_hundreds || has_zeros,
+            (Decimal::Comma, _) if self.separators.has(Class::COMMA_FRACTION) => has_hundreds || has_zeros,
+            // The `1.100.204` of another column may be a code.
+            (Decimal::Comma, delimiter) => has_hundreds && delimiter != b',',
         }
     }
 }
 
 /// Whether the cells become values by their type, and not as raw text or not at all.
-fn has_values(column: &Column) -> bool {
+pub(super) fn has_values(column: &Column) -> bool {
     matches!(column.role, Role::Field | Role::Key(Form::Typed) | Role::Value(Form::Typed))
 }
 

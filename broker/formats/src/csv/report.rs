@@ -10,9 +10,6 @@ use crate::import_options::DateOrder;
 use crate::options::Decimal;
 use schema::{FieldType, Temporal};
 
-/// The most columns that notices name.
-const NOTICES_MAX: usize = 10;
-
 pub(super) fn columns(table: &Table) -> Vec<ColumnReport> {
     let report = |(index, column): (usize, &Column)| {
         let (reading, seen) = (table.readings.current[index], table.readings.evidence[index].seen);
@@ -24,31 +21,6 @@ pub(super) fn columns(table: &Table) -> Vec<ColumnReport> {
         }
     };
     table.header.columns.iter().enumerate().map(report).collect()
-}
-
-pub(super) fn notices(table: &Table) -> Vec<String> {
-    let header_line = table.layout.line;
-    let title = table
-        .layout
-        .title_line
-        .map(|_| format!("the header is line {header_line}; the lines above it are skipped"));
-    let notice = |(index, column): (usize, &Column)| {
-        let (kind, evidence) = (table.readings.current[index].kind, table.readings.evidence[index]);
-        if kind == Kind::RowNumbers || (column.is_index && column.role == Role::Unnamed) {
-            return Some("column 1 has no name and numbers the rows; it is skipped".to_owned());
-        }
-        (kind == Kind::Text && evidence.seen.has(Class::NUMBER) && evidence.text_line > 0).then(|| {
-            format!(
-                "column {:?} has numbers, but is text because of line {}",
-                shorten(&column.name),
-                evidence.text_line
-            )
-        })
-    };
-    title
-        .into_iter()
-        .chain(table.header.columns.iter().enumerate().filter_map(notice).take(NOTICES_MAX))
-        .collect()
 }
 
 fn describe(column: &Column, reading: Reading, seen: Class) -> String {

@@ -63,7 +63,8 @@ pub struct FileOptions {
     #[arg(long, value_name = "CHARACTER", value_parser = parse_delimiter, requires = "format")]
     pub delimiter: Option<u8>,
 
-    /// The decimal separator of numbers in CSV. By default a number with two readings is an error.
+    /// The decimal separator of numbers in CSV. By default a number with two readings gets an error or a
+    /// notice.
     #[arg(long, value_enum, value_name = "SEPARATOR", requires = "format")]
     pub decimal: Option<DecimalSeparator>,
 

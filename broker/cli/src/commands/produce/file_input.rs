@@ -172,10 +172,7 @@ impl FileInput {
 
     /// The message for `error`, with the options that may resolve it.
     fn explain(&self, error: &ImportError) -> String {
-        let message = error.explain(|name, value| match value.contains(' ') {
-            true => format!("--{name} {value:?}"),
-            false => format!("--{name} {value}").trim_end().to_owned(),
-        });
+        let message = error.explain(spell);
         match matches!(self.source, Source::Pipe(_)) && error.problem.depends_on_other_rows() {
             true => {
                 format!("{message}; with `< FILE` instead of a pipe, all rows decide how a column is read")
@@ -185,7 +182,7 @@ impl FileInput {
     }
 
     fn print_notices(&mut self) {
-        for notice in self.importer.notices() {
+        for notice in self.importer.notices(spell) {
             if !self.printed_notices.contains(&notice) {
                 eprintln_escaped!("{notice}");
                 self.printed_notices.push(notice);
@@ -244,6 +241,14 @@ impl Source {
             file.seek(SeekFrom::Start(*start))?;
         }
         Ok(())
+    }
+}
+
+/// An option of the command, with its value if it has one.
+fn spell(name: &str, value: &str) -> String {
+    match value.contains(' ') {
+        true => format!("--{name} {value:?}"),
+        false => format!("--{name} {value}").trim_end().to_owned(),
     }
 }
 

@@ -68,7 +68,7 @@ pub(super) async fn import(
     let (key_schema_id, value_schema_id) = (id(&options.read.key_schema), id(&options.read.value_schema));
     let mut importer = Importer::new(format, options);
     let (records, lines) = convert(&mut importer, &text, &mut memory, &topic, partition).await?;
-    let notices = importer.notices();
+    let notices = importer.notices(spell);
     drop(importer);
     let target = producers.target(&session, &topic, partition.as_slice()).await?;
     if let Some(configs) = target.topic.configs {
@@ -213,10 +213,13 @@ async fn convert(
     }
 }
 
+/// An option of the import as a query parameter.
+fn spell(name: &str, value: &str) -> String {
+    format!("?{name}={}", if value.is_empty() { "true" } else { value })
+}
+
 fn unreadable(error: &ImportError) -> ApiError {
     let code = if matches!(error.problem, Problem::Basic(Cause::TooLarge { .. })) { 413 } else { 42206 };
-    let spell =
-        |name: &str, value: &str| format!("?{name}={}", if value.is_empty() { "true" } else { value });
     ApiError::coded(code, format!("{}. Nothing was written.", error.explain(spell)))
 }
 
