@@ -30,6 +30,9 @@ pub struct ImportOptions {
     pub skipped_columns: Vec<String>,
     /// CSV only: a cell with this text and without quotes is empty.
     pub null_marker: Option<String>,
+    /// CSV only: the cells that a row omits at its end are empty. By default such a row is an error, because
+    /// the file may be truncated.
+    pub allows_short_rows: bool,
     /// Whether the input is complete and can be read again, as a regular file can and a pipe cannot.
     pub can_restart: bool,
 }

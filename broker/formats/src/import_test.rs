@@ -224,6 +224,24 @@ fn options_skip_and_name_columns() {
 }
 
 #[test]
+fn rows_that_omit_their_last_cells_need_an_option() {
+    let table = "id,item,note\n1,tea,fragile\n2,\"a \"\"b\"\"\"\n3";
+    assert_message(read(&plain(), table), "(use --allow-short-rows if the missing cells are empty)");
+    let allowing = |options| ImportOptions { allows_short_rows: true, ..options };
+    let expected =
+        [r#"{"id":1,"item":"tea","note":"fragile"}"#, r#"{"id":2,"item":"a \"b\""}"#, r#"{"id":3}"#];
+    for title in ["", "Orders\n\n"] {
+        assert_eq!(read(&allowing(plain()), [title, table].concat()).unwrap(), expected);
+    }
+    let orders = allowing(stored(avro(ORDER)));
+    let header = "id,item,unit_price,paid,note\n";
+    let expected = [r#"{"id":1,"item":"tea","unit_price":2.5,"paid":true,"note":null}"#];
+    assert_eq!(read(&orders, [header, "1,tea,2.5,true\n"].concat()).unwrap(), expected);
+    assert_message(read(&orders, [header, "1,tea,2.5\n"].concat()), "(\"paid\"): the cell is empty");
+    assert_message(read(&allowing(plain()), "a,b\n1,2,3\n"), "has no name for its column");
+}
+
+#[test]
 fn a_title_above_the_header_is_skipped() {
     let table = "id,item,unit_price,paid\n1,tea,2.5,true\n2,rice,3.5,false\n";
     for title in [

@@ -65,6 +65,7 @@ impl Problem {
             }
             Problem::Basic(Cause::DelimiterNotInHeader { .. }) => &[("header-line", "N")],
             Problem::Basic(Cause::UnnamedColumn { .. }) => &[("header-line", "N"), ("skip-column", "COLUMN")],
+            Problem::Basic(Cause::ShortRow { .. }) => &[("allow-short-rows", "")],
             Problem::Basic(Cause::UnknownColumn(_)) => &[("skip-column", "COLUMN")],
             Problem::Basic(_) | Problem::ExceedsTopicLimit { .. } | Problem::NeedsKey => &[],
         }
@@ -100,6 +101,9 @@ impl ImportError {
             (_, options) if options.is_empty() => self.to_string(),
             (Problem::NumericDate(_), option) => {
                 format!("{self} (write it in ISO 8601, or use {option} if it is the number that Avro stores)")
+            }
+            (Problem::Basic(Cause::ShortRow { .. }), option) => {
+                format!("{self} (use {option} if the missing cells are empty)")
             }
             (_, options) => format!("{self} (use {options})"),
         }

@@ -47,12 +47,20 @@ struct Sample {
     rows: usize,
     /// Whether more input cannot add rows.
     is_complete: bool,
-    has_misfit: bool,
+    /// Whether a row has a value that the header has no name for.
+    has_extra_value: bool,
+    has_short_row: bool,
     /// Whether a cell of the first row is a number or a date, and no name of the header starts with a digit.
     has_digits: bool,
     /// Whether each row starts with a quoted number that the header has no name for.
     has_row_names: bool,
     has_unquoted_text: bool,
+}
+
+impl Sample {
+    fn has_misfit(&self, allows_short_rows: bool) -> bool {
+        self.has_extra_value || (self.has_short_row && !allows_short_rows)
+    }
 }
 
 /// The search for the header, which continues when more text has arrived.
@@ -61,13 +69,19 @@ pub(super) struct Search {
     /// The delimiter that an option or a `sep=` line gave.
     declared: Option<u8>,
     fields: Vec<Field>,
+    allows_short_rows: bool,
 }
 
 impl Search {
     pub(super) fn new(options: &ImportOptions) -> Search {
         let fields = options.read.value_schema.as_ref().and_then(|registered| registered.schema.fields());
         let start = Splitter::new(options.read.record_bytes_max);
-        Search { start, declared: options.read.delimiter, fields: fields.unwrap_or_default() }
+        Search {
+            start,
+            declared: options.read.delimiter,
+            fields: fields.unwrap_or_default(),
+            allows_short_rows: options.allows_short_rows,
+        }
     }
 
     /// The layout, or `None` if the text so far does not show it.
@@ -104,7 +118,7 @@ impl Search {
             return Ok(Some(first));
         }
         let names_no_field = !self.fields.is_empty() && count_fields(&self.fields, &first.names) == 0;
-        let is_doubtful = below.has_misfit || names_no_field;
+        let is_doubtful = below.has_misfit(self.allows_short_rows) || names_no_field;
         let (mut header, mut before) = (first, before);
         if options.read.header_line.is_none() && (is_doubtful || header.width() == 1) {
             match self.below_title(text, &header, needs_rows) {
@@ -120,7 +134,7 @@ impl Search {
         if let (None, Some((index, other))) = (self.declared, header.other_delimiter()) {
             // The rows decide, if they fit the header with only one of its delimiters.
             let alternative = row(text, before, Some(other)).ok().flatten();
-            let fits = |layout: &Layout| layout.width() > 1 && !layout.sample(text).has_misfit;
+            let fits = |layout: &Layout| layout.width() > 1 && !layout.sample(text).has_misfit(false);
             match (fits(&header), alternative.filter(fits)) {
                 (true, None) => {}
                 (false, Some(found)) => header = Layout { title_line: header.title_line, ..found },
@@ -222,7 +236,7 @@ impl Search {
                 let is_table = title.names.len() >= filled || (is_much_wider && next.delimiter != Some(b'|'));
                 let is_plain = widest.0 == 1 && rows_above <= 2 && is_table && !line.contains(", ");
                 below.rows > 0
-                    && !below.has_misfit
+                    && !below.has_misfit(self.allows_short_rows)
                     && (is_after_gap || (below.has_digits && is_title) || is_plain)
             } else {
                 false
@@ -325,7 +339,7 @@ impl Layout {
                     break;
                 }
                 Err(error) => {
-                    sample.has_misfit |= error.cause == Cause::TextAfterQuote;
+                    sample.has_extra_value |= error.cause == Cause::TextAfterQuote;
                     break;
                 }
             }
@@ -333,8 +347,8 @@ impl Layout {
             let (first, mut texts) =
                 (cells.all[0], cells.all.iter().map(|cell| cells.text(cell, text.rest())));
             let has_delimiter = !first.is_quoted && cells.text(&first, text.rest()).contains(DELIMITERS);
-            sample.has_misfit |=
-                last >= width || cells.all.len() < width || (self.delimiter.is_none() && has_delimiter);
+            sample.has_extra_value |= last >= width || (self.delimiter.is_none() && has_delimiter);
+            sample.has_short_row |= cells.all.len() < width;
             sample.has_digits |= sample.rows == 0
                 && texts.any(|text| starts_with_digit(text) && !text.contains(char::is_alphabetic))
                 && !self.names.iter().any(|name| starts_with_digit(&name.text));

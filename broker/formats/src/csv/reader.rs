@@ -34,6 +34,7 @@ pub(crate) struct CsvReader {
     row_count: u64,
     batch_cells_max: usize,
     null_marker: Option<String>,
+    allows_short_rows: bool,
     /// The error that follows the batch.
     failed: Option<ImportError>,
     buffers: Buffers,
@@ -50,6 +51,7 @@ impl CsvReader {
             row_count: 0,
             batch_cells_max: if options.can_restart { RESTARTABLE_BATCH_CELLS_MAX } else { BATCH_CELLS_MAX },
             null_marker: options.null_marker.clone(),
+            allows_short_rows: options.allows_short_rows,
             failed: None,
             buffers: Buffers::default(),
         }
@@ -111,7 +113,7 @@ impl CsvReader {
             table.readings.mark_returned();
         }
         while self.cells.all.len() < self.batch_cells_max {
-            let range = match table.layout.body.next(text, &mut self.cells) {
+            let mut range = match table.layout.body.next(text, &mut self.cells) {
                 Ok(Some(range)) => range,
                 Ok(None) => return,
                 Err(error) => return self.failed = Some(table.named(error.into())),
@@ -153,6 +155,9 @@ impl CsvReader {
                 let position = Position { line: cell.line, column: index as u64 + 1 };
                 return self.failed =
                     Some(table.named(problem(self.cells.text(cell, text.rest())).at(position)));
+            }
+            if decides && self.allows_short_rows {
+                range = self.cells.pad(range, table.header.columns.len());
             }
             self.rows.push_back(range);
         }

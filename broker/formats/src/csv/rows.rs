@@ -49,6 +49,14 @@ impl Cells {
         &(if cell.is_rewritten { self.rewritten.as_str() } else { source })[cell.start..cell.end]
     }
 
+    /// Appends empty cells to the last row, which is `row`, until it has `width`. Returns its new range.
+    pub(super) fn pad(&mut self, row: Range<usize>, width: usize) -> Range<usize> {
+        let last = self.all[row.end - 1];
+        let end = row.end.max(row.start + width);
+        self.all.resize(end, Cell { end: last.start, class: Class::NONE, is_quoted: false, ..last });
+        row.start..end
+    }
+
     pub(super) fn clear(&mut self) {
         self.all.clear();
         self.rewritten.clear();

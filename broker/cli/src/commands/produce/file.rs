@@ -100,6 +100,10 @@ pub struct FileOptions {
     #[arg(long, value_name = "NAME", requires = "format")]
     pub skip_column: Vec<String>,
 
+    /// Read the cells that a CSV row omits at its end as empty. By default such a row is an error.
+    #[arg(long, requires = "format")]
+    pub allow_short_rows: bool,
+
     /// The line of the CSV header. By default it is the first line that is not a title.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), requires = "format")]
     pub header_line: Option<u64>,
@@ -163,6 +167,7 @@ impl FileOptions {
             ("--time-zone", self.time_zone.is_some()),
             ("--columns", self.columns.is_some()),
             ("--skip-column", !self.skip_column.is_empty()),
+            ("--allow-short-rows", self.allow_short_rows),
             ("--header-line", self.header_line.is_some()),
             ("--text-column", !self.text_column.is_empty()),
             ("--null-marker", null_marker.is_some() && self.format.is_some()),
@@ -212,7 +217,8 @@ impl FileOptions {
             column_names: self.columns.clone(),
             skipped_columns: self.skip_column.clone(),
             null_marker: null_marker.map(str::to_owned),
-            can_restart: false,
+            allows_short_rows: self.allow_short_rows,
+            ..ImportOptions::default()
         };
         if !self.no_schema {
             let mut registry = Registry::new(rt, target, self.schema_registry.as_deref()).await?;

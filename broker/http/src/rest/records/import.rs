@@ -119,6 +119,7 @@ fn import_options(format: Format, mut parameters: Parameters) -> Result<ImportOp
         options.time_zone = parameters.take("time-zone", "UTC or an offset such as +01:00", zone)?;
         options.column_names = parameters.list("columns");
         options.skipped_columns = parameters.list("skip-column").unwrap_or_default();
+        options.allows_short_rows = parameters.flag("allow-short-rows")?;
         options.null_marker = parameters.parsed("null-marker", "a text")?;
     } else {
         options.read.envelope = parameters.flag("envelope")?;

@@ -33,6 +33,7 @@ pub(super) fn routes(producers: &Producers) -> RouteSet {
         .query("time-zone", "CSV: the zone of timestamps without one, as UTC or an offset")
         .query("columns", "CSV: the names of the columns of a file without a header, separated by commas")
         .query("skip-column", "CSV: the columns to leave out, separated by commas")
+        .query("allow-short-rows", "CSV: whether the cells that a row omits at its end count as empty")
         .query("null-marker", "CSV: the text of a cell that counts as empty")
         .query("numeric-dates", "Whether digits in a date or time field are the number that Avro stores")
         .query("encoding", "The encoding of the text, instead of the charset of Content-Type")
