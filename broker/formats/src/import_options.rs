@@ -33,6 +33,8 @@ pub struct ImportOptions {
     /// CSV only: the cells that a row omits at its end are empty. By default such a row is an error, because
     /// the file may be truncated.
     pub allows_short_rows: bool,
+    /// CSV only: a repeated name in the header is an error. By default it gets a number, and a notice.
+    pub rejects_repeated_names: bool,
     /// Whether the input is complete and can be read again, as a regular file can and a pipe cannot.
     pub can_restart: bool,
 }

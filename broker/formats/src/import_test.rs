@@ -224,6 +224,23 @@ fn options_skip_and_name_columns() {
 }
 
 #[test]
+fn a_repeated_name_gets_a_number() {
+    let file = "id,item,id,id_2,id\n1,tea,70,8,9\n";
+    let (values, notices) = explained(&plain(), file).unwrap();
+    assert_eq!(values, [r#"{"id":1,"item":"tea","id_3":70,"id_2":8,"id_4":9}"#]);
+    assert_eq!(notices, [r#"the header repeats a name, so column 3 is "id_3", column 5 is "id_4""#]);
+    let skipping = |name: &str, options| ImportOptions { skipped_columns: vec![name.to_owned()], ..options };
+    assert_eq!(read(&skipping("id", plain()), file).unwrap(), [r#"{"item":"tea","id_2":8}"#]);
+    for (file, second) in [("a,a\n1,2\n", "a_2"), ("A,a.\n1,2\n", "a._2")] {
+        assert_message(read(&typed("\"int\""), file), &format!("(use --skip-column {second})"));
+        assert_eq!(read(&skipping(second, typed("\"int\"")), file).unwrap(), [r#"{"a":1}"#]);
+    }
+    assert_message(read(&plain(), "kafka.key,kafka.key\nx,y\n"), "column 1 has the same name");
+    let given = ImportOptions { column_names: Some(vec!["a".to_owned(); 2]), ..plain() };
+    assert_message(read(&given, "1,2\n"), "column 1 has the same name");
+}
+
+#[test]
 fn rows_that_omit_their_last_cells_need_an_option() {
     let table = "id,item,note\n1,tea,fragile\n2,\"a \"\"b\"\"\"\n3";
     assert_message(read(&plain(), table), "(use --allow-short-rows if the missing cells are empty)");

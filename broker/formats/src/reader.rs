@@ -34,15 +34,12 @@ pub struct Reader {
 impl Reader {
     /// A reader at the start of a file.
     pub fn new(format: Format, options: ReadOptions) -> Reader {
-        Reader {
-            importer: Importer::new(format, ImportOptions { read: options, ..ImportOptions::default() }),
-        }
+        Reader { importer: Importer::new(format, import_options(options, false)) }
     }
 
     /// All records of a complete file.
     pub fn read_all(format: Format, options: ReadOptions, bytes: &[u8]) -> Result<Vec<Record>, ReadError> {
-        let options = ImportOptions { read: options, can_restart: true, ..ImportOptions::default() };
-        let (mut importer, mut records) = (Importer::new(format, options), Vec::new());
+        let (mut importer, mut records) = (Importer::new(format, import_options(options, true)), Vec::new());
         loop {
             match importer.step().map_err(released)? {
                 Step::Record(record) => records.push(record),
@@ -74,6 +71,11 @@ impl Reader {
             Step::NeedsInput | Step::Restart | Step::End => None,
         })
     }
+}
+
+/// A reader has no notices, so it does not rename a column.
+fn import_options(read: ReadOptions, can_restart: bool) -> ImportOptions {
+    ImportOptions { read, can_restart, rejects_repeated_names: true, ..ImportOptions::default() }
 }
 
 /// The error with the closest released cause.

@@ -65,7 +65,7 @@ proptest! {
         let whole = Reader::read_all(format, options.clone(), text.as_bytes());
         for file in [text.clone().into_bytes(), utf16(&text, u16::to_le_bytes), utf16(&text, u16::to_be_bytes)] {
             prop_assert_eq!(&Reader::read_all(format, options.clone(), &file), &whole);
-            let piped = ImportOptions { read: options.clone(), ..ImportOptions::default() };
+            let piped = super::import_options(options.clone(), false);
             let stored = ImportOptions { can_restart: true, ..piped.clone() };
             let (records, importer) = import(format, &stored, &file, size);
             prop_assert_eq!(records.ok(), whole.clone().ok());

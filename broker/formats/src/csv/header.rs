@@ -90,6 +90,8 @@ pub(super) struct Header {
     pub(super) order: Vec<usize>,
     /// Whether a column holds record metadata, as in an export.
     pub(super) has_metadata: bool,
+    /// The indexes of the columns that got a number, because an earlier column has their name.
+    pub(super) numbered: Vec<usize>,
 }
 
 impl Header {
@@ -107,12 +109,14 @@ impl Header {
         let has_match = names.iter().flatten().any(|name| matcher.find(name).is_some());
         let text_columns: BTreeSet<&str> = options.read.text_columns.iter().map(String::as_str).collect();
         let skipped: BTreeSet<&str> = options.skipped_columns.iter().map(String::as_str).collect();
+        let numbered = numbered_names(&names, &matcher, &skipped, options);
         let position = |index: usize| Position { line: layout.line, column: index as u64 + 1 };
         let is_used = |index: &usize| names[*index].is_some() || skipped.contains(&*default_name(*index));
         let count = (0..names.len()).rfind(is_used).map_or(0, |last| last + 1);
         let (mut columns, mut seen) = (Vec::new(), BTreeMap::new());
         for (index, given) in names[..count].iter().enumerate() {
-            let name = given.map_or_else(|| default_name(index), str::to_owned);
+            let name = numbered.get(&index).map(String::as_str).or(*given);
+            let name = name.map_or_else(|| default_name(index), str::to_owned);
             let field = matcher.find(&name);
             let role = match given {
                 _ if skipped.contains(name.as_str()) => Role::Ignored,
@@ -158,11 +162,46 @@ impl Header {
         {
             return Err(Cause::MissingColumn(shorten(missing)).at(position(0)));
         }
+        Ok(Header::new(columns, numbered.into_keys().collect()))
+    }
+
+    fn new(columns: Vec<Column>, numbered: Vec<usize>) -> Header {
         let mut order: Vec<usize> = (0..columns.len()).collect();
         order.sort_by_key(|index| columns[*index].field.unwrap_or(usize::MAX));
         let has_metadata = columns.iter().any(|column| reserved::ALL.contains(&column.name.as_str()));
-        Ok(Header { columns, order, has_metadata })
+        Header { columns, order, has_metadata, numbered }
     }
+}
+
+/// The new name, such as `id_2`, of each column that has the name or the field of an earlier one. Skipping
+/// the repeated name skips all its columns.
+fn numbered_names(
+    names: &[Option<&str>],
+    matcher: &Matcher<'_>,
+    skipped: &BTreeSet<&str>,
+    options: &ImportOptions,
+) -> BTreeMap<usize, String> {
+    let mut numbered = BTreeMap::new();
+    if options.rejects_repeated_names || options.column_names.is_some() {
+        return numbered;
+    }
+    let taken: BTreeSet<&str> = names.iter().flatten().copied().collect();
+    // The last number of each field, and of each name without a field.
+    let mut numbers: BTreeMap<Result<usize, &str>, usize> = BTreeMap::new();
+    for (index, name) in names.iter().enumerate() {
+        let Some(name) = name.filter(|name| !skipped.contains(name) && !reserved::ALL.contains(name)) else {
+            continue;
+        };
+        let number = numbers.entry(matcher.find(name).ok_or(name)).or_default();
+        *number += 1;
+        if *number > 1 {
+            while taken.contains(&*format!("{name}_{number}")) {
+                *number += 1;
+            }
+            numbered.insert(index, format!("{name}_{number}"));
+        }
+    }
+    numbered
 }
 
 /// The number of `names` that are fields.

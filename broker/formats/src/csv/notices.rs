@@ -35,7 +35,16 @@ pub(super) fn notices(table: &Table, spell: Spell<'_>) -> Vec<String> {
         .layout
         .title_line
         .map(|_| format!("the header is line {header_line}; the lines above it are skipped"));
-    title.into_iter().chain(types(table)).chain(formats(table, spell)).collect()
+    title.into_iter().chain(repeated_names(table)).chain(types(table)).chain(formats(table, spell)).collect()
+}
+
+fn repeated_names(table: &Table) -> Option<String> {
+    let describe = |index: &usize| {
+        let column = &table.header.columns[*index];
+        (column.role != Role::Ignored).then(|| format!("column {} is {:?}", index + 1, shorten(&column.name)))
+    };
+    let columns: Vec<String> = table.header.numbered.iter().filter_map(describe).collect();
+    (!columns.is_empty()).then(|| format!("the header repeats a name, so {}", columns.join(", ")))
 }
 
 fn types(table: &Table) -> Vec<String> {
