@@ -51,6 +51,7 @@ def compressed_tsv_is_read_in_its_charset_and_decided_by_all_rows(addresses: str
     report = node.call("POST", path, body, "text/tab-separated-values; charset=windows-1250").json()
     del node.headers["Content-Encoding"]
     equal(report["notices"], ['column "code" has numbers, but is text because of line 3002'], "the notices")
+    equal(report["header"], {"line": 1, "names": ["code", "city, country"]}, "the header")
     equal(node.get(f"{path}?metadata=none&limit=1"), [{"code": "12", "city, country": "Bonn"}], "the first record")
     equal(node.get(f"{path}?metadata=none&offset=3000"), [{"code": "A7", "city, country": "Łódź"}], "the last record")
 

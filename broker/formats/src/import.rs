@@ -1,6 +1,7 @@
 //! The import of a file, which the command line and the REST API share.
 
 use crate::convert::Converter;
+use crate::csv::notices::Spell;
 use crate::csv::reader::CsvReader;
 use crate::import_options::ImportOptions;
 use crate::json::reader::JsonReader;
@@ -35,6 +36,15 @@ pub enum Step {
     /// Discard the records so far, and push the input again from its start. This happens at most once.
     Restart,
     End,
+}
+
+/// The row that was taken as the header of a CSV file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct HeaderReport {
+    pub line: u64,
+    /// The names as the file has them, shortened for a message.
+    pub names: Vec<String>,
 }
 
 /// How a CSV column is read.
@@ -128,6 +138,14 @@ impl Importer {
         }
     }
 
+    /// The header of a CSV file, once it is found.
+    pub fn header(&self) -> Option<HeaderReport> {
+        match &self.source {
+            Source::Csv(csv) => csv.header(),
+            Source::Json(_) => None,
+        }
+    }
+
     /// How the columns of a CSV file are read, by the rows so far.
     pub fn columns(&self) -> Vec<ColumnReport> {
         match &self.source {
@@ -138,10 +156,19 @@ impl Importer {
 
     /// The decisions so far that the user may not expect. `spell` writes an option's name and its value.
     pub fn notices(&self, spell: impl Fn(&str, &str) -> String) -> Vec<String> {
+        self.list_notices(&spell, false)
+    }
+
+    /// The notices, with one that gives the header even if it is certain.
+    pub fn notices_with_header(&self, spell: impl Fn(&str, &str) -> String) -> Vec<String> {
+        self.list_notices(&spell, true)
+    }
+
+    fn list_notices(&self, spell: Spell<'_>, names_header: bool) -> Vec<String> {
         let encoding = "the text is not UTF-8, and is read as Windows-1252";
         let mut notices = Vec::from_iter(self.text.is_guessed().then(|| encoding.to_owned()));
         if let Source::Csv(csv) = &self.source {
-            notices.extend(csv.notices(&spell));
+            notices.extend(csv.notices(spell, names_header));
         }
         notices
     }

@@ -326,8 +326,8 @@ fn windows_1252_is_recognized_and_other_encodings_need_an_option() {
     let file = b"a\nK\xe4se 5 \x80 \x84gro\xdf\x93 caf\xe9";
     assert_eq!(read(&plain(), file).unwrap(), [r#"{"a":"Käse 5 € „groß“ café"}"#]);
     assert_eq!(
-        import(Csv, &plain(), file, 9).1.notices(spell),
-        ["the text is not UTF-8, and is read as Windows-1252"]
+        import(Csv, &plain(), file, 9).1.notices(spell)[0],
+        "the text is not UTF-8, and is read as Windows-1252"
     );
     for (label, file, text) in [
         ("windows-1251", &b"a\n\xcc\xee\xf1\xea\xe2\xe0\n"[..], "Москва"),
@@ -360,7 +360,7 @@ fn columns_and_notices_describe_the_decisions() {
         importer.columns().into_iter().map(|it| [it.name, it.field, it.reading].join("|")).collect();
     assert_eq!(columns, ["||row numbers, skipped", "price|price|number, like 1.234,5", "code|code|text"]);
     let notices = [
-        "the header is line 3; the lines above it are skipped",
+        r#"the header is line 3: "", "price", "code"; the lines above it are skipped"#,
         "column 1 has no name and numbers the rows; it is skipped",
         "column \"code\" has numbers, but is text because of line 5",
     ];

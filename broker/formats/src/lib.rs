@@ -30,7 +30,7 @@ mod writer;
 
 pub use error::{Cause, Position, ReadError, WriteError};
 #[doc(hidden)]
-pub use import::{ColumnReport, Importer, Step};
+pub use import::{ColumnReport, HeaderReport, Importer, Step};
 #[doc(hidden)]
 pub use import_options::{DateOrder, Encoding, ImportOptions, TopicLimits, UtcOffset};
 pub use options::{Decimal, Format, Metadata, ReadOptions, Registered, WriteOptions};

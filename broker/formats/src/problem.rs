@@ -22,6 +22,8 @@ pub enum Problem {
     /// An error in JSON Lines whose first line starts an array or a longer object.
     #[error(transparent)]
     NotJsonLines(Cause),
+    #[error("the first row must name the columns, but it has values like the rows below it, such as {0:?}")]
+    RecordAsHeader(String),
     #[error("{0:?} is ambiguous: the day or the month may come first")]
     AmbiguousDate(String),
     #[error("{0:?} has day and month in another order than the dates before it")]
@@ -52,6 +54,7 @@ impl Problem {
             }
             Problem::ShortYear(_) => &[("date-order", "dmy"), ("date-order", "mdy"), ("date-order", "ymd")],
             Problem::MissingZone(_) => &[("time-zone", "UTC"), ("time-zone", "+HH:MM")],
+            Problem::RecordAsHeader(_) => &[("columns", "A,B"), ("header-line", "N")],
             Problem::NumericDate(_) => &[("numeric-dates", "")],
             Problem::ChangedType(_) => &[("text-column", "COLUMN")],
             Problem::Basic(Cause::Encoding(_) | Cause::Nul) => &[("encoding", "NAME")],

@@ -85,6 +85,7 @@ fn released(ImportError { position, field, problem }: ImportError) -> ReadError 
         Problem::AmbiguousDate(text) | Problem::MixedDateOrders(text) | Problem::ShortYear(text) => {
             Cause::WrongType { text, expected: "a date with one meaning, such as 2024-01-31" }
         }
+        Problem::RecordAsHeader(text) => Cause::NumberInHeader(text),
         Problem::MissingZone(text) => Cause::WrongType { text, expected: "a timestamp with a zone" },
         Problem::NumericDate(text) => Cause::SerialDate(text),
         Problem::ChangedType(text)

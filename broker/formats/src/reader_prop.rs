@@ -1,7 +1,7 @@
 //! No input makes a reader panic, and neither the encoding nor the size of the pieces changes the records.
 
 use crate::fixture::{avro_field, import, read_pieces, spell, utf16};
-use crate::{Format, ImportOptions, ReadOptions, Reader};
+use crate::{Cause, Format, ImportOptions, ReadError, ReadOptions, Reader};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -70,10 +70,14 @@ proptest! {
             let (records, importer) = import(format, &stored, &file, size);
             prop_assert_eq!(records.ok(), whole.clone().ok());
             match import(format, &piped, &file, size).0 {
+                // Later rows can show that the header is a record.
+                Ok(_) if matches!(&whole, Err(ReadError { cause: Cause::NumberInHeader(_), .. })) => {}
                 Ok(records) => prop_assert_eq!(&Ok(records), &whole),
                 // Only later rows can resolve an error. They show a title, or an option can resolve it too.
                 Err(error) => prop_assert!(
-                    whole.is_err() || !importer.notices(spell).is_empty() || !error.problem.options().is_empty(),
+                    whole.is_err()
+                        || importer.notices(spell).iter().any(|notice| !notice.contains("--columns") || notice.contains("skipped"))
+                        || !error.problem.options().is_empty(),
                     "{}", error
                 ),
             }

@@ -60,6 +60,11 @@ pub(super) fn classify(text: &str) -> Class {
     }
 }
 
+/// Whether `text` has the form of a date, with or without a time.
+pub(super) fn is_date(text: &str) -> bool {
+    Scanner(text).timestamp().is_some()
+}
+
 /// Whether `digits` spell a date such as `20240131`, with a time if `kind` has one.
 pub(crate) fn is_compact(digits: &str, kind: Temporal) -> bool {
     let (order, zone) = (Some(DateOrder::DayFirst), Some(UtcOffset(0)));

@@ -3,14 +3,18 @@
 //! The header is the first row, unless that row is a title: the rows below it do not fit it, or it names no
 //! field of the schema, and a later row is clearly a header.
 
+use super::first_row::{self, FirstRow};
 use super::header::count_fields;
 use super::number::Number;
-use super::rows::{Cells, DELIMITERS, Splitter, closing_quote};
+use super::reserved;
+use super::rows::{Cell, Cells, DELIMITERS, Splitter, closing_quote};
 use crate::error::{Cause, Position, ReadError, shorten};
 use crate::import_options::ImportOptions;
 use crate::options::Decimal;
+use crate::problem::{ImportError, Problem};
 use crate::text::Text;
 use schema::Field;
+use std::collections::BTreeSet;
 
 /// The most rows with text above a header.
 const TITLE_ROWS_MAX: usize = 20;
@@ -21,14 +25,34 @@ const SEARCH_BYTES_MAX: usize = 256 << 10;
 /// The words that R writes without quotes.
 const R_WORDS: [&str; 5] = ["NA", "NaN", "Inf", "TRUE", "FALSE"];
 
-/// A cell of the header.
+/// A cell of the header, or of a row that is compared with it.
 pub(super) struct Name {
     pub(super) text: String,
     pub(super) is_quoted: bool,
 }
 
+impl Name {
+    fn of_all(cells: &Cells, text: &Text) -> Vec<Name> {
+        let name =
+            |cell: &Cell| Name { text: cells.text(cell, text.rest()).to_owned(), is_quoted: cell.is_quoted };
+        cells.all.iter().map(name).collect()
+    }
+}
+
+/// Why the names are taken for those of the columns.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Naming {
+    /// An option gives them, and the file has no header.
+    Given,
+    /// An option, the schema or the rows below show that their row is the header.
+    Proven,
+    /// Their row may as well be a record.
+    Assumed,
+}
+
 pub(super) struct Layout {
     pub(super) names: Vec<Name>,
+    pub(super) naming: Naming,
     /// The line of the header.
     pub(super) line: u64,
     /// `None` if the header has one column and no delimiter was declared.
@@ -44,7 +68,7 @@ pub(super) struct Layout {
 /// What the rows below a possible header show.
 #[derive(Default)]
 struct Sample {
-    rows: usize,
+    rows: Vec<Vec<Name>>,
     /// Whether more input cannot add rows.
     is_complete: bool,
     /// Whether a row has a value that the header has no name for.
@@ -89,16 +113,42 @@ impl Search {
         &mut self,
         text: &mut Text,
         options: &ImportOptions,
-    ) -> Result<Option<Layout>, ReadError> {
-        Ok(self.find_header(text, options)?.map(|layout| {
-            let quotes_text = layout.quotes_all_names() && !layout.sample(text).has_unquoted_text;
-            Layout { quotes_text, ..layout }
-        }))
+    ) -> Result<Option<Layout>, ImportError> {
+        let Some(layout) = self.find_header(text, options)? else { return Ok(None) };
+        let below = layout.sample(text);
+        // The result for a complete file must not depend on the size of its pieces.
+        if options.can_restart && !below.is_complete {
+            return Ok(None);
+        }
+        let naming = match first_row::classify(&layout.names, &below.rows) {
+            _ if options.column_names.is_some() => Naming::Given,
+            _ if self.is_known_header(&layout, options) => Naming::Proven,
+            FirstRow::Header => Naming::Proven,
+            FirstRow::Unknown => Naming::Assumed,
+            FirstRow::Record(index) => {
+                return Err(
+                    Problem::RecordAsHeader(shorten(&layout.names[index].text)).at(layout.position(index))
+                );
+            }
+        };
+        let quotes_text = layout.quotes_all_names() && !below.has_unquoted_text;
+        Ok(Some(Layout { naming, quotes_text, ..layout }))
+    }
+
+    /// Whether an option or an export's column identifies the header, or a schema will check its names.
+    fn is_known_header(&self, layout: &Layout, options: &ImportOptions) -> bool {
+        let named =
+            options.read.key_field.iter().chain(&options.read.text_columns).chain(&options.skipped_columns);
+        let known: BTreeSet<&str> = named.map(String::as_str).chain(reserved::ALL).collect();
+        options.read.header_line.is_some()
+            || !self.fields.is_empty()
+            || layout.names.iter().any(|name| known.contains(name.text.as_str()))
     }
 
     fn find_header(&mut self, text: &mut Text, options: &ImportOptions) -> Result<Option<Layout>, ReadError> {
         let Some((mut first, before)) = self.first_row(text, options)? else { return Ok(None) };
-        let needs_rows = |sample: &Sample| !sample.is_complete && (options.can_restart || sample.rows == 0);
+        let needs_rows =
+            |sample: &Sample| !sample.is_complete && (options.can_restart || sample.rows.is_empty());
         if let Some(names) = &options.column_names {
             let name = |text: &String| Name { text: text.clone(), is_quoted: false };
             let body = self.delimiter_for_width(text, before, names.len()).unwrap_or(before);
@@ -235,7 +285,7 @@ impl Search {
                 let is_title = widest.0 == 1 || is_much_wider || title.names[0].text.starts_with('#');
                 let is_table = title.names.len() >= filled || (is_much_wider && next.delimiter != Some(b'|'));
                 let is_plain = widest.0 == 1 && rows_above <= 2 && is_table && !line.contains(", ");
-                below.rows > 0
+                !below.rows.is_empty()
                     && !below.has_misfit(self.allows_short_rows)
                     && (is_after_gap || (below.has_digits && is_title) || is_plain)
             } else {
@@ -258,11 +308,8 @@ fn row(text: &Text, mut place: Splitter, declared: Option<u8>) -> Result<Option<
     place.delimiter = delimiter.unwrap_or(b',');
     let (mut cells, line) = (Cells::default(), place.line);
     Ok(place.next(text, &mut cells)?.map(|_| {
-        let names = cells
-            .all
-            .iter()
-            .map(|cell| Name { text: cells.text(cell, text.rest()).to_owned(), is_quoted: cell.is_quoted });
-        Layout { names: names.collect(), line, delimiter, title_line: None, quotes_text: false, body: place }
+        let (names, naming) = (Name::of_all(&cells, text), Naming::Assumed);
+        Layout { names, naming, line, delimiter, title_line: None, quotes_text: false, body: place }
     }))
 }
 
@@ -330,7 +377,7 @@ impl Layout {
         let (mut sample, mut named_rows) = (Sample { is_complete: true, ..Sample::default() }, 0);
         let starts_with_digit =
             |text: &str| text.trim_start_matches('-').starts_with(|c: char| c.is_ascii_digit());
-        while sample.rows < SAMPLE_ROWS && place.offset <= SEARCH_BYTES_MAX {
+        while sample.rows.len() < SAMPLE_ROWS && place.offset <= SEARCH_BYTES_MAX {
             cells.clear();
             match place.next(text, &mut cells) {
                 Ok(Some(_)) => {}
@@ -349,7 +396,7 @@ impl Layout {
             let has_delimiter = !first.is_quoted && cells.text(&first, text.rest()).contains(DELIMITERS);
             sample.has_extra_value |= last >= width || (self.delimiter.is_none() && has_delimiter);
             sample.has_short_row |= cells.all.len() < width;
-            sample.has_digits |= sample.rows == 0
+            sample.has_digits |= sample.rows.is_empty()
                 && texts.any(|text| starts_with_digit(text) && !text.contains(char::is_alphabetic))
                 && !self.names.iter().any(|name| starts_with_digit(&name.text));
             sample.has_unquoted_text |= cells.all.iter().any(|cell| {
@@ -358,8 +405,8 @@ impl Layout {
             });
             let is_row_name = first.is_quoted && cells.text(&first, text.rest()).parse::<u64>().is_ok();
             named_rows += usize::from(is_row_name && last == width && width == self.names.len() && width > 1);
-            sample.rows += 1;
+            sample.rows.push(Name::of_all(&cells, text));
         }
-        Sample { has_row_names: sample.rows > 0 && named_rows == sample.rows, ..sample }
+        Sample { has_row_names: named_rows > 0 && named_rows == sample.rows.len(), ..sample }
     }
 }

@@ -1,13 +1,14 @@
 //! Reads and writes CSV, and names the columns that hold record metadata.
 //!
 //! ```text
-//! layout ─ header                            once: the header's line, the delimiter, the columns' fields
+//! layout ─ first_row ─ header                once: the header's line, the delimiter, the columns' fields
 //! rows ─ class ─ readings ─ cells ─ table    for each row: its cells, what they show, their values, the record
 //! ```
 
 mod cells;
 mod class;
 pub(crate) mod date;
+mod first_row;
 mod header;
 mod layout;
 pub(crate) mod notices;

@@ -2,13 +2,18 @@
 
 use super::class::Class;
 use super::header::{Column, Role};
+use super::layout::Naming;
 use super::readings::{Basis, Kind, Readings, has_values};
+use super::report;
 use super::table::Table;
 use crate::error::shorten;
+use crate::import::HeaderReport;
 use crate::import_options::DateOrder;
 use crate::options::Decimal;
 use schema::FieldType;
 
+/// The most names of the header that its notice lists.
+const LISTED_NAMES_MAX: usize = 8;
 /// The most notices about columns that have numbers but are text. One more counts the other columns.
 const TEXT_NOTICES_MAX: usize = 10;
 
@@ -29,13 +34,26 @@ enum Assumption {
     DayFirst,
 }
 
-pub(super) fn notices(table: &Table, spell: Spell<'_>) -> Vec<String> {
-    let header_line = table.layout.line;
-    let title = table
-        .layout
-        .title_line
-        .map(|_| format!("the header is line {header_line}; the lines above it are skipped"));
-    title.into_iter().chain(repeated_names(table)).chain(types(table)).chain(formats(table, spell)).collect()
+/// With `names_header`, the first notice gives the header even if it is certain.
+pub(super) fn notices(table: &Table, spell: Spell<'_>, names_header: bool) -> Vec<String> {
+    let is_certain = table.layout.naming == Naming::Proven && table.layout.title_line.is_none();
+    let header = header(table, spell).filter(|_| names_header || !is_certain);
+    header.into_iter().chain(repeated_names(table)).chain(types(table)).chain(formats(table, spell)).collect()
+}
+
+fn header(table: &Table, spell: Spell<'_>) -> Option<String> {
+    let HeaderReport { line, names } = report::header(table)?;
+    let listed = names.iter().take(LISTED_NAMES_MAX).map(|name| format!("{name:?}"));
+    let more = (names.len() > LISTED_NAMES_MAX).then(|| "...".to_owned());
+    let mut notice =
+        format!("the header is line {line}: {}", listed.chain(more).collect::<Vec<_>>().join(", "));
+    if table.layout.title_line.is_some() {
+        notice += "; the lines above it are skipped";
+    }
+    if table.layout.naming == Naming::Assumed {
+        notice += &format!(" (if that line is a record, use {})", spell("columns", "A,B"));
+    }
+    Some(notice)
 }
 
 fn repeated_names(table: &Table) -> Option<String> {

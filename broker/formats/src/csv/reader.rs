@@ -9,7 +9,7 @@ use super::rows::{Cell, Cells};
 use super::table::{Buffers, Row, Table};
 use crate::convert::Converter;
 use crate::error::Position;
-use crate::import::ColumnReport;
+use crate::import::{ColumnReport, HeaderReport};
 use crate::import_options::ImportOptions;
 use crate::problem::ImportError;
 use crate::reader::Record;
@@ -94,12 +94,16 @@ impl CsvReader {
         }
     }
 
+    pub(crate) fn header(&self) -> Option<HeaderReport> {
+        report::header(self.table.as_ref()?)
+    }
+
     pub(crate) fn columns(&self) -> Vec<ColumnReport> {
         self.table.as_ref().map(report::columns).unwrap_or_default()
     }
 
-    pub(crate) fn notices(&self, spell: Spell<'_>) -> Vec<String> {
-        self.table.as_ref().map(|table| notices(table, spell)).unwrap_or_default()
+    pub(crate) fn notices(&self, spell: Spell<'_>, names_header: bool) -> Vec<String> {
+        self.table.as_ref().map(|table| notices(table, spell, names_header)).unwrap_or_default()
     }
 
     /// Replaces the batch. With `decides`, it ends before a row that changes the values of earlier batches.

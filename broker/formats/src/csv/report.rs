@@ -2,13 +2,20 @@
 
 use super::class::Class;
 use super::header::{Column, Role};
+use super::layout::Naming;
 use super::readings::{Kind, Reading};
 use super::table::Table;
 use crate::error::shorten;
-use crate::import::ColumnReport;
+use crate::import::{ColumnReport, HeaderReport};
 use crate::import_options::DateOrder;
 use crate::options::Decimal;
 use schema::{FieldType, Temporal};
+
+pub(super) fn header(table: &Table) -> Option<HeaderReport> {
+    let names = table.layout.names.iter().take(table.header.columns.len()).map(|name| shorten(&name.text));
+    (table.layout.naming != Naming::Given)
+        .then(|| HeaderReport { line: table.layout.line, names: names.collect() })
+}
 
 pub(super) fn columns(table: &Table) -> Vec<ColumnReport> {
     let report = |(index, column): (usize, &Column)| {

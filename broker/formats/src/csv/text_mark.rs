@@ -19,7 +19,7 @@ use std::borrow::Cow;
 /// The characters that start a formula, with their full-width forms.
 const FORMULA_STARTS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 /// The characters besides digits in numbers, amounts, dates and times.
-const NUMERIC: &str = ".,:/-+%()$€£¥'’\u{2212}";
+pub(super) const NUMERIC: &str = ".,:/-+%()$€£¥'’\u{2212}";
 pub(super) const MONTHS: [&str; 12] = [
     "january",
     "february",

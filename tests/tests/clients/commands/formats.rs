@@ -123,6 +123,29 @@ fn a_regular_file_is_decided_and_checked_as_a_whole() {
 }
 
 #[test]
+fn an_import_reports_its_header_and_each_assumption() {
+    let Some(broker) = start() else { return };
+    let address = &broker.address();
+    let produce = ["produce", "rows", "--format", "csv"];
+    let short = "id,seconds,id\n1,1.125,70\n2\n";
+    for (file, option) in [
+        ("2024-01-31,tea,12\n2024-02-01,rice,7\n", "(use --columns A,B or"),
+        ("build,seconds\n1.100.204,1.125\n1.101.310,2\n", "(use --decimal point or"),
+        (short, "(use --allow-short-rows if"),
+    ] {
+        let report = run_failing(address, &[&produce[..], &["--dry-run"]].concat(), file);
+        assert!(report.contains(option), "{report}");
+    }
+    let report = run_ok(address, &[&produce[..], &["--allow-short-rows"]].concat(), short).stderr;
+    for notice in
+        ["the header is line 1: \"id\", \"seconds\", \"id\"\n", "column 3 is \"id_2\"", "--decimal comma"]
+    {
+        assert_eq!(report.matches(notice).count(), 1, "{report}");
+    }
+    assert_eq!(consume(address, "rows", &[]), "{\"id\":1,\"seconds\":1.125,\"id_2\":70}\n{\"id\":2}\n");
+}
+
+#[test]
 fn a_group_commits_only_the_records_that_it_could_print() {
     let Some(broker) = start() else { return };
     let address = &broker.address();

@@ -182,7 +182,7 @@ impl FileInput {
     }
 
     fn print_notices(&mut self) {
-        for notice in self.importer.notices(spell) {
+        for notice in self.importer.notices_with_header(spell) {
             if !self.printed_notices.contains(&notice) {
                 eprintln_escaped!("{notice}");
                 self.printed_notices.push(notice);

@@ -68,7 +68,7 @@ pub(super) async fn import(
     let (key_schema_id, value_schema_id) = (id(&options.read.key_schema), id(&options.read.value_schema));
     let mut importer = Importer::new(format, options);
     let (records, lines) = convert(&mut importer, &text, &mut memory, &topic, partition).await?;
-    let notices = importer.notices(spell);
+    let (header, notices) = (importer.header(), importer.notices(spell));
     drop(importer);
     let target = producers.target(&session, &topic, partition.as_slice()).await?;
     if let Some(configs) = target.topic.configs {
@@ -79,6 +79,9 @@ pub(super) async fn import(
     let (status, mut report) = report(&producers.send_all(&session, &target, records).await, &lines);
     report["key_schema_id"] = key_schema_id.into();
     report["value_schema_id"] = value_schema_id.into();
+    if let Some(header) = header {
+        report["header"] = json!({"line": header.line, "names": header.names});
+    }
     if !notices.is_empty() {
         report["notices"] = notices.into();
     }

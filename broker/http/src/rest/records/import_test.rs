@@ -13,6 +13,7 @@ async fn invalid_request_names_its_cause_and_reaches_no_broker() {
         ("?format=csv", "a;b\nx;1.234\n", 422, "(use ?decimal=point or ?decimal=comma)"),
         ("?format=csv", "a,b\n1,2\n3\n", 422, "(use ?allow-short-rows=true if"),
         ("?format=csv&allow-short-rows=true", "a,b\n1\n1,2,3\n", 422, "line 3"),
+        ("?format=csv", "ann,30\nbob,25\n", 422, "(use ?columns=A,B or ?header-line=N)"),
         ("?format=csv&time-zone=Paris", "", 400, "expected UTC or an offset"),
         ("?format=jsonl", "[\n1\n]", 422, "(use ?format=json)"),
         ("?format=xml", "", 400, "expected json, jsonl or csv"),
