@@ -146,6 +146,19 @@ fn an_import_reports_its_header_and_each_assumption() {
 }
 
 #[test]
+fn a_dry_run_has_the_limits_of_the_real_run() {
+    let Some(broker) = start() else { return };
+    let address = &broker.address();
+    let dry_run = |topic| ["produce", topic, "--format", "json", "--dry-run"];
+    let record = |bytes| format!("{{\"a\":\"{}\"}}", "x".repeat(bytes));
+    run_ok(address, &["topics", "create", "large", "--config", "max.message.bytes=30000000"], "");
+    run_ok(address, &dry_run("large"), &record(17 << 20));
+    run_ok(address, &[&dry_run("new")[..], &["-z", "zstd"]].concat(), &record(17 << 20));
+    let report = run_failing(address, &dry_run("new"), &record(2 << 20));
+    assert!(report.contains("max.message.bytes is"), "{report}");
+}
+
+#[test]
 fn a_group_commits_only_the_records_that_it_could_print() {
     let Some(broker) = start() else { return };
     let address = &broker.address();

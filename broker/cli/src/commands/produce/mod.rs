@@ -20,7 +20,7 @@ use crate::output::eprintln_escaped;
 use crate::separator::Separator;
 use crate::signals::Signals;
 use clap::{Args, ValueEnum};
-use client::admin::Admin;
+use client::admin::{Admin, ConfigResource};
 use client::producer::{Acks, Compression, Delivery, Producer, ProducerConfig, Record, TransactionConfig};
 use file::FileOptions;
 use formats::TopicLimits;
@@ -223,7 +223,7 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
     let mut file = options.file.prepare(&rt, &target, &options.topic, null_marker).await?;
     if let Some(file) = file.take_if(|_| options.file.dry_run) {
         let limits = topic_limits(&mut admin, options).await;
-        return file.open(0).dry_run(limits).await;
+        return file.open(line_bytes_max(&mut admin, options).await).dry_run(limits).await;
     }
     let topic = admin.topic_or_created(&options.topic, TOPIC_CREATION_TIMEOUT);
     let topic = bootstrap::with_progress(&rt, || bootstrap::waiting_for(&options.topic), topic).await;
@@ -268,10 +268,23 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
     produce_loop.flush(input_error).await
 }
 
+/// The topic's `max.message.bytes`, if the broker describes it. A dry run does not create a missing topic, so
+/// for one this is the default of a broker.
+async fn message_bytes_max(admin: &mut Admin<TokioRuntime>, topic: &str) -> Option<usize> {
+    let text = match admin.topic_config(topic, "max.message.bytes").await {
+        Err(error) if error.is_unknown_topic() => {
+            let broker = admin.brokers().await.ok()?.into_iter().find(|broker| !broker.is_fenced)?;
+            let configs = admin.describe_configs(&ConfigResource::Broker(broker.id)).await.ok()?;
+            configs.into_iter().find(|config| config.name == "message.max.bytes")?.value
+        }
+        described => described.ok()?,
+    };
+    text?.trim().parse().ok()
+}
+
 /// The longest line that is sent: the topic's `max.message.bytes`, or more if the broker has to decide.
 async fn line_bytes_max(admin: &mut Admin<TokioRuntime>, options: &Produce) -> usize {
-    let described = admin.topic_config(&options.topic, "max.message.bytes").await.ok().flatten();
-    let allowed = described.and_then(|text| text.trim().parse().ok()).unwrap_or(COMPRESSED_LINE_BYTES_MIN);
+    let allowed = message_bytes_max(admin, &options.topic).await.unwrap_or(COMPRESSED_LINE_BYTES_MIN);
     allowed.max(if options.compression_type == Codec::None {
         LINE_BYTES_MIN
     } else {
@@ -281,8 +294,7 @@ async fn line_bytes_max(admin: &mut Admin<TokioRuntime>, options: &Produce) -> u
 
 /// What the topic requires of a record, as far as the broker describes it.
 async fn topic_limits(admin: &mut Admin<TokioRuntime>, options: &Produce) -> TopicLimits {
-    let bytes_max = admin.topic_config(&options.topic, "max.message.bytes").await.ok().flatten();
-    let bytes_max = bytes_max.and_then(|text| text.trim().parse::<usize>().ok());
+    let bytes_max = message_bytes_max(admin, &options.topic).await;
     let policy = admin.topic_config(&options.topic, "cleanup.policy").await.ok().flatten();
     TopicLimits {
         message_bytes_max: bytes_max
