@@ -124,6 +124,7 @@ fn load(
     let is_new = !is_formatted(Path::new(dir));
     // A node that already runs as its own cluster keeps its data available.
     if is_new { &mut errors } else { &mut warnings }.extend(zookeeper::split_cluster(&given));
+    warnings.extend(zookeeper::single_broker(&given));
     // A directory that is formatted keeps its cluster id.
     let mut cluster_id = None;
     if from_env && is_new {

@@ -197,13 +197,18 @@ fn zookeeper_settings_of_several_brokers_are_refused_for_a_new_directory() {
             &[],
         )
     };
-    for line in
-        ["broker.id=2", "offsets.topic.replication.factor=3", "advertised.listeners=PLAINTEXT://kafka-2:1"]
-    {
+    for line in [
+        "broker.id=2",
+        "broker.id=1002",
+        "offsets.topic.replication.factor=3",
+        "advertised.listeners=PLAINTEXT://kafka-2:1",
+    ] {
         assert!(load(line).unwrap_err().contains("separate cluster"), "{line}");
     }
-    for line in ["broker.id=0", "broker.id=1\noffsets.topic.replication.factor=1"] {
-        assert_eq!(load(line).unwrap().settings.cluster_id, None, "{line}");
+    for line in ["broker.id=0", "broker.id=1001", "broker.id=1\noffsets.topic.replication.factor=1"] {
+        let loaded = load(line).unwrap();
+        assert_eq!(loaded.settings.cluster_id, None, "{line}");
+        assert!(loaded.warnings.iter().any(|warning| warning.contains("a cluster of its own")), "{line}");
     }
     assert!(load("broker.id=2\ncontroller.quorum.voters=2@a:1").is_ok());
     std::fs::write(dir.path().join("meta.properties"), "").unwrap();

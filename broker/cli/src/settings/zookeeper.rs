@@ -12,6 +12,9 @@ const REPLICA_COUNTS: [&str; 5] = [
     "transaction.state.log.replication.factor",
 ];
 
+/// The ID that Kafka generates for the first broker without one. Files for a single broker copy it.
+const FIRST_GENERATED_ID: i64 = 1001;
+
 /// Whether ZooKeeper is the only way to other nodes that the settings name.
 pub fn is_used(given: &Given) -> bool {
     let quorum = ["controller.quorum.voters", "controller.quorum.bootstrap.servers"];
@@ -20,10 +23,10 @@ pub fn is_used(given: &Given) -> bool {
 
 /// The problem and its remedy, if the settings are those of one of several brokers.
 pub fn split_cluster(given: &Given) -> Option<String> {
-    let is_above_one =
-        |name: &&str| value(given, name).and_then(|it| it.parse().ok()).is_some_and(|n: i64| n > 1);
-    let mut signs: Vec<&str> =
-        ["broker.id", "node.id"].into_iter().chain(REPLICA_COUNTS).filter(is_above_one).collect();
+    let number = |name: &str| value(given, name).and_then(|it| it.parse::<i64>().ok());
+    let is_later_id = |name: &&str| number(name).is_some_and(|id| id > 1 && id != FIRST_GENERATED_ID);
+    let mut signs: Vec<&str> = ["broker.id", "node.id"].into_iter().filter(is_later_id).collect();
+    signs.extend(REPLICA_COUNTS.into_iter().filter(|name| number(name).is_some_and(|count| count > 1)));
     let mut advertised = members(value(given, "advertised.listeners").unwrap_or_default());
     if advertised.any(|(_, address)| is_later_broker(address.trim_start_matches('/'))) {
         signs.push("the host in advertised.listeners");
@@ -36,6 +39,15 @@ pub fn split_cluster(given: &Given) -> Option<String> {
             signs.join(", ")
         )
     })
+}
+
+/// The warning for settings that may be those of the only broker. Brokers 0 and 1 of one cluster both have
+/// such settings.
+pub fn single_broker(given: &Given) -> Option<String> {
+    let warning = "zookeeper.connect is set, but Tidemark does not use ZooKeeper, so this node is a cluster of its \
+                   own: if there are other brokers, give all nodes the same controller.quorum.voters and a \
+                   CONTROLLER listener";
+    (is_used(given) && split_cluster(given).is_none()).then(|| warning.to_owned())
 }
 
 /// Whether the host has a name such as `kafka2` or `broker-3`.
