@@ -35,6 +35,8 @@ pub struct ClientProperties {
     /// The JAAS file that `KAFKA_OPTS` names.
     jaas_file: Option<String>,
     origin: String,
+    /// The warnings about the sources.
+    warnings: Vec<String>,
     /// The text that messages must not show.
     pub redaction: Redaction,
 }
@@ -49,14 +51,14 @@ impl ClientProperties {
         options: ClientOptions<'_>,
         environment: &Environment,
     ) -> Result<Option<ClientProperties>, String> {
-        let Sources { properties, origins } = Sources::gather(options, environment)?;
+        let Sources { properties, origins, warnings } = Sources::gather(options, environment)?;
         if origins.is_empty() {
             return Ok(None);
         }
         let origin = origins.join(" and ");
         let properties =
             ClientProperties::new(properties, environment).map_err(|why| format!("{origin}: {why}"))?;
-        Ok(Some(ClientProperties { origin, ..properties }))
+        Ok(Some(ClientProperties { origin, warnings, ..properties }))
     }
 
     /// The sources that the properties come from, for messages.
@@ -79,8 +81,13 @@ impl ClientProperties {
         if !errors.is_empty() {
             return Err(redaction.text(&errors.join("; ")));
         }
-        let properties =
-            ClientProperties { values, jaas_file: environment.jaas_file(), origin: String::new(), redaction };
+        let properties = ClientProperties {
+            values,
+            jaas_file: environment.jaas_file(),
+            origin: String::new(),
+            warnings: Vec::new(),
+            redaction,
+        };
         let secures = |name: &String| name.starts_with("sasl.") || name.starts_with("ssl.");
         if properties.get("security.protocol").is_none() && properties.values.keys().any(secures) {
             let why = "it has sasl.* or ssl.* properties, but no security.protocol: set that to SASL_SSL, SSL, \
@@ -119,11 +126,13 @@ impl ClientProperties {
         parsed.map_err(|_| "bootstrap.servers must be a comma-separated list of HOST:PORT".to_owned())
     }
 
-    /// A warning about the properties that the commands do not read.
+    /// A warning about the properties that the commands do not read, and about credentials in arguments.
     pub fn warning(&self) -> Option<String> {
         let ignored = self.values.keys().filter(|name| !is_read(name) && self.redaction.shows(name));
         let names: Vec<String> = ignored.cloned().chain(self.redaction.unknown_lines()).collect();
-        (!names.is_empty()).then(|| format!("ignoring {}", names.join(", ")))
+        let mut warnings = self.warnings.clone();
+        warnings.extend((!names.is_empty()).then(|| format!("ignoring {}", names.join(", "))));
+        (!warnings.is_empty()).then(|| warnings.join("; "))
     }
 
     /// Loads the stores and credentials.

@@ -12,7 +12,7 @@ use super::client::is_read;
 use super::environment::Environment;
 use super::file::{self, Property};
 use super::profiles::{PROFILE_VARIABLE, ProfileStore};
-use super::redaction::is_secret;
+use super::redaction::{has_inline_secret, is_secret};
 use std::path::Path;
 
 /// The variable that names the brokers.
@@ -55,6 +55,8 @@ pub(super) struct Sources {
     pub properties: Vec<Property>,
     /// The names of the sources, for messages.
     pub origins: Vec<String>,
+    /// A warning for each value of `-X` that contains credentials.
+    pub warnings: Vec<String>,
 }
 
 impl Sources {
@@ -91,7 +93,8 @@ impl Sources {
         let Ok(store) = store() else { return Ok(sources) };
         let Some(name) = store.current()? else { return Ok(sources) };
         let read = store.read(&name).map_err(|why| format!("the current profile: {why}"))?;
-        let mut all = Sources { properties: read, origins: vec![format!("the current profile {name}")] };
+        let origins = vec![format!("the current profile {name}")];
+        let mut all = Sources { properties: read, origins, warnings: sources.warnings };
         all.add(sources.origins.join(" and "), sources.properties);
         all.origins.retain(|origin| !origin.is_empty());
         Ok(all)
@@ -111,7 +114,9 @@ impl Sources {
         }
         if !options.properties.is_empty() {
             let properties = options.properties.iter().map(|text| parse_property(text));
-            self.add("-X".to_owned(), properties.collect::<Result<_, _>>()?);
+            let properties: Vec<Property> = properties.collect::<Result<_, _>>()?;
+            self.warnings.extend(properties.iter().filter_map(exposed_credentials));
+            self.add("-X".to_owned(), properties);
         }
         Ok(())
     }
@@ -155,11 +160,31 @@ fn parse_property(text: &str) -> Result<Property, String> {
     if is_secret(name.strip_prefix("schema.registry.").unwrap_or(name)) {
         return Err(format!(
             "-X does not take {typed}, because other users can read the arguments of a process: use \
-             {PROPERTY_PREFIX}{}, --command-config, or --password-stdin of `tidemark profiles create`",
-            name.replace('.', "_").to_ascii_uppercase()
+             {}, --command-config, or --password-stdin of `tidemark profiles create`",
+            variable_of(name)
         ));
     }
     Ok(Property::from((name.to_owned(), value.trim().to_owned())))
+}
+
+/// The warning for a value of `-X` with credentials, such as a URL with a password. It omits the value.
+fn exposed_credentials(Property { name, value, .. }: &Property) -> Option<String> {
+    let is_address = name.ends_with(".url") || name.starts_with("tidemark.proxy.");
+    let has_login = is_address && value.contains('@') && !value.starts_with("file:");
+    // The registry's client takes no login from its URL.
+    let safe = if has_login && name == "schema.registry.url" { "basic.auth.user.info" } else { name };
+    (has_login || has_inline_secret(value)).then(|| {
+        format!(
+            "{name} contains credentials, and other users can read the arguments of a process: give them with \
+             {} or --command-config",
+            variable_of(safe)
+        )
+    })
+}
+
+/// The variable that sets a property.
+fn variable_of(name: &str) -> String {
+    format!("{PROPERTY_PREFIX}{}", name.replace('.', "_").to_ascii_uppercase())
 }
 
 #[cfg(test)]

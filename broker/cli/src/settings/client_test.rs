@@ -91,3 +91,26 @@ fn login_of_the_variables_replaces_the_jaas_entry_of_their_file() {
     let properties = gather(Some(&file), &environment).unwrap().unwrap();
     assert_eq!(properties.get("sasl.jaas.config"), Some("admin"), "--command-config overrides the variables");
 }
+
+#[test]
+fn credentials_in_an_argument_give_a_warning_that_names_a_variable() {
+    let given = |text: &str| {
+        let properties = [text.to_owned(), "security.protocol=SSL".to_owned()];
+        let options =
+            ClientOptions { properties: &properties, has_brokers: true, ..ClientOptions::default() };
+        ClientProperties::gather(options, &[("HOME", "/none")].into_iter().collect()).unwrap().unwrap()
+    };
+    for (text, variable) in [
+        ("schema.registry.url=https://ann:hunter2@host", "TIDEMARK_CLIENT_BASIC_AUTH_USER_INFO"),
+        ("registry.hosts=http://a,http://ann:hunter2@b", "TIDEMARK_CLIENT_BASIC_AUTH_USER_INFO"),
+        ("sasl.oauthbearer.token.endpoint.url=https://host/?client_secret=hunter2", "_TOKEN_ENDPOINT_URL"),
+    ] {
+        let properties = given(text);
+        let warning = properties.warning().expect(text);
+        assert!(warning.contains(variable) && !warning.contains("hunter2"), "{warning}");
+        assert!(properties.values.values().any(|value| value.contains("hunter2")));
+    }
+    for text in ["schema.registry.url=https://host", "client.id=ann@example.com"] {
+        assert_eq!(given(text).warning(), None);
+    }
+}

@@ -83,7 +83,9 @@ impl NewProfile {
             }
             properties.push(property);
         }
-        Ok(NewProfile { properties, warning: resolved.warning() })
+        sources.warnings.extend(resolved.warning());
+        let warning = (!sources.warnings.is_empty()).then(|| sources.warnings.join("; "));
+        Ok(NewProfile { properties, warning })
     }
 }
 

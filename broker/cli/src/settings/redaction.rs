@@ -226,12 +226,16 @@ pub fn is_plain(name: &str, value: &str) -> bool {
         |member: &str| !member.trim_matches(' ').contains(|c: char| c.is_whitespace() || c.is_control());
     let is_base64 = |c: char| c.is_ascii_alphanumeric() || matches!(c, '+' | '/');
     let is_url = name.ends_with(".url") || name.starts_with("tidemark.proxy.");
-    let lower = value.to_ascii_lowercase();
-    let has_credentials = ["-----", "password=", "secret=", "token="].iter().any(|it| lower.contains(it))
-        || is_url && value.contains(['@', '?']);
+    let has_credentials = has_inline_secret(value) || is_url && value.contains(['@', '?']);
     !has_credentials
         && value.trim().split([',', ';']).all(is_word)
         && value.split(|c| !is_base64(c)).all(|run| run.len() < ENCODED_BYTES_MIN)
+}
+
+/// Whether the value has a PEM block, or assigns a password, a secret or a token.
+pub fn has_inline_secret(value: &str) -> bool {
+    let lower = value.to_ascii_lowercase();
+    ["-----", "password=", "secret=", "token="].iter().any(|it| lower.contains(it))
 }
 
 /// For example `line 3`, or `lines 3-28, 40`.
