@@ -65,9 +65,9 @@ const SHRINK: &str = "Shrinking";
 // `run`, `print` and `shrink` accept the same options, and each ignores those that it does not use.
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
-    /// A scenario in scenarios/, `swarm`, or a concrete scenario FILE.json. `run` also accepts `regressions`,
-    /// `known`, `core.NAME`, `cores`, and `all` for the regressions and every scenario that is not marked
-    /// heavy
+    /// A scenario in scenarios/ or in FILE.toml, `swarm`, or a concrete scenario FILE.json. `run` also
+    /// accepts `regressions`, `known`, `core.NAME`, `cores`, and `all` for the regressions and every scenario
+    /// that is not marked heavy
     pub name: String,
     /// Use only this seed
     #[arg(long, value_name = "S")]

@@ -117,7 +117,10 @@ fn run_shrink(arguments: Arguments) -> Result<(), String> {
         }
         None => {
             let seed = arguments.seed.ok_or("missing --seed S")?;
-            (Source::named(&arguments.name)?.sample(seed)?, format!("{}_{seed}", arguments.name))
+            let scenario = Source::named(&arguments.name)?.sample(seed)?;
+            let name = if arguments.name.ends_with(".toml") { &scenario.name } else { &arguments.name };
+            let stem = format!("{name}_{seed}");
+            (scenario, stem)
         }
     };
     let ([] | [_]) = &arguments.invariants[..] else {

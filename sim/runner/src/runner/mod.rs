@@ -34,6 +34,7 @@ pub use report::render_report;
 use checkout::scenarios_dir;
 use sim_scenario::scenario::Scenario;
 use sim_scenario::scenario::distribution::Distribution;
+use std::path::Path;
 use std::sync::OnceLock;
 
 static TO_JSON: OnceLock<fn(&Scenario) -> String> = OnceLock::new();
@@ -43,8 +44,12 @@ fn stored_json(scenario: &Scenario) -> String {
     TO_JSON.get().map_or_else(|| scenario.to_json(), |to_json| to_json(scenario))
 }
 
-/// The distribution with this name or former name.
+/// The distribution with this name or former name, or in the file with this path.
 fn distribution(name: &str) -> Result<Distribution, String> {
+    if name.ends_with(".toml") {
+        let text = checkout::read(Path::new(name)).map_err(|e| format!("{name}: {e}"))?;
+        return parse(Path::new(name), &text);
+    }
     read(name).or_else(|error| {
         let mut all = names().into_iter().filter_map(|name| read(&name).ok());
         all.find(|distribution| distribution.former_name.as_deref() == Some(name)).ok_or(error)
@@ -56,16 +61,25 @@ fn read(name: &str) -> Result<Distribution, String> {
     let path = scenarios_dir().join(format!("{name}.toml"));
     let text = checkout::read(&path)
         .map_err(|e| format!("{}: {e}; available scenarios: {}", path.display(), names().join(", ")))?;
-    let distribution = Distribution::from_toml(&text).map_err(|e| format!("{}: {e}", path.display()))?;
-    for config in distribution.unknown_configs() {
-        eprintln!("warning: {}: brokers have no config {config:?}, so it has no effect", path.display());
-    }
+    let distribution = parse(&path, &text)?;
     if distribution.name != name {
         return Err(format!(
             "{} has name = {}, which does not match its file name",
             path.display(),
             distribution.name
         ));
+    }
+    Ok(distribution)
+}
+
+fn parse(path: &Path, text: &str) -> Result<Distribution, String> {
+    let distribution = Distribution::from_toml(text).map_err(|e| format!("{}: {e}", path.display()))?;
+    // The files of failed seeds are named after the scenario.
+    if distribution.name.contains('/') {
+        return Err(format!("{}: the name must not contain a slash", path.display()));
+    }
+    for config in distribution.unknown_configs() {
+        eprintln!("warning: {}: brokers have no config {config:?}, so it has no effect", path.display());
     }
     Ok(distribution)
 }

@@ -19,3 +19,13 @@ fn former_name_selects_the_renamed_scenario_and_keeps_its_seeds() {
     before.name = before.former_name.take().unwrap();
     assert_eq!(before.sample(3).faults, renamed.sample(3).faults);
 }
+
+#[test]
+fn path_selects_a_scenario_file() {
+    let path = scenarios_dir().join("a_hundred_brokers.toml");
+    assert_eq!(source::Source::named(path.to_str().unwrap()).unwrap().name(), "a_hundred_brokers");
+    let why = distribution("my/file.toml").unwrap_err();
+    assert!(why.starts_with("my/file.toml: "), "{why}");
+    let why = parse(Path::new("file.toml"), "name = '../up'\nclaim = ''").unwrap_err();
+    assert_eq!(why, "file.toml: the name must not contain a slash");
+}

@@ -17,7 +17,9 @@ pub(super) enum Source {
 impl Source {
     /// The source with this name.
     pub(super) fn named(name: &str) -> Result<Source, String> {
-        if let Some(core) = Core::named(name)? {
+        if !name.ends_with(".toml")
+            && let Some(core) = Core::named(name)?
+        {
             return Ok(Source::Core(core));
         }
         if name == SWARM { swarm().map(Source::Swarm) } else { Ok(distribution(name)?.into()) }

@@ -10,6 +10,7 @@ use super::audits::Audits;
 use super::environment::Rough;
 use super::extremes::{Extremes, ExtremesDistribution};
 use super::fault_distribution::{FaultDistribution, TargetSampler};
+use super::limits;
 use super::liveness::LivenessDistribution;
 use super::old_keys::{self, OldKeys};
 use super::quiet_period::QuietPeriod;
@@ -88,7 +89,7 @@ pub struct Distribution {
 pub(super) struct Range(pub(super) u64, pub(super) u64);
 
 #[derive(Deserialize)]
-#[serde(untagged)]
+#[serde(untagged, expecting = "expected a whole number without a unit, or a range such as [10, 30]")]
 enum RangeForm {
     One(u64),
     Two([u64; 2]),
@@ -206,6 +207,7 @@ impl Distribution {
     /// The distribution that a file of `scenarios/` describes.
     pub fn from_toml(text: &str) -> Result<Distribution, String> {
         let distribution: Distribution = toml::from_str(text).map_err(|e| e.to_string())?;
+        limits::check(&toml::from_str(text).map_err(|e| e.to_string())?)?;
         for (n, fault) in distribution.faults.iter().enumerate() {
             fault.validate().map_err(|why| format!("fault {n}: {why}"))?;
         }
@@ -245,7 +247,9 @@ impl Distribution {
             let voters = voters.unwrap_or(brokers.len()).clamp(1, brokers.len());
             let targets = TargetSampler::new(&brokers, voters, stream(&format!("fault/{n}/brokers")));
             let name = format!("f{n}");
-            fault.sample(&mut stream(&format!("fault/{n}")), &name, targets, duration_ms, &mut faults);
+            fault
+                .sample(&mut stream(&format!("fault/{n}")), &name, targets, duration_ms, &mut faults)
+                .map_err(|why| format!("fault {n}: {why}"))?;
         }
         let mut stream_of_shards = stream("shards");
         let formatted = brokers.len() > 1 && stream("formatted").chance(50 * PERCENT);

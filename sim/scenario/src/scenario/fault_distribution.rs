@@ -2,6 +2,7 @@
 
 use super::distribution::{PERCENT, Range, range};
 use super::fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};
+use super::limits::FAULTS_MAX;
 use super::partition_shapes::{ListenerChoice, Shape, Shapes};
 use serde::Deserialize;
 use sim_runtime::disk::{DiskOp, NextFailure};
@@ -192,13 +193,13 @@ impl<'a> TargetSampler<'a> {
         TargetSampler { brokers, voters, stream }
     }
 
-    fn sample(&mut self, among: Among) -> i32 {
+    fn sample(&mut self, among: Among) -> Option<i32> {
         let from = match among {
             Among::All => self.brokers,
             Among::Voters => &self.brokers[..self.voters],
             Among::Observers => &self.brokers[self.voters..],
         };
-        *self.stream.pick(from).expect("the scenario must have a broker in the `among` set")
+        self.stream.pick(from).copied()
     }
 }
 
@@ -211,14 +212,19 @@ impl FaultDistribution {
         mut targets: TargetSampler<'_>,
         duration_ms: u64,
         into: &mut Vec<Fault>,
-    ) {
+    ) -> Result<(), String> {
         if !stream.chance(self.enabled_percent * PERCENT) {
-            return;
+            return Ok(());
         }
         let mut same = None;
         for n in 0..self.count.sample(stream) {
+            if into.len() as u64 >= FAULTS_MAX {
+                return Err(format!("a run may have at most {FAULTS_MAX} faults"));
+            }
             let name = format!("{name}.{n}");
-            let sampled = targets.sample(self.among);
+            let sampled = targets
+                .sample(self.among)
+                .ok_or("`among` selects no node: set brokers.voters below brokers.count")?;
             let broker = if self.always_the_same { *same.get_or_insert(sampled) } else { sampled };
             let waits = !self.events.is_empty() && stream.chance(self.event_percent * PERCENT);
             let from_ms = self.from_ms.unwrap_or(Range(0, duration_ms)).sample(stream);
@@ -249,6 +255,7 @@ impl FaultDistribution {
             into.push(Fault { name: name.clone(), broker, trigger, action });
             self.sample_dependents(stream, &name, &targets, broker, into);
         }
+        Ok(())
     }
 
     /// Rejects empty choices, and combinations of options in which one would be silently ignored.

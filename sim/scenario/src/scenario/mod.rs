@@ -18,6 +18,7 @@ mod extremes;
 pub mod fault;
 mod fault_distribution;
 mod heartbeat_groups;
+mod limits;
 pub mod liveness;
 pub(crate) mod load;
 pub mod old_keys;

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::ops::RangeInclusive;
 
-const NODES_MAX: u64 = 1_000;
+pub(super) const NODES_MAX: u64 = 1_000;
 const HOUR_MS: u64 = 3_600_000;
 
 /// Where the share group starts to read.
