@@ -11,6 +11,7 @@
 mod acls;
 mod brokers;
 mod configs;
+mod dead_letters;
 mod disks;
 mod group_offsets;
 mod groups;
@@ -33,6 +34,8 @@ pub use brokers::{
     BrokerDescription, Feature, LogDir, LogDirsByBroker, QuorumDescription, QuorumReplica, ReplicaLog,
 };
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource, ConfigSource};
+#[doc(hidden)]
+pub use dead_letters::DEAD_LETTER_TOPIC_CONFIG;
 #[doc(hidden)]
 pub use disks::{DiskState, StorageStatus};
 pub use group_offsets::{OffsetChange, ResetTarget, TopicSelection};

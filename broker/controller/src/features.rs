@@ -70,6 +70,9 @@ pub fn supported() -> BTreeMap<String, FeatureRange> {
 }
 
 /// The features that a new cluster's first leader finalizes, in write order.
+///
+/// These are Kafka's defaults for [`METADATA_VERSION_4_3`]. Kafka starts [`SHARE_VERSION`] at 2 only from
+/// 4.4-IV0 on, and a broker of Kafka 4.3 cannot register at that level.
 pub fn bootstrap() -> &'static [(&'static str, i16)] {
     &[
         (METADATA_VERSION, METADATA_VERSION_4_3),

@@ -50,6 +50,26 @@ pub trait Inspection: Send + Sync {
     fn disk_changes<'a>(&'a self, _identity: &'a Identity) -> Inspected<'a, Vec<DiskChange>> {
         Box::pin(std::future::ready(Ok(Vec::new())))
     }
+
+    /// The records of a share group that were archived without their dead letter. Needs Describe on the
+    /// group.
+    #[doc(hidden)]
+    fn dropped_dead_letters<'a>(
+        &'a self,
+        _identity: &'a Identity,
+        _group: &'a str,
+    ) -> Inspected<'a, DroppedDeadLetters> {
+        Box::pin(std::future::ready(Ok(DroppedDeadLetters::default())))
+    }
+}
+
+/// The dead letters that the brokers have dropped since each of them started.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct DroppedDeadLetters {
+    pub count: u64,
+    /// The brokers that did not respond, or whose release lacks this query.
+    pub silent: Vec<i32>,
 }
 
 /// Why an inspection has no result.

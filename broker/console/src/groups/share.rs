@@ -15,9 +15,18 @@ struct Share<'a> {
     lag: String,
     acquired: i64,
     released: i64,
+    dead_letters: Option<DeadLetters>,
     has_partitions: bool,
     rows: Vec<(&'a TopicPartition, &'a ShareOffset, Option<&'a PartitionInFlight>)>,
     pager: Pager,
+}
+
+struct DeadLetters {
+    topic: String,
+    /// The number of dropped dead letters, with what it covers.
+    dropped: String,
+    /// The reasons why the topic gets no dead letters.
+    problems: Vec<String>,
 }
 
 pub(super) async fn show(
@@ -41,11 +50,15 @@ pub(super) async fn show(
         lag: offsets.lag().map_or("–".to_owned(), format::count),
         acquired: by_partition.values().map(|at| at.acquired).sum(),
         released: by_partition.values().map(|at| at.released).sum(),
+        dead_letters: dead_letters(cx, admin, &group.id).await?,
         has_partitions: !offsets.0.is_empty(),
         rows,
         pager,
     };
-    let page = frame(group, &content, false);
+    let mut page = frame(group, &content, false);
+    for problem in content.dead_letters.iter().flat_map(|it| &it.problems) {
+        page = page.warning(format!("Dead letters do not reach their topic, because {problem}."));
+    }
     Ok(match &in_flight.silent[..] {
         [] => page,
         silent => page.warning(format!(
@@ -53,6 +66,18 @@ pub(super) async fn show(
             format::list(silent)
         )),
     })
+}
+
+/// `None` if the group has no dead-letter topic, or if its configs cannot be described.
+async fn dead_letters(cx: &Context, admin: &mut SessionAdmin, group: &str) -> Result<Option<DeadLetters>> {
+    let Ok(Some(topic)) = admin.dead_letter_topic(group).await else { return Ok(None) };
+    let problems = admin.dead_letter_problems(&topic).await;
+    let counted = cx.session.node().inspection().dropped_dead_letters(cx.session.identity(), group).await?;
+    let mut dropped = format!("{} since the brokers started", format::count(counted.count));
+    if !counted.silent.is_empty() {
+        dropped += &format!(", without the brokers that did not respond: {}", format::list(&counted.silent));
+    }
+    Ok(Some(DeadLetters { topic, dropped, problems }))
 }
 
 /// Such as "1×: 480, 3×: 2".

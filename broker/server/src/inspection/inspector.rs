@@ -10,7 +10,7 @@ use crate::security::Access;
 use crate::support::node_security::NodeSecurity;
 use crate::support::principal::Principal;
 use http::Identity;
-use http::inspection::{Inspected, Inspection, InspectionError};
+use http::inspection::{DroppedDeadLetters, Inspected, Inspection, InspectionError};
 use inspection::{
     ConnectionQuery, Connections, DiskChange, History, PartitionReplicas, ShareGroupInFlight, Timeline,
     TimelineQuery,
@@ -150,6 +150,20 @@ impl<R: Runtime> Inspection for Inspector<R> {
             let Parts { replies, silent } =
                 self.gather(&client, self.brokers(), Query::ShareGroup(group.to_owned()), part).await;
             Ok(ShareGroupInFlight { partitions: replies.into_values().flatten().collect(), silent })
+        })
+    }
+
+    fn dropped_dead_letters<'a>(
+        &'a self,
+        identity: &'a Identity,
+        group: &'a str,
+    ) -> Inspected<'a, DroppedDeadLetters> {
+        Box::pin(async move {
+            let client = self.authorize(identity, Subject::ShareGroup(group))?;
+            let part = |reply| if let Reply::DroppedDeadLetters(count) = reply { Some(count) } else { None };
+            let query = Query::DroppedDeadLetters(group.to_owned());
+            let Parts { replies, silent } = self.gather(&client, self.brokers(), query, part).await;
+            Ok(DroppedDeadLetters { count: replies.into_values().sum(), silent })
         })
     }
 

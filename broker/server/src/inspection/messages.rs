@@ -25,6 +25,7 @@ pub(crate) enum Query {
     Timeline(TimelineQuery),
     ShareGroup(String),
     DiskChanges,
+    DroppedDeadLetters(String),
 }
 
 /// A node's response to the [`Query`] of the same name.
@@ -38,6 +39,7 @@ pub(crate) enum Reply {
     ShareGroup(Vec<PartitionInFlight>),
     /// Each has its time in milliseconds, and whether the disk became full.
     DiskChanges(Vec<(i64, bool)>),
+    DroppedDeadLetters(u64),
 }
 
 impl Query {

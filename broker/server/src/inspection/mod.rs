@@ -37,6 +37,9 @@ pub(crate) async fn respond(context: &Context, access: &Access, query: &Query) -
             Reply::Connections(connections::select(&diagnostics.connections, &node, query))
         }
         Query::ShareGroup(group) => Reply::ShareGroup(share_groups::local(context, access, group).await),
+        Query::DroppedDeadLetters(group) => {
+            Reply::DroppedDeadLetters(context.shares.started().map_or(0, |it| it.dropped_dead_letters(group)))
+        }
         Query::DiskChanges => Reply::DiskChanges(context.space.history()),
         Query::Timeline(query) => {
             Reply::Timeline(timeline::select(diagnostics.timeline.recorded(), access, query))

@@ -4,7 +4,7 @@ use super::{Cli, column};
 use serde_json::json;
 use std::process::{Child, Command, Stdio};
 use std::time::Instant;
-use tidemark_tests::{Broker, python, wait_until};
+use tidemark_tests::{Broker, python, run, wait_until};
 
 const SETTINGS: [&str; 2] = ["offsets.topic.num.partitions=3", "group.initial.rebalance.delay.ms=0"];
 
@@ -15,6 +15,30 @@ impl Drop for Consumer {
     fn drop(&mut self) {
         let _ = self.0.kill().and_then(|()| self.0.wait());
     }
+}
+
+#[test]
+fn dead_letter_topic_is_set_with_a_warning_for_each_missing_step() {
+    let broker = Broker::start(&SETTINGS);
+    let cli = Cli(broker.address());
+    let warnings = |topic: &str| {
+        let line = format!("configs set --group workers errors.deadletterqueue.topic.name={topic}");
+        cli.with_input(&line, "").expect(&line).stderr
+    };
+    let report = warnings("jobs");
+    for part in ["set-feature share.version 2", "does not start with \"dlq.\"", "topics create jobs --config"]
+    {
+        assert!(report.contains(part), "{report}");
+    }
+    cli.text("cluster set-feature share.version 2");
+    cli.text("topics create dlq.jobs");
+    wait_until("one warning", || {
+        let report = warnings("dlq.jobs");
+        report.contains("is not enabled") && report.matches("warning:").count() == 1
+    });
+    cli.text("configs set --topic dlq.jobs errors.deadletterqueue.group.enable=true");
+    wait_until("no warning", || !warnings("dlq.jobs").contains("warning:"));
+    assert!(!warnings("").contains("warning:"));
 }
 
 #[test]
@@ -148,4 +172,39 @@ fn consumer_group_is_described_with_epochs_and_target_assignment() {
     assert!(text.contains(&format!("group epoch {epoch}")) && text.contains("TARGET"), "{text}");
     cli.fails("groups reset billing --topic tide --to-earliest --execute", "stop its consumers");
     cli.fails("groups delete billing", "NonEmptyGroup");
+}
+
+/// Rejects every record of `jobs`.
+const REJECTING_MEMBER: &str = "
+import sys
+from confluent_kafka import AcknowledgeType, ShareConsumer
+consumer = ShareConsumer({'bootstrap.servers': sys.argv[1], 'group.id': 'workers', 'share.acknowledgement.mode': 'explicit'})
+consumer.subscribe(['jobs'])
+while True:
+    for record in consumer.poll(0.1):
+        consumer.acknowledge(record, AcknowledgeType.REJECT)
+";
+
+#[test]
+fn share_group_is_shown_with_its_dead_letter_topic_and_the_dropped_count() {
+    let Some(python) = python() else { return };
+    let settings = [SETTINGS[0], "share.coordinator.state.topic.num.partitions=1"];
+    let Some(broker) = Broker::start_own(&settings) else { return };
+    let cli = Cli(broker.address());
+    cli.text("topics create jobs -p 1");
+    cli.produce("jobs", 0, 3);
+    cli.text("cluster set-feature share.version 2");
+    cli.text("configs set --group workers share.auto.offset.reset=earliest errors.deadletterqueue.topic.name=dlq.jobs");
+    let member = Command::new(python).args(["-c", REJECTING_MEMBER, &broker.address()]).spawn();
+    let _member = Consumer(member.expect("Python"));
+    let url = format!("http://{}/console/groups/group?id=workers", broker.address());
+    let page = || run(Command::new("curl").args(["--silent", "--noproxy", "*", &url]), b"").text();
+    wait_until("the dropped dead letters", || page().contains("<dd>3 since the brokers started</dd>"));
+    assert!(page().contains("because the topic does not exist"));
+    assert_eq!(cli.json("groups describe workers")["dead_letters"]["topic"], "dlq.jobs");
+    let text = cli.text("groups describe workers");
+    assert!(
+        text.contains("dead-letter topic: dlq.jobs\n") && text.contains("topics create dlq.jobs"),
+        "{text}"
+    );
 }

@@ -7,7 +7,7 @@ use crate::exit::Exit;
 use crate::output::eprintln_escaped;
 use crate::{settings, units};
 use clap::{Args, Subcommand, value_parser};
-use client::admin::{Admin, AdminError, ConfigChange, ConfigEntry, ConfigResource};
+use client::admin::{Admin, AdminError, ConfigChange, ConfigEntry, ConfigResource, DEAD_LETTER_TOPIC_CONFIG};
 use model::config::{Effect, Lookup, Scope, lookup};
 use runtime_tokio::TokioRuntime;
 use serde_json::json;
@@ -174,6 +174,16 @@ async fn alter(
     }
     if changes.iter().all(|change| !matches!(change, ConfigChange::Delete(_))) {
         warn_of_ignored(resource, &keys);
+    }
+    for change in &changes {
+        if let (ConfigResource::Group(_), ConfigChange::Set(key, topic)) = (resource, change)
+            && key == DEAD_LETTER_TOPIC_CONFIG
+            && !topic.is_empty()
+        {
+            for problem in admin.dead_letter_problems(topic).await {
+                eprintln_escaped!("warning: dead letters will not reach topic {topic}, because {problem}");
+            }
+        }
     }
     let verb = if dry_run { "would change" } else { "changed" };
     let line = format!("{verb} {} on {resource}", keys.join(", "));

@@ -57,6 +57,11 @@ impl ShareService {
             .with(|all| all.iter().take(count).map(|(id, it)| (id.clone(), it.clone())).collect())
     }
 
+    /// The records of a group that this broker has archived without their dead letter since it started.
+    pub fn dropped_dead_letters(&self, group: &str) -> u64 {
+        self.dead_letters.groups.with(|all| all.get(group).map_or(0, |it| it.dropped.get()))
+    }
+
     pub(super) fn dead_letter_group(&self, id: &Arc<str>) -> Arc<GroupDeadLetters> {
         let image = self.image.load();
         self.dead_letters.groups.with(|all| {

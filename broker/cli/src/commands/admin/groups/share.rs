@@ -27,15 +27,18 @@ pub async fn describe(
             json!({"start_offset": offset.start, "lag": offset.lag, "members": members}),
         ));
     }
+    let (dead_letter_lines, dead_letters) = dead_letters(admin, id).await;
     let json = json!({
         "group": id, "type": group_type, "protocol_type": protocol_type, "state": state, "assignor": assignor,
         "coordinator": coordinator, "lag": offsets.lag(),
         "members": members.iter().map(member_json).collect::<Value>(), "partitions": partitions,
+        "dead_letters": dead_letters,
     });
     let lag = offsets.lag().map_or(String::new(), |records| format!(", lag {records}"));
     let summary =
         format!("{state}, {group_type}, {}, coordinator {coordinator}{lag}", count(members.len(), "member"));
-    let mut report = Report::lines([format!("group {id}: {summary}")], json);
+    let mut report =
+        Report::lines([format!("group {id}: {summary}")].into_iter().chain(dead_letter_lines), json);
     if !offsets.0.is_empty() {
         report.text += &format!("\n{}", table.render());
     }
@@ -43,6 +46,16 @@ pub async fn describe(
         report.text += &format!("\n{}", members_table(members));
     }
     Ok(report)
+}
+
+/// The lines and the JSON about the group's dead-letter topic. The JSON is null if the group has none, or if
+/// its configs cannot be described.
+async fn dead_letters(admin: &mut Admin<TokioRuntime>, group: &str) -> (Vec<String>, Value) {
+    let Ok(Some(topic)) = admin.dead_letter_topic(group).await else { return (Vec::new(), Value::Null) };
+    let problems = admin.dead_letter_problems(&topic).await;
+    let mut lines = vec![format!("dead-letter topic: {topic}")];
+    lines.extend(problems.iter().map(|problem| format!("dead letters do not reach it, because {problem}")));
+    (lines, json!({"topic": topic, "problems": problems}))
 }
 
 pub async fn delete_offsets(
