@@ -55,9 +55,6 @@ struct Column<'a> {
 pub(super) fn classify(first: &[Name], rows: &[Vec<Name>]) -> FirstRow {
     let column = |index: usize| Column::new(&first[index], rows.iter().filter_map(|row| row.get(index)));
     let columns: Vec<Column<'_>> = (0..first.len()).map(column).collect();
-    if columns.iter().any(Column::has_name) {
-        return FirstRow::Header;
-    }
     // pandas writes no name above its row numbers, and may number the other columns.
     let has_labels = first[0].text.is_empty() && !rows.is_empty() && columns[0].below.len() == rows.len()
         || has_ascending_labels(first, rows);
@@ -65,6 +62,10 @@ pub(super) fn classify(first: &[Name], rows: &[Vec<Name>]) -> FirstRow {
         let is_label = has_labels && matches!(column.shape, Shape::Integer);
         !is_label && column.has_value()
     };
+    if columns.iter().any(Column::has_name) {
+        // A record may have a word such as `unknown` in place of a number.
+        return if columns.iter().any(is_value) { FirstRow::Unknown } else { FirstRow::Header };
+    }
     let recurring = || columns.iter().enumerate().filter(|(_, column)| column.recurs());
     let count = recurring().count();
     // Concatenated files have an error of their own.

@@ -62,6 +62,7 @@ fn header_that_the_rows_do_not_prove_has_a_notice() {
         "name,city\nAnn,Oslo\n",
         "country,2019,2020\nNorway,5,6\n",
         "country,2024,2020\nNorway,2000,6\nPeru,3,4\n",
+        "2024-01-31,unknown\n2024-02-01,7\n",
         "name,1,2,3\nAnn,4,5,6\n",
         "host,200,404,500\na,10,2,0\nb,7,0,1\n",
         "region,2024-01-31,2024-02-29\nNorth,5,6\n",
@@ -80,7 +81,7 @@ fn header_that_the_rows_do_not_prove_has_a_notice() {
 #[test]
 fn header_that_the_rows_or_the_schema_prove_is_reported_without_a_notice() {
     for (options, file, line) in [
-        (plain(), "name,age,7\nAnn,30,8\n", r#"the header is line 1: "name", "age", "7""#),
+        (plain(), "name,age,2024\nAnn,30,8\n", r#"the header is line 1: "name", "age", "2024""#),
         (plain(), "sep=;\nday;item\n2024-01-31;tea\n", r#"the header is line 2: "day", "item""#),
         (plain(), "kafka.key,city\nAnn,Oslo\n", r#"the header is line 1: "kafka.key", "city""#),
         (stored(avro_field("\"string\"")), "A\nx\n", r#"the header is line 1: "A""#),
