@@ -133,8 +133,8 @@ fn an_import_reports_its_header_and_each_assumption() {
         ("build,seconds\n1.100.204,1.125\n1.101.310,2\n", "(use --decimal point or"),
         (short, "(use --allow-short-rows if"),
     ] {
-        let report = run_failing(address, &[&produce[..], &["--dry-run"]].concat(), file);
-        assert!(report.contains(option), "{report}");
+        let output = run(tidemark(address, &produce).arg("--dry-run"), file.as_bytes());
+        assert!(!output.success && output.stderr.contains(option), "{output:?}");
     }
     let report = run_ok(address, &[&produce[..], &["--allow-short-rows"]].concat(), short).stderr;
     for notice in
@@ -154,8 +154,8 @@ fn a_dry_run_has_the_limits_of_the_real_run() {
     run_ok(address, &["topics", "create", "large", "--config", "max.message.bytes=30000000"], "");
     run_ok(address, &dry_run("large"), &record(17 << 20));
     run_ok(address, &[&dry_run("new")[..], &["-z", "zstd"]].concat(), &record(17 << 20));
-    let report = run_failing(address, &dry_run("new"), &record(2 << 20));
-    assert!(report.contains("max.message.bytes is"), "{report}");
+    let output = run(&mut tidemark(address, &dry_run("new")), record(2 << 20).as_bytes());
+    assert!(!output.success && output.stderr.contains("max.message.bytes is"), "{output:?}");
 }
 
 #[test]
