@@ -471,6 +471,20 @@ impl Controller {
         Ok(decision)
     }
 
+    /// Removes a silent broker from the ISRs that can commit without it, and leaves it its leaderships.
+    /// `is_silent` returns whether another broker is silent. The reply is the number of those ISRs.
+    #[doc(hidden)]
+    pub fn remove_silent_follower(
+        &self,
+        id: BrokerId,
+        epoch: BrokerEpoch,
+        is_silent: &dyn Fn(BrokerId) -> bool,
+    ) -> Result<Decision<usize>, ApiError> {
+        let image = self.ready()?;
+        registration::check_epoch(image, id, epoch)?;
+        Ok(crate::partitions::silent_followers::remove(image, id, is_silent, &self.settings))
+    }
+
     /// Handles a controller registration.
     pub fn register_controller(&self, request: &ControllerRegistration) -> Result<Decision<()>, ApiError> {
         registration::register_controller(self.ready()?, request)

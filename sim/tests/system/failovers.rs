@@ -3,13 +3,14 @@
 
 mod disks;
 mod replaced_leaders;
+mod silent_brokers;
 
 use super::*;
 use crate::admin_requests;
 use crate::runtime::{NodeHandle, World};
 use crate::trace::RecordKind;
 use ::client::Connection;
-use ::client::single::{self, Topic};
+use ::client::single::{self, FetchLimits, Topic};
 use ::runtime::internal::Event;
 use ::runtime::{FencingReason, Runtime};
 use model::time::Duration;
@@ -20,6 +21,9 @@ use std::sync::{Arc, Mutex};
 
 /// A Produce version without topic IDs.
 const PRODUCE: i16 = 9;
+/// A Fetch version without topic IDs.
+const FETCH: i16 = 12;
+const NO_EPOCH: i32 = -1;
 /// Number of requests in flight when the controller is paused.
 const REQUESTS: usize = 8;
 /// Time limit for all responses after a new controller is elected, in nanoseconds.
@@ -56,6 +60,7 @@ pub(super) struct ClusterLayout {
 }
 
 pub(super) const DEFAULT_LAYOUT: ClusterLayout = ClusterLayout { controllers: 3, unreachable: false };
+const ONE_CONTROLLER: ClusterLayout = ClusterLayout { controllers: 1, unreachable: false };
 
 pub(super) fn run<T: Send + 'static, Fut: Future<Output = T>>(
     seed: u64,
@@ -150,6 +155,21 @@ impl Fixture {
         ErrorCode::from_code(single::produced(&response).unwrap().error_code)
     }
 
+    /// Fetches at `from`. Returns the high watermark.
+    async fn fetch(&self, node: usize, topic: &str, from: i64, epoch: i32) -> Result<i64, ErrorCode> {
+        let topic = Topic { name: topic.to_owned(), id: TopicId(Uuid::ZERO) };
+        let limits = FetchLimits { max_wait_ms: 500, min_bytes: 1, max_bytes: 1000 };
+        let mut request = single::fetch(&topic, PartitionIndex(0), Offset(from), limits);
+        request.topics[0].partitions[0].current_leader_epoch = epoch;
+        let deadline = self.client.now() + Duration::from_secs(60);
+        let response = self.connect(node).await.call(FETCH, &request, deadline).await.unwrap();
+        let result = single::fetched(&response).unwrap();
+        match ErrorCode::from_code(result.error_code) {
+            ErrorCode::None => Ok(result.high_watermark),
+            code => Err(code),
+        }
+    }
+
     /// The leader of a topic's partition, according to `node`.
     async fn leader_of(&self, node: usize, topic: &str) -> usize {
         self.leader_and_brokers(&mut self.connect(node).await, topic).await.0
@@ -194,6 +214,26 @@ impl Fixture {
     pub(super) fn active(&self) -> (usize, u64) {
         *self.elected.lock().unwrap().last().expect("a controller was elected")
     }
+
+    /// Pauses the nodes now, and resumes them after `seconds`.
+    fn pause_for(&self, nodes: impl Iterator<Item = usize>, seconds: u64) {
+        for node in nodes.map(|node| self.nodes[node].clone()) {
+            node.pause();
+            let world = self.world.clone();
+            self.world.spawn(async move {
+                world.sleep(Duration::from_secs(seconds)).await;
+                node.resume();
+            });
+        }
+    }
+
+    fn ms_since(&self, nanos: u64) -> u64 {
+        (self.world.now_nanos() - nanos) / 1_000_000
+    }
+}
+
+fn others(node: usize) -> impl Iterator<Item = usize> {
+    (0..3).filter(move |other| *other != node)
 }
 
 /// A dying process's connections close one by one, so its client may request metadata before its followers
@@ -311,7 +351,7 @@ fn metadata_request_just_after_leader_death_returns_new_leader() {
 }
 
 #[test]
-fn paused_controller_is_replaced_and_fenced_within_1500_ms() {
+fn paused_controller_is_replaced_within_1500_ms() {
     for seed in 0..10 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
             fixture.settled().await;
@@ -319,17 +359,24 @@ fn paused_controller_is_replaced_and_fenced_within_1500_ms() {
             let paused = fixture.world.now_nanos();
             fixture.nodes[paused_node].pause();
             fixture.seconds(5).await;
-            assert_ne!(fixture.active().0, paused_node);
-            let fenced = fixture.fenced();
-            let [(id, FencingReason::Unanswered, at)] = fenced[..] else { panic!("seed {seed}: {fenced:?}") };
-            let after_ms = at.saturating_sub(paused) / 1_000_000;
-            let elected_ms = fixture.active().1.saturating_sub(paused) / 1_000_000;
-            assert!(
-                id == paused_node && after_ms < 1_500,
-                "seed {seed}: {id} after {after_ms} ms, elected after {elected_ms}"
-            );
+            let (next, elected) = fixture.active();
+            let after_ms = elected.saturating_sub(paused) / 1_000_000;
+            assert!(next != paused_node && after_ms < 1_500, "seed {seed}: {next} after {after_ms} ms");
+            assert_eq!(fixture.fenced(), [], "seed {seed}");
         });
     }
+}
+
+#[test]
+fn killed_controller_with_an_unreachable_broker_is_fenced_before_its_session_expires() {
+    run(0, ClusterLayout { unreachable: true, ..DEFAULT_LAYOUT }, move |fixture| async move {
+        fixture.settled().await;
+        let (dead, _) = fixture.active();
+        fixture.nodes[dead].kill();
+        fixture.world.sleep(Duration::from_nanos(UNREACHABLE_FENCED_WITHIN)).await;
+        let fenced = fixture.fenced();
+        assert!(matches!(fenced[..], [(id, FencingReason::Unanswered, _)] if id == dead), "{fenced:?}");
+    });
 }
 
 #[test]
@@ -345,9 +392,7 @@ fn unreachable_brokers_are_fenced_only_when_dead() {
             fixture.nodes[first].resume();
             fixture.seconds(10).await;
             assert_ne!(fixture.active().0, first);
-            let wrongly_fenced: Vec<_> =
-                fixture.fenced().into_iter().filter(|(id, ..)| *id != first).collect();
-            assert_eq!(wrongly_fenced, [], "seed {seed}");
+            assert_eq!(fixture.fenced(), [], "seed {seed}");
             let (dead, now) = (3 - first - fixture.active().0, fixture.world.now_nanos());
             fixture.nodes[dead].kill();
             fixture.seconds(10).await;

@@ -104,7 +104,6 @@ impl Load {
             (Load::LeadersMoved { .. }, Metric::Moved) => Some(1000.0),
             (Load::IdleCluster { .. }, Metric::BusiestLoad) => Some(3.0),
             (Load::LeaderLost(Loss::Killed), Metric::Gap) => Some(500.0),
-            (Load::LeaderLost(Loss::Stopped), Metric::Gap) => Some(1500.0),
             (Load::Rejoin { .. }, Metric::InSync) => Some(2000.0),
             (Load::Connections { .. }, Metric::Resident | Metric::ResidentWaiting) => Some(100.0),
             (Load::Produce { .. } | Load::Consume { .. }, Metric::ResidentPeak) => Some(100.0),

@@ -104,7 +104,7 @@ fn of_fencing(cause: FenceCause) -> &'static str {
             "Its address refused the controller's connection, so its process is not running."
         }
         FenceCause::ProbeTimeout => {
-            "It did not respond to the controller's probes. Its process may hang, or the network may have failed."
+            "It closed its connections and failed the controller's probes, so its process has probably ended."
         }
         FenceCause::SessionTimeout => "It sent no heartbeat within broker.session.timeout.ms.",
         FenceCause::ShutDown => "It completed its controlled shutdown.",
@@ -124,7 +124,7 @@ fn of_partition(cause: PartitionCause, broker: i32) -> String {
         }
         PartitionCause::Reassigned => format!("A reassignment removed the replica of broker {broker}."),
         PartitionCause::Lagging => {
-            "It did not catch up with the leader within replica.lag.time.max.ms.".to_owned()
+            "It lagged for replica.lag.time.max.ms, or did not respond to the controller's probes.".to_owned()
         }
         PartitionCause::Preferred => format!("Broker {broker} is the preferred leader."),
         PartitionCause::ReplicaAvailable => format!("The replica of broker {broker} became available."),

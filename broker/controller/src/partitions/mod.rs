@@ -7,4 +7,5 @@ pub(crate) mod lost_replicas;
 pub(crate) mod partition_change;
 pub(crate) mod reassign_partitions;
 pub(crate) mod reassignment;
+pub(crate) mod silent_followers;
 pub(crate) mod unclean_recovery;

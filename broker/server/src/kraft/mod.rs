@@ -9,7 +9,8 @@
 //!   `controller_writes`.
 //! - `peers` sends requests to the other voters, and `wire` converts them to and from Kafka's RPCs.
 //! - `members` has the controllers' addresses, and `voter_changes` adds and removes voters.
-//! - `failure_detector` probes brokers that may be dead, and fences those that are.
+//! - `failure_detector` probes brokers, fences those whose process has ended, and removes silent followers
+//!   from ISRs.
 //! - `unclean_recovery` compares the logs of replicas when none is known to have all committed records.
 //! - `snapshot` takes, serves, fetches and restores metadata snapshots.
 //! - `security_image` is the committed image for the authorizer and for logins.

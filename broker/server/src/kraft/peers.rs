@@ -61,7 +61,7 @@ struct PeerQueue {
 type OutboundRequest = (RequestId, Request);
 
 impl<R: Runtime> Peers<R> {
-    /// Responses and failures go to `events`, and unresponsive voters are reported to `alerts`.
+    /// Responses and failures go to `events`, and failed voters are reported to `alerts`.
     pub(super) fn new(
         rt: &R,
         settings: &BrokerSettings,
@@ -185,6 +185,10 @@ impl<R: Runtime> PeerConnection<R> {
                     QuorumEvent::Response(id, response)
                 }
                 Err(failure) => {
+                    if failure == Failure::Refused {
+                        // If the queue is full, the next refusal is reported.
+                        let _ = self.alerts.try_send(LivenessAlert::VoterRefused(self.to.id));
+                    }
                     self.search_if_due(&request, sent_at, &events);
                     QuorumEvent::Failure(id, failure)
                 }

@@ -2,12 +2,9 @@
 //! and without a controller.
 
 use super::*;
-use ::client::single::FetchLimits;
 
-/// A Fetch version without topic IDs.
-const FETCH: i16 = 12;
-const NO_EPOCH: i32 = -1;
-const ONE_CONTROLLER: ClusterLayout = ClusterLayout { controllers: 1, unreachable: false };
+/// The seconds after which a silent broker has been fenced, even if it was the active controller.
+const BEYOND_SESSION_S: u64 = 12;
 
 impl Fixture {
     /// Creates the topic `t` with one record. Returns its leader, and a connection to it.
@@ -21,21 +18,6 @@ impl Fixture {
         (leader, connection)
     }
 
-    /// Fetches at `from`. Returns the high watermark.
-    async fn fetch(&self, node: usize, topic: &str, from: i64, epoch: i32) -> Result<i64, ErrorCode> {
-        let topic = Topic { name: topic.to_owned(), id: TopicId(Uuid::ZERO) };
-        let limits = FetchLimits { max_wait_ms: 500, min_bytes: 1, max_bytes: 1000 };
-        let mut request = single::fetch(&topic, PartitionIndex(0), Offset(from), limits);
-        request.topics[0].partitions[0].current_leader_epoch = epoch;
-        let deadline = self.client.now() + Duration::from_secs(60);
-        let response = self.connect(node).await.call(FETCH, &request, deadline).await.unwrap();
-        let result = single::fetched(&response).unwrap();
-        match ErrorCode::from_code(result.error_code) {
-            ErrorCode::None => Ok(result.high_watermark),
-            code => Err(code),
-        }
-    }
-
     /// Sends one record of an idempotent producer to `t`, with a timeout of a second.
     async fn produce_in_sequence(&self, node: usize, sequence: i32) -> ErrorCode {
         let topic = Topic { name: "t".to_owned(), id: TopicId(Uuid::ZERO) };
@@ -46,26 +28,6 @@ impl Fixture {
         let response = self.connect(node).await.call(PRODUCE, &request, deadline).await.unwrap();
         ErrorCode::from_code(single::produced(&response).unwrap().error_code)
     }
-
-    /// Pauses the nodes now, and resumes them after `seconds`.
-    fn pause_for(&self, nodes: impl Iterator<Item = usize>, seconds: u64) {
-        for node in nodes.map(|node| self.nodes[node].clone()) {
-            node.pause();
-            let world = self.world.clone();
-            self.world.spawn(async move {
-                world.sleep(Duration::from_secs(seconds)).await;
-                node.resume();
-            });
-        }
-    }
-
-    fn ms_since(&self, nanos: u64) -> u64 {
-        (self.world.now_nanos() - nanos) / 1_000_000
-    }
-}
-
-fn others(node: usize) -> impl Iterator<Item = usize> {
-    (0..3).filter(move |other| *other != node)
 }
 
 #[test]
@@ -73,8 +35,21 @@ fn leader_that_was_replaced_during_its_pause_rejects_acks_1() {
     for seed in 0..6 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
             let (leader, mut connection) = fixture.with_record().await;
-            fixture.pause_for([leader].into_iter(), 3);
+            fixture.pause_for([leader].into_iter(), BEYOND_SESSION_S);
             assert_eq!(fixture.produce_with(1, &mut connection, "t").await, ErrorCode::NotLeaderOrFollower);
+        });
+    }
+}
+
+#[test]
+fn leader_whose_pause_ends_within_its_session_acknowledges_acks_1() {
+    for seed in 0..4 {
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            let (leader, mut connection) = fixture.with_record().await;
+            fixture.pause_for([leader].into_iter(), 5);
+            assert_eq!(fixture.produce_with(1, &mut connection, "t").await, ErrorCode::None);
+            fixture.seconds(2).await;
+            assert_eq!(fixture.fetch(leader, "t", 0, NO_EPOCH).await, Ok(2), "seed {seed}");
         });
     }
 }
@@ -133,7 +108,7 @@ fn replaced_leader_with_uncommitted_records_reports_no_sequence_gap() {
             let others: Vec<_> = others(old).map(|node| fixture.nodes[node].id()).collect();
             fixture.world.net().partition(&[fixture.nodes[old].id()], &others);
             assert_eq!(fixture.produce_in_sequence(old, 0).await, ErrorCode::RequestTimedOut);
-            fixture.seconds(5).await;
+            fixture.seconds(BEYOND_SESSION_S).await;
             let new = fixture.leader_of((old + 1) % 3, "t").await;
             for sequence in [0, 1] {
                 assert_eq!(fixture.produce_in_sequence(new, sequence).await, ErrorCode::None);
@@ -152,7 +127,7 @@ fn partitioned_leader_sends_away_only_consumers_with_a_leader_epoch() {
             let (leader, _) = fixture.with_record().await;
             let others: Vec<_> = others(leader).map(|node| fixture.nodes[node].id()).collect();
             fixture.world.net().partition(&[fixture.nodes[leader].id()], &others);
-            fixture.seconds(6).await;
+            fixture.seconds(BEYOND_SESSION_S).await;
             assert_eq!(fixture.fetch(leader, "t", 1, 0).await, Err(ErrorCode::NotLeaderOrFollower));
             assert_eq!(fixture.fetch(leader, "t", 1, NO_EPOCH).await, Ok(1));
             let next = fixture.leader_of((leader + 1) % 3, "t").await;

@@ -1,8 +1,8 @@
 //! How late living brokers have recently been, which shows how long a silence must last to mean a failure.
 //!
 //! On an overloaded machine or network, many brokers fetch late and the controller's own timers fire late.
-//! The controller then waits longer before it fences a silent broker. One or two late brokers change nothing,
-//! so a single failure is detected as fast as ever.
+//! The controller then waits longer before it acts on a broker's silence. One or two late brokers change
+//! nothing, so a single failure is detected as fast as ever.
 
 use super::suspicion::{BrokerContact, NO_FETCH_MAX};
 use model::time::Duration;

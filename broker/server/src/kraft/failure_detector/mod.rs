@@ -1,12 +1,16 @@
-//! Broker failure detector: the active controller probes brokers that may be dead, and fences those that are.
+//! Broker failure detector: the active controller probes brokers, and fences those whose process has ended.
 //!
 //! ```text
-//! heartbeat connection closes ──┐             ┌─ response ───────────────────▶ alive
-//! broker is silent (suspicion) ─┼─▶ probe ────┼─ refused, address verified ──▶ fenced: no process
-//! this controller was elected ──┘     ▲       ├─ refused, not verified ──────▶ fenced if lost (suspicion)
-//!                                     ├───────┼─ connection lost ────────────▶ retried, then the same
-//!                                     └───────┴─ timeout ────────────────────▶ retried; fenced if silent
+//! heartbeat connection closes ──┐             ┌─ response ──────────────────▶ alive
+//! broker is silent (suspicion) ─┼─▶ probe ────┼─ refused, address verified ─▶ fenced: no process
+//! this controller was elected ──┘     ▲       ├─ refused, not verified ─────▶ fenced if disconnected and lost
+//!                                     ├───────┼─ connection lost ───────────▶ retried, then the same
+//!                                     └───────┴─ timeout ───────────────────▶ retried; leaves ISRs if silent
 //! ```
+//!
+//! A broker that is only silent may be paused or isolated, and may have acknowledged records that no follower
+//! has. It keeps its leaderships until its session expires, as in Apache Kafka. It only leaves the ISRs in
+//! which it is a follower, once for each silence, because it may still reach its leaders and rejoin.
 //!
 //! A closed connection (idle timeout, controller restart, network fault) does not show that the process is
 //! dead. The probe sends ApiVersions, which a broker handles by itself, to the broker's advertised address.
@@ -14,15 +18,17 @@
 //! A refused connection proves that there is no process only if the broker has responded at that address
 //! before. Clients may have a route that this node lacks, such as a forwarded port or a name that resolves
 //! differently. So every controller, active or not, probes each unfenced broker until it responds once, and a
-//! new active controller can act at once.
+//! new active controller can act at once. Without such a route, or behind a proxy that accepts connections,
+//! a process counts as ended if it is *disconnected* and nothing has arrived since: its heartbeat connection
+//! has closed, or its controller listener has refused a connection. A pause or a failed machine does neither.
 //!
 //! The responder's identity is unknown, because ApiVersions and Kafka's other locally handled APIs do not
 //! include it. If another process has the address, a death is detected after `broker.session.timeout.ms`, as
-//! in Apache Kafka. For an address that two brokers share, only silence counts.
+//! in Apache Kafka. For an address that two brokers share, a refusal proves nothing.
 //!
-//! A quorum leader found unresponsive (`peers`) is probed during the election, and its successor fences it. A
-//! newer registration overrides a probe's result, and so does a heartbeat received after the probe began.
-//! Each broker has at most one probe at a time, and the total is limited.
+//! A quorum leader found unresponsive (`peers`) is probed during the election, so that its successor can
+//! remove it from the ISRs at once. A newer registration overrides a probe's result, and so does a heartbeat
+//! received after the probe began. Each broker has at most one probe at a time, and the total is limited.
 
 mod lateness;
 pub(crate) mod probe;
@@ -64,6 +70,8 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) enum LivenessAlert {
     /// The broker's heartbeat connection has closed.
     Disconnected(BrokerId),
+    /// A voter's controller listener has refused a connection.
+    VoterRefused(BrokerId),
     /// The quorum's leader is unresponsive.
     Unresponsive(BrokerId),
     /// The quorum's leadership has changed.
@@ -92,7 +100,7 @@ pub(super) struct FailureDetector<R: Runtime> {
     /// The quorum's leader, once found unresponsive, and whether a further probe has timed out. It is probed
     /// until it responds or is replaced.
     unresponsive: Option<(BrokerId, bool)>,
-    /// That same state after this node has been elected in its place. The old leader is to be fenced.
+    /// That same state after this node has been elected in its place. The old leader is to leave its ISRs.
     deposed: Option<(BrokerId, bool)>,
     /// Brokers with a probe in progress.
     in_flight: BTreeSet<BrokerId>,
@@ -102,6 +110,10 @@ pub(super) struct FailureDetector<R: Runtime> {
     verified: BTreeMap<BrokerId, BrokerEpoch>,
     /// Unfenced brokers already logged as unreachable.
     unreachable: BTreeMap<BrokerId, BrokerEpoch>,
+    /// When each unfenced broker was last found disconnected.
+    disconnected: BTreeMap<BrokerId, Instant>,
+    /// Unfenced brokers that have left their ISRs and have made no contact since, with the time.
+    left_isrs: BTreeMap<BrokerId, Instant>,
     lateness: Lateness,
 }
 
@@ -113,8 +125,10 @@ type ProbeReport = (BrokerId, BrokerEpoch, ProbeOutcome);
 enum ProbeOutcome {
     /// The broker responded.
     Alive,
-    /// The broker was dead or unresponsive and has been fenced.
+    /// The broker's process has ended, and the broker has been fenced.
     Fenced,
+    /// The broker has been silent since this time or earlier, and has left its ISRs.
+    LeftIsrs(Instant),
     /// The address refuses connections and has never responded, but the broker is in contact.
     Unreachable,
     /// The unresponsive quorum leader timed out again.
@@ -151,6 +165,8 @@ impl<R: Runtime> FailureDetector<R> {
             next_probe_at: BTreeMap::new(),
             verified: BTreeMap::new(),
             unreachable: BTreeMap::new(),
+            disconnected: BTreeMap::new(),
+            left_isrs: BTreeMap::new(),
             lateness: Lateness::default(),
         }
     }
@@ -162,7 +178,15 @@ impl<R: Runtime> FailureDetector<R> {
             tokio::select! { biased;
                 Some(report) = self.done.recv() => self.record(report),
                 Some(alert) = self.alerts.recv() => match alert {
-                    LivenessAlert::Disconnected(id) => drop(self.suspects.insert(id)),
+                    LivenessAlert::Disconnected(id) => {
+                        self.suspects.insert(id);
+                        self.disconnected.insert(id, self.rt.now());
+                    }
+                    LivenessAlert::VoterRefused(id) => {
+                        // The quorum retries often, and the voter's silence causes a probe anyway.
+                        self.disconnected.insert(id, self.rt.now());
+                        continue;
+                    }
                     LivenessAlert::Unresponsive(id) if self.leading.is_some() => drop(self.suspects.insert(id)),
                     LivenessAlert::Unresponsive(id) => {
                         self.unresponsive = Some((id, false));
@@ -179,6 +203,7 @@ impl<R: Runtime> FailureDetector<R> {
                 self.deposed = None;
                 self.leading = None;
                 self.suspects.clear();
+                self.disconnected.clear();
                 if self.rt.now() < self.standby_scan {
                     next = self.standby_scan;
                     continue;
@@ -218,6 +243,7 @@ impl<R: Runtime> FailureDetector<R> {
                 self.standby_scan = self.rt.now();
             }
             ProbeOutcome::Fenced => drop(self.verified.remove(&id)),
+            ProbeOutcome::LeftIsrs(at) => drop(self.left_isrs.insert(id, at)),
             ProbeOutcome::Unreachable => {
                 if self.unreachable.insert(id, epoch) != Some(epoch) {
                     warn!(
@@ -241,6 +267,8 @@ impl<R: Runtime> FailureDetector<R> {
         };
         self.verified.retain(is_available);
         self.unreachable.retain(is_available);
+        self.disconnected.retain(|id, _| watched.contains_key(id));
+        self.left_isrs.retain(|id, at| watched.get(id).is_some_and(|broker| !broker.is_back(*at)));
         let Some(epoch) = active else { return self.suspects.clear() };
         if self.leading.is_none_or(|(before, _)| before != epoch) {
             // Earlier alerts went to the previous controller, so probe every broker.
@@ -291,6 +319,9 @@ impl<R: Runtime> FailureDetector<R> {
                 id,
                 epoch: broker.epoch,
                 known: self.verified.get(&id) == Some(&broker.epoch) && alone,
+                disconnected_at: self.disconnected.get(&id).copied(),
+                has_left_isrs: self.left_isrs.contains_key(&id),
+                me: self.me,
                 since: self.leading.map_or(self.rt.now(), |(_, since)| since),
                 heartbeat_every: self.heartbeat_every,
                 allowance,
@@ -355,7 +386,7 @@ fn is_shared(
     })
 }
 
-/// The kind of silence required to fence a broker.
+/// The kind of silence that must accompany a failed probe.
 #[derive(Clone, Copy)]
 enum Silence {
     /// No heartbeat or fetch has arrived for a long time.
@@ -371,6 +402,11 @@ struct Probe<R: Runtime> {
     epoch: BrokerEpoch,
     /// Whether the broker has responded at its address, and no other broker shares it.
     known: bool,
+    /// When the broker was last found disconnected.
+    disconnected_at: Option<Instant>,
+    /// Whether the broker has left its ISRs during this silence.
+    has_left_isrs: bool,
+    me: BrokerId,
     /// Since when this node is the active controller.
     since: Instant,
     heartbeat_every: Duration,
@@ -400,9 +436,9 @@ impl<R: Runtime> Probe<R> {
         }
     }
 
-    /// Fences the previous quorum leader, which was replaced for being unresponsive, unless it has made
-    /// contact since. By now three probes have timed out, and it has been silent as long as any broker that
-    /// is fenced.
+    /// Removes the previous quorum leader, which was replaced for being unresponsive, from its ISRs, unless
+    /// it has made contact since. By now three probes have timed out, and it has been silent as long as any
+    /// broker that leaves its ISRs.
     async fn depose(mut self, probed_again: bool) -> ProbeOutcome {
         if !probed_again {
             let outcome = self.probe_again().await;
@@ -416,12 +452,12 @@ impl<R: Runtime> Probe<R> {
             watched.get(&id).is_none_or(|broker| broker.is_back(since))
         };
         match self.metadata.read(is_back).await {
-            Some(false) => self.fence(since, FencingReason::Unanswered).await,
+            Some(false) => self.leave_isrs(since).await,
             Some(true) | None => ProbeOutcome::Inconclusive,
         }
     }
 
-    /// Probes a suspect broker and fences it if it is dead.
+    /// Probes a suspect broker and acts on the result.
     async fn check(mut self) -> ProbeOutcome {
         let began = self.rt.now();
         match probe_node(&self.rt, &mut self.link).await {
@@ -429,31 +465,67 @@ impl<R: Runtime> Probe<R> {
             ProbeResult::Refused(probed_at) if self.known => {
                 self.fence(probed_at, FencingReason::Refused).await
             }
-            ProbeResult::Refused(_) => match self.fence_if(began, Silence::Lost).await {
+            ProbeResult::Refused(_) => match self.act_if_silent(began, Silence::Lost).await {
                 ProbeOutcome::Inconclusive => ProbeOutcome::Unreachable,
                 outcome => outcome,
             },
-            ProbeResult::Broken => self.fence_if(began, Silence::Lost).await,
-            ProbeResult::Unresponsive => self.fence_if(began, Silence::Unresponsive).await,
+            ProbeResult::Broken => self.act_if_silent(began, Silence::Lost).await,
+            ProbeResult::Unresponsive => self.act_if_silent(began, Silence::Unresponsive).await,
             ProbeResult::Late => ProbeOutcome::Inconclusive,
         }
     }
 
-    /// Fences the broker only if it is also silent. A broker that fails a probe may be busy or unreachable.
-    async fn fence_if(&mut self, began: Instant, silence: Silence) -> ProbeOutcome {
-        let Probe { id, since, heartbeat_every, allowance, .. } = *self;
-        let is_dead = move |view: &QuorumView<'_>| {
-            let (_, watched) = watched(view);
+    /// Acts only if the broker is also silent. A broker that fails a probe may be busy or unreachable.
+    async fn act_if_silent(&mut self, began: Instant, silence: Silence) -> ProbeOutcome {
+        let Probe { id, since, heartbeat_every, allowance, disconnected_at, .. } = *self;
+        let has_ended = move |view: &QuorumView<'_>| {
+            let broker = watched(view).1.remove(&id)?;
             let now = Instant(view.now.0.saturating_sub(allowance.as_nanos() as u64));
-            watched.get(&id).is_some_and(|broker| match silence {
-                Silence::Lost => broker.is_lost(now, since, heartbeat_every),
-                Silence::Unresponsive => broker.is_unresponsive(now, since, began),
-            })
+            match silence {
+                Silence::Lost => broker
+                    .is_lost(now, since, heartbeat_every)
+                    .then(|| disconnected_at.is_some_and(|at| broker.has_no_heartbeat_after(at))),
+                Silence::Unresponsive => broker.is_unresponsive(now, since, began).then_some(false),
+            }
         };
-        match self.metadata.read(is_dead).await {
+        match self.metadata.read(has_ended).await.flatten() {
             Some(true) => self.fence(began, FencingReason::Unanswered).await,
-            Some(false) | None => ProbeOutcome::Inconclusive,
+            Some(false) => self.leave_isrs(began).await,
+            None => ProbeOutcome::Inconclusive,
         }
+    }
+
+    /// Removes the broker from the ISRs in which it is a follower, unless it has sent a heartbeat after
+    /// `probed_at`. If that omits the partitions of another silent broker, the next probe repeats it.
+    async fn leave_isrs(&mut self, probed_at: Instant) -> ProbeOutcome {
+        let Probe { id, epoch, me, since, heartbeat_every, .. } = *self;
+        if self.has_left_isrs {
+            return ProbeOutcome::Inconclusive;
+        }
+        let silent_others = move |view: &QuorumView<'_>| -> BTreeSet<BrokerId> {
+            let others = watched(view).1.into_iter().filter(|(other, _)| ![id, me].contains(other));
+            let silent = others.filter(|(_, broker)| broker.is_silent(view.now, since, heartbeat_every));
+            silent.map(|(other, _)| other).collect()
+        };
+        let Some(silent) = self.metadata.read(silent_others).await else { return ProbeOutcome::Inconclusive };
+        let is_complete = silent.is_empty();
+        let decided = self.metadata.decide(move |context| {
+            if context.controller.last_contact(id, epoch).is_some_and(|heard| heard > probed_at) {
+                return Ok(Decision::nothing(0));
+            }
+            context.controller.remove_silent_follower(id, epoch, &|leader| silent.contains(&leader))
+        });
+        let partitions = match decided.await {
+            Ok(committed) => committed.value,
+            Err(rejection) => {
+                debug!(%id, %rejection, "cannot remove a silent follower from its ISRs");
+                return ProbeOutcome::Inconclusive;
+            }
+        };
+        if partitions > 0 {
+            warn!(%id, partitions, "removed a silent follower from ISRs: it failed a liveness probe");
+        }
+        if is_complete { ProbeOutcome::LeftIsrs(probed_at) } else { ProbeOutcome::Inconclusive }
     }
 
     /// Fences the broker, unless it has sent a heartbeat after `probed_at`.

@@ -1,9 +1,9 @@
-//! Thresholds at which a silent broker is probed or considered dead.
+//! Thresholds at which a silent broker is probed, leaves its ISRs or is considered dead.
 //!
 //! A live broker sends heartbeats and fetches the metadata log, with fetches that wait at most half a second.
 //! Probes are cheap and harmless, so the thresholds are tight. Silence alone fences a broker only after
-//! `broker.session.timeout.ms`. A broker that is silent and also fails its probes is fenced in little more
-//! than a second. That covers a paused process or a dead machine, neither of which resets its connections.
+//! `broker.session.timeout.ms`. A follower that is silent and also fails its probes leaves its ISRs in little
+//! more than a second. That covers a paused process or a dead machine, neither of which resets connections.
 
 use controller::Broker;
 use model::Instant;
@@ -45,19 +45,23 @@ impl BrokerContact {
     }
 
     /// Whether the broker has not fetched for long and has sent no heartbeat since its probe `began`. If the
-    /// probe also timed out, the broker is dead.
+    /// probe also timed out, the broker leaves its ISRs.
     pub(crate) fn is_unresponsive(&self, now: Instant, since: Instant, began: Instant) -> bool {
         let (_, fetched) = self.last_contacts(since);
-        now > fetched + UNRESPONSIVE_FETCH_MAX
-            && self.last_heartbeat.is_none_or(|last_heartbeat| last_heartbeat <= began)
+        now > fetched + UNRESPONSIVE_FETCH_MAX && self.has_no_heartbeat_after(began)
     }
 
-    /// Whether the broker has made contact after `since`, when this controller was elected.
+    /// Whether the last heartbeat arrived no later than `time`.
+    pub(crate) fn has_no_heartbeat_after(&self, time: Instant) -> bool {
+        self.last_heartbeat.is_none_or(|last_heartbeat| last_heartbeat <= time)
+    }
+
+    /// Whether the broker has made contact after `since`.
     pub(crate) fn is_back(&self, since: Instant) -> bool {
         self.last_heartbeat.max(self.fetched).is_some_and(|last| last > since)
     }
 
-    /// Whether both fetches and heartbeats have been missing so long that the broker is dead even without a
+    /// Whether both fetches and heartbeats have been missing so long that the controller acts even without a
     /// conclusive probe.
     pub(crate) fn is_lost(&self, now: Instant, since: Instant, heartbeat_every: Duration) -> bool {
         let (last_heartbeat, fetched) = self.last_contacts(since);

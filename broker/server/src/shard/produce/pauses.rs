@@ -1,9 +1,9 @@
 //! Detects pauses of this process, after which another broker may lead its partitions.
 //!
-//! The active controller fences a paused broker within about 1.5 s, where Kafka waits for 9 s. The broker
-//! then resumes with its old metadata, and reads the produce requests that have arrived meanwhile. With
-//! acks=1 it would acknowledge records that its successor never gets. So until its metadata is current again,
-//! a leader acknowledges only records below the high watermark.
+//! The active controller fences a broker whose pause outlasts its session. The broker then resumes with its
+//! old metadata, and reads the produce requests that have arrived meanwhile. With acks=1 it would acknowledge
+//! records that its successor never gets. So until its metadata is current again, a leader acknowledges only
+//! records below the high watermark.
 //!
 //! A task records that the process runs. A shard that runs before this task after a pause sees that the
 //! record is old.
@@ -20,7 +20,8 @@ use sync::Snapshot;
 
 /// Interval at which the task records that the process runs.
 const RECORD_EVERY: Duration = Duration::from_millis(200);
-/// A longer time without a record is a pause. No broker is fenced before two probes of 250 ms have timed out.
+/// A longer time without a record is a pause. The controller's session timeout is unknown here, and may be
+/// under a second.
 const PAUSE_MIN: Duration = Duration::from_millis(450);
 /// Time that the active controller gets to commit a decision that it has made as the pause ended.
 const DECISION_MAX: Duration = Duration::from_millis(500);

@@ -1,7 +1,7 @@
 //! Invariant I33: a leader that was replaced during its own pause does not acknowledge, with acks=1, a record
 //! that it appends after the pause and has not committed.
 //!
-//! Kafka keeps a leader through such a pause, and so loses none of these records. The rule ends 8 s after the
+//! The successor never gets such a record, so it would be lost. The rule ends 8 s after the
 //! pause, because a leader that reaches no controller then acknowledges again. It does not apply after a
 //! network fault, in which the leader may confirm its metadata with a controller that was replaced too, or
 //! while a clock drifts.
