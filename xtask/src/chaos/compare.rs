@@ -15,12 +15,14 @@ const PAGE: &str = "docs/results/faults.md";
 const PACKAGE_JSON: &str = "tests/conformance/package.json";
 
 /// The faults of `tests/chaos/src/compare/faults.rs`.
-const FAULTS: [&str; 8] = [
+const FAULTS: [&str; 10] = [
     "short-pause",
     "long-pause",
+    "silent-follower",
     "frozen-followers",
     "kill",
     "rolling-restart",
+    "reassignment",
     "recreate",
     "recreate-idle",
     "no-quorum",

@@ -40,6 +40,8 @@ func administer(brokers []string, name string, arguments []string) {
 		"leaders":    admin.leaders,
 		"groups":     admin.groups,
 		"create":     admin.create,
+		"reassign":   admin.reassign,
+		"placed":     admin.placed,
 		"delete":     admin.delete,
 		"read":       admin.read,
 	}[name]
@@ -66,7 +68,7 @@ type partition = kmsg.MetadataResponseTopicPartition
 
 // everyPartition fails unless every broker lists all brokers and the topics, and every partition satisfies
 // the condition.
-func (a admin) everyPartition(topics []string, condition func(partition) bool) error {
+func (a admin) everyPartition(topics []string, condition func(string, partition) bool) error {
 	brokers := a.client.SeedBrokers()
 	for _, broker := range brokers {
 		metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(a.ctx, broker)
@@ -80,7 +82,7 @@ func (a admin) everyPartition(topics []string, condition func(partition) bool) e
 		for _, topic := range metadata.Topics {
 			missing = slices.DeleteFunc(missing, func(name string) bool { return name == *topic.Topic })
 			for _, p := range topic.Partitions {
-				if !condition(p) {
+				if !condition(*topic.Topic, p) {
 					const state = "%s-%d has the leader %d, the replicas %v and the ISR %v"
 					return fmt.Errorf(state, *topic.Topic, p.Partition, p.Leader, p.Replicas, p.ISR)
 				}
@@ -93,7 +95,7 @@ func (a admin) everyPartition(topics []string, condition func(partition) bool) e
 	return nil
 }
 
-func hasFullISR(p partition) bool {
+func hasFullISR(_ string, p partition) bool {
 	return p.Leader >= 0 && len(p.ISR) == len(p.Replicas)
 }
 
@@ -109,7 +111,7 @@ func (a admin) balance([]string) ([]string, error) {
 	if _, err := kadm.NewClient(a.client).ElectLeaders(a.ctx, kadm.ElectPreferredReplica, nil); err != nil {
 		return nil, err
 	}
-	preferred := func(p partition) bool { return hasFullISR(p) && p.Leader == p.Replicas[0] }
+	preferred := func(topic string, p partition) bool { return hasFullISR(topic, p) && p.Leader == p.Replicas[0] }
 	return nil, a.everyPartition([]string{"__consumer_offsets"}, preferred)
 }
 
@@ -157,10 +159,7 @@ func (a admin) groups(arguments []string) ([]string, error) {
 }
 
 func (a admin) create(arguments []string) ([]string, error) {
-	var assignment kmsg.CreateTopicsRequestTopicReplicaAssignment
-	for replica := range strings.SplitSeq(arguments[0], ",") {
-		assignment.Replicas = append(assignment.Replicas, nodeID(replica))
-	}
+	assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Replicas: nodeIDs(arguments[0])}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	for _, name := range arguments[1:] {
 		request.Topics = append(request.Topics, kmsg.CreateTopicsRequestTopic{
@@ -182,6 +181,22 @@ func (a admin) create(arguments []string) ([]string, error) {
 		}
 	}
 	return nil, err
+}
+
+func (a admin) reassign(arguments []string) ([]string, error) {
+	var request kadm.AlterPartitionAssignmentsReq
+	for _, topic := range arguments[1:] {
+		request.Assign(topic, 0, nodeIDs(arguments[0]))
+	}
+	responses, err := kadm.NewClient(a.client).AlterPartitionAssignments(a.ctx, request)
+	return nil, errors.Join(err, responses.Error())
+}
+
+func (a admin) placed(arguments []string) ([]string, error) {
+	replicas, topics := nodeIDs(arguments[0]), arguments[1:]
+	return nil, a.everyPartition(topics, func(topic string, p partition) bool {
+		return !slices.Contains(topics, topic) || (hasFullISR(topic, p) && slices.Equal(p.Replicas, replicas))
+	})
 }
 
 func (a admin) delete(topics []string) ([]string, error) {
@@ -216,6 +231,14 @@ func (a admin) read(topics []string) ([]string, error) {
 		fetches.EachRecord(func(record *kgo.Record) { values = append(values, string(record.Value)) })
 	}
 	return values, nil
+}
+
+func nodeIDs(list string) []int32 {
+	var ids []int32
+	for id := range strings.SplitSeq(list, ",") {
+		ids = append(ids, nodeID(id))
+	}
+	return ids
 }
 
 func nodeID(text string) int32 {

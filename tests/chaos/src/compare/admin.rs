@@ -49,6 +49,13 @@ impl Admin<'_> {
         self.wait_until_in_sync(topics)
     }
 
+    /// Moves the topics' partitions to these replicas, and waits until every broker lists them as in sync.
+    pub fn reassign(&self, replicas: &[NodeId], topics: &[String]) -> Result<(), String> {
+        let replicas = Vec::from_iter(replicas.iter().map(NodeId::to_string)).join(",");
+        self.command::<String>(&["reassign", &replicas], topics)?;
+        self.command::<String>(&["placed", &replicas], topics).map(drop)
+    }
+
     /// Deletes topics.
     pub fn delete(&self, topics: &[String]) -> Result<(), String> {
         self.command::<String>(&["delete"], topics).map(drop)

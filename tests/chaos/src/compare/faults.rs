@@ -10,7 +10,7 @@ use launcher::Signal;
 use std::fmt;
 use std::time::Duration;
 
-/// Shorter than a broker's session of 9 s, and longer than Tidemark needs to replace a leader.
+/// Shorter than a broker's session of 9 s, and longer than Tidemark needs to remove a follower from an ISR.
 const SHORT_PAUSE: Duration = Duration::from_secs(3);
 
 /// The time for which a node is paused or down. It is longer than a broker's session.
@@ -33,12 +33,16 @@ pub enum Fault {
     ShortPause,
     /// The leader is paused for 15 s.
     LongPause,
+    /// One follower is paused for 15 s.
+    SilentFollower,
     /// Both followers are paused for 15 s.
     FrozenFollowers,
     /// The leader is killed, and started again after 15 s.
     Kill,
     /// Each node is shut down and started in turn.
     RollingRestart,
+    /// A reassignment removes the leader's replica, and a second one adds it again.
+    Reassignment,
     /// The topics are deleted and created again under load.
     Recreate,
     /// While the producers are idle, the topics are deleted and created again, and their leader restarts.
@@ -108,9 +112,15 @@ impl Injector<'_, '_> {
         match fault {
             Fault::ShortPause => self.pause(&[leader], SHORT_PAUSE)?,
             Fault::LongPause => self.pause(&[leader], OUTAGE)?,
+            Fault::SilentFollower => self.pause(&[controller], OUTAGE)?,
             Fault::FrozenFollowers => self.pause(&replicas[1..], OUTAGE)?,
             Fault::Kill => self.kill(leader)?,
             Fault::RollingRestart => replicas.into_iter().try_for_each(|id| self.restart(id))?,
+            Fault::Reassignment => {
+                self.reassign(&replicas[1..])?;
+                self.sleep(BETWEEN_STEPS)?;
+                self.reassign(&replicas)?;
+            }
             Fault::Recreate => self.recreate()?,
             Fault::RecreateIdle => {
                 let idle_from = self.load.set_sending(false);
@@ -141,6 +151,10 @@ impl Injector<'_, '_> {
         self.cluster.restart(id)?;
         self.admin.wait_until_in_sync(self.topics)?;
         self.sleep(BETWEEN_STEPS)
+    }
+
+    fn reassign(&mut self, replicas: &[NodeId]) -> Result<(), String> {
+        self.disrupt(|this| this.admin.reassign(replicas, this.topics))
     }
 
     fn recreate(&mut self) -> Result<(), String> {
