@@ -57,6 +57,8 @@ fn requested_unclean_election_picks_most_complete_available_replica() {
             fixture.in_sync(2).await;
             fixture.produce(5, 1).await;
             fixture.black_out([0, 1]).await;
+            // The absent broker keeps its place in the ISR until its session expires.
+            fixture.seconds(6).await;
             let request =
                 ElectLeadersRequest { election_type: UNCLEAN, topic_partitions: None, ..Default::default() };
             let response = fixture.call(0, ELECT, &request).await;

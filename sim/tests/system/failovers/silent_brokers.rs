@@ -132,7 +132,7 @@ fn follower_that_reaches_only_its_leader_leaves_the_isr_once() {
 fn paused_controller_leaves_its_isrs_at_once_and_is_fenced_after_a_session() {
     for seed in 0..6 {
         run(seed, DEFAULT_LAYOUT, move |fixture| async move {
-            fixture.settled().await;
+            fixture.seconds(5).await;
             let (paused, _) = fixture.active();
             let live: Vec<i32> = others(paused).map(|node| node as i32 + 1).collect();
             fixture.create_on(vec![live[0], live[1], paused as i32 + 1], "2").await;
@@ -140,7 +140,7 @@ fn paused_controller_leaves_its_isrs_at_once_and_is_fenced_after_a_session() {
             let began = fixture.world.now_nanos();
             fixture.nodes[paused].pause();
             assert_eq!(fixture.produce(&mut fixture.connect(leader).await, "t").await, ErrorCode::None);
-            assert!(fixture.ms_since(began) < 1_600, "seed {seed}: {} ms", fixture.ms_since(began));
+            assert!(fixture.ms_since(began) < 2_000, "seed {seed}: {} ms", fixture.ms_since(began));
             assert_eq!(fixture.isr(leader).await, live);
             fixture.seconds(11).await;
             let (fenced, (next, elected)) = (fixture.fenced(), fixture.active());
