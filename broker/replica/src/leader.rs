@@ -263,6 +263,15 @@ impl Leader {
         members.try_fold(now, |earliest, (_, remote)| Some(earliest.min(remote.last_fetch()?)))
     }
 
+    /// The offset below which the leader and every member of the maximal ISR have the records. Unlike the
+    /// high watermark, it also advances while the ISR is too small.
+    #[doc(hidden)]
+    pub fn replicated_end(&self) -> Offset {
+        let members = self.followers.iter().filter(|(id, _)| self.membership.may_contain(**id));
+        let ends = members.map(|(_, remote)| remote.end().unwrap_or(self.high_watermark));
+        ends.fold(self.own_end(), Offset::min)
+    }
+
     /// Checks whether the leader may accept a produce request with `acks`.
     pub fn admit(&self, acks: Acks) -> Result<(), AdmitError> {
         let isr = self.isr();

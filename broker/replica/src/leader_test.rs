@@ -254,6 +254,18 @@ fn leader_is_followed_since_the_oldest_last_fetch_of_its_isr() {
 }
 
 #[test]
+fn replicated_end_waits_for_a_proposed_member_and_advances_below_the_minimum() {
+    let isr = Isr::new(&[ME, OTHER, THIRD], &[ME], 3);
+    let mut led = leader(Durability::PageCache, isr, ends(0, 4, 4));
+    assert_eq!(led.replicated_end(), Offset(4));
+    assert_eq!(proposed(&led.follower_fetched(OTHER, &at(4), NOW).unwrap()), Some(vec![1, 2]));
+    let _step = led.local_appended(LogEnd(Offset(6)), NOW);
+    assert_eq!(led.replicated_end(), Offset(4));
+    let _step = led.follower_fetched(OTHER, &at(6), NOW).unwrap();
+    assert_eq!((led.replicated_end(), led.high_watermark()), (Offset(6), Offset(0)));
+}
+
+#[test]
 fn leader_waits_for_joining_follower_until_it_stalls_or_is_fenced() {
     let mut leader = leader(Durability::PageCache, Isr::new(&[ME, OTHER], &[ME], 1), ends(0, 4, 4));
     assert_eq!(leader.follower_fetched(OTHER, &at(1), NOW).unwrap().advance, None);

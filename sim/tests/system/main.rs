@@ -21,6 +21,7 @@ mod failovers;
 mod fetchers;
 mod following;
 mod group_versions;
+mod handovers;
 mod isolation;
 mod journal_corruption;
 mod kafka_files;

@@ -57,7 +57,8 @@ impl<R: Runtime> Startup<R> {
             let client_id = format!("broker-{me}-{purpose}");
             ControllerChannel::new(rt.clone(), me, metadata.handle.clone(), &metadata.members, client_id)
         });
-        alter_partition::start(rt, me, epoch.clone(), for_isr, shards.clone(), from_shards.proposals);
+        let (handle, proposals) = (metadata.handle.clone(), from_shards.proposals);
+        alter_partition::start(rt, me, epoch.clone(), for_isr, handle, shards.clone(), proposals);
         producer_id_manager::start(rt, me, epoch.clone(), for_ids, id_requests);
         self.start_log_cleaner(context.clone());
         scrub::start(rt, &self.settings, shards.clone(), self.storage.corruption.clone());

@@ -9,11 +9,15 @@
 //!
 //! If this node is the active controller, the call needs no connection. If there is no active controller or
 //! no response, the result is unknown, and the leader proposes again if it still leads.
+//!
+//! A proposal that completes a reassignment can replace its own leader. A handover precedes that request.
 
 use crate::cluster::controller_channel::{ControllerChannel, ControllerTarget};
+use crate::kraft::Handle;
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
 use crate::shard::outbox::ProposalReceiver;
+use crate::shard::produce::handover::{DRAIN_MAX, PlannedChange};
 use crate::shard::replica::messages::IsrChangeResult;
 use controller::{AlterOutcome, AlterPartition, AlterPartitions, LeaderRecovery, Reason};
 use model::time::Duration;
@@ -45,6 +49,7 @@ struct AlterPartitionManager<R: Runtime> {
     me: BrokerId,
     epoch: Arc<Snapshot<BrokerEpoch>>,
     shards: Shards,
+    metadata: Handle,
     channel: ControllerChannel<R>,
 }
 
@@ -54,10 +59,11 @@ pub fn start<R: Runtime>(
     me: BrokerId,
     epoch: Arc<Snapshot<BrokerEpoch>>,
     channel: ControllerChannel<R>,
+    metadata: Handle,
     shards: Shards,
     proposed: ProposalReceiver,
 ) {
-    let manager = AlterPartitionManager { rt: rt.clone(), me, epoch, shards, channel };
+    let manager = AlterPartitionManager { rt: rt.clone(), me, epoch, shards, metadata, channel };
     rt.spawn_detached("alter-partition", manager.run(proposed));
 }
 
@@ -70,6 +76,7 @@ impl<R: Runtime> AlterPartitionManager<R> {
         while proposed.proposals.recv_many(&mut taken, REQUEST_PARTITIONS_MAX).await > 0 {
             // A partition's later proposal supersedes its earlier one.
             let pending: PendingProposals = taken.drain(..).collect();
+            self.hand_over(&pending).await;
             let results = match self.send(&pending).await {
                 Some(results) => results,
                 None => {
@@ -85,6 +92,24 @@ impl<R: Runtime> AlterPartitionManager<R> {
                     IsrChangeResult { partition, partition_epoch: proposal.partition_epoch, result };
                 self.shards.send(self.shards.shard_of(partition), Message::IsrChangeResult(altered)).await;
             }
+        }
+    }
+
+    /// Waits briefly for the followers of the partitions that this broker no longer leads if the controller
+    /// accepts the proposals. Without a controller, no request follows.
+    async fn hand_over(&mut self, pending: &PendingProposals) {
+        // The published image may be older than the shards' roles.
+        let image = self.metadata.committed_image();
+        let planned = |(key, proposal): (&PartitionKey, &Proposal)| {
+            let partition =
+                image.partition(*key).filter(|partition| partition.removing.contains(&self.me))?;
+            let is_proposed = |id: &BrokerId| proposal.isr.iter().any(|(member, _)| member == id);
+            let change = PlannedChange { partition: *key, proposal: Some(proposal.partition_epoch) };
+            partition.adding.iter().all(is_proposed).then_some(change)
+        };
+        let changes: Vec<PlannedChange> = pending.iter().filter_map(planned).collect();
+        if !changes.is_empty() && self.metadata.write_target().is_some() {
+            self.shards.drain(changes, self.rt.sleep_until(self.rt.now() + DRAIN_MAX)).await;
         }
     }
 

@@ -81,6 +81,8 @@ pub enum Message {
     Repair(PartitionKey),
     /// Apply the controller's response to an ISR change.
     IsrChangeResult(IsrChangeResult),
+    /// Prepare planned changes of leader.
+    BeginHandovers(super::produce::handover::BeginHandovers),
     /// Update the brokers that are eligible for an ISR.
     Brokers(Arc<BTreeMap<BrokerId, BrokerEpoch>>),
     /// Send the position of every followed partition to the replica fetchers again.

@@ -72,6 +72,7 @@ use open_files::OpenFiles;
 use outbox::{AssignmentSender, ProposalSender};
 use partition::{Partition, SyncProgress};
 use produce::delayed_produce::DelayedProduce;
+use produce::handover::Handovers;
 use produce::pauses::Pauses;
 use produce::producer_expiry::ProducerExpiry;
 use protocol::ErrorCode;
@@ -129,6 +130,7 @@ pub struct Shard<R: Runtime> {
     next_tick: Instant,
     /// The partitions to check then; all others are idle. Size limit: the shard's partitions.
     needs_tick: BTreeSet<PartitionKey>,
+    handovers: Handovers,
     producer_expiry: ProducerExpiry,
     high_watermark_schedule: HighWatermarkSchedule,
     recovery_points: PendingRecoveryPoints,
@@ -219,6 +221,7 @@ impl<R: Runtime> Shard<R> {
             others,
             next_tick,
             needs_tick: BTreeSet::new(),
+            handovers: Handovers::default(),
             producer_expiry,
             high_watermark_schedule,
             recovery_points,
@@ -272,6 +275,7 @@ impl<R: Runtime> Shard<R> {
             self.complete_removals();
             self.expire(now);
             self.tick(now);
+            self.release_held_requests(&mut inbox);
             self.expire_producers(now);
             self.checkpoint_high_watermarks_if_due(now);
             self.report_recovery_points(now);
@@ -293,7 +297,10 @@ impl<R: Runtime> Shard<R> {
                 Message::Produce(produce) => {
                     let run = inbox.take_run(produce);
                     left = left.saturating_sub(run.len() - 1);
-                    self.produce(inbox, run).await;
+                    let run = self.hold_for_handovers(run);
+                    if !run.is_empty() {
+                        self.produce(inbox, run).await;
+                    }
                 }
                 Message::Stop(stopped) => return Some(stopped),
                 Message::ReplicatedData(replicated) => self.apply_replicated(inbox, replicated).await,
@@ -315,7 +322,7 @@ impl<R: Runtime> Shard<R> {
     /// The earliest deadline of the shard's timed work.
     fn due(&self) -> Instant {
         let waiting = [self.purgatory.next_deadline(), self.open_queue.next_try(), self.tick_due()];
-        let kept = [self.tail.due(), self.recovery_points.due()];
+        let kept = [self.tail.due(), self.recovery_points.due(), self.handovers.due()];
         let log_starts = self
             .log_starts
             .due()
@@ -359,6 +366,7 @@ impl<R: Runtime> Shard<R> {
             }
             Message::Repair(key) => self.repair_as_follower(key),
             Message::IsrChangeResult(altered) => self.handle_alter_partition_result(&altered),
+            Message::BeginHandovers(begin) => self.begin_handovers(begin),
             Message::Brokers(brokers) => self.set_eligible_brokers(brokers),
             Message::UpdateFetchers => self.update_fetchers(),
             Message::Configure(partition, config) => self.configure(partition, *config),

@@ -21,7 +21,7 @@ use std::ops::RangeInclusive;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum WatchedOffset {
     /// The offset that meets acks=1: the leader's durable end or log end, depending on the partition's
-    /// durability mode. After a pause it is at most the high watermark.
+    /// durability mode. After a pause and during a handover, it also waits for the followers.
     Local,
     /// The high watermark.
     Committed,

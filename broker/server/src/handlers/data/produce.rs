@@ -13,7 +13,7 @@
 //!   (KIP-360). A batch that overtakes one with a retriable error must be retried with it; see the shard's
 //!   sequence gate, and `unknown_topics`.
 //! * After a pause of this process, acks=1 waits for the followers or for current metadata; see the shard's
-//!   `pauses`.
+//!   `pauses`. Before a planned change of leader it waits briefly too; see the shard's `handover`.
 //! * The first batch of a transaction in a partition waits until the transaction coordinator has verified the
 //!   partition or, from version 12 on, added it (KIP-890); see `transactional`. Transactional batches without
 //!   a transactional ID, or of more than one producer, fail the whole request.

@@ -24,6 +24,7 @@ impl<R: Runtime> Shard<R> {
         let mut results = Vec::with_capacity(fetch.parts.len());
         let mut steps = Vec::new();
         let (now, is_deleting) = (self.rt.now(), self.deleting_until.is_some());
+        let has_handovers = !self.handovers.is_empty();
         let heard_since = self.silent_before(now);
         for part in &fetch.parts {
             let limits = ReadLimits {
@@ -42,7 +43,7 @@ impl<R: Runtime> Shard<R> {
                     let found = partition.read_for_follower(part, replica, eligible, now, limits);
                     found.map(|(found, bytes, step)| {
                         // For most partitions nothing has changed that a request waits for.
-                        if step != Step::default() || partition.needs_tick() || is_deleting {
+                        if step != Step::default() || partition.needs_tick() || is_deleting || has_handovers {
                             steps.push((part.partition, step));
                         }
                         (found, bytes)

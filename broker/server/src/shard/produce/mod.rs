@@ -3,6 +3,7 @@
 pub(crate) mod append;
 pub(crate) mod delayed_produce;
 pub(crate) mod describe_producers;
+pub(crate) mod handover;
 mod leader_append;
 pub(crate) mod messages;
 pub(crate) mod pauses;

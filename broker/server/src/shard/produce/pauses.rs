@@ -106,10 +106,10 @@ impl<R: Runtime> Shard<R> {
         if partition.has_other_replicas() && self.others.pauses.is_unconfirmed(self.rt.now()) {
             return partition.local_end().min(partition.high_watermark());
         }
-        partition.local_end()
+        self.handover_end(partition.key).unwrap_or(partition.local_end())
     }
 
-    /// Completes the acks=1 requests that have waited only for the confirmation.
+    /// Completes the acks=1 requests that have waited only for the confirmation, or for a handover to end.
     pub(in crate::shard) fn acknowledge_after_pause(&mut self) {
         for key in self.purgatory.waited_for(WatchedOffset::Local).collect::<Vec<_>>() {
             self.offsets_changed(key, replica::Step::default());

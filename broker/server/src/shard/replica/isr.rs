@@ -46,6 +46,7 @@ impl<R: Runtime> Shard<R> {
                 self.offsets_changed(key, step);
             }
         }
+        self.remove_ended_handovers(now);
         self.acknowledge_after_pause();
     }
 
