@@ -12,11 +12,12 @@ use crate::context::Context;
 use crate::network::acceptor::Acceptors;
 use crate::network::http::HttpServer;
 use crate::shard::messages::Message;
+use crate::shard::produce::handover::{DRAIN_MAX, PlannedChange};
 use crate::storage::checkpoints::Checkpoints;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::journal::Journal;
-use model::BrokerEpoch;
 use model::time::Duration;
+use model::{BrokerEpoch, PartitionKey};
 use runtime::internal::Event;
 use runtime::{OfflineReason, Runtime};
 use std::net::SocketAddr;
@@ -139,9 +140,25 @@ impl<R: Runtime> Broker<R> {
         Stopped::Clean
     }
 
+    /// Waits briefly for the followers of the partitions that a controller can give another leader.
+    async fn hand_over(&self) {
+        let Context { metadata, settings, shards, .. } = &*self.context;
+        if metadata.write_target().is_none() {
+            return;
+        }
+        let (image, me) = (metadata.committed_image(), settings.node_id);
+        let has_successor = |key: &PartitionKey| {
+            image.partition(*key).is_some_and(|it| it.leader == Some(me) && it.isr.len() > 1)
+        };
+        let led = image.partitions_in_sync_on(me).filter(has_successor);
+        let changes = led.map(|partition| PlannedChange { partition, proposal: None }).collect();
+        shards.drain(changes, self.rt.sleep_until(self.rt.now() + DRAIN_MAX)).await;
+    }
+
     /// Requests a controlled shutdown, which moves this broker's leaderships to other replicas.
     async fn controlled_shutdown(&self) {
         let Some(leaving) = &self.leaving else { return };
+        self.hand_over().await;
         let (leave, left) = oneshot::channel();
         let left = async { leaving.send(leave).await.is_ok() && left.await.is_ok() };
         tokio::select! { biased;

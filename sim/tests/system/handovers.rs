@@ -1,5 +1,7 @@
 //! Tests that a planned change of leader neither loses nor repeats a record with acks=1.
 
+mod shutdowns;
+
 use super::retention::{Fixture, LATEST, PARTITION, PRODUCE, run, topic};
 use crate::net::{Latency, LinkParams};
 use ::client::single;

@@ -1,0 +1,39 @@
+//! Handovers in a controlled shutdown.
+
+use super::*;
+
+impl Fixture {
+    /// Makes broker 2 the leader, in a process that shuts down about two seconds after this returns.
+    async fn lead_until_shutdown(&self, replicas: &[i32]) {
+        let stops_at = self.client.now() + Duration::from_secs(20);
+        self.nodes[1].kill();
+        self.boot_for(1, Some(20));
+        self.seconds(5).await;
+        self.place_on(replicas).await;
+        self.world.sleep(stops_at.since(self.client.now()) - Duration::from_secs(2)).await;
+    }
+}
+
+#[test]
+fn shutdown_of_the_leader_loses_nothing() {
+    for seed in 0..3 {
+        run(seed, &[], |fixture| async move {
+            fixture.lead_until_shutdown(&[2, 3, 1]).await;
+            let longest = fixture.produce_during(4, async {}).await;
+            assert_eq!(fixture.leader().await, (2, 2));
+            assert!(longest < Duration::from_millis(500), "{longest:?}");
+        });
+    }
+}
+
+#[test]
+fn shutdown_waits_only_briefly_for_a_follower_that_does_not_fetch() {
+    run(0, &[], |fixture| async move {
+        fixture.lead_until_shutdown(&[2, 1, 3]).await;
+        // The follower still reaches the controller, so it stays in the ISR.
+        let cut = async { fixture.world.net().partition(&[fixture.nodes[1].id()], &[fixture.nodes[2].id()]) };
+        let longest = fixture.produce_during(5, cut).await;
+        assert_eq!(fixture.leader().await, (0, 2));
+        assert!((1_000..1_500).contains(&longest.as_millis()), "{longest:?}");
+    });
+}
