@@ -1,5 +1,6 @@
 //! Tests that a planned change of leader neither loses nor repeats a record with acks=1.
 
+mod elections;
 mod shutdowns;
 
 use super::retention::{Fixture, LATEST, PARTITION, PRODUCE, run, topic};

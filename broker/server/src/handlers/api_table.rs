@@ -9,7 +9,8 @@ use super::api_spec::PendingMemory::{self, RequestAndResponse};
 use super::api_spec::{ApiSpec, api, cluster, cluster_either};
 use super::common::decode;
 use super::{
-    admin, bind_session, controller, data, envelope, group, inspect, security, share, streams, transaction,
+    admin, bind_session, controller, data, envelope, group, handover, inspect, security, share, streams,
+    transaction,
 };
 use model::security::AclOperation::*;
 use protocol::ApiKey;
@@ -246,6 +247,11 @@ pub(super) static BIND_SESSION: ApiSpec =
 pub(super) static INSPECT: ApiSpec =
     api(ApiKey::Envelope, cluster::<protocol::messages::envelope::EnvelopeRequest>(ClusterAction))
         .on_broker(Local(handler!(inspect::apply)));
+
+/// The active controller's notice of a planned change of leader, also inside an Envelope.
+pub(super) static HANDOVER: ApiSpec =
+    api(ApiKey::Envelope, cluster::<protocol::messages::envelope::EnvelopeRequest>(ClusterAction))
+        .on_broker(Local(handler!(handover::apply)));
 
 /// One more than the highest API key in Kafka, rounded up.
 const KEYS: usize = 128;

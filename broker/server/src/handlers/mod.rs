@@ -19,6 +19,7 @@ mod data;
 mod envelope;
 mod forward;
 mod group;
+mod handover;
 mod inspect;
 mod keystore_changes;
 mod parsed_request;

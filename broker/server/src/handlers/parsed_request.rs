@@ -2,7 +2,7 @@
 
 use super::api_spec::{ApiSpec, PendingMemory};
 use super::common::{ListenerType, RequestContext, RequestError};
-use super::{api_table, bind_session, inspect};
+use super::{api_table, bind_session, handover, inspect};
 use crate::context::Context;
 use crate::diagnostics::connections::ConnectionStats;
 use crate::handlers::controller::broker_heartbeat;
@@ -79,6 +79,8 @@ impl ParsedRequest {
             None
         } else if listener_type == ListenerType::Broker && bind_session::is_in(self.version, &self.body) {
             Some(&api_table::BIND_SESSION)
+        } else if listener_type == ListenerType::Broker && handover::is_in(self.version, &self.body) {
+            Some(&api_table::HANDOVER)
         } else {
             inspect::is_in(self.version, &self.body).then_some(&api_table::INSPECT)
         }

@@ -10,6 +10,7 @@ pub(super) mod open_logs;
 
 use super::driver::{DriverError, KraftDriver};
 use super::handle::{CommitCallback, PlannedWrite, WriteContext, WriteOperation};
+use super::handovers::preferred_elections;
 use super::replica_limit::{limit_error_message, topics_over_limit};
 use crate::quotas::Mutator;
 use crate::storage::disk_full::client_message;
@@ -28,7 +29,7 @@ use records::metadata::MetadataRecord;
 use runtime::internal::Event;
 use runtime::{FencingReason, Runtime};
 use std::collections::{BTreeMap, VecDeque};
-use tracing::{info, warn};
+use tracing::warn;
 
 /// Maximum number of responses that wait for a commit. At this limit the controller takes no more requests.
 pub(super) const PENDING_MAX: usize = 4096;
@@ -208,25 +209,25 @@ impl<R: Runtime> KraftDriver<R> {
 }
 
 impl<R: Runtime> KraftDriver<R> {
-    /// Runs the periodic work that is due: fences brokers whose sessions have expired, and elects preferred
-    /// leaders.
+    /// Runs the periodic work that is due: fences brokers whose sessions have expired, and starts preferred
+    /// elections.
     pub(super) async fn expire(&mut self) -> Result<(), DriverError> {
         self.activate().await?;
         // Read the clock once. A slow append must not expire other brokers' sessions.
         let now = self.rt.now();
         while let Some(Decision { records, atomicity, reply: due }) = self.controller.expire(now) {
+            let TimedAction::Fenced(id, epoch) = due else {
+                let round = preferred_elections(self.controller.speculative(), &records);
+                let _ = self.balancing.try_send(round);
+                continue;
+            };
             let decision = Decision { records, atomicity, reply: () };
             if !self.write_decision(PlannedWrite { decision, done: Box::new(|_| {}) }).await? {
                 return Ok(());
             }
-            match due {
-                TimedAction::Fenced(id, epoch) => {
-                    warn!(%id, "fenced a broker: its session has expired");
-                    self.applied.timeline.fenced(id, FencingReason::Silent);
-                    self.rt.report(Event::BrokerFenced { broker: id, epoch, sign: FencingReason::Silent });
-                }
-                TimedAction::Balanced(leaders) => info!(leaders, "elected preferred leaders"),
-            }
+            warn!(%id, "fenced a broker: its session has expired");
+            self.applied.timeline.fenced(id, FencingReason::Silent);
+            self.rt.report(Event::BrokerFenced { broker: id, epoch, sign: FencingReason::Silent });
         }
         Ok(())
     }

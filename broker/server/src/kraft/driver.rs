@@ -104,6 +104,8 @@ pub struct KraftDriver<R: Runtime> {
     pub(super) alerts: mpsc::Sender<LivenessAlert>,
     /// Notifies the unclean recovery task that partitions have no leader.
     pub(super) leaderless: Arc<Notify>,
+    /// The rounds of automatic preferred elections, for the task that runs them.
+    pub(super) balancing: mpsc::Sender<controller::ElectLeaders>,
     /// Raft requests that await a response. Size limit: one delayed fetch for each replica.
     pub(super) raft_requests: BTreeMap<Token, PendingRaftRequest>,
     pub(super) next_token: u64,

@@ -7,6 +7,7 @@ use super::committed_image::PublisherHandle;
 use super::controller_writes::open_logs::OpenLogChecker;
 use super::driver::{InboundRaftRequest, QuorumEvent, QuorumLeadership, RaftReply};
 use super::failure_detector::LivenessAlert;
+use super::handovers::HandoverSender;
 use super::members::{Controllers, LeaderAddress};
 use super::security_image::SecurityImage;
 use super::unclean_recovery::ElectionRequest;
@@ -132,6 +133,7 @@ pub struct Handle {
     pub(super) alerts: mpsc::Sender<LivenessAlert>,
     pub(super) recoveries: mpsc::Sender<ElectionRequest>,
     pub(super) open_logs: OpenLogChecker,
+    pub(super) handovers: HandoverSender,
     /// The error message, if this handle rejects all writes.
     pub(super) rejects_writes: Option<&'static str>,
     pub(super) observer: Option<Arc<dyn WriteObserver>>,
@@ -388,7 +390,7 @@ impl Handle {
         &self,
         request: ReassignPartitions,
     ) -> Result<Vec<ReassignmentOutcomes>, ApiError> {
-        self.change(move |context| context.controller.reassign_partitions(&request)).await
+        self.change_leaders(move |controller| controller.reassign_partitions(&request)).await
     }
 
     /// Elects leaders. An unclean election first queries the replicas' logs.
@@ -400,7 +402,7 @@ impl Handle {
             let _ = self.recoveries.send((request.clone(), reply)).await;
             recoveries = compared.await.unwrap_or_default();
         }
-        self.change(move |context| context.controller.elect_leaders(&request, &recoveries)).await
+        self.change_leaders(move |controller| controller.elect_leaders(&request, &recoveries)).await
     }
 
     /// Sets and removes client quotas.

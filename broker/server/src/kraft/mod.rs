@@ -11,6 +11,7 @@
 //! - `members` has the controllers' addresses, and `voter_changes` adds and removes voters.
 //! - `failure_detector` probes brokers, fences those whose process has ended, and removes silent followers
 //!   from ISRs.
+//! - `handovers` lets leaders wait for their followers before a planned election.
 //! - `unclean_recovery` compares the logs of replicas when none is known to have all committed records.
 //! - `snapshot` takes, serves, fetches and restores metadata snapshots.
 //! - `security_image` is the committed image for the authorizer and for logins.
@@ -26,6 +27,7 @@ mod failure_detector;
 #[cfg(test)]
 mod fixture_test;
 mod handle;
+pub(crate) mod handovers;
 mod inspection;
 mod log_replay;
 mod members;

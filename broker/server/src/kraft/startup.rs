@@ -10,6 +10,7 @@ use super::controller_writes::open_logs;
 use super::driver::{EVENTS_MAX, KraftDriver, METADATA, QuorumLeadership};
 use super::failure_detector::{ALERTS_MAX, FailureDetector, LivenessAlert};
 use super::handle::{Handle, INBOX_MAX};
+use super::handovers;
 use super::inspection::Inspection;
 use super::members::QuorumMembers;
 use super::members::voter_addresses::AddressWarnings;
@@ -27,7 +28,7 @@ use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::recovery_report;
 use crate::support::node_security::NodeSecurity;
-use controller::{Controller, METADATA_TOPIC};
+use controller::{Controller, ElectLeaders, METADATA_TOPIC};
 use log::{CheckpointError, Log, LogConfig, MetaProperties, OpenError, PartitionName, Recovery};
 use model::PartitionIndex;
 use model::config::{BrokerSettings, QuorumSettings};
@@ -60,6 +61,7 @@ pub struct ControllerTasks {
     handle: Handle,
     leaderless: Arc<Notify>,
     requested: mpsc::Receiver<ElectionRequest>,
+    rounds: mpsc::Receiver<ElectLeaders>,
     alert_receiver: mpsc::Receiver<LivenessAlert>,
     security: NodeSecurity,
 }
@@ -152,6 +154,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             Box::new(move |event| rt.report(event)) as Observer
         });
         let security_image = Arc::new(SecurityImage::new(applied.latest(), observer));
+        let (balancing, rounds) = mpsc::channel(handovers::ROUNDS_MAX);
         let driver = KraftDriver {
             rt: rt.clone(),
             settings: settings.clone(),
@@ -181,6 +184,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             members: replicas.clone(),
             alerts: alerts.clone(),
             leaderless: leaderless.clone(),
+            balancing,
             raft_requests: BTreeMap::new(),
             next_token: 0,
             leadership: leadership.clone(),
@@ -205,19 +209,18 @@ impl<R: Runtime> RecoveredQuorum<R> {
             alerts,
             recoveries,
             open_logs: open_logs::checker(rt, settings, &replicas.security),
+            handovers: handovers::sender(rt, settings, &replicas.security),
             rejects_writes: None,
             observer: None,
         };
-        (
-            handle.clone(),
-            ControllerTasks { handle, leaderless, requested, alert_receiver, security: replicas.security },
-        )
+        let security = replicas.security;
+        (handle.clone(), ControllerTasks { handle, leaderless, requested, rounds, alert_receiver, security })
     }
 }
 
 impl ControllerTasks {
-    /// Starts unclean recovery, the removal of expired tokens and the failure detector, if this node is a
-    /// controller.
+    /// Starts unclean recovery, automatic preferred elections, the removal of expired tokens and the failure
+    /// detector, if this node is a controller.
     pub fn start<R: Runtime>(self, rt: &R, settings: &BrokerSettings) {
         if !settings.roles.controller {
             return;
@@ -225,6 +228,7 @@ impl ControllerTasks {
         let recoveries =
             UncleanRecoveryManager::new(rt.clone(), settings, self.security.clone(), self.handle.clone());
         rt.spawn_detached("recoveries", recoveries.run(self.leaderless, self.requested));
+        rt.spawn_detached("balancer", self.handle.clone().balance_leaders(self.rounds));
         if self.handle.token_key().is_ok() {
             rt.spawn_detached("tokens", self.handle.clone().remove_expired_tokens(rt.clone()));
         }
