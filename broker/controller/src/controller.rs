@@ -331,7 +331,7 @@ impl Controller {
 
     /// The partitions that need only a log comparison to elect a leader. Empty on a standby.
     pub fn recoveries(&self) -> Vec<Recovery> {
-        self.ready().map_or(Vec::new(), |image| unclean_recovery::due(image, &self.settings))
+        self.ready().map_or(Vec::new(), |image| unclean_recovery::due(image, &self.sessions, &self.settings))
     }
 
     /// Elects leaders for partitions whose log comparison has finished or timed out. The reply lists those
@@ -402,6 +402,18 @@ impl Controller {
         in_session: bool,
     ) -> Result<Decision<BrokerEpoch>, ApiError> {
         registration::register(self.ready()?, request, next, in_session, &self.settings)
+    }
+
+    /// Records how the registered incarnation has ended, if `request` looks it up. A request that names its
+    /// epoch reports a kill. That only shortens the wait for absent replicas ([`Recovery::awaits_until`]).
+    #[doc(hidden)]
+    pub fn record_lookup(&mut self, request: &BrokerRegistration) {
+        let registered = self.speculative.broker(request.id).filter(|_| request.endpoints.is_empty());
+        if let Some(broker) = registered.filter(|broker| broker.incarnation == request.incarnation) {
+            // After a controlled shutdown, a directory without a clean shutdown is more likely an older copy.
+            let was_killed = request.previous_epoch == Some(broker.epoch) && !broker.in_controlled_shutdown;
+            self.sessions.record_kill(broker.id, broker.epoch, was_killed);
+        }
     }
 
     /// Unregisters a broker that an operator has permanently removed. It stays in existing replica lists.

@@ -1,12 +1,17 @@
 //! The directories of replicas that may be incomplete.
 //!
 //! A replica counts as a copy only in the directory of its partition record (KIP-858). That directory is
-//! offline after the broker's disk was replaced, and LOST after the broker reported the log as corrupt. It
-//! stays so through restarts, until the leader adds the replica to the ISR or a log comparison elects it.
+//! offline after the broker's disk was replaced, and LOST or [`OUTDATED`] after the broker's report
+//! (`lost_replicas`). It stays so through restarts, until the leader adds the replica to the ISR or a log
+//! comparison elects it.
 
 use crate::image::broker::Broker;
 use crate::image::topic::Partition;
-use model::{BrokerId, DirectoryId};
+use model::{BrokerId, DirectoryId, Uuid};
+
+/// The directory of a replica that may have been discarded or rolled back. Unlike a corrupt log, its log need
+/// not be a prefix of what it had. No broker has this ID, so Kafka and earlier releases see a replaced disk.
+pub(crate) const OUTDATED: DirectoryId = DirectoryId(Uuid(*b"tidemark-old-log"));
 
 /// A partition's directories, with each missing one replaced by its broker's default. Only brokers that
 /// `broker` returns are considered. Returns `None` if nothing changes.

@@ -82,7 +82,7 @@ pub(crate) fn register(
     let existing = image.broker(request.id);
     let same_incarnation = existing.filter(|broker| broker.incarnation == request.incarnation);
     if request.endpoints.is_empty() {
-        // A lookup only: a restarted process checks whether its predecessor's registration was applied.
+        // A lookup only: a restarted process checks that no other has registered since its predecessor.
         let unknown = || ApiError::new(Reason::StaleBrokerEpoch, "No such incarnation is registered");
         return same_incarnation.map(|broker| Decision::nothing(broker.epoch)).ok_or_else(unknown);
     }

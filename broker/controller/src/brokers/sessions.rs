@@ -50,6 +50,12 @@ pub(crate) struct Session {
     /// The offset of the broker's last leadership change. Other brokers must apply it before this one may
     /// shut down.
     pub(crate) shutdown_at: Option<Offset>,
+    /// Whether it has registered with this controller, and has not been unfenced yet.
+    is_starting: bool,
+    /// The end of this session, if the broker's next incarnation has reported that this one was killed.
+    killed_until: Option<Instant>,
+    /// The same for the previous incarnation.
+    previous_killed_until: Option<Instant>,
 }
 
 impl Session {
@@ -63,6 +69,9 @@ impl Session {
             ended: false,
             settled: false,
             shutdown_at: None,
+            is_starting: false,
+            killed_until: None,
+            previous_killed_until: None,
         }
     }
 
@@ -103,15 +112,19 @@ impl Sessions {
                 match self.brokers.get_mut(&id).filter(|session| session.epoch == epoch) {
                     Some(amended) => amended.registered_at = at,
                     None => {
-                        self.brokers.insert(id, Session::new(epoch, at));
+                        let previous_killed_until = self.brokers.get(&id).and_then(|it| it.killed_until);
+                        let session = Session::new(epoch, at);
+                        self.brokers
+                            .insert(id, Session { is_starting: true, previous_killed_until, ..session });
                     }
                 }
             }
-            MetadataRecord::BrokerRegistrationChange(record) if record.fenced == 1 => {
+            MetadataRecord::BrokerRegistrationChange(record) if record.fenced != 0 => {
                 if let Some(session) =
                     self.get_mut(BrokerId(record.broker_id), BrokerEpoch(record.broker_epoch))
                 {
-                    session.deadline = None;
+                    session.deadline = session.deadline.filter(|_| record.fenced != 1);
+                    session.is_starting = false;
                 }
             }
             MetadataRecord::UnregisterBroker(record) => {
@@ -158,6 +171,26 @@ impl Sessions {
         if let Some(session) = self.get_mut(id, epoch) {
             session.ended = true;
         }
+    }
+
+    /// Records whether an incarnation was killed, according to the next one.
+    pub(crate) fn record_kill(&mut self, id: BrokerId, epoch: BrokerEpoch, was_killed: bool) {
+        let timeout = self.timeout;
+        if let Some(session) = self.get_mut(id, epoch) {
+            let end = session.last_contact.map_or(Instant::default(), |at| at + timeout);
+            session.killed_until = was_killed.then_some(end);
+        }
+    }
+
+    /// The end of the session of a broker's previous incarnation, if that was killed. Kafka accepts the
+    /// broker's registration only from then on.
+    pub(crate) fn previous_killed_until(&self, id: BrokerId) -> Option<Instant> {
+        self.brokers.get(&id)?.previous_killed_until
+    }
+
+    /// Whether a broker has registered with this controller, and has not been unfenced yet.
+    pub(crate) fn is_starting(&self, id: BrokerId) -> bool {
+        self.brokers.get(&id).is_some_and(|session| session.is_starting)
     }
 
     /// Whether the registered incarnation is known to be alive.

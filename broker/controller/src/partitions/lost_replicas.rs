@@ -1,4 +1,5 @@
-//! AssignReplicasToDirs (key 73): a broker reports replicas as lost because their logs are corrupt.
+//! AssignReplicasToDirs (key 73): a broker reports replicas as lost because their logs are corrupt, discarded
+//! or rolled back.
 //!
 //! A lost replica leaves the ISR and the ELR, and its directory is LOST until it has caught up
 //! (`directories`).
@@ -9,9 +10,14 @@
 //! | no | closed | yes, even if no leader remains | an error: the log may be the best copy |
 //! | no | open, so it serves all other records | no | the same error |
 //!
+//! A broker reports a discarded or rolled-back log after an unclean registration, while it is still fenced.
+//! Such a replica serves no records and is not in the ELR, so it is marked in any case. If no other replica
+//! can lead, its directory becomes `OUTDATED`.
+//!
 //! The metadata alone does not show that another replica has the records. After a power loss, a broker stays
-//! in the ISR until it is fenced or registers again, although its disk may be lost. After a kill, a broker
-//! registers as intact before it opens its logs. So the server first queries the replicas that [`queries`]
+//! in the ISR until it is fenced or registers again, although its disk may be lost. After a clean shutdown, a
+//! broker registers as intact before it opens its logs.
+//! So the server first queries the replicas that [`queries`]
 //! lists. One of them is the corrupt replica itself, because a delayed request proves nothing about its log.
 //!
 //! The leader epoch is bumped, even if the leader stays. That invalidates the replica's earlier fetch
@@ -24,11 +30,12 @@ use super::election::{ElectionRulesCache, may_lead};
 use super::partition_change;
 use super::partition_change::{Election, Target};
 use super::reassignment::Assignment;
-use crate::brokers::registration;
+use crate::brokers::{directories, registration};
 use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
 use crate::image::broker::Broker;
 use crate::image::replay::LEADER_UNCHANGED;
+use crate::image::topic::Partition;
 use crate::settings::Settings;
 use model::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, PartitionKey};
 use records::metadata::PartitionChangeRecord;
@@ -80,9 +87,17 @@ pub(crate) fn queries(image: &ClusterImage, request: &LoseReplicas) -> Vec<OpenL
             broker: broker.clone(),
             closed_in: (broker.id == request.broker).then_some(partition.leader_epoch),
         };
-        queries.extend(others.chain([&request.broker]).filter_map(|id| image.broker(*id)).map(query));
+        // A starting broker does not respond yet.
+        let sender = Some(&request.broker).filter(|id| !is_unmarked_and_idle(image, partition, **id));
+        queries.extend(others.chain(sender).filter_map(|id| image.broker(*id)).map(query));
     }
     queries
+}
+
+/// Whether a replica is not marked, although its broker is fenced and it is not known to be complete.
+fn is_unmarked_and_idle(image: &ClusterImage, partition: &Partition, id: BrokerId) -> bool {
+    !partition.elr.contains(&id)
+        && image.broker(id).is_some_and(|it| it.fenced && it.has_online(partition.directory(id)))
 }
 
 /// Handles a request partition by partition. `confirmed` has the queries whose result is yes. A stale broker
@@ -139,8 +154,10 @@ fn lose(
     target.lost = Some(broker);
     target.assignment.directories[position] = DirectoryId::LOST;
     let (available, rules) = (may_lead(image, &target.assignment), rules.for_topic(topic));
-    let mark = |is_candidate: &dyn Fn(BrokerId) -> bool| {
-        let change = partition_change::change(key, partition, target.clone(), rules, is_candidate);
+    let mark = |directory, is_candidate: &dyn Fn(BrokerId) -> bool| {
+        let mut target = target.clone();
+        target.assignment.directories[position] = directory;
+        let change = partition_change::change(key, partition, target, rules, is_candidate);
         let mut record = change.unwrap_or_else(|| PartitionChangeRecord {
             topic_id: key.topic.0,
             partition_id: key.index.0,
@@ -155,7 +172,8 @@ fn lose(
     // A closed log has not fetched since it was marked, so the broker's retries need no further epoch.
     let needs_mark = !is_closed || partition.directories[position] != DirectoryId::LOST;
     // Another broker's report does not replace a leader that has not responded.
-    let record = mark(&|id| available(id) && (is_open(id) || partition.leader == Some(id)));
+    let record =
+        mark(DirectoryId::LOST, &|id| available(id) && (is_open(id) || partition.leader == Some(id)));
     if is_open(BrokerId(record.leader)) {
         return (needs_mark.then_some(record), Ok(()));
     }
@@ -163,7 +181,10 @@ fn lose(
         "No replica other than broker {broker} is known to have all records of {key} and can lead it."
     );
     let error = ApiError::new(Reason::EligibleLeadersNotAvailable, message);
-    ((is_closed && needs_mark).then(|| mark(&available)), Err(error))
+    if !is_closed && is_unmarked_and_idle(image, partition, broker) {
+        return (Some(mark(directories::OUTDATED, &available)), Err(error));
+    }
+    ((is_closed && needs_mark).then(|| mark(DirectoryId::LOST, &available)), Err(error))
 }
 
 #[cfg(test)]

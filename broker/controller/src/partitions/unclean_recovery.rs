@@ -20,6 +20,11 @@
 //! one of the others has all committed records, and the best log is safe if it contains all that may be that
 //! one. In any other case, only an unclean election chooses a leader.
 //!
+//! An *outdated* last leader was discarded or rolled back, and may have records that were truncated since.
+//! Its log takes part as any other. Once all replicas have responded, a log that contains them all is safe.
+//!
+//! Where the topic allows unclean elections, an incomplete replica still waits for one that may be complete.
+//!
 //! A replica that is still copying (`image::adding`) wins only if an operator has requested the election, or
 //! if all its sources have reported worse logs.
 //!
@@ -31,13 +36,14 @@ use super::partition_change;
 use super::partition_change::{Election, ElectionRules, LogComparison, Target};
 use super::reassignment::Assignment;
 use crate::brokers::directories;
+use crate::brokers::sessions::Sessions;
 use crate::decision::Decision;
 use crate::image::ClusterImage;
 use crate::image::broker::Broker;
 use crate::image::topic::Partition;
 use crate::settings::Settings;
 use model::{
-    BrokerEpoch, BrokerId, DirectoryId, EpochEnd, LeaderEpoch, Offset, PartitionEpoch, PartitionKey,
+    BrokerEpoch, BrokerId, DirectoryId, EpochEnd, Instant, LeaderEpoch, Offset, PartitionEpoch, PartitionKey,
 };
 use records::metadata::PartitionChangeRecord;
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,6 +62,8 @@ pub struct Recovery {
     /// Whether to wait for unavailable replicas. It is false if unclean election is enabled, because that
     /// favours availability.
     pub awaits_others: bool,
+    /// See [`Recovery::awaits_until`].
+    awaits_until: Option<Instant>,
     /// The number of replicas that had each acknowledged record. `None` if the election may lose records.
     copies_min: Option<usize>,
     /// The number of replicas, available or not.
@@ -80,6 +88,8 @@ struct Candidate {
     is_incomplete: bool,
     /// Whether it was reported as corrupt.
     is_marked_lost: bool,
+    /// Whether it was reported as discarded or rolled back.
+    is_outdated: bool,
     /// Whether a reassignment is adding it, so that earlier records were committed without it.
     is_adding: bool,
     is_copying: bool,
@@ -99,6 +109,7 @@ impl Recovery {
             ends: BTreeMap::new(),
             is_incomplete: !broker.has_online(partition.directory(broker.id)),
             is_marked_lost: partition.directory(broker.id) == Some(DirectoryId::LOST),
+            is_outdated: partition.directory(broker.id) == Some(directories::OUTDATED),
             is_adding: partition.adding.contains(&broker.id),
             is_copying: partition.is_copying(broker.id),
             is_closed: false,
@@ -110,6 +121,7 @@ impl Recovery {
             topic: topic.name.clone(),
             epoch: partition.leader_epoch,
             awaits_others: false,
+            awaits_until: None,
             copies_min: None,
             replicas: partition.replicas.len(),
             partition_epoch: partition.partition_epoch,
@@ -117,6 +129,13 @@ impl Recovery {
             candidates: partition.replicas.iter().filter_map(active).map(candidate).collect(),
             sources: Vec::new(),
         })
+    }
+
+    /// The time from which to stop waiting for unavailable replicas, if the last leader was killed and no
+    /// other replica is starting. Kafka would elect the last leader then, so the comparison costs no time.
+    #[doc(hidden)]
+    pub fn awaits_until(&self) -> Option<Instant> {
+        self.awaits_until
     }
 
     /// The replicas to query next, each with the epoch whose end offset is needed. Empty when all are known.
@@ -164,7 +183,7 @@ impl Recovery {
     /// Whether the responses so far allow an election. An incomplete last leader can prevent one.
     #[doc(hidden)]
     pub fn can_elect(&self) -> bool {
-        if self.awaits_source() {
+        if self.awaits_source() || self.lacks_intact_log() {
             return false;
         }
         let (Some(copies), Some(last), Some(best)) = (self.copies_min, self.last(), self.best()) else {
@@ -174,14 +193,29 @@ impl Recovery {
         // on a new disk, an operator has restored or salvaged it.
         let is_reopened =
             last.is_marked_lost && !last.is_closed && last.tip.is_some_and(|tip| tip.end > Offset::ZERO);
-        let is_restored =
-            is_reopened && self.candidates.iter().filter(|it| it.tip.is_some()).count() == self.replicas;
+        let has_all = self.candidates.iter().filter(|it| it.tip.is_some()).count() == self.replicas;
+        // As for a new disk, an operator decides whether a lagging replica replaces a discarded log.
+        let is_empty = |it: &Candidate| it.tip.is_some_and(|tip| tip.end == Offset::ZERO);
+        let is_superseded = last.is_outdated
+            && is_empty(last) == is_empty(best)
+            && self.candidates.iter().all(|it| best.contains(it) == Some(true));
+        let is_restored = has_all && (is_reopened || is_superseded);
         let intact =
             || self.candidates.iter().filter(|it| it.tip.is_some() && !it.is_incomplete && !it.is_adding);
         // A log that lacks a part of the last leader's prefix has no committed record beyond that prefix.
-        let is_covered = |it: &Candidate| it.contains(last) == Some(false) || best.contains(it) == Some(true);
+        let is_covered = |it: &Candidate| {
+            (!last.is_outdated && it.contains(last) == Some(false)) || best.contains(it) == Some(true)
+        };
         let has_complete = intact().count() > self.replicas - copies.min(self.replicas);
         !last.is_incomplete || is_restored || (has_complete && intact().all(is_covered))
+    }
+
+    /// Whether only incomplete replicas have responded, although another may be complete.
+    fn lacks_intact_log(&self) -> bool {
+        let is_source = |it: &Candidate| it.tip.is_some() && self.sources.contains(&it.broker.id);
+        self.best().is_some_and(|best| best.is_incomplete)
+            && !self.sources.is_empty()
+            && !self.candidates.iter().any(is_source)
     }
 
     fn may_win(&self, candidate: &Candidate) -> bool {
@@ -215,7 +249,7 @@ impl Recovery {
         if let Some(default) = last.or(first).filter(|it| it.tip.is_none() && !it.is_incomplete) {
             return Some(default);
         }
-        let floor = last.filter(|last| last.tip.is_some());
+        let floor = last.filter(|last| last.tip.is_some() && !last.is_outdated);
         let is_eligible =
             |it: &&Candidate| it.tip.is_some() && floor.is_none_or(|floor| it.contains(floor) == Some(true));
         // `max_by_key` returns the last maximum, so the reversal favours assignment order in a tie.
@@ -260,9 +294,16 @@ impl Candidate {
 }
 
 /// The partitions that need only a log comparison, whose result may be that none of the logs is safe.
-pub(crate) fn due(image: &ClusterImage, settings: &Settings) -> Vec<Recovery> {
+pub(crate) fn due(image: &ClusterImage, sessions: &Sessions, settings: &Settings) -> Vec<Recovery> {
     let mut rules = ElectionRulesCache::new(image, settings);
-    image.partitions_without_leader().filter_map(|key| due_for(image, key, &mut rules)).collect()
+    let due = image.partitions_without_leader().filter_map(|key| due_for(image, key, &mut rules));
+    due.map(|recovery| Recovery { awaits_until: awaits_until(image, sessions, &recovery), ..recovery }).collect()
+}
+
+fn awaits_until(image: &ClusterImage, sessions: &Sessions, recovery: &Recovery) -> Option<Instant> {
+    let last = recovery.last().filter(|last| !last.is_incomplete)?;
+    let is_starting = image.partition(recovery.key)?.replicas.iter().any(|id| sessions.is_starting(*id));
+    sessions.previous_killed_until(last.broker.id).filter(|_| !is_starting)
 }
 
 fn due_for(image: &ClusterImage, key: PartitionKey, rules: &mut ElectionRulesCache<'_>) -> Option<Recovery> {

@@ -161,6 +161,32 @@ fn only_replica_is_elected_when_it_has_opened_its_log_again() {
     }
 }
 
+/// Broker 3, the last leader, reports its log while it is still fenced.
+fn elected_with_outdated(configs: &[(&str, &str)], logs: [Option<&[i32]>; 3]) -> Option<i32> {
+    let back = Vec::from_iter([1, 2].into_iter().filter(|id| logs[*id as usize - 1].is_some()));
+    let mut fixture = restart_all(fixture(configs), &back);
+    mark_lost(&mut fixture, 3);
+    fixture.unfence(3);
+    recover_by(&mut fixture, logs)
+}
+
+#[test]
+fn outdated_last_leader_is_replaced_by_a_log_that_contains_all_others() {
+    let elected = |logs: [&[i32]; 3]| elected_with_outdated(&[], logs.map(Some));
+    assert_eq!(elected([&[0], &[0, 0, 2], &[0, 0]]), Some(2));
+    assert_eq!(elected([&[], &[], &[]]), Some(1));
+    assert_eq!(elected([&[0], &[0, 0, 2], &[0, 1]]), None, "it has diverged");
+    assert_eq!(elected([&[0], &[0, 0], &[]]), None, "it was discarded");
+    assert_eq!(elected_with_outdated(&[], [None, Some(&[0, 0]), Some(&[0])]), None, "broker 1 may have more");
+}
+
+#[test]
+fn unclean_election_config_elects_no_outdated_replica_while_the_others_are_down() {
+    let configs = [("unclean.leader.election.enable", "true")];
+    assert_eq!(elected_with_outdated(&configs, [None, None, Some(&[0])]), None);
+    assert_eq!(elected_with_outdated(&configs, [None, Some(&[0]), Some(&[])]), Some(2));
+}
+
 #[test]
 fn unresponsive_last_leader_is_elected() {
     let mut fixture = after_a_power_cut(&[1, 2, 3]);
@@ -225,6 +251,33 @@ fn response_from_previous_incarnation_is_discarded() {
     fixture.unfence(1);
     assert_eq!(fixture.controller.recover(&due).unwrap().records, []);
     assert_eq!(recover_by(&mut fixture, [Some(&[]), Some(&[0]), Some(&[0])]), Some(3));
+}
+
+/// Broker 1 is fenced last and returns alone. Returns the time that it waits for the others, if that is
+/// shortened.
+fn wait_after(was_killed: bool, before_return: impl FnOnce(&mut Fixture)) -> Option<Instant> {
+    let mut fixture = fixture(&[]);
+    [2, 3].into_iter().for_each(|id| fixture.fence(id));
+    fixture.heartbeat(1);
+    before_return(&mut fixture);
+    let mut lookup = fixture.registration(1);
+    lookup.incarnation = fixture.image().broker(BrokerId(1)).unwrap().incarnation;
+    (lookup.endpoints, lookup.previous_epoch) = (Vec::new(), was_killed.then(|| fixture.epoch_of(1)));
+    fixture.controller.record_lookup(&lookup);
+    fixture.register(1);
+    fixture.unfence(1);
+    let recovery = fixture.controller.recoveries().remove(0);
+    assert!(recovery.awaits_others);
+    recovery.awaits_until()
+}
+
+#[test]
+fn killed_last_leader_waits_for_absent_replicas_only_until_its_session_ends() {
+    let session_end = Fixture::new().now + Fixture::settings().session_timeout;
+    assert_eq!(wait_after(true, |_| ()), Some(session_end));
+    assert_eq!(wait_after(false, |_| ()), None, "it has lost power");
+    assert_eq!(wait_after(true, |fixture| fixture.shut_down(1)), None, "it was not killed while it served");
+    assert_eq!(wait_after(true, |fixture| _ = fixture.register(2)), None, "broker 2 is starting");
 }
 
 /// Brokers 2 and 3 are available but outside the ISR when broker 1 is fenced.

@@ -238,7 +238,11 @@ impl WriteContext<'_> {
     /// only with the same data directory. One process at a time can lock that, so the old incarnation is
     /// dead. If instead this is a late request from a dead incarnation, the live one registers again
     /// (`lifecycle`).
-    pub fn register_broker(&self, request: &BrokerRegistration) -> Result<Decision<BrokerEpoch>, ApiError> {
+    pub fn register_broker(
+        &mut self,
+        request: &BrokerRegistration,
+    ) -> Result<Decision<BrokerEpoch>, ApiError> {
+        self.controller.record_lookup(request);
         let known = self.controller.speculative().broker(request.id);
         let same_directory = known.is_some_and(|known| known.directories == request.directories);
         let in_session = self.controller.in_session(self.now, request.id) && !same_directory;

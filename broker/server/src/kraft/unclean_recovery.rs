@@ -136,9 +136,14 @@ impl<R: Runtime> UncleanRecoveryManager<R> {
         let until = |key| self.deadlines.get(&key).copied().unwrap_or(now + RECOVERY_TIMEOUT);
         self.deadlines = due.iter().map(|recovery| (recovery.key, until(recovery.key))).collect_by_insert();
         let is_late = |recovery: &Recovery| now >= self.deadlines[&recovery.key];
-        due.retain(|recovery| !recovery.awaits_others || is_late(recovery));
+        let waits_until = |recovery: &Recovery| {
+            let deadline = self.deadlines[&recovery.key];
+            recovery.awaits_until().map_or(deadline, |until| until.min(deadline))
+        };
+        let next = due.iter().map(waits_until).min();
+        due.retain(|recovery| !recovery.awaits_others || now >= waits_until(recovery));
         if due.is_empty() {
-            return self.deadlines.values().copied().min();
+            return next;
         }
         self.compare(&mut due).await;
         let compared = due.len();
@@ -158,8 +163,8 @@ impl<R: Runtime> UncleanRecoveryManager<R> {
         error!(
             partitions = blocked.len(),
             first = %format_args!("{}-{}", first.topic, first.key.index),
-            "cannot elect a leader: the last one is corrupt or has a new disk, and no other replica is known to \
-             have all committed records. Start the brokers that are down. If that does not help, run `tidemark \
+            "cannot elect a leader: the last one is corrupt, discarded, rolled back or on a new disk, and no \
+             other replica is known to have all committed records. Start the brokers that are down. If that does not help, run `tidemark \
              cluster elect-leaders --unclean --topic TOPIC:PARTITION`, which elects the most complete replica and can \
              lose records"
         );

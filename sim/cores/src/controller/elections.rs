@@ -25,6 +25,12 @@ pub(super) fn completes(it: &Partition, isr: &[BrokerId], min_isr: usize) -> boo
     it.is_moving() && lagging.iter().all(|id| may_lag && !it.adding.contains(id))
 }
 
+/// Whether the replica on `id` is marked as lost or outdated, or was on a replaced disk.
+pub(super) fn is_incomplete(image: &ClusterImage, partition: &Partition, id: BrokerId) -> bool {
+    let directory = partition.directory(id);
+    image.broker(id).map_or(directory == Some(DirectoryId::LOST), |it| !it.has_online(directory))
+}
+
 pub(super) fn is_available(image: &ClusterImage, partition: &Partition, id: BrokerId) -> bool {
     image.broker(id).is_some_and(|it| it.is_active() && it.has_online(partition.directory(id)))
 }
@@ -42,7 +48,7 @@ pub(super) fn check_change(
         return Ok(());
     }
     let needs_epoch = old.leader != new.leader || old.replicas.iter().any(|id| !new.is_replica(*id));
-    if needs_epoch || !new.directories.contains(&DirectoryId::LOST) {
+    if needs_epoch || !new.replicas.iter().any(|id| is_incomplete(newer, new, *id)) {
         ensure_eq!(
             new.leader_epoch > old.leader_epoch,
             needs_epoch,
@@ -57,7 +63,7 @@ pub(super) fn check_change(
         let candidates = if new.isr.is_empty() { &new.elr } else { &new.isr };
         let first = new.replicas.iter().find(|id| candidates.contains(id) && is_available(newer, new, **id));
         // The successor of a lost replica must have an open log too, which `partitions::lose` checks.
-        let gives_up = lost.is_some_and(|id| new.directory(id) == Some(DirectoryId::LOST));
+        let gives_up = lost.is_some_and(|id| new.is_replica(id) && is_incomplete(newer, new, id));
         ensure!(
             gives_up || first.is_none() || first == new.leader.as_ref(),
             "the first candidate does not lead: {old:?}, {new:?}"
@@ -126,17 +132,20 @@ pub(super) fn compare_logs(node: &mut Node, logs: ByBroker<&[i32]>) -> Checked {
         };
         let awaits_source = !old.replicas.iter().all(|id| is_copying(id) || has_reported(id));
         let has_waiting_copy = awaits_source && active().any(|id| is_copying(&id));
-        if new.leader.is_none() && (has_waiting_copy || last.is_some_and(|id| is_lost(old, id))) {
+        let is_incomplete = |id| is_incomplete(&before, old, id);
+        let lacks_intact = awaits_source && active().all(|id| is_incomplete(id) || is_copying(&id));
+        if new.leader.is_none() && (has_waiting_copy || lacks_intact || last.is_some_and(is_incomplete)) {
             continue;
         }
         let leader = new.leader.required()?;
         ensure!(!(awaits_source && is_copying(&leader)), "a copying replica is elected: {old:?}, {new:?}");
         if old.is_moving()
-            || (!is_lost(old, leader) && (old.isr.contains(&leader) || old.elr.contains(&leader)))
+            || (!is_incomplete(leader) && (old.isr.contains(&leader) || old.elr.contains(&leader)))
         {
             continue;
         }
-        let prefix = last.map(log).unwrap_or_default();
+        // An outdated log may have records that were truncated since.
+        let prefix = last.filter(|id| is_lost(old, *id) || !is_incomplete(*id)).map(log).unwrap_or_default();
         let best =
             active().map(log).filter(|it| it.starts_with(prefix)).max_by_key(|it| (it.last(), it.len()));
         ensure_eq!(Some(log(leader)), best, "the comparison elects a wrong log: {old:?}, {new:?}");

@@ -4,7 +4,7 @@ use super::features::has_elr;
 use super::node::cluster_id;
 use crate::check::{Checked, Required};
 use controller::*;
-use model::{BrokerId, DirectoryId, Offset, PartitionKey};
+use model::{BrokerId, Offset, PartitionKey};
 use std::collections::BTreeMap;
 
 /// All partitions of an image.
@@ -124,7 +124,7 @@ pub(super) fn check_other_brokers(older: &ClusterImage, newer: &ClusterImage, ch
 pub(super) fn check_preferred_leaders(image: &ClusterImage) -> Checked {
     for partition in image.topics().flat_map(|topic| topic.partitions.values()) {
         let id = partition.replicas[0];
-        let is_lost = partition.directories.first() == Some(&DirectoryId::LOST);
+        let is_lost = super::elections::is_incomplete(image, partition, id);
         let may_lead =
             !is_lost && partition.isr.contains(&id) && image.broker(id).is_some_and(|it| it.is_active());
         ensure!(

@@ -15,6 +15,9 @@ mod node;
 mod outages;
 mod partitions;
 mod rejections;
+#[cfg(test)]
+#[path = "rollbacks_test.rs"]
+mod rollbacks;
 mod security;
 
 use crate::check::Checked;

@@ -129,7 +129,13 @@ pub(super) fn lose(
     if outcome.is_err() {
         let is_marked =
             after.directory(broker).is_none_or(|it| it == DirectoryId::LOST) && after.leader != Some(broker);
-        ensure!(if is_closed { is_marked } else { node.image() == &image }, "{before:?}, {after:?}");
+        let registered = image.broker(broker).required()?;
+        let is_idle = registered.fenced && !before.elr.contains(&broker);
+        if is_idle && registered.has_online(before.directory(broker)) {
+            ensure!(!registered.has_online(after.directory(broker)), "{before:?}, {after:?}");
+        } else {
+            ensure!(if is_closed { is_marked } else { node.image() == &image }, "{before:?}, {after:?}");
+        }
         ensure_eq!(expected, None, "the report is rejected although a replica can lead: {before:?}");
         return Ok(());
     }
