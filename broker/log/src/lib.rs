@@ -58,6 +58,8 @@ pub use dir::clean_shutdown::CleanShutdown;
 #[doc(hidden)]
 pub use dir::clock_file::ClockJump;
 pub use dir::{Directory, DirectoryError, Predecessor, lock_existing};
+#[doc(hidden)]
+pub use dir::{incomplete::IncompleteReplicas, registrations::Registrations};
 
 pub use batch_scanner::InvalidBatch;
 pub use dir::meta_properties::MetaProperties;

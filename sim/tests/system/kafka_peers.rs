@@ -186,7 +186,7 @@ fn follower_of_a_sequential_leader_does_not_wait_behind_the_fetch_of_an_idle_par
 }
 
 #[test]
-fn killed_broker_registers_with_listeners_and_with_its_previous_epoch() {
+fn killed_broker_registers_with_listeners_and_without_its_previous_epoch() {
     for seed in 0..3 {
         run(seed, move |fixture| async move {
             fixture.create("t").await;
@@ -197,7 +197,7 @@ fn killed_broker_registers_with_listeners_and_with_its_previous_epoch() {
                 fixture.world.sleep(Duration::from_secs(5)).await;
                 let registrations = fixture.received::<BrokerRegistrationRequest>();
                 assert!(registrations.iter().all(|request| !request.listeners.is_empty()), "seed {seed}");
-                assert_eq!(registrations.last().unwrap().previous_broker_epoch, epoch, "seed {seed}");
+                assert_eq!(registrations.last().unwrap().previous_broker_epoch, -1, "seed {seed}");
                 assert!(fixture.received::<BrokerHeartbeatRequest>().last().unwrap().broker_epoch > epoch);
             }
         });

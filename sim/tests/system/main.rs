@@ -42,6 +42,7 @@ mod released_scenario;
 mod released_swarm;
 mod restricted_disk;
 mod retention;
+mod rollbacks;
 mod scrub;
 mod sequence_gaps;
 mod share_added_partitions;

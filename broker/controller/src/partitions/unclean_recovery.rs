@@ -297,7 +297,8 @@ impl Candidate {
 pub(crate) fn due(image: &ClusterImage, sessions: &Sessions, settings: &Settings) -> Vec<Recovery> {
     let mut rules = ElectionRulesCache::new(image, settings);
     let due = image.partitions_without_leader().filter_map(|key| due_for(image, key, &mut rules));
-    due.map(|recovery| Recovery { awaits_until: awaits_until(image, sessions, &recovery), ..recovery }).collect()
+    due.map(|recovery| Recovery { awaits_until: awaits_until(image, sessions, &recovery), ..recovery })
+        .collect()
 }
 
 fn awaits_until(image: &ClusterImage, sessions: &Sessions, recovery: &Recovery) -> Option<Instant> {

@@ -1,16 +1,13 @@
 //! The `.tidemark-boot` file: the kernel boot ID at the broker's last start, and the incarnation that it was
 //! about to register.
 //!
-//! Written data survives a killed process in the page cache for as long as the kernel runs, so a kill leaves
-//! every replica intact. A broker that finds the current boot ID in this file may report that to the
-//! controller, and its replicas stay eligible. (KIP-966 allows this only after a clean shutdown.) After a
+//! Written data survives a killed process in the page cache for as long as the kernel runs. So if a broker
+//! finds the current boot ID in this file, recovery tolerates almost no defect (see `corruption`). After a
 //! power loss, or on another machine, the boot ID differs and the file is ignored. So it needs no fsync.
 //!
-//! The file is written before the broker registers, when its broker epoch is still unknown. After a kill, the
-//! next process queries the controllers for the epoch under which that incarnation is registered, if any.
+//! The file does not show that the replicas are complete, because an older copy of the directory has it too.
 //!
-//! The file also determines which defects recovery tolerates: after a kill, almost none (see `corruption`). A
-//! process that starts after a power loss may be killed before it has recovered all logs, and torn writes
+//! A process that starts after a power loss may be killed before it has recovered all logs, and torn writes
 //! then remain. So the file records whether all logs have been recovered.
 //!
 //! A failed fsync may drop written data from the page cache, so the broker then removes the file. A failed

@@ -6,8 +6,10 @@
 //! clean.
 //!
 //! A clean shutdown removes the journal first. So a file beside a journal is *stale*: a copy has mixed two
-//! states of the directory, or a program that ignores the journal has run since a crash.
+//! states of the directory, or a program that ignores the journal has run since a crash. So is a file
+//! with an earlier epoch than the directory's last registration.
 
+use super::registrations;
 use crate::JournalReplay;
 use crate::checkpoint::{CheckpointError, read_whole, replace};
 use bytes::Bytes;
@@ -31,9 +33,12 @@ pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Option<CleanShutdown>, Che
     Ok(found.map(|content| CleanShutdown { broker_epoch: decode(&content) }))
 }
 
-/// Whether the directory has changed since the file was written, so that the file does not count.
-pub(crate) async fn is_stale<D: Disk>(disk: &D) -> Result<bool, DiskError> {
-    Ok(JournalReplay::without_entries(&disk.list(Path::new("")).await?).has_files())
+/// Whether there is a `file` that does not count, because the directory has changed since it was written.
+pub(crate) async fn is_stale<D: Disk>(disk: &D, file: Option<CleanShutdown>) -> Result<bool, DiskError> {
+    let Some(CleanShutdown { broker_epoch }) = file else { return Ok(false) };
+    let registered = registrations::read(disk).await?.epoch;
+    Ok(broker_epoch.is_some_and(|epoch| epoch.0 >= 0 && Some(epoch) < registered)
+        || JournalReplay::without_entries(&disk.list(Path::new("")).await?).has_files())
 }
 
 /// Durably removes the file if it exists.

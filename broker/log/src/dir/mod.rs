@@ -3,8 +3,10 @@
 pub(crate) mod boot_id;
 pub(crate) mod clean_shutdown;
 pub(crate) mod clock_file;
+pub(crate) mod incomplete;
 pub(crate) mod meta_properties;
 pub(crate) mod properties;
+pub(crate) mod registrations;
 
 use crate::checkpoint::{
     CheckpointError, OffsetCheckpoint, read_offsets, write_checked_offsets, write_offsets,
@@ -17,6 +19,7 @@ use std::sync::Arc;
 use crate::{JournalReplay, PartitionName, Recovery, journal};
 use meta_properties::MetaProperties;
 use model::{BrokerEpoch, Offset, Timestamp, Uuid};
+use registrations::Registrations;
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -64,7 +67,8 @@ impl From<CheckpointError> for DirectoryError {
     }
 }
 
-/// How the previous broker process stopped, if it left every replica intact.
+/// How the previous broker process stopped, if it seems to have left every replica intact. A copy of the
+/// directory gives the same result, so this is no proof that the replicas are complete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Predecessor {
     /// It shut down cleanly while registered with this epoch.
@@ -87,6 +91,7 @@ pub struct Directory<D: Disk> {
     clean: Option<CleanShutdown>,
     /// Whether there was a clean shutdown file that does not count.
     has_stale_shutdown: bool,
+    registrations: Registrations,
     boot: Option<BootFile>,
     clock: Option<ClockFile>,
     /// Whether [`Directory::begin`] has consumed the clean shutdown file.
@@ -125,13 +130,15 @@ impl<D: Disk> Directory<D> {
         let boot = boot_id::read(&disk).await?;
         let clock = clock_file::read(&disk).await?;
         let clean = clean_shutdown::read(&disk).await?;
-        let has_stale_shutdown = clean.is_some() && clean_shutdown::is_stale(&disk).await?;
+        let has_stale_shutdown = clean_shutdown::is_stale(&disk, clean).await?;
+        let registrations = registrations::read(&disk).await?;
         Ok(Directory {
             disk,
             _lock: lock,
             meta,
             clean: clean.filter(|_| !has_stale_shutdown),
             has_stale_shutdown,
+            registrations,
             boot,
             clock,
             begun: false,
@@ -173,6 +180,8 @@ impl<D: Disk> Directory<D> {
         if self.boot.take().is_some() {
             boot_id::remove(&self.disk).await?;
         }
+        self.remove_registered_epoch().await?;
+        self.record_reported().await?;
         meta_properties::write(&self.disk, &meta).await?;
         self.meta = Some(meta);
         Ok(())
@@ -254,7 +263,7 @@ impl<D: Disk> Directory<D> {
         self.journal.clone()
     }
 
-    /// The previous process, if it left all replicas intact.
+    /// The previous process, if it seems to have left all replicas intact.
     pub fn predecessor(&self, boot: Option<&str>) -> Option<Predecessor> {
         let stopped = self.clean.and_then(|clean| clean.broker_epoch).filter(|epoch| epoch.0 >= 0);
         let same = self.boot.as_ref().filter(|last| boot == Some(last.boot_id.as_str()));
@@ -402,7 +411,10 @@ impl<D: Disk> Directory<D> {
     /// Writes the clean shutdown file for a broker that was registered with `epoch`. Pass -1 if it never
     /// registered: it then changed no replica, and the previous epoch is kept. Every log must be closed and
     /// every checkpoint written without an error. Otherwise drop the directory instead.
-    pub async fn close(self, epoch: BrokerEpoch) -> Result<(), DiskError> {
+    pub async fn close(mut self, epoch: BrokerEpoch) -> Result<(), DiskError> {
+        if epoch.0 >= 0 {
+            self.remove_registered_epoch().await?;
+        }
         let found = self.clean.and_then(|clean| clean.broker_epoch);
         let epoch = found.filter(|_| epoch.0 < 0).unwrap_or(epoch);
         journal::kafka_guard::remove(&self.disk).await?;

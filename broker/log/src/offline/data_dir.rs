@@ -62,8 +62,8 @@ impl<D: Disk> DataDir<D> {
     pub async fn open(disk: D, boot: Option<&str>) -> Result<DataDir<D>, DiskError> {
         let mut findings = Vec::new();
         let meta = tolerate(MetaProperties::read(&disk).await, &mut findings)?;
-        let clean = tolerate(clean_shutdown::read(&disk).await, &mut findings)?.flatten().is_some();
-        let clean = clean && !clean_shutdown::is_stale(&disk).await?;
+        let clean = tolerate(clean_shutdown::read(&disk).await, &mut findings)?.flatten();
+        let clean = clean.is_some() && !clean_shutdown::is_stale(&disk, clean).await?;
         let last_boot = tolerate(boot_id::read(&disk).await, &mut findings)?.flatten();
         let (mut checkpoints, mut corrupt_checkpoints) = (BTreeMap::new(), Vec::new());
         for checkpoint in Checkpoint::ALL {

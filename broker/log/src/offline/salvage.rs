@@ -14,7 +14,7 @@ use super::metadata::{METADATA_TOPIC, Replicas};
 use super::transactions::{MarkerRepair, Outcome};
 use super::walk::{Batch, Item, Walk};
 use crate::checkpoint::{write_checked_offsets, write_offsets};
-use crate::dir::{boot_id, clean_shutdown};
+use crate::dir::{boot_id, clean_shutdown, incomplete};
 use crate::epochs::LeaderEpochCache;
 use crate::names::{self, FileName, segment_file};
 use crate::segment::remove_files;
@@ -112,17 +112,20 @@ impl<D: Disk> DataDir<D> {
     /// Renames a partition's directory to `-stray`, and removes its checkpoint entries. Returns the new name,
     /// if the directory existed.
     ///
-    /// If other nodes may have replicas, the next start counts as one after a power loss. The controller
-    /// would otherwise treat the empty log as complete.
+    /// The next start reports the replica as incomplete. An earlier release does not, so if other nodes may
+    /// have replicas, its start at least counts as one after a power loss.
     pub async fn discard(
         &mut self,
         name: &PartitionName,
         replicas: &Replicas,
         unique: Uuid,
     ) -> Result<Option<PathBuf>, DiskError> {
-        if name.topic != METADATA_TOPIC && replicas.others(name).is_none_or(|others| !others.is_empty()) {
-            boot_id::remove(&self.disk).await?;
-            clean_shutdown::remove(&self.disk).await?;
+        if name.topic != METADATA_TOPIC {
+            incomplete::add(&self.disk, name).await?;
+            if replicas.others(name).is_none_or(|others| !others.is_empty()) {
+                boot_id::remove(&self.disk).await?;
+                clean_shutdown::remove(&self.disk).await?;
+            }
         }
         let stray = name.renamed_dir(unique, RenameReason::Stray);
         let kept = match self.disk.rename(&name.dir(), &stray).await {

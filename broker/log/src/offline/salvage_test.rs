@@ -192,12 +192,14 @@ fn the_metadata_log_is_truncated_at_its_first_gap() {
 }
 
 #[test]
-fn a_discarded_partition_is_kept_and_ends_the_clean_shutdown() {
+fn a_discarded_partition_is_kept_and_is_incomplete_at_the_next_start() {
     let disk = numbered(Stop::Clean);
     let mut data = finish(DataDir::open(disk.clone(), BOOT)).unwrap();
     let replicas = finish(data.replicas()).unwrap();
     let kept = finish(data.discard(&name(), &replicas, Uuid([3; 16]))).unwrap().unwrap();
     assert!(disk.paths().contains(&kept.display().to_string()));
     assert_eq!(disk.content(".kafka_cleanshutdown"), None);
+    let incomplete = finish(finish(crate::Directory::open(disk.clone())).unwrap().incomplete_replicas());
+    assert_eq!(incomplete.unwrap(), Some(crate::IncompleteReplicas::Listed([name()].into())));
     assert!(finish(finish(DataDir::open(disk.clone(), BOOT)).unwrap().partitions()).unwrap().is_empty());
 }

@@ -29,7 +29,7 @@ impl<R: Runtime> Startup<R> {
             meta: incarnation.meta,
             incarnation: incarnation.id,
             endpoints: listeners::advertised_endpoints(settings, bound),
-            predecessor: incarnation.predecessor,
+            previous: incarnation.previous,
         };
         let handles = LifecycleHandles {
             metadata: metadata.handle.clone(),

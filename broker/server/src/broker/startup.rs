@@ -69,7 +69,7 @@ impl<R: Runtime> Broker<R> {
         if !settings.roles.broker
             && let Some(boot) = incarnation.boot.clone()
         {
-            storage.checkpoints.record_registration(boot, incarnation.id, None).await;
+            storage.checkpoints.record_boot(boot, incarnation.id).await;
         }
 
         let startup = Startup { rt, settings, security, storage, metadata };

@@ -1,5 +1,6 @@
 //! Opens the log directory, and starts the tasks that write to it: checkpoints, the journal and the shards.
 
+use crate::cluster::broker_lifecycle::PreviousRun;
 use crate::error::StartError;
 use crate::shard::corruption::{CorruptionReceiver, CorruptionReporter};
 use crate::shard::fetch::tail_cache::TailCache;
@@ -21,7 +22,7 @@ use log::{Directory, MetaProperties, Predecessor};
 use model::Uuid;
 use model::config::BrokerSettings;
 use model::time::Duration;
-use runtime::{Disk, Runtime};
+use runtime::{Disk, DiskError, Runtime};
 use std::sync::Arc;
 use sync::Budget;
 use tokio::sync::mpsc;
@@ -33,8 +34,8 @@ pub(super) struct Incarnation {
     pub meta: MetaProperties,
     /// The kernel's boot ID.
     pub boot: Option<String>,
-    /// The previous incarnation, if all replicas are exactly as it left them.
-    pub predecessor: Option<Predecessor>,
+    /// Empty on a node that is only a controller.
+    pub previous: PreviousRun,
 }
 
 /// The open log directory, before a task owns it.
@@ -61,9 +62,18 @@ pub(super) async fn open_directory<R: Runtime>(
              recovering all logs, and keeping any journal as *.journal-corrupt"
         );
     }
-    let predecessor = directory.predecessor(boot.as_deref());
-    directory.begin(boot.as_deref(), id).await.map_err(|error| StartError::Directory(error.into()))?;
-    Ok((OpenDirectory { directory, dir_failure, space }, Incarnation { id, meta, boot, predecessor }))
+    let failed = |error: DiskError| StartError::Directory(error.into());
+    let mut previous = PreviousRun::default();
+    if settings.roles.broker {
+        previous.registrations = directory.record_start(id).await.map_err(failed)?;
+        previous.incomplete = directory.incomplete_replicas().await.map_err(failed)?;
+        previous.was_killed = matches!(
+            directory.predecessor(boot.as_deref()),
+            Some(Predecessor::Killed { incarnation, .. }) if previous.registrations.unclean == Some(incarnation)
+        );
+    }
+    directory.begin(boot.as_deref(), id).await.map_err(failed)?;
+    Ok((OpenDirectory { directory, dir_failure, space }, Incarnation { id, meta, boot, previous }))
 }
 
 /// The handles of the tasks that write to the log directory, and its health.

@@ -14,9 +14,12 @@
 //! the live one. The live broker notices that its epoch is rejected and registers again. A Kafka controller
 //! accepts a new incarnation only after the last one's session has expired.
 
+mod previous_run;
+
+pub use previous_run::PreviousRun;
+
 use super::controller_channel::{ControllerChannel, ControllerTarget};
 use super::lifecycle_error::LifecycleError;
-use super::previous_epoch;
 use crate::cluster::lifecycle_error::{AttemptError, check, from_link_error, from_rejection, no_controller};
 use crate::kraft::{Handle, QuorumMembers};
 use crate::storage::checkpoints::Checkpoints;
@@ -25,7 +28,7 @@ use crate::storage::disk_fencing;
 use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::disk_stall::DiskStall;
 use controller::{BrokerRegistration, ClusterImage, Heartbeat, HeartbeatReply, NodeEndpoint, features};
-use log::{MetaProperties, Predecessor};
+use log::MetaProperties;
 use model::config::{BrokerSettings, Overrides};
 use model::time::{Duration, controller_backoff};
 use model::{BrokerEpoch, BrokerId, Instant, Offset, Uuid};
@@ -71,8 +74,8 @@ pub struct Lifecycle<R: Runtime> {
     /// The configs from the broker's properties file.
     given: Overrides,
     registration: BrokerRegistration,
-    /// The previous incarnation, if all replicas are exactly as it left them; `None` after registration.
-    predecessor: Option<Predecessor>,
+    /// What is left to check and to report about earlier processes.
+    previous: PreviousRun,
     metadata: Handle,
     published: Arc<Snapshot<ClusterImage>>,
     /// Whether the quorum has at most one voter.
@@ -146,7 +149,7 @@ impl<R: Runtime> Lifecycle<R> {
             timeout: Duration::from_millis(settings.quorum.request_timeout_ms),
             given: settings.given.clone(),
             registration,
-            predecessor: identity.predecessor,
+            previous: identity.previous,
             metadata,
             published,
             alone: replicas.has_one_voter(),
@@ -169,7 +172,10 @@ impl<R: Runtime> Lifecycle<R> {
     pub async fn join(&mut self) -> Result<(), LifecycleError> {
         loop {
             self.register_with_retries().await?;
-            if self.wait_until_applied().await? && self.wait_until_unfenced().await {
+            if self.wait_until_applied().await?
+                && self.report_incomplete().await
+                && self.wait_until_unfenced().await
+            {
                 return Ok(());
             }
             self.record_displacement()?;
@@ -214,44 +220,21 @@ impl<R: Runtime> Lifecycle<R> {
 
     /// Registers the broker, retrying without a time limit.
     async fn register_with_retries(&mut self) -> Result<(), LifecycleError> {
-        self.registration.previous_epoch = self.previous_epoch().await?;
+        let registration = self.registration.clone();
+        if let Some(boot) = self.rt.boot() {
+            self.checkpoints.record_boot(boot, registration.incarnation).await;
+        }
+        let mut accepted = self.check_previous_run().await?;
         let epoch = loop {
-            let registration = self.registration.clone();
-            if let Some(boot) = self.rt.boot() {
-                let found = registration.previous_epoch;
-                self.checkpoints.record_registration(boot, registration.incarnation, found).await;
-            }
-            match self.retry_until_accepted(&registration).await? {
+            match accepted {
                 Some(epoch) => break epoch,
-                // Another incarnation has registered since that epoch. If it is the predecessor, through a
-                // late request, its epoch is known now. Otherwise the state of the replicas is unknown.
-                None => {
-                    let later = self
-                        .previous_epoch()
-                        .await?
-                        .filter(|later| Some(*later) > registration.previous_epoch);
-                    self.registration.previous_epoch = later;
-                }
+                None => accepted = self.retry_until_accepted(&registration).await?,
             }
         };
         self.epoch.publish(epoch);
-        self.predecessor = None;
+        self.checkpoints.record_registered(registration.incarnation, epoch).await;
         info!(%epoch, "registered");
         Ok(())
-    }
-
-    /// The previous incarnation's broker epoch, if all replicas are exactly as it left them.
-    async fn previous_epoch(&mut self) -> Result<Option<BrokerEpoch>, LifecycleError> {
-        match self.predecessor {
-            None => Ok(None),
-            Some(Predecessor::Stopped(epoch)) => Ok(Some(epoch)),
-            // A killed broker may have been registered without receiving the response.
-            Some(Predecessor::Killed { incarnation, found }) => {
-                let endpoints = Vec::new();
-                let lookup = BrokerRegistration { incarnation, endpoints, ..self.registration.clone() };
-                Ok(self.retry_until_accepted(&lookup).await?.or(found))
-            }
-        }
     }
 
     /// Retries a registration until it is accepted. `None` if a later registration exists.
@@ -469,17 +452,9 @@ impl<R: Runtime> Lifecycle<R> {
         };
         let deadline = self.rt.now() + self.timeout;
         link.ready(deadline).await.map_err(|failure| from_link_error(failure.into()))?;
-        if !link.is_to_tidemark()
-            && let Some(Predecessor::Killed { incarnation, .. }) = self.predecessor
-        {
-            let killed = previous_epoch::epoch(&self.metadata, request.id, incarnation).await;
-            let killed = killed.map_err(|why| AttemptError::Retriable(why.to_owned()))?;
-            if request.endpoints.is_empty() {
-                return killed
-                    .ok_or_else(|| AttemptError::Stale("that incarnation is not registered".to_owned()));
-            }
-            // On every attempt: its registration may have been committed since the first one.
-            request.previous_epoch = killed.or(request.previous_epoch);
+        if request.endpoints.is_empty() && !link.is_to_tidemark() {
+            // Kafka would publish a registration without listeners.
+            return Err(AttemptError::Stale("the controller cannot look up an incarnation".to_owned()));
         }
         let make = |_| Some(registration(&request));
         let (_, response) = link.call(REGISTRATION, deadline, make).await.map_err(from_link_error)?;
@@ -566,8 +541,8 @@ pub struct Identity {
     pub incarnation: Uuid,
     /// The advertised listeners.
     pub endpoints: Vec<NodeEndpoint>,
-    /// The previous incarnation, if all replicas are exactly as it left them.
-    pub predecessor: Option<Predecessor>,
+    /// What the log directory knows about earlier processes.
+    pub previous: PreviousRun,
 }
 
 #[cfg(test)]

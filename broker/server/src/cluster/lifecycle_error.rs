@@ -17,7 +17,7 @@ pub(crate) enum AttemptError {
 }
 
 impl AttemptError {
-    pub(super) fn why(self) -> String {
+    pub(crate) fn why(self) -> String {
         let (AttemptError::Retriable(why)
         | AttemptError::Fatal(why)
         | AttemptError::Stale(why)

@@ -11,7 +11,7 @@ pub(crate) mod forwarding;
 pub(crate) mod ignored_configs;
 pub(crate) mod lifecycle_error;
 pub(crate) mod local_replicas;
+pub(crate) mod lost_replicas;
 pub(crate) mod metadata_publisher;
-pub(crate) mod previous_epoch;
 pub(crate) mod producer_id_manager;
 pub(crate) mod remote_offsets;

@@ -23,30 +23,22 @@
 //! catching up. If more than eight logs are unreadable, the disk is failing and the process exits.
 
 use super::fetcher::Cluster;
-use crate::cluster::controller_channel::{ControllerChannel, ControllerTarget};
+use crate::cluster::controller_channel::ControllerChannel;
+use crate::cluster::lost_replicas::{self, REQUEST_PARTITIONS_MAX};
 use crate::shard::corruption::{CorruptLogStatus, CorruptionReceiver, CorruptionReport};
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_space::DiskSpaceMonitor;
-use controller::{ClusterImage, LoseReplicas};
+use controller::ClusterImage;
 use model::time::Duration;
-use model::{DirectoryId, Instant, PartitionIndex, PartitionKey, TopicId};
-use protocol::ErrorCode;
-use protocol::messages::assign_replicas_to_dirs::{
-    AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, RequestedDirectoryData,
-    RequestedPartitionData, RequestedTopicData,
-};
+use model::{Instant, PartitionKey};
 use runtime::internal::Event;
 use runtime::{OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, error, warn};
 
-/// Timeout of an AssignReplicasToDirs request.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// Maximum number of partitions in one request.
-const REQUEST_PARTITIONS_MAX: usize = 2_000;
 /// Interval between rounds of requests while any log is corrupt.
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 /// Minimum time between rounds, so that logs that are found together share a request.
@@ -224,49 +216,13 @@ impl<R: Runtime> ReplicaRepairer<R> {
 
     /// Reports replicas to the controller. Returns those whose partition has a complete leader.
     async fn report_lost(&mut self, keys: &[PartitionKey]) -> Vec<PartitionKey> {
-        let (broker, epoch) = (self.cluster.settings.node_id, *self.cluster.epoch.load());
-        let link = match self.channel.controller() {
-            None => return Vec::new(),
-            Some(ControllerTarget::Local(metadata)) => {
-                let request = LoseReplicas { broker, epoch, partitions: keys.iter().copied().collect() };
-                let outcomes = metadata.lose_replicas(request).await.unwrap_or_default();
-                return outcomes.into_iter().filter(|(_, it)| it.is_ok()).map(|(key, _)| key).collect();
-            }
-            Some(ControllerTarget::Remote(link)) => link,
-        };
-        let topics = keys.chunk_by(|one, next| one.topic == next.topic).map(|keys| RequestedTopicData {
-            topic_id: keys[0].topic.0,
-            partitions: keys
-                .iter()
-                .map(|key| RequestedPartitionData { partition_index: key.index.0 })
-                .collect(),
-        });
-        let directories = vec![RequestedDirectoryData { id: DirectoryId::LOST.0, topics: topics.collect() }];
-        let request = AssignReplicasToDirsRequest { broker_id: broker.0, broker_epoch: epoch.0, directories };
-        let deadline = link.deadline(REQUEST_TIMEOUT);
-        match link.call(0..=0, deadline, |_| Some(request)).await {
-            Ok((_, response)) => accepted(&response),
-            Err(error) => {
-                debug!(?error, "AssignReplicasToDirs request for corrupt logs failed");
-                self.channel.request_failed();
-                Vec::new()
-            }
-        }
+        let broker = (self.cluster.settings.node_id, *self.cluster.epoch.load());
+        lost_replicas::report(&mut self.channel, broker, keys).await.unwrap_or_else(|failed| {
+            let why = failed.why();
+            debug!(why, "AssignReplicasToDirs request for corrupt logs failed");
+            Vec::new()
+        })
     }
-}
-
-/// The partitions that have no error in the response.
-fn accepted(response: &AssignReplicasToDirsResponse) -> Vec<PartitionKey> {
-    let mut keys = Vec::new();
-    let is_ok = |code: i16| [response.error_code, code] == [ErrorCode::None as i16; 2];
-    for topic in response.directories.iter().flat_map(|directory| &directory.topics) {
-        let indexes = topic.partitions.iter().filter(|it| is_ok(it.error_code)).map(|it| it.partition_index);
-        keys.extend(
-            indexes
-                .map(|index| PartitionKey { topic: TopicId(topic.topic_id), index: PartitionIndex(index) }),
-        );
-    }
-    keys
 }
 
 #[cfg(test)]

@@ -1,12 +1,9 @@
-//! Tests of which read errors count as local corruption, and of the controller's response.
+//! Tests of which read errors count as local corruption.
 
 use super::*;
 use crate::shard::corruption::damage_of;
 use log::{InvalidBatch, ReadError};
-use model::{Offset, Uuid};
-use protocol::messages::assign_replicas_to_dirs::{
-    AnsweredDirectoryData, AnsweredPartitionData, AnsweredTopicData,
-};
+use model::Offset;
 use records::batch::BatchError;
 use runtime::{DiskError, DiskErrorKind};
 use std::path::PathBuf;
@@ -32,20 +29,4 @@ fn errors_common_to_all_replicas_are_not_local_corruption() {
     for other in [old, failed(DiskErrorKind::NoSpace), ReadError::Gone, ReadError::Replaced] {
         assert!(damage_of(&other).is_none(), "{other}");
     }
-}
-
-#[test]
-fn replica_is_lost_only_if_response_has_no_error() {
-    let response = |error_code, of_partition: Option<i16>| {
-        let partition = |error_code| AnsweredPartitionData { partition_index: 0, error_code };
-        let partitions = of_partition.map(partition).into_iter().collect();
-        let topics = vec![AnsweredTopicData { topic_id: Uuid([9; 16]), partitions }];
-        let directories = vec![AnsweredDirectoryData { id: DirectoryId::LOST.0, topics }];
-        AssignReplicasToDirsResponse { throttle_time_ms: 0, error_code, directories }
-    };
-    let is_lost = |response: &AssignReplicasToDirsResponse| accepted(response).len() == 1;
-    assert!(is_lost(&response(0, Some(0))));
-    assert!(!is_lost(&response(0, Some(ErrorCode::EligibleLeadersNotAvailable as i16))));
-    assert!(!is_lost(&response(ErrorCode::NotController as i16, Some(0))));
-    assert!(!is_lost(&response(0, None)));
 }

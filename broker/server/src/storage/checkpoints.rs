@@ -54,6 +54,15 @@ pub struct LogOffsets {
 /// A log's offsets, and the offset to which its high watermark is lowered.
 type DurableUpdate = (LogOffsets, Option<Offset>);
 
+/// What the next start has to know about this process.
+#[derive(Debug)]
+enum LifecycleFact {
+    Boot { boot: String, incarnation: Uuid },
+    Registered { incarnation: Uuid, epoch: BrokerEpoch },
+    RolledBack,
+    Reported,
+}
+
 #[derive(Debug)]
 enum CheckpointMessage {
     LogOffsets(LogOffsets),
@@ -63,7 +72,7 @@ enum CheckpointMessage {
     Closed(LogOffsets),
     Durably { updates: Vec<DurableUpdate>, reply: oneshot::Sender<Result<(), DiskError>> },
     Starts { offsets: Vec<(PartitionName, Offset)>, reply: oneshot::Sender<Result<(), DiskError>> },
-    Registering { boot: String, incarnation: Uuid, found: Option<BrokerEpoch>, reply: oneshot::Sender<()> },
+    Lifecycle { fact: LifecycleFact, reply: oneshot::Sender<()> },
     CheckpointedState { name: PartitionName, reply: oneshot::Sender<CheckpointedState> },
     Remove { names: Vec<PartitionName>, reply: oneshot::Sender<Result<(), DiskError>> },
     SkipRecovery(Vec<PartitionName>),
@@ -135,12 +144,31 @@ impl Checkpoints {
         let _ = self.sender.send(CheckpointMessage::SkipRecovery(names)).await;
     }
 
-    /// Durably records that the broker is about to register as `incarnation` in this kernel boot. `found` is
-    /// the broker epoch under which the replicas were left intact. A controller-only node calls this after
-    /// opening its log, so that the next start can tell a process kill from a power loss.
-    pub async fn record_registration(&self, boot: String, incarnation: Uuid, found: Option<BrokerEpoch>) {
+    /// Records that `incarnation` runs in this kernel boot, so that the next start can tell a process kill
+    /// from a power loss.
+    pub async fn record_boot(&self, boot: String, incarnation: Uuid) {
+        self.record_fact(LifecycleFact::Boot { boot, incarnation }).await;
+    }
+
+    /// Records the broker's registration, without waiting for the write.
+    pub async fn record_registered(&self, incarnation: Uuid, epoch: BrokerEpoch) {
+        let (fact, (reply, _)) = (LifecycleFact::Registered { incarnation, epoch }, oneshot::channel());
+        let _ = self.sender.send(CheckpointMessage::Lifecycle { fact, reply }).await;
+    }
+
+    /// Durably records that all replicas are incomplete.
+    pub async fn record_rollback(&self) {
+        self.record_fact(LifecycleFact::RolledBack).await;
+    }
+
+    /// Durably records that the broker has reported its incomplete replicas.
+    pub async fn record_reported(&self) {
+        self.record_fact(LifecycleFact::Reported).await;
+    }
+
+    async fn record_fact(&self, fact: LifecycleFact) {
         let (reply, response) = oneshot::channel();
-        let _ = self.sender.send(CheckpointMessage::Registering { boot, incarnation, found, reply }).await;
+        let _ = self.sender.send(CheckpointMessage::Lifecycle { fact, reply }).await;
         let _ = response.await;
     }
 

@@ -3,11 +3,11 @@
 use super::progress::RecoveryProgress;
 use super::saved_clock::SavedClock;
 use super::table::CheckpointTable;
-use super::{CheckpointMessage, CheckpointedState, DurableUpdate, INBOX_MAX, LogOffsets};
+use super::{CheckpointMessage, CheckpointedState, DurableUpdate, INBOX_MAX, LifecycleFact, LogOffsets};
 use crate::storage::dir_failure::LogDirFailure;
 use log::{ClockJump, Directory, PartitionName, Recovery};
 use model::time::Duration;
-use model::{BrokerEpoch, Instant, Offset, RetentionClock, Timestamp, Uuid};
+use model::{BrokerEpoch, Instant, Offset, RetentionClock, Timestamp};
 use runtime::internal::Event;
 use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
 use std::collections::BTreeMap;
@@ -147,8 +147,8 @@ impl<R: Runtime> CheckpointTask<R> {
                 self.table.cleaned.insert(name, to);
                 (self.table.cleaned_changed, self.changed) = (true, true);
             }
-            CheckpointMessage::Registering { boot, incarnation, found, reply } => {
-                self.write_boot(&boot, incarnation, found).await;
+            CheckpointMessage::Lifecycle { fact, reply } => {
+                self.write_fact(fact).await;
                 let _ = reply.send(());
             }
             CheckpointMessage::Durably { updates, reply } => self.record_durably(updates, reply),
@@ -318,12 +318,22 @@ impl<R: Runtime> CheckpointTask<R> {
         }
     }
 
-    async fn write_boot(&mut self, boot: &str, incarnation: Uuid, found: Option<BrokerEpoch>) {
-        if !self.dir_failure.has_failed()
-            && let Err(error) = self.directory.write_boot(boot, incarnation, found).await
-        {
-            warn!(%error, "cannot write the boot marker; a kill of this process will be treated as a power \
-             loss");
+    async fn write_fact(&mut self, fact: LifecycleFact) {
+        if self.dir_failure.has_failed() {
+            return;
+        }
+        let written = match &fact {
+            LifecycleFact::Boot { boot, incarnation } => {
+                self.directory.write_boot(boot, *incarnation, None).await
+            }
+            LifecycleFact::Registered { incarnation, epoch } => {
+                self.directory.record_registered(*incarnation, *epoch).await
+            }
+            LifecycleFact::RolledBack => self.directory.record_rollback().await,
+            LifecycleFact::Reported => self.directory.record_reported().await,
+        };
+        if let Err(error) = written {
+            warn!(%error, "cannot write a marker file; the next start may count as one after a power loss");
             self.handle_write_error(&error);
         }
     }
@@ -346,8 +356,8 @@ impl<R: Runtime> CheckpointTask<R> {
         if matches!(why, OfflineReason::SyncFailed | OfflineReason::WriteFailed | OfflineReason::Unreadable)
             && let Err(error) = self.directory.remove_boot_file().await
         {
-            warn!(%error, "cannot remove the boot marker; the next start may treat incomplete replicas as \
-             intact");
+            warn!(%error, "cannot remove the boot marker; the next start may report torn writes as \
+             corruption");
         }
     }
 

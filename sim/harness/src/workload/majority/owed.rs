@@ -52,7 +52,9 @@ pub(super) fn owed(partition: &Partition, topics: &Topics, demands: &Demands, wi
         };
     }
     let has_failed_disk = leader >= 0 && demands.scope == Scope::DiskFailure;
-    let last_leader = partition.last_known_elr.iter().flatten().filter(|_| demands.only_kills);
+    // A killed broker is no longer eligible. As on Kafka, the last leader waits for those that still are.
+    let is_due = demands.only_kills && candidates(partition).next().is_none();
+    let last_leader = partition.last_known_elr.iter().flatten().filter(|_| is_due);
     match candidates(partition).chain(last_leader).find(|id| healthy.contains(id) && !wiped.contains(id)) {
         None => Owed::Nothing,
         Some(id) if !has_failed_disk => {

@@ -1,0 +1,118 @@
+//! The `.tidemark-registrations` file: how the directory was last registered with the controller.
+//!
+//! If the controller has a later registration that no process on this directory can have sent, the directory
+//! is an older copy. A clean shutdown moves the epoch to its own file, because Apache Kafka may run next and
+//! would not update this one.
+//!
+//! The file is only evidence. If it is missing or corrupt, or the disk has no space for it, the next start
+//! counts as one after a power loss.
+
+use super::Directory;
+use crate::checkpoint::{CheckpointError, read_text, replace_or_remove};
+use bytes::Bytes;
+use model::{BrokerEpoch, Uuid};
+use runtime::{Disk, DiskError, DiskErrorKind};
+use std::path::Path;
+
+/// The file's name in the data directory.
+const FILE: &str = ".tidemark-registrations";
+/// The number of incarnations that the file lists.
+const STARTED_MAX: usize = 16;
+
+/// What the directory knows about its registrations.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Registrations {
+    /// The latest broker epoch that it is known to have had.
+    pub epoch: Option<BrokerEpoch>,
+    /// The incarnation with that epoch, unless it has shut down cleanly.
+    pub unclean: Option<Uuid>,
+    /// The latest incarnations, oldest first. Any of them may be registered, because a response can be lost
+    /// and a request can arrive late.
+    started: Vec<Uuid>,
+}
+
+impl Registrations {
+    /// The epoch of a clean shutdown after which no process is known to have registered.
+    pub fn clean_epoch(&self) -> Option<BrokerEpoch> {
+        self.epoch.filter(|_| self.unclean.is_none())
+    }
+
+    /// Whether the directory is older than the controller's registration of its broker.
+    pub fn precedes(&self, epoch: BrokerEpoch, incarnation: Uuid) -> bool {
+        self.epoch.is_some_and(|own| own < epoch) && !self.started.contains(&incarnation)
+    }
+
+    fn encode(&self) -> String {
+        let epoch = self.epoch.unwrap_or(BrokerEpoch(-1));
+        let unclean = self.unclean.map(|id| id.to_string()).unwrap_or_default();
+        let started = Vec::from_iter(self.started.iter().map(Uuid::to_string)).join(",");
+        format!("version=1\nbroker.epoch={epoch}\nunclean={unclean}\nstarted={started}\n")
+    }
+
+    fn decode(text: &str) -> Option<Registrations> {
+        let mut lines = text.strip_prefix("version=1\n")?.strip_suffix('\n')?.lines();
+        let mut value = |name: &str| lines.next()?.strip_prefix(name)?.strip_prefix('=');
+        let ids =
+            |list: &str| list.split_terminator(',').map(|id| id.parse().ok()).collect::<Option<Vec<_>>>();
+        let epoch: i64 = value("broker.epoch")?.parse().ok()?;
+        Some(Registrations {
+            epoch: (epoch >= 0).then_some(BrokerEpoch(epoch)),
+            unclean: ids(value("unclean")?)?.pop(),
+            started: ids(value("started")?)?,
+        })
+    }
+}
+
+/// Reads the file. The result is empty if the file is missing, malformed or unreadable.
+pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Registrations, DiskError> {
+    match read_text(disk, Path::new(FILE)).await {
+        Ok(text) => Ok(text.and_then(|text| Registrations::decode(&text)).unwrap_or_default()),
+        Err(CheckpointError::Disk(error)) if error.kind != DiskErrorKind::Unreadable => Err(error),
+        Err(_) => Ok(Registrations::default()),
+    }
+}
+
+impl<D: Disk> Directory<D> {
+    /// Durably records that `incarnation` may register. Returns what is known about the registrations, which
+    /// includes a clean shutdown. Call it before [`Directory::begin`], which removes that file.
+    #[doc(hidden)]
+    pub async fn record_start(&mut self, incarnation: Uuid) -> Result<Registrations, DiskError> {
+        let known = &mut self.registrations;
+        if let Some(epoch) = self.clean.and_then(|clean| clean.broker_epoch).filter(|epoch| epoch.0 >= 0) {
+            (known.epoch, known.unclean) = (Some(epoch), None);
+        }
+        known.started.push(incarnation);
+        known.started.drain(..known.started.len().saturating_sub(STARTED_MAX));
+        self.write_registrations().await?;
+        Ok(self.registrations.clone())
+    }
+
+    /// Durably records that `incarnation` is registered with `epoch`.
+    #[doc(hidden)]
+    pub async fn record_registered(
+        &mut self,
+        incarnation: Uuid,
+        epoch: BrokerEpoch,
+    ) -> Result<(), DiskError> {
+        (self.registrations.epoch, self.registrations.unclean) = (Some(epoch), Some(incarnation));
+        self.write_registrations().await
+    }
+
+    /// Durably removes the epoch from the file, if it has one.
+    pub(super) async fn remove_registered_epoch(&mut self) -> Result<(), DiskError> {
+        self.registrations.unclean = None;
+        match self.registrations.epoch.take() {
+            Some(_) => self.write_registrations().await,
+            None => Ok(()),
+        }
+    }
+
+    async fn write_registrations(&self) -> Result<(), DiskError> {
+        let content = Bytes::from(self.registrations.encode());
+        replace_or_remove(&self.disk, Path::new(""), FILE, content).await.map(drop)
+    }
+}
+
+#[cfg(test)]
+#[path = "registrations_test.rs"]
+mod tests;
