@@ -1,6 +1,5 @@
 //! Tests of which read errors count as local corruption.
 
-use super::*;
 use crate::shard::corruption::damage_of;
 use log::{InvalidBatch, ReadError};
 use model::Offset;
