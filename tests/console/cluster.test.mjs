@@ -161,6 +161,9 @@ test("pages work without a node, and a reassignment to it is cancelled", async (
   // Metadata responses may still list the killed broker, which the throttle must not depend on.
   has(await tab.press("Move 1 partition", { throttle: "5" }), "Started to move 1 partition", "Throttle 5 MiB/s");
   await tab.check("reassignments");
+  has(await tab.go("/topics/orders/partitions"), "orders-0 Moving");
+  has(await tab.go("/partitions/orders/0"), "Moving", "Being added");
+  await tab.go("/reassignments");
   await tab.press("Cancel all");
   has(await tab.press("Cancel reassignment"), "No reassignment is in progress", "still throttled");
   assert(!(await tab.press("Remove throttle")).includes("still throttled"));

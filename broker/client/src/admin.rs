@@ -16,6 +16,7 @@ mod disks;
 mod group_offsets;
 mod groups;
 mod lag;
+mod moves;
 mod partitions;
 mod peers;
 mod planner;
@@ -45,6 +46,8 @@ pub use groups::{
 #[doc(hidden)]
 pub use lag::TotalLag;
 pub use lag::{GroupLag, LAG_TIMES_MAX, PartitionLag};
+#[doc(hidden)]
+pub use moves::{Moves, may_be_moving};
 pub use partitions::{ListedOffset, OffsetRange, OffsetSpec, PerPartition, TopicPartition};
 pub use planner::{Assignment, PlanError, PlanGoal, assignment_of, plan_reassignment};
 pub use producers::{ActiveProducer, HangingSearch, HangingTransaction};
@@ -140,7 +143,8 @@ impl PartitionDescription {
         self.replicas.iter().copied().filter(|id| !self.in_sync.contains(id))
     }
 
-    /// Whether the partition has no leader or is under-replicated.
+    /// Whether the partition has no leader, or one of `replicas` is not in the ISR. That includes a replica
+    /// that a reassignment is adding, except in the result of [`Admin::status`].
     pub fn is_offline_or_under_replicated(&self) -> bool {
         self.leader.is_none() || self.missing().next().is_some()
     }

@@ -31,7 +31,7 @@ pub struct ClusterStatus {
     pub behind: Vec<i32>,
     /// The live brokers, plus the offline brokers that have replicas.
     pub brokers: Vec<BrokerStatus>,
-    /// All topics, sorted by name.
+    /// All topics, sorted by name. Their partitions omit the replicas that a reassignment is adding.
     pub topics: Vec<TopicDescription>,
     /// The `min.insync.replicas` of topics with offline or under-replicated partitions, where the broker
     /// reported it.
@@ -69,6 +69,20 @@ pub struct GroupStatus {
 #[doc(hidden)]
 pub type GroupLags = BTreeMap<String, TotalLag>;
 
+/// A cluster's status, and what else the client has learned while it collected it.
+#[derive(Clone, Debug)]
+#[doc(hidden)]
+pub struct StatusDetails {
+    /// The status.
+    pub status: ClusterStatus,
+    /// Which lags are unknown or incomplete.
+    pub lags: GroupLags,
+    /// The log directories of the live brokers.
+    pub directories: LogDirsByBroker,
+    /// The number of partitions that are being reassigned.
+    pub moving_partitions: usize,
+}
+
 impl ClusterStatus {
     /// Whether all controllers, brokers and replicas are online and in sync. Consumer lag is ignored.
     pub fn is_healthy(&self) -> bool {
@@ -89,22 +103,19 @@ impl ClusterStatus {
 impl<R: Runtime> Admin<R> {
     /// Collects the cluster's status, querying every broker. The client needs Describe on the cluster.
     pub async fn status(&mut self) -> Result<ClusterStatus, AdminError> {
-        Ok(self.status_with_lags().await?.0)
+        Ok(self.status_details().await?.status)
     }
 
-    /// Like [`Admin::status`], and also returns which lags are unknown or incomplete, and the log directories
-    /// of the live brokers.
+    /// Like [`Admin::status`], with further details.
     #[doc(hidden)]
-    pub async fn status_with_lags(
-        &mut self,
-    ) -> Result<(ClusterStatus, GroupLags, LogDirsByBroker), AdminError> {
+    pub async fn status_details(&mut self) -> Result<StatusDetails, AdminError> {
         let metadata = self.metadata(Some(Vec::new()), false).await?;
         // A broker handles the requests of one connection in order, so each query has its own client.
         let mut for_sizes = self.connect_again().await?;
         let all_logs = DescribeLogDirsRequest { topics: None };
         let (quorum, logs, topics_and_groups) =
             join3(self.quorum(), for_sizes.call_all_brokers(&all_logs), self.topics_and_groups()).await;
-        let (logs, (topics, groups, lags)) = (logs?, topics_and_groups?);
+        let (logs, (topics, moving_partitions, groups, lags)) = (logs?, topics_and_groups?);
         let quorum = match quorum {
             Ok(quorum) => quorum,
             Err(error) if error.is_denied() => return Err(error),
@@ -139,7 +150,7 @@ impl<R: Runtime> Admin<R> {
             groups,
         };
         let directories = logs.into_iter().map(|(broker, logs)| (broker, logs.and_then(log_dirs)));
-        Ok((status, lags, directories.collect_by_insert()))
+        Ok(StatusDetails { status, lags, directories: directories.collect_by_insert(), moving_partitions })
     }
 
     /// Fetches `min.insync.replicas` for topics with offline or under-replicated partitions.
@@ -156,10 +167,12 @@ impl<R: Runtime> Admin<R> {
             .collect()
     }
 
+    /// The topics, the number of their moving partitions, and the groups.
     async fn topics_and_groups(
         &mut self,
-    ) -> Result<(Vec<TopicDescription>, Vec<GroupStatus>, GroupLags), AdminError> {
-        let topics = self.topics().await?;
+    ) -> Result<(Vec<TopicDescription>, usize, Vec<GroupStatus>, GroupLags), AdminError> {
+        let (mut topics, moves) = self.topics_and_moves().await?;
+        let moving_partitions = moves.exclude_adding(&mut topics);
         let listed = self.list_groups().await?.groups;
         let with_members: Vec<String> =
             listed.iter().filter(|group| !group.is_empty()).map(|group| group.id.clone()).collect();
@@ -176,7 +189,7 @@ impl<R: Runtime> Admin<R> {
         });
         let groups = groups.collect();
         let totals = lags.into_iter().map(|(id, lag)| (id, lag.map_or(TotalLag::Unknown, |lag| lag.total())));
-        Ok((topics, groups, totals.collect()))
+        Ok((topics, moving_partitions, groups, totals.collect()))
     }
 }
 

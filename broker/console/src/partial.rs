@@ -1,9 +1,10 @@
 //! Lets a page show the data that it has while a node is down or slow.
 
 use crate::prelude::*;
-use client::admin::{Admin, AdminError, PerPartition};
+use client::admin::{Admin, AdminError, Moves, PerPartition};
 use http::SessionRuntime;
 use model::time::Duration;
+use protocol::messages::metadata::MetadataResponseTopic;
 
 /// The time for which a page waits for data that it can do without.
 const OPTIONAL_TIMEOUT: Duration = Duration::from_millis(1_000);
@@ -40,6 +41,17 @@ pub(crate) async fn optional<T>(
     call: impl Future<Output = Result<T, AdminError>>,
 ) -> Option<T> {
     in_time(cx, call).await?.ok()
+}
+
+/// The reassignments among `topics`. There are none for a principal that may not list them.
+pub(crate) async fn moves(cx: &Context, topics: &[MetadataResponseTopic]) -> Result<Moves> {
+    let mut partitions = topics.iter().flat_map(|topic| &topic.partitions);
+    // A reassignment completes once all replicas are in sync.
+    if partitions.all(|at| at.isr_nodes.len() == at.replica_nodes.len()) {
+        return Ok(Moves::default());
+    }
+    let mut admin = admin(cx).await?;
+    Ok(Moves::new(optional(cx, admin.reassignments()).await.unwrap_or_default()))
 }
 
 /// Warns that the page lacks the `missing` of the brokers that have failed.

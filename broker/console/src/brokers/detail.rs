@@ -23,6 +23,7 @@ struct Replica<'a> {
     partition: i32,
     is_leader: bool,
     is_in_sync: bool,
+    is_adding: bool,
     bytes: Option<u64>,
     /// Whether the broker has responded without this log.
     is_not_open: bool,
@@ -39,9 +40,9 @@ struct Configs {
 pub(super) async fn replicas(cx: Context, paging: Paging, Path(id): Path<i32>) -> Result<Page> {
     let (mut admin, mut sizes) = (partial::admin(&cx).await?, partial::admin(&cx).await?);
     let broker = find(&mut admin, id).await?;
-    let (topics, log_dirs) = join(admin.topics(), all_log_dirs(&mut sizes)).await;
+    let (topics, log_dirs) = join(admin.topics_and_moves(), all_log_dirs(&mut sizes)).await;
     let directories = log_dirs?.remove(&id).unwrap_or(Err(AdminError::Unreachable("fenced".to_owned())));
-    let (topics, error) = (topics?, directories.as_ref().err());
+    let ((topics, moves), error) = (topics?, directories.as_ref().err());
     let directories = directories.as_deref().unwrap_or_default();
     let logs = directories.iter().flat_map(|directory| &directory.replicas);
     let bytes: BTreeMap<_, _> =
@@ -53,13 +54,14 @@ pub(super) async fn replicas(cx: Context, paging: Paging, Path(id): Path<i32>) -
             partition: at.index,
             is_leader: at.leader == Some(id),
             is_in_sync: at.in_sync.contains(&id),
+            is_adding: moves.adding(&topic.name, at.index, &at.replicas).contains(&id),
             bytes: bytes.get(&(&topic.name, at.index)).copied(),
             is_not_open: error.is_none() && !bytes.contains_key(&(&topic.name, at.index)),
         }));
     }
     rows.sort_by_key(|row| (row.is_in_sync && !row.is_not_open, Reverse(row.bytes)));
     let (rows, pager) = paging.cut(rows);
-    let content = Replicas { counts: Counts::of(id, &topics), directories, rows, pager };
+    let content = Replicas { counts: Counts::of(id, &topics, &moves), directories, rows, pager };
     let page = frame(&broker, &content, false, error).live();
     Ok(partial::warn(page, "log directories", error.map(|error| (&id, error))))
 }

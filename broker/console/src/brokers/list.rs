@@ -26,14 +26,14 @@ pub(super) async fn show(cx: Context, paging: Paging) -> Result<Page> {
     let (mut admin, mut sizes) = (partial::admin(&cx).await?, partial::admin(&cx).await?);
     let (brokers, pager) = paging.cut(admin.brokers().await?);
     let quorum = partial::optional(&cx, admin.quorum());
-    let (quorum, topics, log_dirs) = join3(quorum, admin.topics(), all_log_dirs(&mut sizes)).await;
-    let (topics, mut log_dirs) = (topics?, log_dirs?);
+    let (quorum, topics, log_dirs) = join3(quorum, admin.topics_and_moves(), all_log_dirs(&mut sizes)).await;
+    let ((topics, moves), mut log_dirs) = (topics?, log_dirs?);
     let row = |broker: BrokerDescription| {
         let directories = log_dirs.remove(&broker.id).unwrap_or(Ok(Vec::new()));
         let state = state(&broker, directories.as_ref().is_err_and(|error| error.code().is_none()));
         Row {
             state,
-            counts: Counts::of(broker.id, &topics),
+            counts: Counts::of(broker.id, &topics, &moves),
             directories: directories.unwrap_or_default(),
             broker,
         }

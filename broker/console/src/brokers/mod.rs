@@ -6,7 +6,7 @@ mod quorum;
 
 use crate::partial::{self, SessionAdmin};
 use crate::prelude::*;
-use client::admin::{BrokerDescription, DiskState, LogDir, LogDirsByBroker, TopicDescription};
+use client::admin::{BrokerDescription, DiskState, LogDir, LogDirsByBroker, Moves, TopicDescription};
 
 const LIST: &str = "/console/brokers";
 
@@ -23,17 +23,20 @@ pub(crate) fn routes() -> Router {
 struct Counts {
     replicas: usize,
     leaders: usize,
+    /// Without the replicas that are being added.
     out_of_sync: usize,
 }
 
 impl Counts {
-    fn of(broker: i32, topics: &[TopicDescription]) -> Counts {
+    fn of(broker: i32, topics: &[TopicDescription], moves: &Moves) -> Counts {
         let mut counts = Counts::default();
-        for at in topics.iter().flat_map(|topic| &topic.partitions).filter(|at| at.replicas.contains(&broker))
-        {
-            counts.replicas += 1;
-            counts.leaders += usize::from(at.leader == Some(broker));
-            counts.out_of_sync += usize::from(!at.in_sync.contains(&broker));
+        for topic in topics {
+            for at in topic.partitions.iter().filter(|at| at.replicas.contains(&broker)) {
+                let is_adding = || moves.adding(&topic.name, at.index, &at.replicas).contains(&broker);
+                counts.replicas += 1;
+                counts.leaders += usize::from(at.leader == Some(broker));
+                counts.out_of_sync += usize::from(!at.in_sync.contains(&broker) && !is_adding());
+            }
         }
         counts
     }

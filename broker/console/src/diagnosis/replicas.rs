@@ -68,11 +68,7 @@ pub(super) async fn page(cx: Context, Path((topic, index)): Path<(String, i32)>)
             &[("topic", &topic), ("partition", &index.to_string())],
         ),
     };
-    let (health, tone) = match partition.leader {
-        None => ("Offline", "bad"),
-        Some(_) if in_sync < partition.replicas.len() => ("Under-replicated", "warn"),
-        Some(_) => ("In sync", "ok"),
-    };
+    let (health, tone) = health(&partition);
     let mut page = Page::new(format!("Partition {index}"), &content)
         .crumb("Topics", "/console/topics")
         .crumb(&topic, url::topic(&topic))
@@ -84,6 +80,17 @@ pub(super) async fn page(cx: Context, Path((topic, index)): Path<(String, i32)>)
         page = page.secondary("Next partition", url::partition(&topic, index + 1));
     }
     Ok(page.live())
+}
+
+/// The text and the tone of the page's badge. A replica that is being added need not be in sync.
+fn health(partition: &PartitionReplicas) -> (&'static str, &'static str) {
+    let any = |test: fn(&Replica) -> bool| partition.replicas.iter().any(test);
+    match partition.leader {
+        None => ("Offline", "bad"),
+        Some(_) if any(|it| !it.is_in_sync && !it.is_adding) => ("Under-replicated", "warn"),
+        Some(_) if any(|it| it.is_adding) => ("Moving", "info"),
+        Some(_) => ("In sync", "ok"),
+    }
 }
 
 fn log_of(replica: &Replica) -> Option<&ReplicaLog> {
@@ -148,7 +155,7 @@ fn badges(replica: &Replica, partition: &PartitionReplicas) -> Vec<(&'static str
         (is_leader, "Leader", "info"),
         (!is_leader && log_of(replica).is_some_and(|log| log.is_leader), "Still acts as leader", "bad"),
         (replica.is_in_sync, "In ISR", "ok"),
-        (!replica.is_in_sync, "Not in ISR", "warn"),
+        (!replica.is_in_sync, "Not in ISR", if replica.is_adding { "" } else { "warn" }),
         (replica.is_eligible, "In ELR", ""),
         (replica.is_adding, "Being added", ""),
         (replica.is_removing, "Being removed", ""),

@@ -51,3 +51,12 @@ fn epochs_of_all_replicas_are_listed_latest_first() {
     let rows: Vec<String> = epoch_rows(&partition(Some(2))).iter().map(text).collect();
     assert_eq!(rows, ["Start of epoch 2: - | 900 | 900 | -", "Start of epoch 0: 0 | 0 | 0 | -"]);
 }
+
+#[test]
+fn replica_that_is_being_added_does_not_make_the_partition_under_replicated() {
+    let mut partition = partition(Some(2));
+    (partition.replicas[2].is_in_sync, partition.replicas[2].is_adding) = (false, true);
+    assert_eq!(health(&partition).0, "Moving");
+    partition.replicas[3].is_in_sync = false;
+    assert_eq!(health(&partition).0, "Under-replicated");
+}

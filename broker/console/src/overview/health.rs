@@ -20,7 +20,8 @@ pub(super) struct Health {
 }
 
 impl Health {
-    /// A partition counts as offline if its leader has not opened its log.
+    /// A partition counts as offline if its leader has not opened its log. `topics` omit the replicas that
+    /// are being added.
     pub fn of(
         brokers: &[BrokerDescription],
         topics: &[TopicDescription],

@@ -22,6 +22,8 @@ pub(crate) fn routes() -> Router {
 #[template(path = "overview/overview.html")]
 struct Overview {
     health: Health,
+    /// The number of partitions that are being reassigned.
+    moving: usize,
     controller: String,
     /// This node's address for clients.
     address: String,
@@ -34,17 +36,18 @@ async fn overview(cx: Context) -> Result<Page> {
     let brokers = admin.brokers().await?;
     let history = node.inspection().history(cx.session.identity());
     let with_storage = async {
-        let topics = admin.topics().await?;
+        let (mut topics, moves) = admin.topics_and_moves().await?;
+        let moving = moves.exclude_adding(&mut topics);
         let directories = partial::optional(&cx, admin.log_dirs(None)).await;
         let storage = match directories {
             Some(live) => admin.storage_status(&topics, live, partial::FENCED_TIMEOUT).await,
             None => StorageStatus::default(),
         };
-        Ok::<_, AdminError>((topics, storage))
+        Ok::<_, AdminError>((topics, moving, storage))
     };
     let (described, quorum, history) =
         join3(with_storage, partial::in_time(&cx, for_quorum.quorum()), history).await;
-    let (topics, storage) = described?;
+    let (topics, moving, storage) = described?;
     // A principal without Describe on the cluster sees neither the quorum nor the history.
     let is_denied = history.is_err();
     let controller = quorum.and_then(|quorum| quorum.ok()?.leader);
@@ -53,6 +56,7 @@ async fn overview(cx: Context) -> Result<Page> {
     let own = cluster.brokers.iter().find(|broker| broker.node_id == node.id());
     let overview = Overview {
         health,
+        moving,
         controller: controller.map_or_else(|| "–".to_owned(), |id| format!("Node {id}")),
         address: own.map_or_else(|| "localhost:9092".to_owned(), |own| address(&own.host, own.port)),
         charts: history.as_ref().map(|history| charts(history, node.wall_ms())).unwrap_or_default(),

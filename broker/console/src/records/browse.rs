@@ -8,6 +8,7 @@ use super::cursor::Cursor;
 use super::leaders::{Leaders, describe_failures};
 use super::query::{PARTITIONS_MAX, Parameters, Selection, Start};
 use super::search::{Budget, Direction};
+use crate::partial;
 use crate::prelude::*;
 use crate::topics::{Tab, topic_page};
 use axum::Extension;
@@ -55,9 +56,10 @@ pub(super) async fn browse(
     Query(form): Query<Parameters>,
 ) -> Result<Page> {
     let topic = cx.topic(&name).await?;
+    let moves = partial::moves(&cx, std::slice::from_ref(&topic)).await?;
     let selected = form.selection().and_then(|it| Ok((it.partitions(topic.partitions.len() as i32)?, it)));
     let page = |form, results| {
-        topic_page(&name, &topic, Tab::Records, &Browse { path: url::topic(&name), form, results })
+        topic_page(&name, &topic, &moves, Tab::Records, &Browse { path: url::topic(&name), form, results })
             .script("records.js")
     };
     let (partitions, selection) = match selected {

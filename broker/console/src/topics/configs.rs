@@ -2,6 +2,7 @@
 
 use super::changes::propagated;
 use super::{Tab, subpage, topic_page};
+use crate::partial;
 use crate::prelude::*;
 use client::admin::{ConfigChange, ConfigEntry, ConfigResource};
 
@@ -52,7 +53,8 @@ pub(super) async fn list(cx: Context, Path(name): Path<String>, paging: Paging) 
     rows.retain(|row| paging.matches(&row.name));
     rows.sort_by_key(|row| !row.is_set);
     let (rows, pager) = paging.cut(rows);
-    Ok(topic_page(&name, &topic, Tab::Configs, &Configs { topic: &name, rows, pager }))
+    let moves = partial::moves(&cx, std::slice::from_ref(&topic)).await?;
+    Ok(topic_page(&name, &topic, &moves, Tab::Configs, &Configs { topic: &name, rows, pager }))
 }
 
 pub(super) async fn form(

@@ -1,6 +1,7 @@
 //! The Groups tab of a topic: the groups that have an offset or an assigned partition in it.
 
 use super::{Tab, topic_page, usage};
+use crate::partial;
 use crate::prelude::*;
 use client::admin::GroupListing;
 use std::collections::BTreeMap;
@@ -69,8 +70,9 @@ pub(super) async fn groups(cx: Context, Path(name): Path<String>, paging: Paging
             id,
         }
     };
+    let moves = partial::moves(&cx, std::slice::from_ref(&topic)).await?;
     let content = Groups { rows: groups.into_iter().map(row).collect(), pager, has_groups };
     let warnings =
         listed.failed_brokers.iter().map(|(id, why)| format!("The groups of broker {id} are missing: {why}"));
-    Ok(warnings.fold(topic_page(&name, &topic, Tab::Groups, &content), Page::warning))
+    Ok(warnings.fold(topic_page(&name, &topic, &moves, Tab::Groups, &content), Page::warning))
 }

@@ -1,7 +1,8 @@
 //! The list of topics. It asks the brokers only about the topics on the page.
 
 use super::usage::Usage;
-use super::{Health, health, name_of, replication_factor};
+use super::{badge, name_of, replication_factor};
+use crate::partial;
 use crate::prelude::*;
 use protocol::messages::metadata::MetadataResponseTopic;
 use std::collections::BTreeMap;
@@ -34,6 +35,7 @@ pub(super) async fn list(cx: Context, paging: Paging) -> Result<Page> {
     topics.retain(|topic| paging.matches(name_of(topic)));
     topics.sort_by_key(is_internal);
     let (topics, pager) = paging.cut(topics);
+    let moves = partial::moves(&cx, &topics).await?;
     let mut admin = cx.admin().await?;
     let usage = Usage::of(&cx, &mut admin, &topics).await?;
     let names: Vec<String> = topics.iter().map(|topic| name_of(topic).to_owned()).collect();
@@ -42,9 +44,9 @@ pub(super) async fn list(cx: Context, paging: Paging) -> Result<Page> {
         let (offsets, bytes) = usage.totals(topic);
         Row {
             is_internal: is_internal(topic),
-            badge: topic.partitions.iter().map(health).max().and_then(Health::badge),
+            badge: badge(topic, &moves),
             partitions: topic.partitions.len(),
-            replicas: replication_factor(topic),
+            replicas: replication_factor(topic, &moves),
             offsets,
             bytes,
             retention: configs.get(&name).and_then(retention).unwrap_or_else(|| "–".into()),

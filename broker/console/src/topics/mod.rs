@@ -8,6 +8,7 @@ mod partitions;
 mod usage;
 
 use crate::prelude::*;
+use client::admin::Moves;
 use protocol::messages::metadata::{MetadataResponsePartition, MetadataResponseTopic};
 
 const LIST: &str = "/console/topics";
@@ -36,6 +37,7 @@ pub(crate) enum Tab {
 pub(crate) fn topic_page(
     name: &str,
     topic: &MetadataResponseTopic,
+    moves: &Moves,
     current: Tab,
     content: &impl Template,
 ) -> Page {
@@ -43,8 +45,8 @@ pub(crate) fn topic_page(
     let partitions = format!("{} partition{}", format::count(count), if count == 1 { "" } else { "s" });
     let mut page = Page::new(name, content)
         .crumb("Topics", LIST)
-        .subtitle(format!("{partitions}, replication factor {}", replication_factor(topic)));
-    if let Some((text, color)) = topic.partitions.iter().map(health).max().and_then(Health::badge) {
+        .subtitle(format!("{partitions}, replication factor {}", replication_factor(topic, moves)));
+    if let Some((text, color)) = badge(topic, moves) {
         page = page.badge(text, color);
     }
     // Only brokers write to an internal topic.
@@ -72,34 +74,49 @@ fn subpage(title: &str, topic: &str, content: &impl Template) -> Page {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Health {
     InSync,
+    /// It is being reassigned, and has enough replicas in sync.
+    Moving,
     UnderReplicated,
     Offline,
 }
 
 impl Health {
-    /// The text and the color of a badge, if there is a problem.
+    /// The text and the color of a badge, if the state needs one.
     fn badge(self) -> Option<(&'static str, &'static str)> {
         match self {
             Health::InSync => None,
+            Health::Moving => Some(("Moving", "info")),
             Health::UnderReplicated => Some(("Under-replicated", "warn")),
             Health::Offline => Some(("Offline", "bad")),
         }
     }
 }
 
-fn health(partition: &MetadataResponsePartition) -> Health {
+fn health(topic: &str, partition: &MetadataResponsePartition, moves: &Moves) -> Health {
     if partition.leader_id < 0 {
         Health::Offline
-    } else if partition.isr_nodes.len() < partition.replica_nodes.len() {
+    } else if partition.isr_nodes.len() < own_replicas(topic, partition, moves) {
         Health::UnderReplicated
+    } else if moves.of(topic, partition.partition_index, &partition.replica_nodes).is_some() {
+        Health::Moving
     } else {
         Health::InSync
     }
 }
 
-/// A partition has more replicas while it is reassigned.
-fn replication_factor(topic: &MetadataResponseTopic) -> usize {
-    topic.partitions.iter().map(|partition| partition.replica_nodes.len()).min().unwrap_or(0)
+/// The badge of a topic.
+fn badge(topic: &MetadataResponseTopic, moves: &Moves) -> Option<(&'static str, &'static str)> {
+    topic.partitions.iter().map(|at| health(name_of(topic), at, moves)).max().and_then(Health::badge)
+}
+
+/// The number of a partition's replicas, without those that are being added.
+fn own_replicas(topic: &str, partition: &MetadataResponsePartition, moves: &Moves) -> usize {
+    let replicas = &partition.replica_nodes;
+    replicas.len() - moves.adding(topic, partition.partition_index, replicas).len()
+}
+
+fn replication_factor(topic: &MetadataResponseTopic, moves: &Moves) -> usize {
+    topic.partitions.iter().map(|at| own_replicas(name_of(topic), at, moves)).min().unwrap_or(0)
 }
 
 fn name_of(topic: &MetadataResponseTopic) -> &str {

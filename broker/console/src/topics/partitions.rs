@@ -1,7 +1,8 @@
 //! The Partitions tab of a topic.
 
 use super::usage::Usage;
-use super::{Tab, health, topic_page};
+use super::{Health, Tab, health, topic_page};
+use crate::partial;
 use crate::prelude::*;
 use protocol::messages::metadata::MetadataResponsePartition;
 
@@ -31,10 +32,11 @@ struct Row {
 
 pub(super) async fn partitions(cx: Context, Path(name): Path<String>, paging: Paging) -> Result<Page> {
     let topic = cx.topic(&name).await?;
+    let moves = partial::moves(&cx, std::slice::from_ref(&topic)).await?;
     let usage = Usage::of(&cx, &mut cx.admin().await?, std::slice::from_ref(&topic)).await?;
     let row = |partition: &MetadataResponsePartition| Row {
         index: partition.partition_index,
-        badge: health(partition).badge(),
+        badge: health(&name, partition, &moves).badge(),
         leader: Some(partition.leader_id).filter(|id| *id >= 0),
         replicas: format::list(&partition.replica_nodes),
         in_sync: format::list(&partition.isr_nodes),
@@ -50,8 +52,8 @@ pub(super) async fn partitions(cx: Context, Path(name): Path<String>, paging: Pa
         pager,
         offsets,
         size: bytes,
-        in_sync: topic.partitions.iter().filter(|it| health(it).badge().is_none()).count(),
+        in_sync: topic.partitions.iter().filter(|it| health(&name, it, &moves) <= Health::Moving).count(),
         total: topic.partitions.len(),
     };
-    Ok(topic_page(&name, &topic, Tab::Partitions, &content).live())
+    Ok(topic_page(&name, &topic, &moves, Tab::Partitions, &content).live())
 }

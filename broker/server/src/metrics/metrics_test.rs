@@ -2,7 +2,7 @@
 
 use super::lag::{Group, Position};
 use super::*;
-use crate::support::test_image::image;
+use crate::support::test_image::{image, with_move};
 use crate::support::topic_stats::TopicStats;
 use coordinator::GroupSummary;
 use coordinator::share_state::v2::StoredState;
@@ -157,6 +157,43 @@ fn isr_is_compared_with_min_insync_replicas() {
         );
     }
     assert!(!page_with("1", false).contains("kafka_server_replicamanager_"));
+}
+
+/// The page of broker `me`, which has a log of a partition with one replica, on broker 1, and two new ones.
+fn page_during_move(me: i32) -> String {
+    let image = Arc::new(with_move(image(), &[1], &[1], &[2, 3]));
+    let given = Overrides::from([("min.insync.replicas".into(), "2".into())]);
+    write(&MetricsInputs {
+        me: BrokerId(me),
+        is_broker: true,
+        controller: None,
+        logs: BTreeMap::from([log(&image, "m", 0, 7)]),
+        image,
+        given: &given,
+        groups: Vec::new(),
+        ends: lag::Ends::default(),
+        metrics_snapshot: &RuntimeMetrics { counted: Vec::new(), answered: Vec::new(), process: None },
+    })
+}
+
+#[test]
+fn replicas_that_are_being_added_count_only_as_a_reassignment() {
+    assert_has(
+        &page_during_move(1),
+        &[
+            r#"kafka_topic_partition_under_replicated_partition{topic="m",partition="0"} 0"#,
+            r#"kafka_cluster_partition_replicascount{topic="m",partition="0"} 1"#,
+            "kafka_server_replicamanager_underreplicatedpartitions 0",
+            "tidemark_partitions_under_min_isr 0",
+            "kafka_server_replicamanager_reassigningpartitions 1",
+            "tidemark_reassignment_total_bytes 1400",
+            "tidemark_reassignment_copied_bytes 0",
+        ],
+    );
+    assert_has(
+        &page_during_move(2),
+        &["tidemark_reassignment_total_bytes 0", "tidemark_reassignment_copied_bytes 700"],
+    );
 }
 
 #[test]

@@ -14,7 +14,7 @@ struct LedPartition<'a> {
     index: String,
     partition: &'a Partition,
     log: &'a LogStats,
-    /// `min.insync.replicas`, capped at the number of replicas.
+    /// `min.insync.replicas`, capped at the replication factor.
     min_isr: usize,
 }
 
@@ -29,10 +29,15 @@ impl LedPartition<'_> {
         self.partition.isr.len() == self.min_isr
     }
 
-    /// As in Kafka, this excludes the replicas that a reassignment is adding.
-    fn replication_factor(&self) -> usize {
-        self.partition.replicas.iter().filter(|id| !self.partition.adding.contains(id)).count()
+    /// Whether the ISR is smaller than the replication factor (KIP-352).
+    fn is_under_replicated(&self) -> bool {
+        self.partition.isr.len() < replication_factor(self.partition)
     }
+}
+
+/// As in Kafka, this excludes the replicas that a reassignment is adding.
+fn replication_factor(partition: &Partition) -> usize {
+    partition.replicas.iter().filter(|id| !partition.adding.contains(id)).count()
 }
 
 /// A metric family: its name, its help text, and the function that computes a partition's value.
@@ -53,9 +58,11 @@ const FAMILIES: &[Family] = &[
     ("kafka_topic_partition_in_sync_replica", "Number of in-sync replicas.", |led| {
         led.partition.isr.len() as i64
     }),
-    ("kafka_topic_partition_under_replicated_partition", "1 if the partition is under-replicated.", |led| {
-        (led.partition.isr.len() < led.partition.replicas.len()).into()
-    }),
+    (
+        "kafka_topic_partition_under_replicated_partition",
+        "1 if the ISR is smaller than the replication factor, which omits replicas that are being added.",
+        |led| led.is_under_replicated().into(),
+    ),
     ("kafka_cluster_partition_atminisr", "1 if the size of the ISR equals min.insync.replicas.", |led| {
         led.is_at_min_isr().into()
     }),
@@ -63,7 +70,7 @@ const FAMILIES: &[Family] = &[
         led.is_under_min_isr().into()
     }),
     ("kafka_cluster_partition_replicascount", "Replication factor of the partition.", |led| {
-        led.replication_factor() as i64
+        replication_factor(led.partition) as i64
     }),
     (
         "tidemark_partition_open_transactions",
@@ -96,6 +103,7 @@ pub(super) fn write(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>) {
     text.single("tidemark_partitions_under_min_isr", MetricType::Gauge, help, under_min_isr);
     if inputs.is_broker {
         write_replica_manager(text, inputs, &led);
+        write_reassignments(text, inputs, &led);
     }
     for name in ["tidemark_log_size_bytes", "kafka_log_log_size"] {
         write_logs(text, inputs, name, "Size of the local log in bytes.", |log| log.bytes);
@@ -118,7 +126,12 @@ fn write_replica_manager(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>, l
         (
             "kafka_server_replicamanager_underreplicatedpartitions",
             "Partitions led by this broker whose ISR is smaller than the replication factor.",
-            count(|led| led.partition.isr.len() < led.replication_factor()),
+            count(|led| led.is_under_replicated()),
+        ),
+        (
+            "kafka_server_replicamanager_reassigningpartitions",
+            "Partitions led by this broker that are being reassigned.",
+            count(|led| led.partition.is_moving()),
         ),
         (
             "kafka_server_replicamanager_atminisrpartitioncount",
@@ -134,6 +147,20 @@ fn write_replica_manager(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>, l
     for (name, help, value) in gauges {
         text.single(name, MetricType::Gauge, help, value);
     }
+}
+
+/// The sums of these over all brokers give the progress of the cluster's reassignments.
+fn write_reassignments(text: &mut MetricsWriter, inputs: &MetricsInputs<'_>, led: &[LedPartition<'_>]) {
+    let total: u64 = led.iter().map(|led| led.log.bytes * led.partition.adding.len() as u64).sum();
+    let help = "Size of the logs that this broker leads, once for each replica that is being added to them.";
+    text.single("tidemark_reassignment_total_bytes", MetricType::Gauge, help, total);
+    let is_adding = |log: &&LogStats| {
+        let partition = inputs.image.partition(log.partition);
+        partition.is_some_and(|partition| partition.adding.contains(&inputs.me))
+    };
+    let copied: u64 = inputs.logs.values().filter(is_adding).map(|log| log.bytes).sum();
+    let help = "Size of the replicas that are being added to this broker.";
+    text.single("tidemark_reassignment_copied_bytes", MetricType::Gauge, help, copied);
 }
 
 fn write_logs(
@@ -161,7 +188,7 @@ fn led_partitions<'a>(inputs: &'a MetricsInputs<'_>) -> Vec<LedPartition<'a>> {
                 .min_insync_replicas
         });
         let (index, min_isr) =
-            (log.partition.index.to_string(), partition.replicas.len().min(configured as usize));
+            (log.partition.index.to_string(), replication_factor(partition).min(configured as usize));
         Some(LedPartition { topic, index, partition, log, min_isr })
     };
     inputs.logs.values().filter_map(led).collect()

@@ -73,6 +73,27 @@ pub fn with_topic(mut image: ClusterImage, name: &str, partitions: i32) -> Clust
     image
 }
 
+/// Adds the topic `m`, whose two partitions have `replicas` and are led by the first of `isr`. Partition 0 is
+/// also adding `adding`.
+pub fn with_move(mut image: ClusterImage, replicas: &[i32], isr: &[i32], adding: &[i32]) -> ClusterImage {
+    let topic_id = Uuid([98; 16]);
+    add(&mut image, TopicRecord { name: "m".into(), topic_id }.into());
+    for (partition_id, adding) in [(0, adding), (1, &[])] {
+        let partition = PartitionRecord {
+            partition_id,
+            topic_id,
+            replicas: [replicas, adding].concat(),
+            isr: isr.to_vec(),
+            adding_replicas: adding.to_vec(),
+            leader: isr[0],
+            directories: vec![Uuid::ZERO; replicas.len() + adding.len()],
+            ..PartitionRecord::default()
+        };
+        add(&mut image, partition.into());
+    }
+    image
+}
+
 pub fn add(image: &mut ClusterImage, record: MetadataRecord) {
     image.replay(image.end(), &record).expect("a valid record");
 }

@@ -32,6 +32,11 @@ fn broker_is_drained_and_refilled_and_a_throttled_move_is_cancelled() {
     start(" --throttle 1KB --no-wait", &drain).expect("start");
     wait_until("the reassignments", || column(&cli.json("reassign list"), "removing") == json!([[3], [3]]));
     assert!(cli.json("reassign list")[0]["total_bytes"].as_u64() > Some(1_500_000));
+    let status = cli.text("status");
+    assert!(status.contains("all replicas are in sync\n2 partitions are moving"), "{status}");
+    let described = cli.text("topics describe tide");
+    assert!(described.contains("ReplicationFactor: 2\t") && described.contains("Removing Replicas: 3\n"));
+    assert_eq!(column(&cli.json("topics list"), "replication_factor"), json!([2]));
     assert!(cli.text("configs describe --topic tide").contains("follower.replication.throttled.replicas"));
     assert_eq!(cli.text("reassign cancel --all"), "cancelled 2 reassignments\n");
     let is_unthrottled = || {

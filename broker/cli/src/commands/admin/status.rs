@@ -7,7 +7,7 @@ use crate::commands::bootstrap::{self, Bootstrap, Target};
 use crate::exit::Exit;
 use clap::Args;
 use client::admin::{AdminError, DiskState, PartitionDescription, StorageStatus, TopicPartition, TotalLag};
-use client::status::{BrokerStatus, ClusterStatus, GroupLags, GroupStatus};
+use client::status::{BrokerStatus, ClusterStatus, GroupLags, GroupStatus, StatusDetails};
 use model::text::escape;
 use model::time::Duration;
 use runtime_tokio::TokioRuntime;
@@ -46,15 +46,15 @@ pub fn run(arguments: &Arguments, options: &Status) -> Result<(), Exit> {
 pub(super) async fn status(rt: TokioRuntime, target: Target, output: Output) -> Result<(), Exit> {
     let mut admin = target.connect(&rt).await?;
     let collect = async {
-        let (status, lags, directories) = admin.status_with_lags().await?;
+        let StatusDetails { status, lags, directories, moving_partitions } = admin.status_details().await?;
         let storage = admin.storage_status(&status.topics, directories, FENCED_TIMEOUT).await;
-        Ok::<_, AdminError>((status, lags, storage))
+        Ok::<_, AdminError>((status, lags, storage, moving_partitions))
     };
-    let (status, lags, storage) = bootstrap::with_progress(&rt, waiting_for_brokers, collect).await?;
+    let (status, lags, storage, moving) = bootstrap::with_progress(&rt, waiting_for_brokers, collect).await?;
     bootstrap::print(&if output.is_json() {
-        json_document(&to_json(&status, &lags, &storage))
+        json_document(&to_json(&status, &lags, &storage, moving))
     } else {
-        render(&status, &lags, &storage)
+        render(&status, &lags, &storage, moving)
     })?;
     if status.is_healthy() && storage.is_healthy() { Ok(()) } else { Err(Exit::Unhealthy) }
 }
@@ -69,7 +69,7 @@ fn is_unhealthy(storage: &StorageStatus, topic: &str, at: &PartitionDescription)
 }
 
 /// Unlike the text, the JSON has all unhealthy partitions and all groups.
-fn to_json(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus) -> Value {
+fn to_json(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, moving: usize) -> Value {
     let partitions =
         || status.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (&topic.name, at)));
     let broker = |BrokerStatus { id, endpoint, bytes }: &BrokerStatus| {
@@ -94,7 +94,7 @@ fn to_json(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus) ->
     };
     json!({
         "cluster_id": status.cluster_id, "healthy": status.is_healthy() && storage.is_healthy(),
-        "controller": status.controller,
+        "controller": status.controller, "moving_partitions": moving,
         "lagging_controllers": status.behind, "topics": status.topics.len(), "partitions": partitions().count(),
         "brokers": status.brokers.iter().map(broker).collect::<Value>(),
         "unhealthy_partitions": unhealthy.collect::<Value>(),
@@ -102,7 +102,7 @@ fn to_json(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus) ->
     })
 }
 
-fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus) -> String {
+fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, moving: usize) -> String {
     let ClusterStatus { cluster_id, controller, behind, brokers, topics, groups, .. } = status;
     let mut output = String::new();
     let mut line =
@@ -177,6 +177,7 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus) -> 
     if unhealthy.iter().any(|(name, at)| at.leader.is_none() && !not_open(storage, name, at).is_empty()) {
         CORRUPT_LOG_ADVICE.map(str::to_owned).into_iter().for_each(&mut line);
     }
+    moving_line(moving).into_iter().for_each(&mut line);
     line(String::new());
     let mut table = Table::new(["GROUP", "STATE", "MEMBERS", "LAG"]);
     let mut groups: Vec<&GroupStatus> = groups.iter().collect();
@@ -202,6 +203,13 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus) -> 
 /// The line that counts the entries beyond [`LINES_MAX`].
 fn overflow_line(all: usize) -> Option<String> {
     all.checked_sub(LINES_MAX).filter(|more| *more > 0).map(|more| format!("  and {more} more"))
+}
+
+/// The line that counts the partitions that are being reassigned.
+fn moving_line(moving: usize) -> Option<String> {
+    let verb = if moving == 1 { "is" } else { "are" };
+    (moving > 0)
+        .then(|| format!("{} {verb} moving: see `tidemark reassign list`", count(moving, "partition")))
 }
 
 /// Describes the problem of an unhealthy partition.

@@ -40,7 +40,7 @@ fn cluster(in_sync: &[i32], partitions: i32) -> ClusterStatus {
 /// The text for a cluster in which all lags are known.
 fn render(status: &ClusterStatus) -> String {
     let lags = status.groups.iter().map(|group| (group.name.clone(), TotalLag::Exact(group.lag)));
-    super::render(status, &lags.collect(), &StorageStatus::default())
+    super::render(status, &lags.collect(), &StorageStatus::default(), 0)
 }
 
 #[test]
@@ -57,8 +57,8 @@ fn unknown_lag_is_not_shown_as_zero() {
         status.groups = vec![GroupStatus { lag, ..status.groups.remove(0) }];
         let lags = GroupLags::from([("a".to_owned(), total)]);
         let storage = StorageStatus::default();
-        assert_eq!(super::render(&status, &lags, &storage).split_whitespace().last(), Some(text));
-        let group = &to_json(&status, &lags, &storage)["groups"][0];
+        assert_eq!(super::render(&status, &lags, &storage, 0).split_whitespace().last(), Some(text));
+        let group = &to_json(&status, &lags, &storage, 0)["groups"][0];
         assert_eq!((&group["lag"], &group["lag_known"]), (&json!(lag), &json!(is_known)));
     }
 }
@@ -74,6 +74,16 @@ fn healthy_partitions_are_counted() {
         output.find("b   ").unwrap() < output.find("a   ").unwrap(),
         "the group with the most lag comes first: {output}"
     );
+}
+
+#[test]
+fn moving_partitions_are_counted_and_healthy() {
+    let (status, lags, storage) = (cluster(&[1, 2], 3), GroupLags::new(), StorageStatus::default());
+    let output = |moving| super::render(&status, &lags, &storage, moving);
+    assert!(output(1).contains("all replicas are in sync\n1 partition is moving: "), "{}", output(1));
+    assert!(output(2).contains("2 partitions are moving: ") && !output(0).contains("moving"));
+    let json = to_json(&status, &lags, &storage, 2);
+    assert_eq!((&json["healthy"], &json["moving_partitions"]), (&json!(true), &json!(2)));
 }
 
 #[test]
@@ -140,11 +150,11 @@ fn full_disk_is_named_also_if_its_broker_is_fenced() {
     let directories = BTreeMap::from([(1, disk(Some(5_000))), (2, disk(Some(0)))]);
     let mut storage = StorageStatus { directories, ..StorageStatus::default() };
     let (status, lags) = (cluster(&[1], 0), GroupLags::new());
-    let output = super::render(&status, &lags, &storage);
+    let output = super::render(&status, &lags, &storage, 0);
     let lines =
         "broker 1: disk almost full: 5.0 KB left for records\nbroker 2: disk full: records are rejected\n";
     assert!(output.contains(lines) && output.contains("fenced"), "{output}");
-    let json = to_json(&status, &lags, &storage);
+    let json = to_json(&status, &lags, &storage, 0);
     assert_eq!([&json["brokers"][0]["disk"], &json["brokers"][1]["disk"]], ["low", "full"]);
     assert_eq!(json["healthy"], false);
     storage.directories.remove(&2);
@@ -156,12 +166,12 @@ fn partition_whose_log_is_not_open_is_unhealthy() {
     let not_open = BTreeMap::from([(TopicPartition::new("tide", 1), vec![1])]);
     let storage = StorageStatus { not_open, ..StorageStatus::default() };
     let (status, lags) = (cluster(&[1, 2], 2), GroupLags::new());
-    let output = super::render(&status, &lags, &storage);
+    let output = super::render(&status, &lags, &storage, 0);
     assert!(
         output.contains("1 offline or under-replicated:\n  tide-1: leader 1, not open on: 1\n"),
         "{output}"
     );
-    let json = to_json(&status, &lags, &storage);
+    let json = to_json(&status, &lags, &storage, 0);
     assert_eq!(
         (&json["healthy"], &json["unhealthy_partitions"][0]["not_open"]),
         (&json!(false), &json!([1]))
@@ -173,9 +183,9 @@ fn closed_log_without_a_leader_gets_the_next_steps() {
     let not_open = BTreeMap::from([(TopicPartition::new("tide", 1), vec![1])]);
     let (storage, lags) = (StorageStatus { not_open, ..StorageStatus::default() }, GroupLags::new());
     let mut status = cluster(&[1, 2], 2);
-    assert!(!super::render(&status, &lags, &storage).contains("salvage"));
+    assert!(!super::render(&status, &lags, &storage, 0).contains("salvage"));
     status.topics[0].partitions[1].leader = None;
-    let output = super::render(&status, &lags, &storage);
+    let output = super::render(&status, &lags, &storage, 0);
     assert!(output.contains("tide-1: no leader, not open on: 1\n") && output.contains("salvage"), "{output}");
 }
 

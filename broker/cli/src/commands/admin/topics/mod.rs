@@ -10,7 +10,7 @@ use crate::commands::bootstrap::{self, Bootstrap, Target};
 use crate::exit::Exit;
 use batch::{Create, Delete};
 use clap::{Args, Subcommand, value_parser};
-use client::admin::{Admin, TopicDescription};
+use client::admin::{Admin, Moves, TopicDescription, may_be_moving};
 use model::CollectByInsert;
 use model::text::escape;
 use partitions::{DeleteRecords, Offsets};
@@ -85,7 +85,7 @@ async fn topics(
     };
     let running = async {
         match command {
-            Command::List => Ok(list(&admin.topics().await?, options.output)),
+            Command::List => list(admin, options.output).await,
             Command::Create(create) => batch::create(admin, create, &arguments.set).await,
             Command::Describe { topics } => describe(admin, topics, options.output).await,
             Command::AddPartitions { topic, total } => {
@@ -104,21 +104,29 @@ async fn topics(
     options.output.print(bootstrap::with_progress(&rt, waiting, running).await?)
 }
 
-fn list(topics: &[TopicDescription], output: Output) -> Report {
+/// The reassignments among `topics`. There are none for a client that may not list them.
+async fn moves_of(admin: &Admin<TokioRuntime>, topics: &[TopicDescription]) -> Moves {
+    if may_be_moving(topics) { admin.moves().await.unwrap_or_default() } else { Moves::default() }
+}
+
+async fn list(admin: &mut Admin<TokioRuntime>, output: Output) -> Result<Report, Exit> {
+    let topics = admin.topics().await?;
+    let shows_factor = output.is_json() || output.wants_table();
+    let moves = if shows_factor { moves_of(admin, &topics).await } else { Moves::default() };
     let objects = topics.iter().map(|topic| {
         json!({
             "topic": topic.name, "internal": topic.internal, "partitions": topic.partitions.len(),
-            "replication_factor": replication_factor(topic),
+            "replication_factor": replication_factor(topic, &moves),
         })
     });
     if !output.wants_table() {
-        return Report::lines(topics.iter().map(|topic| &topic.name), objects.collect());
+        return Ok(Report::lines(topics.iter().map(|topic| &topic.name), objects.collect()));
     }
     let mut table = Table::new(["TOPIC", "PARTITIONS", "REPLICAS"]);
-    topics
-        .iter()
-        .for_each(|topic| table.row([&topic.name, &topic.partitions.len(), &replication_factor(topic)]));
-    Report::new(table.render(), objects.collect())
+    for topic in &topics {
+        table.row([&topic.name, &topic.partitions.len(), &replication_factor(topic, &moves)]);
+    }
+    Ok(Report::new(table.render(), objects.collect()))
 }
 
 async fn describe(admin: &mut Admin<TokioRuntime>, names: &[String], output: Output) -> Result<Report, Exit> {
@@ -126,9 +134,10 @@ async fn describe(admin: &mut Admin<TokioRuntime>, names: &[String], output: Out
     for name in names {
         topics.push(admin.topic(name).await.map_err(|error| bootstrap::topic_error(name, &error))?);
     }
+    let moves = moves_of(admin, &topics).await;
     let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
     let mut overrides = admin.topic_overrides(&names).await?;
-    let (format, separator): (fn(&_, &_) -> String, _) =
+    let (format, separator): (fn(&_, &_, &_) -> String, _) =
         if output.wants_table() { (as_table, "\n") } else { (as_kafka_topics, "") };
     let (mut texts, mut objects) = (Vec::new(), Vec::new());
     for topic in &topics {
@@ -138,7 +147,7 @@ async fn describe(admin: &mut Admin<TokioRuntime>, names: &[String], output: Out
             None => admin.topic_configs(&topic.name).await?.into_iter().collect_by_insert(),
         };
         let pairs: Vec<String> = configs.iter().map(|(key, value)| format!("{key}={value}")).collect();
-        texts.push(format(topic, pairs.as_slice()));
+        texts.push(format(topic, &moves, pairs.as_slice()));
         let partitions = topic.partitions.iter().map(|at| {
             json!({
                 "partition": at.index, "leader": at.leader, "leader_epoch": at.leader_epoch,
@@ -147,18 +156,24 @@ async fn describe(admin: &mut Admin<TokioRuntime>, names: &[String], output: Out
         });
         objects.push(json!({
             "topic": topic.name, "id": topic.id.to_string(), "internal": topic.internal, "configs": configs,
-            "replication_factor": replication_factor(topic), "partitions": partitions.collect::<Value>(),
+            "replication_factor": replication_factor(topic, &moves), "partitions": partitions.collect::<Value>(),
         }));
     }
     Ok(Report::new(texts.join(separator), objects.into()))
 }
 
 /// Formats a topic as the other commands format their results. `configs` are `KEY=VALUE`.
-fn as_table(topic: &TopicDescription, configs: &[String]) -> String {
-    let (partitions, replicas) = (count(topic.partitions.len(), "partition"), replication_factor(topic));
+fn as_table(topic: &TopicDescription, moves: &Moves, configs: &[String]) -> String {
+    let (partitions, replicas) =
+        (count(topic.partitions.len(), "partition"), replication_factor(topic, moves));
     let mut lines =
         vec![format!("topic {}: {partitions}, replication factor {replicas}, id {}", topic.name, topic.id)];
     lines.extend(configs.iter().map(|config| format!("  {config}")));
+    for at in &topic.partitions {
+        if let Some(moving) = moves.of(&topic.name, at.index, &at.replicas) {
+            lines.push(format!("  partition {} is moving to {}", at.index, comma_list(&moving.target())));
+        }
+    }
     let mut table = Table::new(["PARTITION", "LEADER", "REPLICAS", "ISR"]);
     for at in &topic.partitions {
         table.row([&at.index, &optional(at.leader), &comma_list(&at.replicas), &comma_list(&at.in_sync)]);
@@ -167,10 +182,10 @@ fn as_table(topic: &TopicDescription, configs: &[String]) -> String {
 }
 
 /// Formats a topic as `kafka-topics --describe` does.
-fn as_kafka_topics(topic: &TopicDescription, configs: &[String]) -> String {
+fn as_kafka_topics(topic: &TopicDescription, moves: &Moves, configs: &[String]) -> String {
     let TopicDescription { name, id, partitions, .. } = topic;
     let (name, configs) = (escape(name), escape(&configs.join(",")).into_owned());
-    let replicas = replication_factor(topic);
+    let replicas = replication_factor(topic, moves);
     let mut output = format!(
         "Topic: {name}\tTopicId: {id}\tPartitionCount: {}\tReplicationFactor: {replicas}\tConfigs: {configs}\n",
         partitions.len(),
@@ -178,15 +193,22 @@ fn as_kafka_topics(topic: &TopicDescription, configs: &[String]) -> String {
     for partition in partitions {
         let leader = partition.leader.map_or("none".to_owned(), |leader| leader.to_string());
         output += &format!(
-            "\tTopic: {name}\tPartition: {}\tLeader: {leader}\tReplicas: {}\tIsr: {}\n",
+            "\tTopic: {name}\tPartition: {}\tLeader: {leader}\tReplicas: {}\tIsr: {}",
             partition.index,
             comma_list(&partition.replicas),
             comma_list(&partition.in_sync)
         );
+        if let Some(moving) = moves.of(&topic.name, partition.index, &partition.replicas) {
+            let (adding, removing) = (comma_list(&moving.adding), comma_list(&moving.removing));
+            output += &format!("\tAdding Replicas: {adding}\tRemoving Replicas: {removing}");
+        }
+        output.push('\n');
     }
     output
 }
 
-fn replication_factor(topic: &TopicDescription) -> usize {
-    topic.partitions.first().map_or(0, |partition| partition.replicas.len())
+/// As in `kafka-topics`: the first partition's number of replicas, without those that are being added.
+fn replication_factor(topic: &TopicDescription, moves: &Moves) -> usize {
+    let first = topic.partitions.first();
+    first.map_or(0, |at| at.replicas.len() - moves.adding(&topic.name, at.index, &at.replicas).len())
 }
