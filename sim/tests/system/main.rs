@@ -35,6 +35,7 @@ mod probes;
 mod quorum_admin;
 mod quotas;
 mod reading;
+mod reassignment_copies;
 mod reassignments;
 mod recoveries;
 mod recovery_cost;
