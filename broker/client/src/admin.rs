@@ -26,6 +26,8 @@ mod reassignments;
 mod routing;
 mod share_groups;
 mod streams_groups;
+mod throttle_lists;
+mod throttles;
 mod transactions;
 mod users;
 
@@ -55,6 +57,8 @@ pub use quotas::{Quota, QuotaEntity, QuotaName};
 pub use reassignments::{CopyProgress, Election, Reassignment};
 pub use share_groups::{ShareOffset, ShareOffsets};
 pub use streams_groups::{StreamsMember, StreamsTasks, Subtopology};
+#[doc(hidden)]
+pub use throttles::{RemainingRates, ReplacedRates};
 pub use transactions::{
     OPEN_TRANSACTION_STATES, TransactionDescription, TransactionList, TransactionListing,
 };

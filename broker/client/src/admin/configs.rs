@@ -278,8 +278,9 @@ impl<R: Runtime> Admin<R> {
         }
     }
 
-    /// Changes the configs of many topics in batches, and stops at the first error.
-    pub(super) async fn alter_topic_configs(
+    /// Changes the configs of many resources in batches, through the connected broker. It stops at the first
+    /// error.
+    pub(super) async fn alter_through_controller(
         &mut self,
         changes: &[(ConfigResource, Vec<ConfigChange>)],
     ) -> Result<(), AdminError> {

@@ -1,9 +1,7 @@
-//! Starts, follows, throttles and cancels partition reassignments, and elects leaders.
+//! Starts, follows and cancels partition reassignments, and elects leaders.
 
 use super::routing::{KEYS_PER_REQUEST, by_topic};
-use super::{
-    Admin, AdminError, Assignment, ConfigChange, ConfigResource, PerPartition, TopicPartition, check,
-};
+use super::{Admin, AdminError, Assignment, PerPartition, TopicPartition, check};
 use model::CollectByInsert;
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
@@ -14,12 +12,6 @@ use protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
 use protocol::messages::list_partition_reassignments::ListPartitionReassignmentsRequest;
 use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The configs that Kafka's `kafka-reassign-partitions` uses for a throttle.
-const LEADER_RATE: &str = "leader.replication.throttled.rate";
-const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
-const LEADER_REPLICAS: &str = "leader.replication.throttled.replicas";
-const FOLLOWER_REPLICAS: &str = "follower.replication.throttled.replicas";
 
 /// A reassignment in progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -130,6 +122,21 @@ impl<R: Runtime> Admin<R> {
         self.alter_reassignments(&sorted(partitions), &Assignment::new()).await
     }
 
+    /// Like [`Admin::cancel_reassignments`], and omits the partitions whose reassignments have ended since
+    /// the caller listed them.
+    #[doc(hidden)]
+    pub async fn cancel_unless_ended(
+        &mut self,
+        partitions: &[TopicPartition],
+    ) -> Result<PerPartition<()>, AdminError> {
+        let has_ended = |error: &AdminError| {
+            error.code() == Some(ErrorCode::NoReassignmentInProgress) || error.is_unknown_topic()
+        };
+        let mut results = self.cancel_reassignments(partitions).await?;
+        results.retain(|_, result| !result.as_ref().is_err_and(has_ended));
+        Ok(results)
+    }
+
     /// Cancels the reassignment of each partition that is not in `plan`, and starts the others.
     async fn alter_reassignments(
         &mut self,
@@ -160,89 +167,6 @@ impl<R: Runtime> Admin<R> {
             }
         }
         Ok(results)
-    }
-
-    /// Limits the rate at which each broker sends and receives copies, for `plan` and for the reassignments
-    /// in progress. `current` has the replicas before `plan`. The limit stays until
-    /// [`Admin::remove_reassignment_throttle`].
-    pub async fn throttle_reassignment(
-        &mut self,
-        current: &Assignment,
-        plan: &Assignment,
-        bytes_per_second: u64,
-    ) -> Result<(), AdminError> {
-        let (mut current, mut plan) = (current.clone(), plan.clone());
-        for running in self.reassignments().await? {
-            plan.entry(running.partition.clone()).or_insert_with(|| running.target());
-            current.insert(running.partition.clone(), running.original());
-        }
-        let mut brokers = BTreeSet::new();
-        let mut replicas: BTreeMap<&str, (Vec<String>, Vec<String>)> = BTreeMap::new();
-        for (at, target) in &plan {
-            let sources = current.get(at).map_or(&[][..], Vec::as_slice);
-            let added: Vec<i32> = target.iter().copied().filter(|id| !sources.contains(id)).collect();
-            if !added.is_empty() {
-                let (leaders, followers) = replicas.entry(&at.topic).or_default();
-                leaders.extend(sources.iter().map(|id| format!("{}:{id}", at.partition)));
-                followers.extend(added.iter().map(|id| format!("{}:{id}", at.partition)));
-                brokers.extend(sources.iter().chain(&added).copied());
-            }
-        }
-        let mut changes = Vec::new();
-        for (topic, (leaders, followers)) in replicas {
-            let leaders = ConfigChange::Set(LEADER_REPLICAS.to_owned(), leaders.join(","));
-            let followers = ConfigChange::Set(FOLLOWER_REPLICAS.to_owned(), followers.join(","));
-            changes.push((ConfigResource::Topic(topic.to_owned()), vec![leaders, followers]));
-        }
-        let rate = bytes_per_second.min(i64::MAX.unsigned_abs()).to_string();
-        let rates = [LEADER_RATE, FOLLOWER_RATE].map(|name| ConfigChange::Set(name.to_owned(), rate.clone()));
-        for broker in self.live_brokers().await? {
-            if brokers.contains(&broker) {
-                self.alter_unless_fenced(broker, &rates).await?;
-            }
-        }
-        self.alter_topic_configs(&changes).await
-    }
-
-    /// Removes the throttled replicas of those `topics` that have no reassignment in progress. If the cluster
-    /// has none at all, it also removes the rates of all live brokers.
-    pub async fn remove_reassignment_throttle(&mut self, topics: &[String]) -> Result<(), AdminError> {
-        let delete = |names: [&str; 2]| names.map(|name| ConfigChange::Delete(name.to_owned())).to_vec();
-        let running = self.reassignments().await?;
-        let busy: BTreeSet<&String> = running.iter().map(|at| &at.partition.topic).collect_by_insert();
-        let mut changes = Vec::new();
-        for (topic, values) in self.topic_config_values(topics, &[LEADER_REPLICAS, FOLLOWER_REPLICAS]).await?
-        {
-            if !busy.contains(&topic) && values.values().any(|value| !value.is_empty()) {
-                changes.push((ConfigResource::Topic(topic), delete([LEADER_REPLICAS, FOLLOWER_REPLICAS])));
-            }
-        }
-        self.alter_topic_configs(&changes).await?;
-        if running.is_empty() {
-            let rates = delete([LEADER_RATE, FOLLOWER_RATE]);
-            for broker in self.live_brokers().await? {
-                self.alter_unless_fenced(broker, &rates).await?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Changes a broker's configs. Metadata responses list a broker that has just failed until the controller
-    /// fences it, so this retries a failed connection until the broker responds or is no longer listed.
-    async fn alter_unless_fenced(&mut self, broker: i32, changes: &[ConfigChange]) -> Result<(), AdminError> {
-        let mut retries = self.retries();
-        loop {
-            let error = match self.alter_configs(&ConfigResource::Broker(broker), changes, false).await {
-                Err(error @ (AdminError::Unreachable(_) | AdminError::Failed(_))) => error,
-                result => return result,
-            };
-            if !self.live_brokers().await?.contains(&broker) {
-                return Ok(());
-            }
-            if !retries.wait_for_next(&self.runtime).await {
-                return Err(error);
-            }
-        }
     }
 
     /// Elects the leaders of some partitions, or of all. The result is `false` for a partition that needed no
@@ -280,3 +204,7 @@ impl<R: Runtime> Admin<R> {
 fn sorted(partitions: &[TopicPartition]) -> Vec<TopicPartition> {
     partitions.iter().cloned().collect_by_insert::<BTreeSet<_>>().into_iter().collect()
 }
+
+#[cfg(test)]
+#[path = "reassignments_test.rs"]
+mod tests;

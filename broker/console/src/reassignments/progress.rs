@@ -68,8 +68,10 @@ pub(super) async fn ask_cancel(cx: Context, Query(selection): Query<Selection>) 
 pub(super) async fn cancel(cx: Context, Query(selection): Query<Selection>) -> Result<Redirect> {
     let mut admin = cx.admin().await?;
     let partitions = selection.in_progress(&mut admin).await?;
-    partial::check_all(admin.cancel_reassignments(&partitions).await?, "Cancelled")?;
-    Ok(Redirect::to(LIST).flash(format!("Cancelled {}.", format::counted(partitions.len(), "reassignment"))))
+    let results = admin.cancel_unless_ended(&partitions).await?;
+    let cancelled = results.len();
+    partial::check_all(results, "Cancelled")?;
+    Ok(Redirect::to(LIST).flash(format!("Cancelled {}.", format::counted(cancelled, "reassignment"))))
 }
 
 pub(super) async fn remove_throttle(cx: Context) -> Result<Redirect> {

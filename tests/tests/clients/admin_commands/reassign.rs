@@ -73,3 +73,50 @@ fn broker_is_drained_and_refilled_and_a_throttled_move_is_cancelled() {
     cli.text("cluster unregister 3");
     wait_until("two brokers", || brokers("broker") == json!([1, 2]));
 }
+
+/// A plan for partition 0 of `topic`.
+fn plan(topic: &str, replicas: &[i32]) -> String {
+    json!({"version": 1, "partitions": [{"topic": topic, "partition": 0, "replicas": replicas}]}).to_string()
+}
+
+#[test]
+fn only_the_throttle_of_a_move_is_removed_also_from_an_offline_broker() {
+    let Some(mut nodes) = Broker::start_cluster(3, &[]) else { return };
+    let cli = Cli(nodes[0].address());
+    let fenced = || column(&cli.json("cluster brokers"), "fenced");
+    let values = |on: &str| column(&cli.json(&format!("configs describe {on}")), "value");
+    let start = |options: &str, replicas: &[i32]| {
+        cli.with_input(&format!("reassign start -{options}"), &plan("tide", replicas)).expect("start")
+    };
+    wait_until("three brokers", || fenced() == json!([false, false, false]));
+    cli.text("topics create archive -p 1 -r 3 --config follower.replication.throttled.replicas=0:2");
+    cli.text("topics create tide -p 1 -r 1");
+    cli.text("configs set --broker 2 follower.replication.throttled.rate=7000");
+    start("", &[1]);
+    cli.produce("tide", 0, 10);
+
+    start(" --no-wait", &[2]);
+    cli.text("reassign wait");
+    assert!(start(" --throttle 1GB", &[1]).stderr.contains("follower rate of broker 2, which was 7.0 KB/s"));
+    wait_until("the operator's rate", || values("--broker 2") == json!(["7000"]));
+    assert_eq!(
+        ["--topic archive", "--topic tide", "--broker 1"].map(values),
+        [json!(["0:2"]), json!([]), json!([])]
+    );
+
+    start(" --throttle 1GB --no-wait", &[3]);
+    wait_until("the completion", || cli.json("reassign list") == json!([]));
+    cli.text("reassign wait");
+    wait_until("the removal", || {
+        ["--topic tide", "--broker 1", "--broker 3"].map(values) == [0; 3].map(|_| json!([]))
+    });
+
+    start("", &[1]);
+    nodes[2].stop();
+    wait_until("the broker's fencing", || fenced() == json!([false, false, true]));
+    start(" --throttle 1GB --no-wait", &[3]);
+    cli.text("reassign cancel --all");
+    nodes[2].restart();
+    wait_until("the broker's return", || fenced() == json!([false, false, false]));
+    assert_eq!(["--topic archive", "--broker 3"].map(values), [json!(["0:2"]), json!([])]);
+}

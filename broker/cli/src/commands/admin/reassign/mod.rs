@@ -2,6 +2,7 @@
 
 mod file;
 mod progress;
+mod throttle;
 
 use super::report::{Output, Report, Table, comma_list, count, format_size, partition_json, split_failures};
 use super::selection::{SELECTION, parse_selection};
@@ -12,7 +13,8 @@ use crate::output::eprintln_escaped;
 use crate::units;
 use clap::{Args, Subcommand};
 use client::admin::{
-    Admin, Assignment, PlanGoal, TopicPartition, TopicSelection, assignment_of, plan_reassignment,
+    Admin, Assignment, PlanGoal, Reassignment, ReplacedRates, TopicPartition, TopicSelection, assignment_of,
+    plan_reassignment,
 };
 use model::CollectByInsert;
 use runtime_tokio::TokioRuntime;
@@ -127,7 +129,7 @@ pub fn run(arguments: &Arguments, options: &Reassign) -> Result<(), Exit> {
             }
             Command::Start(options) => start(&rt, admin, options, plan.unwrap_or_default()).await?,
             Command::Wait { .. } => wait(&rt, admin, plan).await?,
-            Command::Throttle { rate } => throttle(admin, *rate).await?,
+            Command::Throttle { rate } => change_throttle(admin, *rate).await?,
             Command::Cancel { topic, .. } => cancel(admin, plan, topic).await?,
         };
         options.output.print(report)
@@ -221,10 +223,11 @@ async fn start(
     if let Some(path) = &options.rollback_file {
         file::write_new(path, &current)?;
     }
-    if let Some(rate) = options.throttle {
-        admin.throttle_reassignment(&current, &plan, rate).await?;
-    }
-    let topics = topics_of(plan.keys());
+    let replaced = match options.throttle {
+        Some(rate) => Some(throttle::set(admin, &current, &plan, rate).await?),
+        None => None,
+    };
+    let planned = as_reassignments(&plan);
     let starting = bootstrap::with_progress(rt, bootstrap::waiting_for_controller, admin.reassign(&plan));
     let (started, mut failures) = split_failures(starting.await?);
     let started: BTreeSet<TopicPartition> = started.into_iter().map(|(at, ())| at).collect_by_insert();
@@ -235,8 +238,8 @@ async fn start(
         return Ok(Report::lines([line], json!({"started": assignment_json(&plan)})).with_failures(failures));
     }
     let mut report = progress::follow(rt, admin, plan).await?;
-    if options.throttle.is_some() {
-        admin.remove_reassignment_throttle(&topics).await?;
+    if let Some(replaced) = &replaced {
+        throttle::remove(admin, &planned, replaced).await?;
     }
     failures.append(&mut report.failures);
     Ok(report.with_failures(failures))
@@ -267,26 +270,36 @@ async fn wait(
     admin: &mut Admin<TokioRuntime>,
     plan: Option<Assignment>,
 ) -> Result<Report, Exit> {
-    let (plan, topics) = match plan {
-        Some(plan) => (plan.clone(), topics_of(plan.keys())),
-        None => {
-            let reassignments = admin.reassignments().await?;
-            let targets =
-                reassignments.iter().map(|at| (at.partition.clone(), at.target())).collect_by_insert();
-            // Reassignments that are already complete may have left a throttle on any topic.
-            (targets, admin.topics().await?.into_iter().map(|topic| topic.name).collect())
+    let mut seen = admin.reassignments().await?;
+    let plan = match plan {
+        Some(plan) => {
+            seen.retain(|at| plan.contains_key(&at.partition));
+            seen.extend(as_reassignments(&plan));
+            plan
         }
+        None => seen.iter().map(|at| (at.partition.clone(), at.target())).collect_by_insert(),
     };
     let report = progress::follow(rt, admin, plan).await?;
-    admin.remove_reassignment_throttle(&topics).await?;
+    throttle::remove(admin, &seen, &ReplacedRates::new()).await?;
     Ok(report)
 }
 
-async fn throttle(admin: &mut Admin<TokioRuntime>, rate: u64) -> Result<Report, Exit> {
+/// A plan's reassignments after their completion.
+fn as_reassignments(plan: &Assignment) -> Vec<Reassignment> {
+    let completed = |(at, replicas): (&TopicPartition, &Vec<i32>)| Reassignment {
+        partition: at.clone(),
+        replicas: replicas.clone(),
+        adding: Vec::new(),
+        removing: Vec::new(),
+    };
+    plan.iter().map(completed).collect()
+}
+
+async fn change_throttle(admin: &mut Admin<TokioRuntime>, rate: u64) -> Result<Report, Exit> {
     if admin.reassignments().await?.is_empty() {
         return Err(Exit::Client("no reassignment is in progress".to_owned()));
     }
-    admin.throttle_reassignment(&Assignment::new(), &Assignment::new(), rate).await?;
+    throttle::set(admin, &Assignment::new(), &Assignment::new(), rate).await?;
     let line = format!("the throttle is {}/s for each broker", format_size(rate));
     Ok(Report::lines([line], json!({"bytes_per_second": rate})))
 }
@@ -296,19 +309,24 @@ async fn cancel(
     plan: Option<Assignment>,
     selections: &[TopicSelection],
 ) -> Result<Report, Exit> {
-    let mut running: Vec<TopicPartition> =
-        admin.reassignments().await?.into_iter().map(|at| at.partition).collect();
+    let mut running = admin.reassignments().await?;
     let selected = match (plan, selections) {
         (Some(plan), _) => plan.into_keys().collect(),
-        (None, []) => running.clone(),
+        (None, []) => running.iter().map(|at| at.partition.clone()).collect(),
         (None, selections) => admin.selected_partitions(selections).await?,
     };
-    running.retain(|at| selected.binary_search(at).is_ok());
-    let (cancelled, failures) = split_failures(admin.cancel_reassignments(&running).await?);
-    admin.remove_reassignment_throttle(&topics_of(&selected)).await?;
+    running.retain(|at| selected.binary_search(&at.partition).is_ok());
+    let partitions: Vec<TopicPartition> = running.iter().map(|at| at.partition.clone()).collect();
+    let results = admin.cancel_unless_ended(&partitions).await?;
+    throttle::remove(admin, &running, &ReplacedRates::new()).await?;
+    let ended = partitions.len() - results.len();
+    let (cancelled, failures) = split_failures(results);
     let objects: Value = cancelled.iter().map(|(at, ())| partition_json(at, json!({}))).collect();
-    let line = format!("cancelled {}", count(cancelled.len(), "reassignment"));
-    Ok(Report::lines([line], json!({"cancelled": objects})).with_failures(failures))
+    let mut line = format!("cancelled {}", count(cancelled.len(), "reassignment"));
+    if ended > 0 {
+        line += &format!("; {ended} ended before the cancellation");
+    }
+    Ok(Report::lines([line], json!({"cancelled": objects, "already_ended": ended})).with_failures(failures))
 }
 
 /// The topics of sorted partitions.
