@@ -92,6 +92,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: disk almost full, or full within four hours at the current rate."
+      - alert: TidemarkReassignmentLacksSpace
+        expr: tidemark_reassignment_paused_replicas > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has no space for {{ $value }} new replicas. Add space or cancel the reassignment."
       - alert: TidemarkReplicasNotOpen
         expr: tidemark_replicas_not_open > 0
         for: 10m

@@ -48,6 +48,8 @@ tests:
       - { series: 'tidemark_disk_low{job="bad",instance="low"}', values: 1x20 }
       - { series: 'tidemark_disk_usable_bytes{job="bad",instance="filling"}', values: 10000-100x20 }
       - { series: 'tidemark_disk_usable_bytes{job="slow"}', values: 10000-10x20 }
+      - { series: 'tidemark_reassignment_paused_replicas{job="bad"}', values: 1x20 }
+      - { series: 'tidemark_reassignment_paused_replicas{job="resumed"}', values: 0x12 1x4 0x3 }
       - { series: 'tidemark_replicas_not_open{job="bad"}', values: 2x20 }
       - { series: 'tidemark_replicas_not_open{job="restart"}', values: 0x16 900x3 }
       - { series: 'tidemark_scrub_corrupt_segments_total{job="bad"}', values: 0x10 1x9 }
@@ -58,6 +60,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="TidemarkDiskFull",job="bad"}', value: 1 }
           - { labels: '{alertname="TidemarkDiskAlmostFull",job="bad"}', value: 2 }
+          - { labels: '{alertname="TidemarkReassignmentLacksSpace",job="bad"}', value: 1 }
           - { labels: '{alertname="TidemarkReplicasNotOpen",job="bad"}', value: 1 }
           - { labels: '{alertname="TidemarkCorruptSegments",job="bad"}', value: 1 }
 

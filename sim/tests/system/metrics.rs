@@ -48,7 +48,7 @@ impl Fixture {
     }
 
     /// The sum of a series over some nodes, or `None` if none of them reports it.
-    async fn sum(&self, nodes: &[usize], series: &str) -> Option<u64> {
+    pub(super) async fn sum(&self, nodes: &[usize], series: &str) -> Option<u64> {
         let mut sum = None;
         for node in nodes {
             let page = self.page(*node).await;

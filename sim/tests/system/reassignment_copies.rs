@@ -1,6 +1,6 @@
 //! Tests that the copy to a new replica harms no other replica.
 
-use super::retention::{Fixture, run};
+use super::retention::{Fixture, run, run_with};
 use super::*;
 use ::client::single;
 use ::runtime::Runtime;
@@ -59,5 +59,36 @@ fn throttle_of_a_move_does_not_delay_an_original_replica() {
         let took = fixture.client.now().since(restarted).as_secs();
         assert!(took < 6, "{took} s");
         assert_eq!(fixture.sorted_isr("t").await, [1, 2], "the new replica is still throttled");
+    });
+}
+
+#[test]
+fn copy_pauses_before_it_fills_the_disk_and_resumes_with_space() {
+    const MIB: u64 = 1 << 20;
+    let settings = &[("tidemark.disk.reserve.bytes", "2097152"), ("tidemark.journal.bytes", "1048576")];
+    run_with(16, settings, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.create("shared", 1, &[]).await;
+        fixture.start_copy_to(&[1, 2]).await;
+        fixture.in_sync(2).await;
+        // The partition gets 9 MB.
+        fixture.produce(20, 500).await;
+        let disk = fixture.nodes[2].disk();
+        disk.adjust(|params| params.capacity_bytes = disk.used_bytes() + 8 * MIB);
+        fixture.seconds(2).await;
+        fixture.start_copy_to(&[1, 2, 3]).await;
+        let metric = async |name| fixture.sum(&[2], name).await.unwrap();
+        for _ in 0..10 {
+            fixture.seconds(1).await;
+            assert_eq!(metric("tidemark_disk_full").await, 0);
+            assert_eq!(fixture.sorted_isr("shared").await, [1, 2, 3]);
+        }
+        assert_eq!(metric("tidemark_reassignment_paused_replicas").await, 1);
+        assert!(metric("tidemark_reassignment_copied_bytes").await > 3 * MIB);
+        assert_eq!(fixture.sorted_isr("t").await, [1, 2]);
+
+        disk.adjust(|params| params.capacity_bytes = 64 * MIB);
+        fixture.in_sync(3).await;
+        assert_eq!(metric("tidemark_reassignment_paused_replicas").await, 0);
     });
 }

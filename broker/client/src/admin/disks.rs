@@ -41,6 +41,13 @@ impl DiskState {
     }
 }
 
+/// The usable bytes that new replicas leave to the other logs, on a disk of `total` bytes: a twentieth, from
+/// 8 MiB to 10 GiB, and at most an eighth.
+#[doc(hidden)]
+pub fn copy_headroom(total: u64) -> u64 {
+    (total / 20).clamp(8 << 20, 10 << 30).min(total / 8)
+}
+
 impl LogDir {
     /// The state of its disk, if the broker reported the sizes.
     #[doc(hidden)]

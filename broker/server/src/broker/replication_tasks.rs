@@ -70,6 +70,7 @@ impl<R: Runtime> Startup<R> {
             epoch,
             image: metadata.image.clone(),
             request_settings: metadata.request_settings.clone(),
+            space: storage.space.clone(),
         };
         let failure = storage.dir_failure.clone();
         replica_repair::start(

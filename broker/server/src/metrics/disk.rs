@@ -2,6 +2,7 @@
 
 use super::prometheus::{MetricType, MetricsWriter};
 use crate::context::Context;
+use crate::replication::fetcher::copy_space::copying;
 use client::admin::DiskState;
 use runtime::DiskMetrics;
 
@@ -9,6 +10,7 @@ pub(super) fn write_space(text: &mut MetricsWriter, context: &Context) {
     let (state, image) = (context.space.state(), context.image());
     let (disk, sample) = (state.disk_state(), state.sample);
     let unopened = context.unopened.count(&image, context.settings.node_id);
+    let paused = if state.admits_copy(0, 0) { 0 } else { copying(&image, context.settings.node_id).count() };
     let gauges = [
         (
             "tidemark_disk_full",
@@ -23,6 +25,11 @@ pub(super) fn write_space(text: &mut MetricsWriter, context: &Context) {
             "tidemark_replicas_not_open",
             "Replicas of this broker whose logs are not open.",
             (unopened.leaders + unopened.followers) as u64,
+        ),
+        (
+            "tidemark_reassignment_paused_replicas",
+            "Replicas that are being added to this broker and wait for disk space.",
+            paused as u64,
         ),
     ];
     for (name, help, value) in gauges.into_iter().filter(|(.., value)| *value < u64::MAX) {

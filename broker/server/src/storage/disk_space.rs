@@ -36,6 +36,9 @@ struct Published {
     rejection_changes: Counter,
     short_changed: Notify,
     history: Locked<VecDeque<(i64, bool)>>,
+    /// The bytes admitted for new replicas since the latest measurement, and in the interval before it, whose
+    /// appends may have been waiting in a shard.
+    copied: Locked<[u64; 2]>,
 }
 
 impl DiskSpaceMonitor {
@@ -54,6 +57,7 @@ impl DiskSpaceMonitor {
             rejection_changes: Counter::default(),
             short_changed: Notify::new(),
             history: Locked::new(VecDeque::new()),
+            copied: Locked::new([0; 2]),
         });
         let files = ReserveFiles::new(rt.clone(), dir_failure.clone(), limits.file_bytes());
         let mut task = Monitor { rt: rt.clone(), limits, state, files, published: published.clone() };
@@ -115,6 +119,20 @@ impl DiskSpaceMonitor {
     pub fn usable_bytes(&self) -> u64 {
         let state = self.state();
         state.usable_bytes(state.sample.free)
+    }
+
+    /// Whether a replica that is being added may append `bytes`.
+    pub fn has_room_for_copy(&self, bytes: u64) -> bool {
+        self.published.copied.with(|copied| self.state().admits_copy(copied.iter().sum(), bytes))
+    }
+
+    /// Like [`DiskSpaceMonitor::has_room_for_copy`], and counts the bytes until a measurement includes them.
+    pub fn admit_copy(&self, bytes: u64) -> bool {
+        self.published.copied.with(|copied| {
+            let is_admitted = self.state().admits_copy(copied.iter().sum(), bytes);
+            copied[0] += if is_admitted { bytes } else { 0 };
+            is_admitted
+        })
     }
 
     /// As [`SpaceState::is_short`].
@@ -215,6 +233,7 @@ impl<R: Runtime> Monitor<R> {
             self.state.recover();
         }
         self.publish().await;
+        self.published.copied.with(|copied| *copied = [0, copied[0]]);
     }
 
     /// Handles the result of creating a file. The writers of the logs report a disk that has failed.

@@ -16,7 +16,7 @@
 //! too.
 
 use super::disk_reserve::FILES;
-use client::admin::DiskState;
+use client::admin::{DiskState, copy_headroom};
 use model::time::{Duration, Instant};
 
 /// Time for which the disk must stay full before the broker resigns.
@@ -156,6 +156,20 @@ impl SpaceState {
             reserve if reserve > 0 && free < u64::MAX => self.with_files(free).saturating_sub(reserve).max(1),
             _ => free,
         }
+    }
+
+    /// Whether a replica that is being added may append `bytes`, after `unmeasured` bytes that the latest
+    /// measurement may not include. Its last append may take half of the headroom. On a disk of unknown size,
+    /// the headroom is as large as the reserve.
+    pub fn admits_copy(&self, unmeasured: u64, bytes: u64) -> bool {
+        let Sample { size, free, .. } = self.sample;
+        // Without a size and a reserve the disk is not measured regularly.
+        if free == u64::MAX || (size == u64::MAX && self.limits.reserve == 0) {
+            return true;
+        }
+        let headroom = if size == u64::MAX { self.limits.reserve } else { copy_headroom(size) };
+        let left = self.usable_bytes(free).saturating_sub(unmeasured);
+        left > headroom && left.saturating_sub(bytes) >= headroom / 2
     }
 
     /// Records a write that found no space or no descriptor.

@@ -139,3 +139,23 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn copy_stops_at_the_headroom_and_counts_unmeasured_bytes() {
+    let mut state = new_state();
+    assert!(state.admits_copy(u64::MAX, u64::MAX), "the disk has not been measured");
+    // Records may use 100 MiB, of which 51.2 MiB are headroom.
+    measure(&mut state, 0, 164 * MIB);
+    let admits = |(unmeasured, bytes)| state.admits_copy(unmeasured * MIB, bytes * MIB);
+    assert_eq!([(48, 1), (49, 1), (0, 74), (0, 75)].map(admits), [true, false, true, false]);
+}
+
+#[test]
+fn copy_leaves_a_second_reserve_on_a_disk_of_unknown_size() {
+    let admits = |reserve, free| {
+        let mut state = SpaceState::new(Limits::new(u64::MAX, reserve, 0));
+        state.measured(at(0), Sample { free, ..Sample::UNKNOWN });
+        state.admits_copy(0, 1)
+    };
+    assert_eq!([admits(Some(100), 201), admits(Some(100), 200), admits(None, 0)], [true, false, true]);
+}

@@ -10,6 +10,7 @@
 //! A shard sends a partition's position once each time the partition is ready to fetch. The queued
 //! assignments are therefore bounded by the number of partitions, and a shard never waits for a fetcher.
 
+pub mod copy_space;
 mod hand_over;
 mod replica_fetcher;
 mod routes;
@@ -22,6 +23,7 @@ use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
 use crate::shard::outbox::AssignmentReceiver;
 use crate::shard::replica::messages::{FetchAssignment, FetchPosition};
+use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::support::node_client::NodeClient;
 use crate::support::node_security::NodeSecurity;
 use controller::ClusterImage;
@@ -51,6 +53,8 @@ pub struct Cluster {
     pub image: Arc<Snapshot<ClusterImage>>,
     /// The dynamic settings derived from the image.
     pub request_settings: Arc<Snapshot<RequestSettings>>,
+    /// The space of this broker's disk.
+    pub space: DiskSpaceMonitor,
 }
 
 /// The task that routes assignments to the fetchers.

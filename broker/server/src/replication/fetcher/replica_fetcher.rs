@@ -14,6 +14,7 @@
 //! After a long network partition a connection stays silent about as long again, because TCP retransmission
 //! backs off. If an assignment arrives while a response is overdue, the fetcher therefore reconnects.
 
+use super::copy_space::CopySpace;
 use super::hand_over::HandOver;
 use super::session::{FollowerSession, SessionRequest};
 use super::throttle::FollowerThrottle;
@@ -104,6 +105,7 @@ pub(super) struct ReplicaFetcher<R: Runtime> {
     /// When the last response was handed to the shards.
     handed_over: Instant,
     throttling: FollowerThrottle,
+    copy_space: CopySpace,
 }
 
 impl<R: Runtime> ReplicaFetcher<R> {
@@ -118,6 +120,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
         ReplicaFetcher {
             rt,
             leader,
+            copy_space: CopySpace::new(cluster.space.clone()),
             cluster,
             hand_over: HandOver::new(shards),
             lost,
@@ -259,6 +262,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
             return self.failed(&format!("{failure:?}"));
         }
         let sent_at = self.rt.now();
+        self.copy_space.delay_paused(&self.cluster, &mut self.session_state, sent_at);
         self.throttling.delay_throttled(&self.cluster, &mut self.session_state, self.rt.now()).await;
         let Some(fetch) = self.session_state.next_fetch() else { return };
         let (number, begins) = (fetch.number, fetch.epoch == 0);
@@ -328,6 +332,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
             }
         }
         self.throttling.record_fetched(&self.cluster, &parts, self.rt.now()).await;
+        self.copy_space.admit(&self.cluster, &mut self.session_state, &mut parts, self.rt.now());
         self.hand_over.send(&mut self.session_state, number, parts).await;
         self.handed_over = self.rt.now();
     }
