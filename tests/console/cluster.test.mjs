@@ -163,7 +163,7 @@ test("pages work without a node, and a reassignment to it is cancelled", async (
   await tab.check("reassignments");
   has(await tab.go("/topics/orders/partitions"), "orders-0 Moving");
   has(await tab.go("/partitions/orders/0"), "Moving", "Being added");
-  await tab.go("/reassignments");
+  await eventually(async () => has(await tab.go("/reassignments"), "broker 3 is offline or fenced"));
   await tab.press("Cancel all");
   has(await tab.press("Cancel reassignment"), "No reassignment is in progress", "still throttled");
   assert(!(await tab.press("Remove throttle")).includes("still throttled"));

@@ -16,6 +16,7 @@ mod disks;
 mod group_offsets;
 mod groups;
 mod lag;
+mod move_blockers;
 mod moves;
 mod partitions;
 mod peers;
@@ -48,6 +49,8 @@ pub use groups::{
 #[doc(hidden)]
 pub use lag::TotalLag;
 pub use lag::{GroupLag, LAG_TIMES_MAX, PartitionLag};
+#[doc(hidden)]
+pub use move_blockers::{Blocker, MoveSample};
 #[doc(hidden)]
 pub use moves::{Moves, may_be_moving};
 pub use partitions::{ListedOffset, OffsetRange, OffsetSpec, PerPartition, TopicPartition};

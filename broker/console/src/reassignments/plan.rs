@@ -131,6 +131,10 @@ pub(super) async fn start(cx: Context, Form(form): Form<Previewed>) -> Result<Re
     }
     let plan: Assignment =
         moves.into_iter().map(|planned| (planned.partition, planned.to)).collect_by_insert();
+    if let Some(shortage) = admin.space_shortage(&plan).await? {
+        let why = format!("Nothing was started: {}.", shortage.describe(format::bytes));
+        return Err(PageError::new(StatusCode::CONFLICT, why));
+    }
     if let Some(bytes_per_second) = throttle {
         admin.throttle_reassignment(&current, &plan, bytes_per_second).await?;
     }

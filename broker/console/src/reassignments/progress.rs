@@ -11,7 +11,8 @@ const THROTTLE: &str = "follower.replication.throttled.rate";
 #[derive(Template)]
 #[template(path = "reassignments/list.html")]
 struct List {
-    rows: Vec<(Reassignment, CopyProgress)>,
+    /// Each reassignment with its progress, and with what blocks it.
+    rows: Vec<(Reassignment, CopyProgress, Option<String>)>,
     /// The sum over all reassignments, also those on other pages.
     total: CopyProgress,
     /// The lowest throttle of any broker, in bytes per second.
@@ -35,7 +36,15 @@ pub(super) async fn list(cx: Context, paging: Paging) -> Result<Page> {
         total_bytes: progress.iter().map(|copy| copy.total_bytes).sum(),
     };
     let throttle = partial::optional(&cx, throttle(&mut admin)).await.flatten();
-    let (rows, pager) = paging.cut(reassignments.into_iter().zip(progress).collect());
+    let sample = partial::optional(&cx, admin.sample_moves(&reassignments)).await.unwrap_or_default();
+    let blockers =
+        sample.blockers(&reassignments, None).into_iter().map(|it| Some(it?.describe(format::bytes)));
+    let rows = reassignments
+        .into_iter()
+        .zip(progress)
+        .zip(blockers)
+        .map(|((at, copy), blocker)| (at, copy, blocker));
+    let (rows, pager) = paging.cut(rows.collect());
     let is_idle = pager.total == 0;
     let page = Page::new("Reassignments", &List { rows, total, throttle, pager }).live();
     Ok(if is_idle { page } else { page.danger("Cancel all", CANCEL) }.action("Plan a reassignment", PLAN))

@@ -114,7 +114,10 @@ fn only_the_throttle_of_a_move_is_removed_also_from_an_offline_broker() {
     start("", &[1]);
     nodes[2].stop();
     wait_until("the broker's fencing", || fenced() == json!([false, false, true]));
-    start(" --throttle 1GB --no-wait", &[3]);
+    let blocked = "tide-0 is blocked: broker 3 is offline or fenced\n";
+    assert!(start(" --throttle 1GB --no-wait", &[3]).stderr.contains(blocked));
+    assert!(cli.text("reassign list").ends_with(blocked));
+    assert_eq!(cli.json("reassign list")[0]["blocked_by"], "broker 3 is offline or fenced");
     cli.text("reassign cancel --all");
     nodes[2].restart();
     wait_until("the broker's return", || fenced() == json!([false, false, false]));

@@ -1,5 +1,6 @@
 //! `tidemark reassign`: plans, starts, follows and cancels partition reassignments.
 
+mod blockers;
 mod file;
 mod progress;
 mod throttle;
@@ -42,7 +43,7 @@ pub struct Reassign {
 /// The subcommands of `tidemark reassign`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// List the reassignments in progress.
+    /// List the reassignments in progress, and what blocks them.
     List,
     /// Print a plan in the JSON format of kafka-reassign-partitions. This changes nothing.
     Plan {
@@ -108,6 +109,9 @@ pub struct Start {
     /// Return at once. Use `tidemark reassign wait` later, which also removes the throttle.
     #[arg(long)]
     no_wait: bool,
+    /// Start even if the new replicas do not fit on a broker's disk.
+    #[arg(long)]
+    force: bool,
 }
 
 /// Runs the subcommand.
@@ -123,7 +127,7 @@ pub fn run(arguments: &Arguments, options: &Reassign) -> Result<(), Exit> {
     options.bootstrap.run(arguments, "tidemark-reassign", |rt, target| async move {
         let admin = &mut target.connect(&rt).await?;
         let report = match command {
-            Command::List => list(admin).await?,
+            Command::List => list(&rt, admin).await?,
             Command::Plan { goal, topic } => {
                 return bootstrap::print(&file::format(&generate(admin, goal, topic).await?));
             }
@@ -136,12 +140,13 @@ pub fn run(arguments: &Arguments, options: &Reassign) -> Result<(), Exit> {
     })
 }
 
-async fn list(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
+async fn list(rt: &TokioRuntime, admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
     let reassignments = admin.reassignments().await?;
+    let blockers = blockers::find(rt, admin, &reassignments).await?;
     let progress = admin.reassignment_progress(&reassignments).await?;
     let mut table = Table::new(["TOPIC", "PARTITION", "TARGET", "ADDING", "REMOVING", "COPIED", "TOTAL"]);
     let mut objects = Vec::new();
-    for (at, copy) in reassignments.iter().zip(progress) {
+    for ((at, copy), blocker) in reassignments.iter().zip(progress).zip(&blockers) {
         let [target, adding, removing] = [&at.target(), &at.adding, &at.removing].map(|ids| comma_list(ids));
         let [copied, total] = [copy.copied_bytes, copy.total_bytes].map(format_size);
         table.row([
@@ -156,11 +161,13 @@ async fn list(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
         let fields = json!({
             "target": at.target(), "adding": at.adding, "removing": at.removing,
             "copied_bytes": copy.copied_bytes, "total_bytes": copy.total_bytes,
+            "blocked_by": blocker.as_ref().map(|blocker| blocker.describe(format_size)),
         });
         objects.push(partition_json(&at.partition, fields));
     }
-    let text =
+    let mut text =
         if objects.is_empty() { "no reassignment is in progress\n".to_owned() } else { table.render() };
+    text += &Report::lines(blockers::lines(&reassignments, &blockers).into_values(), Value::Null).text;
     Ok(Report::new(text, objects.into()))
 }
 
@@ -220,6 +227,12 @@ async fn start(
     current.extend(reassignments.iter().map(|at| (at.partition.clone(), at.original())));
     current.retain(|at, _| plan.contains_key(at));
     check(admin, &current, &plan).await?;
+    if !options.force
+        && let Some(shortage) = admin.space_shortage(&plan).await?
+    {
+        let why = shortage.describe(format_size);
+        return Err(Exit::Client(format!("{why}; no reassignment was started. Free space, or add --force")));
+    }
     if let Some(path) = &options.rollback_file {
         file::write_new(path, &current)?;
     }
@@ -233,6 +246,8 @@ async fn start(
     let started: BTreeSet<TopicPartition> = started.into_iter().map(|(at, ())| at).collect_by_insert();
     plan.retain(|at, _| started.contains(at));
     if options.no_wait {
+        // The reassignments have started, also if this fails.
+        let _ = print_blockers(rt, admin, &plan).await;
         let line =
             format!("started {}: follow with `tidemark reassign wait`", count(plan.len(), "reassignment"));
         return Ok(Report::lines([line], json!({"started": assignment_json(&plan)})).with_failures(failures));
@@ -243,6 +258,19 @@ async fn start(
     }
     failures.append(&mut report.failures);
     Ok(report.with_failures(failures))
+}
+
+async fn print_blockers(
+    rt: &TokioRuntime,
+    admin: &mut Admin<TokioRuntime>,
+    plan: &Assignment,
+) -> Result<(), Exit> {
+    let mut running = admin.reassignments().await?;
+    running.retain(|at| plan.contains_key(&at.partition));
+    for line in blockers::lines(&running, &blockers::find(rt, admin, &running).await?).into_values() {
+        eprintln_escaped!("{line}");
+    }
+    Ok(())
 }
 
 /// Checks a plan against the cluster, so that a mistake in it starts no reassignment at all.

@@ -1,11 +1,14 @@
 //! Follows reassignments until they complete, with a progress bar on a terminal and occasional lines
 //! elsewhere.
 
+use super::blockers::Watch;
 use super::{assignment_json, topics_of};
 use crate::commands::admin::report::{Report, comma_list, count, format_duration, format_size};
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
-use client::admin::{Admin, AdminError, Assignment, CopyProgress, TopicPartition, assignment_of};
+use client::admin::{
+    Admin, AdminError, Assignment, CopyProgress, Reassignment, TopicPartition, assignment_of,
+};
 use model::time::{Duration, Instant};
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
@@ -38,15 +41,18 @@ pub async fn follow(
     mut plan: Assignment,
 ) -> Result<Report, Exit> {
     let mut progress = Progress { partitions: plan.len(), running: 0, copies: BTreeMap::new() };
-    let mut display = Display::new(rt.now());
+    let (mut display, mut watch) = (Display::new(rt.now()), Watch::default());
     let (mut last_response, mut last_running) = (rt.now(), rt.now());
     let actual = loop {
         match poll(admin, &plan, &mut progress).await {
-            Ok(None) => {
+            Ok(Polled::Running(running)) => {
                 (last_response, last_running) = (rt.now(), rt.now());
+                // The next poll reports a failed connection.
+                let causes = watch.new_causes(rt.now(), admin, &running).await.unwrap_or_default();
+                causes.iter().for_each(|cause| display.notice(cause));
                 display.show(&progress, rt.now());
             }
-            Ok(Some(actual)) => {
+            Ok(Polled::Ended(actual)) => {
                 last_response = rt.now();
                 let is_as_planned = plan.iter().all(|(at, replicas)| actual.get(at) == Some(replicas));
                 if is_as_planned || rt.now() >= last_running + METADATA_DELAY_MAX {
@@ -85,24 +91,32 @@ pub async fn follow(
     Ok(Report::lines([line], json!({"completed": assignment_json(&plan)})).with_failures(failures))
 }
 
-/// Updates `progress`. If no reassignment of the plan is running, returns the replicas of its topics.
+/// The state of a plan's reassignments.
+enum Polled {
+    /// Those that are in progress.
+    Running(Vec<Reassignment>),
+    /// None is in progress. Holds the replicas of the plan's topics.
+    Ended(Assignment),
+}
+
+/// Lists the plan's reassignments, and updates `progress`.
 async fn poll(
     admin: &mut Admin<TokioRuntime>,
     plan: &Assignment,
     progress: &mut Progress,
-) -> Result<Option<Assignment>, AdminError> {
+) -> Result<Polled, AdminError> {
     let mut running = admin.reassignments().await?;
     running.retain(|at| plan.contains_key(&at.partition));
     if running.is_empty() {
         let topics = admin.topics_named(&topics_of(plan.keys())).await?;
-        return Ok(Some(assignment_of(&topics.into_values().flatten().collect::<Vec<_>>())));
+        return Ok(Polled::Ended(assignment_of(&topics.into_values().flatten().collect::<Vec<_>>())));
     }
     let copies = admin.reassignment_progress(&running).await?;
     // The partitions that are no longer listed are complete.
     progress.copies.values_mut().for_each(|copy| copy.copied_bytes = copy.total_bytes);
     progress.running = running.len();
-    progress.copies.extend(running.into_iter().map(|at| at.partition).zip(copies));
-    Ok(None)
+    progress.copies.extend(running.iter().map(|at| at.partition.clone()).zip(copies));
+    Ok(Polled::Running(running))
 }
 
 impl Progress {
@@ -144,6 +158,14 @@ struct Display {
 impl Display {
     fn new(now: Instant) -> Display {
         Display { is_terminal: io::stderr().is_terminal(), next_line: now, first: None }
+    }
+
+    /// Prints a line that stays above the bar.
+    fn notice(&self, line: &str) {
+        if self.is_terminal {
+            eprint!("\r\x1b[K");
+        }
+        eprintln_escaped!("{line}");
     }
 
     fn show(&mut self, progress: &Progress, now: Instant) {
