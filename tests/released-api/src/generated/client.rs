@@ -748,3 +748,9 @@ const _: () = { fn f(a0: &client::status::ClusterStatus, a1: &str, a2: &client::
 const _: () = { fn f(a0: &client::status::ClusterStatus) -> bool { <client::status::ClusterStatus>::is_well(a0) } };
 const _: () = { fn f() -> client::status::GroupStatus { client::status::GroupStatus { ..client::status::GroupStatus { name: any::<String>(), state: any::<String>(), members: any::<usize>(), lag: any::<u64>() } } } };
 const _: () = { fn f(v: Box<client::status::GroupStatus>) -> Box<impl Clone + Debug + Eq + PartialEq + RefUnwindSafe + Send + Sync + Unpin + UnwindSafe> { v } };
+
+// Released in f3398f3e.
+const _: () = { fn f<R>() where R: runtime::Runtime { let _: (_, Option<model::Instant>) = <client::RawConnection<R>>::into_parts(any::<client::RawConnection<R>>()); } };
+const _: () = { fn f() { let _ = <client::Security>::replace_tls(any::<&client::Security>(), any::<_>()); } };
+const _: () = { fn f<R>(a0: &mut client::admin::Admin<R>, a1: i32) -> impl Future<Output = Result<(), client::admin::AdminError>> where R: runtime::Runtime { <client::admin::Admin<R>>::unregister_controller(a0, a1) } };
+const _: () = { fn f<R>(a0: &mut client::admin::Admin<R>, a1: i32) where R: runtime::Runtime { send(<client::admin::Admin<R>>::unregister_controller(a0, a1)) } };

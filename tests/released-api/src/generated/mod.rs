@@ -28,3 +28,6 @@ mod tls;
 
 // Released in 7257aa88.
 mod inspection;
+
+// Released in f3398f3e.
+mod test_cluster;

@@ -44,3 +44,8 @@ const _: () = { fn f<R>(a0: &R, a1: &model::config::BrokerSettings, a2: server::
 const _: () = { fn f<R>(a0: &R) -> impl Future<Output = Result<Option<log::MetaProperties>, server::StartError>> where R: runtime::Runtime { server::identity::<R>(a0) } };
 const _: () = { fn f<R>(a0: &R) where R: runtime::Runtime { send(server::identity::<R>(a0)) } };
 const _: () = { fn f(a0: impl FnMut() -> u64) -> model::ClusterId { server::random_cluster_id(a0) } };
+
+// Released in f3398f3e.
+const _: () = { fn f() -> server::Formatted { server::Formatted::Before(any::<_>()) } };
+const _: () = { fn f() -> server::Formatted { server::Formatted::Now(any::<_>()) } };
+const _: () = { fn f() -> server::StartError { server::StartError::Directory(any::<_>()) } };
