@@ -106,7 +106,10 @@ pub(crate) fn change(
     may_lead: &dyn Fn(BrokerId) -> bool,
 ) -> Option<PartitionChangeRecord> {
     let Target { mut assignment, mut isr, mut recovery, lost, election, compared } = target;
-    complete(&mut assignment, &mut isr, rules);
+    // Without the ELR feature, a leaderless partition's ISR may hold a replica that has lost its records.
+    if partition.leader.is_some() || isr.iter().any(|id| may_lead(*id)) {
+        complete(&mut assignment, &mut isr, rules);
+    }
     let mut elr = match rules.elr {
         true => eligible(partition, &isr, lost, assignment.needed(rules.min_isr)),
         // An ELR left from when the feature was finalized is valid until this first change clears it.

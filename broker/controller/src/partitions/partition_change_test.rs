@@ -142,6 +142,14 @@ fn last_isr_member_stays_without_elr_feature() {
 }
 
 #[test]
+fn unavailable_last_isr_member_does_not_complete_a_reassignment() {
+    let rules = ElectionRules { elr: false, ..ELR };
+    let before = Partition { leader: None, removing: ids(&[2, 3]), ..partition(&[1], &[], &[]) };
+    assert_eq!(becomes(&before, rules, &[2, 3], |_| {}), "nothing", "brokers 2 and 3 keep their logs");
+    assert_eq!(becomes(&before, rules, &[1], |_| {}), "leader 1");
+}
+
+#[test]
 fn unclean_election_is_last_resort() {
     let unclean = |isr: &[i32], elr: &[i32], removed: i32, available: &[i32]| {
         becomes(&partition(isr, elr, &[]), ElectionRules { unclean: true, ..ELR }, available, |target| {
