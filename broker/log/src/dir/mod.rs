@@ -222,7 +222,7 @@ impl<D: Disk> Directory<D> {
             self.journal = Arc::new(JournalReplay::read_listed(&self.disk, &listing).await?);
             self.unreplayed = partitions_in(&listing).collect();
         } else {
-            // A permission to lose records must not apply to a later journal.
+            // An old manifest or permission to lose records must not apply to a later journal.
             let stale = JournalReplay::without_entries(&listing);
             if !stale.is_empty() {
                 stale.remove_files(&self.disk).await?;

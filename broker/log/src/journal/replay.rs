@@ -156,12 +156,15 @@ impl JournalReplay {
 
     /// Whether there are no files.
     pub fn is_empty(&self) -> bool {
-        !self.has_files() && !self.is_loss_accepted && !self.is_quarantine_requested
+        !self.has_files()
+            && self.manifests.is_empty()
+            && !self.is_loss_accepted
+            && !self.is_quarantine_requested
     }
 
-    /// Whether there are files that a journal's writer has created.
+    /// Whether there are files that can have frames. A clean shutdown may leave the others behind.
     pub(crate) fn has_files(&self) -> bool {
-        !self.files.is_empty() || !self.manifests.is_empty()
+        !self.files.is_empty()
     }
 
     /// Whether any entry belongs to the log in `dir`.
