@@ -117,6 +117,10 @@ pub(super) fn code(response: &OffsetCommitResponse) -> i16 {
 #[test]
 fn coordinator_loads_groups_while_below_min_isr() {
     run(60, &[], |fixture| async move {
+        // After a kill it would wait for the other eligible replica, so it shuts down cleanly.
+        fixture.nodes[0].kill();
+        fixture.boot_for(0, Some(90));
+        fixture.seconds(5).await;
         fixture.in_sync(3).await;
         fixture.create_topic(offsets("2")).await;
         for group in ["g", "h"] {
@@ -128,7 +132,7 @@ fn coordinator_loads_groups_while_below_min_isr() {
         fixture.in_sync(1).await;
         assert_eq!(fixture.commit(&[0], "g", 6).await, ErrorCode::CoordinatorNotAvailable);
         assert_eq!(fixture.committed(&[0], "g").await, 5, "offset 6 is not committed and may be lost");
-        fixture.nodes[0].kill();
+        fixture.nodes[0].ended().await;
         fixture.boot(0);
         // The restarted coordinator cannot know whether offset 6 of `g` was acknowledged, so use `h`.
         assert_eq!(fixture.committed(&[0], "h").await, 5);
