@@ -345,6 +345,12 @@ pub(crate) fn target(
     {
         target.assignment.directories = directories;
     }
+    if let LogComparison::Best(Some(_)) = compared {
+        // Without the ELR feature, an incomplete last leader is still in the ISR. It must not complete a
+        // reassignment that removes the winner.
+        let assignment = &target.assignment;
+        target.isr.retain(|id| image.broker(*id).is_none_or(|it| it.has_online(assignment.directory(*id))));
+    }
     target
 }
 
