@@ -222,13 +222,14 @@ fn cancelled_reassignment_keeps_the_members_of_an_elr_that_outlives_the_feature(
     };
     let mut fixture = fixture();
     fixture.register(3);
-    reassign(&mut fixture, Some(vec![1]));
+    fixture.unfence(3);
+    // Broker 2 falls behind as broker 3 catches up, so the reassignment does not complete.
     reassign(&mut fixture, Some(vec![2, 3]));
     let request = AlterPartition {
         key: fixture.image().topic_named("t").unwrap().key(PartitionIndex(0)),
         leader_epoch: partition(&fixture).leader_epoch,
         partition_epoch: partition(&fixture).partition_epoch,
-        isr: [1, 2].map(|id| (BrokerId(id), Some(fixture.epoch_of(id)))).into(),
+        isr: [1, 3].map(|id| (BrokerId(id), Some(fixture.epoch_of(id)))).into(),
         recovery: LeaderRecovery::Recovered,
     };
     let request =
@@ -237,7 +238,7 @@ fn cancelled_reassignment_keeps_the_members_of_an_elr_that_outlives_the_feature(
     fixture.append(decision);
     fixture.fence(1);
     disable_elr(&mut fixture);
-    assert_eq!(state(&fixture), (Some(2), vec![2], vec![1]));
+    assert_eq!(state(&fixture), (Some(3), vec![3], vec![1]));
     reassign(&mut fixture, None);
     assert_eq!(state(&fixture), (None, vec![1], vec![]));
 }
