@@ -33,14 +33,14 @@ fn remove(fixture: &mut Fixture, silent: &[i32]) -> Vec<Vec<i32>> {
 
 #[test]
 fn silent_broker_leaves_isrs_as_a_follower_and_keeps_its_leaderships() {
-    let mut fixture = with_topic(1, &[&[1, 2, 3], &[3, 1, 2], &[2, 3], &[3]]);
-    assert_eq!(remove(&mut fixture, &[]), [vec![1, 2], vec![3, 1, 2], vec![2], vec![3]]);
+    let mut fixture = with_topic(1, &[&[1, 2, 3], &[3, 1, 2], &[2, 3, 1]]);
+    assert_eq!(remove(&mut fixture, &[]), [vec![1, 2], vec![3, 1, 2], vec![2, 1]]);
 }
 
 #[test]
 fn silent_follower_stays_if_the_minimum_needs_it() {
-    let mut fixture = with_topic(2, &[&[1, 2, 3], &[1, 3]]);
-    assert_eq!(remove(&mut fixture, &[]), [vec![1, 2], vec![1, 3]]);
+    assert_eq!(remove(&mut with_topic(2, &[&[1, 2, 3]]), &[]), [vec![1, 2]]);
+    assert_eq!(remove(&mut with_topic(2, &[&[1, 3]]), &[]), [vec![1, 3]]);
 }
 
 #[test]
