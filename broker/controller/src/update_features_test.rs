@@ -220,27 +220,39 @@ fn cancelled_reassignment_keeps_the_members_of_an_elr_that_outlives_the_feature(
         let decision = fixture.controller.reassign_partitions(&request).unwrap();
         fixture.append(decision).remove(0).1.remove(0).1.unwrap();
     };
+    let set_isr = |fixture: &mut Fixture, isr: &[i32]| {
+        let request = AlterPartition {
+            key: fixture.image().topic_named("t").unwrap().key(PartitionIndex(0)),
+            leader_epoch: partition(fixture).leader_epoch,
+            partition_epoch: partition(fixture).partition_epoch,
+            isr: isr.iter().map(|id| (BrokerId(*id), Some(fixture.epoch_of(*id)))).collect(),
+            recovery: LeaderRecovery::Recovered,
+        };
+        let leader = partition(fixture).leader.unwrap();
+        let request =
+            AlterPartitions { leader, epoch: fixture.epoch_of(leader.0), partitions: vec![request] };
+        let decision = fixture.controller.alter_partitions(&request).unwrap();
+        fixture.append(decision).remove(0).1.unwrap();
+    };
     let mut fixture = fixture();
     fixture.register(3);
     fixture.unfence(3);
-    // Broker 2 falls behind as broker 3 catches up, so the reassignment does not complete.
-    reassign(&mut fixture, Some(vec![2, 3]));
-    let request = AlterPartition {
-        key: fixture.image().topic_named("t").unwrap().key(PartitionIndex(0)),
-        leader_epoch: partition(&fixture).leader_epoch,
-        partition_epoch: partition(&fixture).partition_epoch,
-        isr: [1, 3].map(|id| (BrokerId(id), Some(fixture.epoch_of(id)))).into(),
-        recovery: LeaderRecovery::Recovered,
-    };
-    let request =
-        AlterPartitions { leader: BrokerId(1), epoch: fixture.epoch_of(1), partitions: vec![request] };
-    let decision = fixture.controller.alter_partitions(&request).unwrap();
-    fixture.append(decision);
+    // Broker 4 stays fenced, so the reassignment does not complete.
+    fixture.register(4);
+    reassign(&mut fixture, Some(vec![3, 4]));
+    set_isr(&mut fixture, &[1, 2, 3]);
+    let first_leader = partition(&fixture).leader.unwrap().0;
+    fixture.fence(first_leader);
+    fixture.unfence(first_leader);
+    // Both original replicas leave the ISR at once, so both are eligible.
+    set_isr(&mut fixture, &[1, 2, 3]);
+    set_isr(&mut fixture, &[3]);
     fixture.fence(1);
+    fixture.fence(2);
     disable_elr(&mut fixture);
-    assert_eq!(state(&fixture), (Some(3), vec![3], vec![1]));
+    assert_eq!(state(&fixture), (Some(3), vec![3], vec![1, 2]));
     reassign(&mut fixture, None);
-    assert_eq!(state(&fixture), (None, vec![1], vec![]));
+    assert_eq!(state(&fixture), (None, vec![1, 2], vec![]));
 }
 
 /// The last leader may have lost records, but no other replica is eligible.
