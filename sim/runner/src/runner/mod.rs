@@ -48,7 +48,7 @@ fn stored_json(scenario: &Scenario) -> String {
 fn distribution(name: &str) -> Result<Distribution, String> {
     if name.ends_with(".toml") {
         let text = checkout::read(Path::new(name)).map_err(|e| format!("{name}: {e}"))?;
-        return parse(Path::new(name), &text);
+        return parse_with_any_name(Path::new(name), &text);
     }
     read(name).or_else(|error| {
         let mut all = names().into_iter().filter_map(|name| read(&name).ok());
@@ -72,12 +72,18 @@ fn read(name: &str) -> Result<Distribution, String> {
     Ok(distribution)
 }
 
-fn parse(path: &Path, text: &str) -> Result<Distribution, String> {
-    let distribution = Distribution::from_toml(text).map_err(|e| format!("{}: {e}", path.display()))?;
+/// Parses a file whose scenario need not be named after it.
+fn parse_with_any_name(path: &Path, text: &str) -> Result<Distribution, String> {
+    let distribution = parse(path, text)?;
     // The files of failed seeds are named after the scenario.
     if distribution.name.contains('/') {
         return Err(format!("{}: the name must not contain a slash", path.display()));
     }
+    Ok(distribution)
+}
+
+fn parse(path: &Path, text: &str) -> Result<Distribution, String> {
+    let distribution = Distribution::from_toml(text).map_err(|e| format!("{}: {e}", path.display()))?;
     for config in distribution.unknown_configs() {
         eprintln!("warning: {}: brokers have no config {config:?}, so it has no effect", path.display());
     }

@@ -26,6 +26,6 @@ fn path_selects_a_scenario_file() {
     assert_eq!(source::Source::named(path.to_str().unwrap()).unwrap().name(), "a_hundred_brokers");
     let why = distribution("my/file.toml").unwrap_err();
     assert!(why.starts_with("my/file.toml: "), "{why}");
-    let why = parse(Path::new("file.toml"), "name = '../up'\nclaim = ''").unwrap_err();
+    let why = parse_with_any_name(Path::new("file.toml"), "name = '../up'\nclaim = ''").unwrap_err();
     assert_eq!(why, "file.toml: the name must not contain a slash");
 }
