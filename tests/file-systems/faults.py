@@ -15,6 +15,7 @@ from wire import KAFKA_STORAGE_ERROR, TIMEOUT_SECONDS, BatchTemplate, Connection
 from workload import PARTITIONS, Ledger, Producer, producer_for, wait_for_end_offset
 
 DISK_MEBIBYTES = 512
+DISK_FAILURE_EXIT_CODE = 5
 # A shard buffers appends once it has had them for about a quarter of a second.
 SECONDS_UNTIL_BUFFERED = 0.4
 
@@ -88,6 +89,23 @@ def power_cuts(node: Node, ledger: Ledger, rounds: int) -> None:
     assert lost_bytes and all(replayed), "the power cuts lost no unsynced data, so the test proves nothing"
     assert only_in_memory, "no kill lost a buffered append, so the test does not cover the write buffer"
     assert reused_files and rolls >= rounds, "the load was too small to reuse journal files and to roll segments"
+
+
+def failed_volume(node: Node, ledger: Ledger) -> None:
+    """The volume fails under a running broker, which exits. After a new mount, every partition must be served."""
+    start_with_topic(node, ledger, SMALL_FILES)
+    for _ in range(6):
+        with producer_for(ledger, node.port) as producer:
+            producer.run_for(SECONDS_UNTIL_BUFFERED, batches=10)
+            node.disk.cut_power()
+            # The broker may be idle by now, and notices the failure only at its next write.
+            with contextlib.suppress(ConnectionError):
+                producer.send(0, small=True)
+            assert node.process.wait(TIMEOUT_SECONDS) == DISK_FAILURE_EXIT_CODE
+        node.disk.remount()
+        assert (node.data / ".tidemark-boot").exists(), "the broker could record the failure, so the test proves nothing"
+        node.start(SMALL_FILES)
+        ledger.check(node.port)
 
 
 def frozen(node: Node, ledger: Ledger) -> None:
@@ -196,7 +214,7 @@ def many_shards(node: Node) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("fault", choices=["power-cuts", "frozen", "full-disk", "many-shards"])
+    parser.add_argument("fault", choices=["power-cuts", "failed-volume", "frozen", "full-disk", "many-shards"])
     parser.add_argument("--binary", type=Path, required=True)
     parser.add_argument("--port", type=int, required=True)
     parser.add_argument("--rounds", type=int, default=12, help="the number of power cuts and kills")
@@ -208,6 +226,8 @@ def main() -> None:
     with node_on_ext4(args.binary, args.port, max(DISK_MEBIBYTES, 32 * args.rounds)) as node:
         if args.fault == "power-cuts":
             power_cuts(node, ledger, args.rounds)
+        elif args.fault == "failed-volume":
+            failed_volume(node, ledger)
         elif args.fault == "frozen":
             frozen(node, ledger)
         elif args.fault == "full-disk":

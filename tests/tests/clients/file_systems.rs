@@ -27,6 +27,11 @@ fn power_cuts_and_kills_lose_no_acknowledged_record() {
 }
 
 #[test]
+fn failed_volume_recovers_after_a_new_mount_without_a_reboot() {
+    inject("failed-volume", &[]);
+}
+
+#[test]
 fn frozen_file_system_delays_only_produce_requests() {
     inject("frozen", &[]);
 }
