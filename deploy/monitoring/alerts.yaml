@@ -104,6 +104,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has not opened the logs of {{ $value }} replicas."
+      - alert: TidemarkCommittedRecordsSetAside
+        expr: tidemark_set_aside_committed_bytes > 0 or tidemark_set_aside_waiting_replicas > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has committed records that their leader lacks. Its log names the partition."
       - alert: TidemarkCorruptSegments
         expr: increase(tidemark_scrub_corrupt_segments_total[1h]) > 0
         labels: { severity: warning }

@@ -52,6 +52,9 @@ tests:
       - { series: 'tidemark_reassignment_paused_replicas{job="resumed"}', values: 0x12 1x4 0x3 }
       - { series: 'tidemark_replicas_not_open{job="bad"}', values: 2x20 }
       - { series: 'tidemark_replicas_not_open{job="restart"}', values: 0x16 900x3 }
+      - { series: 'tidemark_set_aside_committed_bytes{job="bad",instance="kept"}', values: 900x20 }
+      - { series: 'tidemark_set_aside_committed_bytes{job="removed"}', values: 900x12 0x7 }
+      - { series: 'tidemark_set_aside_waiting_replicas{job="bad",instance="waiting"}', values: 1x20 }
       - { series: 'tidemark_scrub_corrupt_segments_total{job="bad"}', values: 0x10 1x9 }
       - { series: 'tidemark_scrub_corrupt_segments_total{job="earlier"}', values: 3x20 }
     promql_expr_test:
@@ -62,6 +65,7 @@ tests:
           - { labels: '{alertname="TidemarkDiskAlmostFull",job="bad"}', value: 2 }
           - { labels: '{alertname="TidemarkReassignmentLacksSpace",job="bad"}', value: 1 }
           - { labels: '{alertname="TidemarkReplicasNotOpen",job="bad"}', value: 1 }
+          - { labels: '{alertname="TidemarkCommittedRecordsSetAside",job="bad"}', value: 2 }
           - { labels: '{alertname="TidemarkCorruptSegments",job="bad"}', value: 1 }
 
   - name: over one fsync in a hundred is slow

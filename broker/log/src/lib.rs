@@ -39,6 +39,8 @@ mod scrub;
 mod search;
 mod segment;
 mod segment_reader;
+#[doc(hidden)]
+pub mod set_aside;
 pub mod snapshot;
 mod stable;
 mod staged_files;

@@ -25,9 +25,9 @@ pub(crate) const DELETED: &str = ".deleted";
 /// A file of a compacted segment that is about to replace other segments.
 pub(crate) const SWAP: &str = ".swap";
 /// A directory that is to be removed.
-const DELETED_DIR: &str = "-delete";
+pub(crate) const DELETED_DIR: &str = "-delete";
 /// A stray directory, which is unused but kept for the operator. Apache Kafka also ignores it.
-const STRAY_DIR: &str = "-stray";
+pub(crate) const STRAY_DIR: &str = "-stray";
 /// Maximum length of a file name in bytes.
 const FILE_NAME_MAX: usize = 255;
 
@@ -156,10 +156,15 @@ impl PartitionName {
             RenameReason::Deleted => DELETED_DIR,
             RenameReason::Stray | RenameReason::Damaged => STRAY_DIR,
         };
-        let rest = format!("-{}.{:032x}{suffix}", self.index, u128::from_be_bytes(unique.0));
+        PathBuf::from(self.dir_with(&format!("{:032x}", u128::from_be_bytes(unique.0)), suffix))
+    }
+
+    /// The name `topic-0.<unique><suffix>`, with the topic's name shortened as necessary.
+    pub(crate) fn dir_with(&self, unique: &str, suffix: &str) -> String {
+        let rest = format!("-{}.{unique}{suffix}", self.index);
         // A topic's name is ASCII.
         let topic = self.topic.get(..self.topic.len().min(FILE_NAME_MAX - rest.len())).unwrap_or_default();
-        PathBuf::from(format!("{topic}{rest}"))
+        format!("{topic}{rest}")
     }
 
     /// Parses a partition's directory name. Returns `None` for other directories, including deleted, future

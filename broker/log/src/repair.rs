@@ -374,7 +374,7 @@ impl Search {
 }
 
 /// The base offsets and sizes of the segments, in order.
-fn segments(listing: &[Entry]) -> Vec<(Offset, u64)> {
+pub(crate) fn segments(listing: &[Entry]) -> Vec<(Offset, u64)> {
     let segment = |entry: &Entry| match (FileName::parse(&entry.name), entry.kind) {
         (FileName::Log(base), EntryKind::File { len }) => Some((base, len)),
         _ => None,
@@ -397,7 +397,7 @@ impl AsideNames<'_> {
 }
 
 /// Copies a range to a new file and fsyncs it. Unreadable blocks become zeros.
-async fn copy<D: Disk>(
+pub(crate) async fn copy<D: Disk>(
     disk: &D,
     source: &D::File,
     range: std::ops::Range<u64>,

@@ -56,27 +56,42 @@ impl fmt::Display for TruncateError {
     }
 }
 
+/// The end of the last batch that a truncation keeps.
+pub(crate) struct TruncationPoint {
+    /// The base offset of the segment.
+    pub(crate) segment: Offset,
+    /// The byte position in its file.
+    pub(crate) position: u64,
+    /// The log end offset after the truncation.
+    pub(crate) end: Offset,
+}
+
 impl<D: Disk> Log<D> {
     /// The log end offset after a truncation to `to`. It is below `to` if a batch contains `to` or compaction
     /// left a gap before it. The result is never too high: on a read error it falls back to a lower offset,
     /// such as the segment's base.
     pub async fn end_after_truncation(&self, to: Offset) -> Offset {
+        self.find_truncation(to).await.end
+    }
+
+    /// Finds where a truncation to `to` ends the log, or an earlier batch boundary after a read error.
+    pub(crate) async fn find_truncation(&self, to: Offset) -> TruncationPoint {
         let (view, below) = (self.view(), Offset(to.0 - 1));
         let (segment, start) = match view.sealed_from(to).next() {
             Some((segment, _)) => (segment, SearchStart::InFile(segment.offset_entries)),
             None => (self.active.on_file(), self.active.indexes.offsets.start_for(below)),
         };
-        let mut end = segment.base.min(to);
-        let Ok(start) = view.find(segment.base, start, below).await else { return end };
-        let Ok(file) = view.open_by_name(segment.base).await else { return end };
+        let mut point = TruncationPoint { segment: segment.base, position: 0, end: segment.base.min(to) };
+        let Ok(start) = view.find(segment.base, start, below).await else { return point };
+        let Ok(file) = view.open_by_name(segment.base).await else { return point };
         let mut scanner =
             BatchScanner::new(file, start.map_or(0, |entry| entry.position.into()), segment.size);
         while let Ok(ScanStep::Batch(at)) = scanner.next().await
             && at.header.last_offset() < to
         {
-            end = at.header.next_offset();
+            (point.position, point.end) = (scanner.position(), at.header.next_offset());
         }
-        end
+        point
     }
 
     /// Durably truncates the log to `to`, or to the start of the batch that contains `to`. An outstanding

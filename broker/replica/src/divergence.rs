@@ -6,6 +6,7 @@
 //! the latest earlier epoch that it knows. The follower truncates to that offset or below.
 
 use model::{EpochEnd, LeaderEpoch, Offset};
+use std::ops::Range;
 
 /// Result of validating a fetch position against the leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,6 +50,35 @@ pub fn truncation_offset(theirs: EpochEnd, ours: Option<EpochEnd>, end: Offset) 
         None => theirs.end,
     };
     agreed.min(end)
+}
+
+/// The last records of a replica, which the leader does not have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DivergentRecords {
+    /// The first offset.
+    pub from: Offset,
+    /// The replica's log end offset.
+    pub end: Offset,
+    /// The replica's high watermark, if it proves that the leader lacks committed records.
+    pub committed_to: Option<Offset>,
+}
+
+impl DivergentRecords {
+    /// Classifies `offsets`, unless they are empty.
+    ///
+    /// A leader that has copied a compacted log does not know the epochs whose batches were all removed. For
+    /// such a topic, `replaced_from` is the end offset that the leader has reported, and only committed
+    /// records from there on prove a loss.
+    pub(crate) fn of(
+        offsets: Range<Offset>,
+        high_watermark: Offset,
+        replaced_from: Option<Offset>,
+    ) -> Option<DivergentRecords> {
+        let Range { start: from, end } = offsets;
+        let lacks_from = replaced_from.map_or(from, |replaced| replaced.max(from));
+        let committed_to = Some(high_watermark.min(end)).filter(|to| *to > lacks_from);
+        (from < end).then_some(DivergentRecords { from, end, committed_to })
+    }
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@
 //! has no fetch position between an append and its fsync. A [`Follower`] covers one leader epoch; the caller
 //! creates a new one for each epoch.
 
-use crate::divergence;
+use crate::divergence::{self, DivergentRecords};
 use crate::leader::{Advance, Ends};
 use model::config::Durability;
 use model::{BrokerId, DurableEnd, EpochEnd, LeaderEpoch, LogEnd, Offset};
@@ -156,6 +156,26 @@ impl Follower {
             }
             // The leader's log has grown, or its start has advanced, since the request.
             FetchOutcome::OutOfRange => FollowerAction::Nothing,
+        }
+    }
+
+    /// The records that the action for this response removes because the leader's log diverges from them. The
+    /// caller sets them aside first.
+    #[doc(hidden)]
+    pub fn divergent_records(
+        &self,
+        response: &LeaderResponse,
+        is_compacted: bool,
+    ) -> Option<DivergentRecords> {
+        match (response.found, self.handle_response(response)) {
+            (
+                FetchOutcome::Diverges { theirs, .. },
+                FollowerAction::Cut(at) | FollowerAction::StartOver(at),
+            ) => {
+                let offsets = at.max(self.ends.start)..self.ends.log.0;
+                DivergentRecords::of(offsets, self.high_watermark, is_compacted.then_some(theirs.end))
+            }
+            _ => None,
         }
     }
 

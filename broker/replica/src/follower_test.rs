@@ -149,3 +149,22 @@ fn uncommitted_tail_that_the_leader_cannot_compare_is_discarded() {
         assert_eq!(follower.handle_response(&response(5, 5, 5, NOTHING)), FollowerAction::Nothing);
     }
 }
+
+#[test]
+fn only_divergent_records_below_the_high_watermark_count_as_committed() {
+    let at = |epoch, end| EpochEnd { epoch: LeaderEpoch(epoch), end: Offset(end) };
+    let found = |theirs, ours, is_compacted| {
+        let reply = response(9, 0, 0, FetchOutcome::Diverges { theirs, ours: Some(ours) });
+        let records =
+            follower(Durability::Durable, ends(2, 9, 9), 6).divergent_records(&reply, is_compacted)?;
+        Some((records.from.0, records.end.0, records.committed_to.map(|to| to.0)))
+    };
+    assert_eq!(found(at(3, 6), at(3, 9), false), Some((6, 9, None)));
+    assert_eq!(found(at(3, 5), at(3, 9), true), Some((5, 9, Some(6))));
+    assert_eq!(found(at(3, 0), at(3, 9), false), Some((2, 9, Some(6))), "the whole log");
+    assert_eq!(found(at(3, 9), at(3, 9), false), None, "an epoch without records");
+    assert_eq!(found(at(2, 12), at(2, 4), false), Some((4, 9, Some(6))));
+    assert_eq!(found(at(2, 12), at(2, 4), true), Some((4, 9, None)), "compaction may have removed epoch 3");
+    let deleted = response(9, 20, 15, FetchOutcome::OutOfRange);
+    assert_eq!(follower(Durability::Durable, ends(2, 9, 9), 6).divergent_records(&deleted, false), None);
+}

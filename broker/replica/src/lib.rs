@@ -15,7 +15,10 @@ mod isr;
 mod leader;
 mod membership;
 mod remote;
+mod removed;
 
+#[doc(hidden)]
+pub use divergence::DivergentRecords;
 pub use divergence::{Fit, fit};
 pub use follower::{FetchOutcome, Follower, FollowerAction, LeaderResponse};
 pub use isr::Isr;
@@ -24,6 +27,8 @@ pub use leader::{
 };
 pub use membership::{Proposal, ProposalResult};
 pub use remote::Fetched;
+#[doc(hidden)]
+pub use removed::RemovedComparison;
 
 #[doc(hidden)]
 pub use deprecated::*;

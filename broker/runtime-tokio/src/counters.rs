@@ -161,6 +161,7 @@ impl Counts {
             Event::Started { .. }
             | Event::Stopped { .. }
             | Event::AclsApplied { .. }
+            | Event::LeaderLacksCommitted { .. }
             | Event::ReplayChecked(_) => {}
             Event::Recovered { truncated_bytes, clean, .. } => {
                 all.recovered_logs.add(1);

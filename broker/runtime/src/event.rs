@@ -91,6 +91,16 @@ pub enum Event {
         /// The log end offset after the truncation.
         end: LogEnd,
     },
+    /// A follower or a removed replica has committed records that the leader lacks. The broker has set them
+    /// aside, or has found no space for that.
+    LeaderLacksCommitted {
+        /// The partition.
+        partition: PartitionKey,
+        /// The first offset that the leader lacks.
+        from: Offset,
+        /// The replica's high watermark.
+        end: Offset,
+    },
     /// A snapshot of committed records is complete and durable.
     SnapshotTaken {
         /// The snapshot's partition.

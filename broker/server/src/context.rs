@@ -18,6 +18,7 @@ use crate::security::{Audit, Authorizer};
 use crate::shard::handle::Shards;
 use crate::share::Shares;
 use crate::storage::disk_space::DiskSpaceMonitor;
+use crate::storage::set_aside::SetAside;
 use crate::storage::unopened_logs::UnopenedLogs;
 use crate::support::client_pools::Pools;
 use crate::support::decompression::DecompressionPool;
@@ -61,6 +62,8 @@ pub struct Context {
     pub space: DiskSpaceMonitor,
     /// The replicas without an open log.
     pub unopened: UnopenedLogs,
+    /// The records that replicas have set aside.
+    pub set_aside: SetAside,
     /// The handle for metadata queries and changes.
     pub metadata: kraft::Handle,
     /// Memory for frames that are still arriving.
@@ -128,6 +131,8 @@ pub struct TaskHandles {
     pub space: DiskSpaceMonitor,
     /// The replicas without an open log.
     pub unopened: UnopenedLogs,
+    /// The records that replicas have set aside.
+    pub set_aside: SetAside,
     /// The metadata task.
     pub metadata: kraft::Handle,
     /// Forwards requests to the active controller when that is another node.
@@ -179,6 +184,7 @@ impl Context {
             shards: handles.shards,
             space: handles.space,
             unopened: handles.unopened,
+            set_aside: handles.set_aside,
             metadata: handles.metadata,
             frames,
             replicas,

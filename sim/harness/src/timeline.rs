@@ -259,8 +259,7 @@ impl Timeline {
             Event::Started { .. } => "serves".to_string(),
             Event::Stopped { .. } => "shut down cleanly".to_string(),
             Event::Recovered { partition, start, end, truncated_bytes, clean } => {
-                let how =
-                    if *clean { "clean".to_string() } else { format!("{truncated_bytes} bytes truncated") };
+                let how = recovery(*clean, *truncated_bytes);
                 format!("recovered {} [{start}, {end}), {how}", name(partition))
             }
             Event::BecameLeader { partition, epoch } => {
@@ -274,10 +273,8 @@ impl Timeline {
                 format!("ISR of {tp} is {members} (leader epoch {epoch}, partition epoch {partition_epoch})")
             }
             Event::IsrWritten { partition, epoch, partition_epoch, members } => {
-                let (tp, members) = (name(partition), brokers(members));
-                format!(
-                    "wrote ISR {members} for {tp} (leader epoch {epoch}, partition epoch {partition_epoch})"
-                )
+                let (tp, isr) = (name(partition), brokers(members));
+                format!("wrote ISR {isr} for {tp} (leader epoch {epoch}, partition epoch {partition_epoch})")
             }
             Event::Voted { partition, epoch, candidate } => {
                 format!("voted for b{candidate} in epoch {epoch} of {}", name(partition))
@@ -287,6 +284,9 @@ impl Timeline {
             }
             Event::Left { partition } => format!("removed its replica of {}", name(partition)),
             Event::Truncated { partition, end } => format!("truncated {} to {end}", name(partition)),
+            Event::LeaderLacksCommitted { partition, from, end } => {
+                format!("has committed {} [{from}, {end}), which the leader lacks", name(partition))
+            }
             Event::SnapshotTaken { partition, end, epoch } => {
                 format!("took snapshot {end}-{epoch} of {}", name(partition))
             }
@@ -338,6 +338,10 @@ pub fn violation_event(violation: &Violation) -> TraceEvent {
         if checker == "panic" { what.clone() } else { format!("{invariant} ({checker}) violated: {what}") };
     let event = TraceEvent::new(Kind::Violation, text);
     TraceEvent { at: *time, actor: HARNESS.to_string(), error: true, ..event }
+}
+
+fn recovery(is_clean: bool, truncated_bytes: u64) -> String {
+    if is_clean { "clean".to_string() } else { format!("{truncated_bytes} bytes truncated") }
 }
 
 fn brokers(ids: &[BrokerId]) -> String {

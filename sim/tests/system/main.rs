@@ -46,6 +46,7 @@ mod retention;
 mod rollbacks;
 mod scrub;
 mod sequence_gaps;
+mod set_aside;
 mod share_added_partitions;
 mod simulation;
 mod throttle;

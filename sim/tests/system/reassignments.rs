@@ -15,7 +15,7 @@ const COMPACT: &[(&str, &str)] = &[
 ];
 
 impl Fixture {
-    async fn request_move(&self, replicas: &[i32]) {
+    pub(super) async fn request_move(&self, replicas: &[i32]) {
         let partitions =
             vec![ReassignablePartition { partition_index: 0, replicas: Some(replicas.to_vec()) }];
         let topics = vec![ReassignableTopic { name: topic().name, partitions }];
@@ -34,7 +34,7 @@ impl Fixture {
         panic!("the partition did not move to {replicas:?} within a minute");
     }
 
-    async fn complete_move(&self, replicas: &[i32]) {
+    pub(super) async fn complete_move(&self, replicas: &[i32]) {
         self.request_move(replicas).await;
         self.wait_for_replicas(replicas).await;
     }
@@ -81,12 +81,11 @@ fn only_replica_accepts_acks_all_while_it_moves() {
 }
 
 #[test]
-fn replica_that_missed_its_removal_starts_empty_and_keeps_its_old_log_as_a_stray() {
+fn replica_that_missed_its_removal_starts_empty() {
     for is_restarted in [true, false] {
         run(3, COMPACT, move |fixture| async move {
             fixture.complete_move(&[1, 3]).await;
             fixture.put_each(2, 1).await;
-            let old_bytes = fixture.stored()[2].0;
             if is_restarted {
                 fixture.nodes[2].kill()
             } else {
@@ -109,8 +108,8 @@ fn replica_that_missed_its_removal_starts_empty_and_keeps_its_old_log_as_a_stray
             }
             fixture.wait_for_replicas(&[3]).await;
             assert_eq!(fixture.replay(end).await, expected);
-            // A broker that has kept running may see the removal by itself, and then deletes the log.
-            assert!(!is_restarted || fixture.stray_bytes(2) == old_bytes);
+            fixture.seconds(5).await;
+            assert_eq!(fixture.stray_bytes(2), 0, "the leader has all records of the old log");
         });
     }
 }

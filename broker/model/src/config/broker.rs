@@ -265,6 +265,12 @@ impl BrokerSettings {
         StaticConfigs(&self.given).number("tidemark.disk.reserve.bytes").try_into().ok()
     }
 
+    /// `tidemark.set.aside.bytes`, or `None` if the size of the disk decides.
+    #[doc(hidden)]
+    pub fn set_aside_bytes(&self) -> Option<u64> {
+        StaticConfigs(&self.given).number("tidemark.set.aside.bytes").try_into().ok()
+    }
+
     fn read(given: &StaticConfigs<'_>) -> Result<BrokerSettings, ConfigError> {
         let (listeners, controller_listeners) = given.split_listeners()?;
         let log_dirs = given.optional("log.dirs").unwrap_or_else(|| given.value("log.dir")).list();

@@ -312,6 +312,7 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("tidemark.schema.registry.enable", Kind::Bool, "true").obeyed(),
     Entry::broker("tidemark.scrub.bytes.per.second", Kind::Long, "4194304").check(Check::AtLeast(0)).obeyed(),
     Entry::broker("tidemark.scrub.interval.ms", Kind::Long, "604800000").check(Check::AtLeast(1000)).obeyed(),
+    Entry::broker("tidemark.set.aside.bytes", Kind::Long, "-1").check(Check::AtLeast(-1)).obeyed(),
     Entry::broker("tidemark.shards", Kind::Int, "0").check(Check::Between(0, 1024)).obeyed(),
     Entry::broker("tidemark.tail.cache.bytes", Kind::Long, "33554432").check(Check::AtLeast(0)).obeyed(),
     Entry::broker("tidemark.transaction.metadata.max.bytes", Kind::Long, "536870912").check(Check::AtLeast(1)).obeyed(),

@@ -441,6 +441,8 @@ const BROKER: &[(&str, &str)] = &[
      on its own behalf."),
     ("tidemark.scrub.bytes.per.second", "The rate at which the scrub reads closed segments to find corruption. 0 turns the scrub off."),
     ("tidemark.scrub.interval.ms", "The time from the end of one pass of the scrub to the start of the next, in milliseconds."),
+    ("tidemark.set.aside.bytes", "Disk space for the records that replicas set aside because their leader lacks them. \
+     -1 is a tenth of the disk."),
     ("tidemark.shards", "The number of tasks that own partitions; 0 means one per core."),
     ("tidemark.tail.cache.bytes", "How many bytes of the newest records are kept in memory for consumers."),
     ("tidemark.transaction.metadata.max.bytes", "Memory for transactional ids and the partitions of their transactions on a broker, in \

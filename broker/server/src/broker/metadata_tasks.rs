@@ -1,7 +1,7 @@
 //! Starts the tasks that replicate the metadata log and publish its images.
 
 use super::storage_tasks::StorageTasks;
-use crate::cluster::local_replicas::LocalReplicas;
+use crate::cluster::local_replicas::{LocalReplicas, LogDirHandles};
 use crate::cluster::metadata_publisher::MetadataPublisher;
 use crate::diagnostics::Diagnostics;
 use crate::kraft::{Handle, QuorumMembers, RecoveredQuorum, committed_image};
@@ -41,12 +41,22 @@ impl MetadataTasks {
         quorum: RecoveredQuorum<R>,
         storage: &StorageTasks,
     ) -> (MetadataTasks, Diagnostics) {
-        let StorageTasks { shards, checkpoints, dir_failure, space, .. } = storage;
+        let StorageTasks { shards, checkpoints, dir_failure, set_aside, .. } = storage;
         let members = quorum.replicas.clone();
-        let local_replicas = LocalReplicas::start(rt, settings, shards, checkpoints, dir_failure, space);
+        let handles = LogDirHandles {
+            checkpoints: checkpoints.clone(),
+            dir_failure: dir_failure.clone(),
+            dir_deleter: storage.dir_deleter.clone(),
+            set_aside: set_aside.clone(),
+            space: storage.space.clone(),
+        };
+        let local_replicas = LocalReplicas::new(rt, settings, shards, handles);
         let diagnostics = Diagnostics::new(rt.clone(), &local_replicas.traffic);
-        let (committed, images) =
-            committed_image::channel(ClusterImage::new(meta.cluster.clone()), diagnostics.timeline.clone());
+        let (committed, images) = committed_image::channel(
+            ClusterImage::new(meta.cluster.clone()),
+            diagnostics.timeline.clone(),
+            set_aside.accepted_losses.clone(),
+        );
         let mut publisher = MetadataPublisher::new(settings.node_id, local_replicas, images);
         let (image, request_settings) = (publisher.published(), publisher.request_settings());
         let image_changed = ImageSubscribers {

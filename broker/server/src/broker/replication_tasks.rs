@@ -8,7 +8,7 @@ use crate::cluster::producer_id_manager::{self, ProducerIdReceiver};
 use crate::context::Context;
 use crate::network::listeners;
 use crate::replication::fetcher::Cluster;
-use crate::replication::{alter_partition, fetcher, replica_repair};
+use crate::replication::{alter_partition, fetcher, removed_replicas, replica_repair};
 use crate::shard::cleanup::log_cleaner;
 use crate::shard::scrub;
 use model::BrokerEpoch;
@@ -43,7 +43,7 @@ impl<R: Runtime> Startup<R> {
     }
 
     /// Starts AlterPartition, the allocation of producer IDs, the cleaner, the detection of pauses, replica
-    /// repair and the fetchers.
+    /// repair, the comparison of removed replicas and the fetchers.
     pub(super) fn start_replication_tasks(
         &self,
         context: &Arc<Context>,
@@ -73,6 +73,7 @@ impl<R: Runtime> Startup<R> {
             space: storage.space.clone(),
         };
         let failure = storage.dir_failure.clone();
+        removed_replicas::start(rt, cluster.clone(), storage.set_aside.clone(), failure.clone());
         replica_repair::start(
             rt,
             cluster.clone(),

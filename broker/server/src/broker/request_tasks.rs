@@ -91,6 +91,7 @@ impl<R: Runtime> Startup<R> {
         TaskHandles {
             space: storage.space.clone(),
             unopened: storage.unopened.clone(),
+            set_aside: storage.set_aside.clone(),
             shards: storage.shards.clone(),
             coordinators,
             transactions: transactions.coordinators(),

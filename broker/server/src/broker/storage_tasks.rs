@@ -9,11 +9,13 @@ use crate::shard::outbox::{AssignmentReceiver, AssignmentSender, ProposalReceive
 use crate::shard::produce::pauses::Pauses;
 use crate::shard::{INBOX_MAX, Shard, ShardHandles};
 use crate::storage::checkpoints::Checkpoints;
+use crate::storage::dir_deletion::DirDeleter;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::disk_stall::{DiskStall, StallWatch};
 use crate::storage::format::identify;
 use crate::storage::journal::{DiskHealth, Journal};
+use crate::storage::set_aside::{SetAside, SetAsideHandles};
 use crate::storage::unopened_logs::UnopenedLogs;
 use crate::support::fd_budget::FdBudget;
 use crate::support::fd_permits::FdPermits;
@@ -82,6 +84,8 @@ pub(super) struct StorageTasks {
     pub checkpoints: Checkpoints,
     pub journal: Journal,
     pub dir_failure: LogDirFailure,
+    pub dir_deleter: DirDeleter,
+    pub set_aside: SetAside,
     pub space: DiskSpaceMonitor,
     pub stall: DiskStall,
     pub unopened: UnopenedLogs,
@@ -117,6 +121,16 @@ impl StorageTasks {
         limited.journal_bytes = space.journal_bytes();
         let journal = Journal::start(rt, first_journal_file, &limited, health);
 
+        let (dir_deleter, fd_permits) =
+            (DirDeleter::start(rt, dir_failure.clone()), FdPermits::new(descriptors.transient_max));
+        let for_set_aside = SetAsideHandles {
+            dir_failure: dir_failure.clone(),
+            space: space.clone(),
+            dir_deleter: dir_deleter.clone(),
+            fd_permits: fd_permits.clone(),
+        };
+        let set_aside = SetAside::start(rt, settings, for_set_aside);
+
         let (assignment_sender, assignments) = AssignmentSender::new();
         let (proposal_sender, proposals) = ProposalSender::new();
         let (corruption, corruption_reports) = CorruptionReporter::new();
@@ -130,7 +144,8 @@ impl StorageTasks {
             journal: journal.clone(),
             file_ranges: FileRangeLimit::default(),
             open_files_max: descriptors.segment_files_per_shard(settings.shards),
-            fd_permits: FdPermits::new(descriptors.transient_max),
+            fd_permits,
+            set_aside: set_aside.clone(),
             corruption: corruption.clone(),
             pauses: pauses.clone(),
         };
@@ -140,6 +155,8 @@ impl StorageTasks {
             checkpoints,
             journal,
             dir_failure,
+            dir_deleter,
+            set_aside,
             space,
             stall,
             unopened,

@@ -2,8 +2,8 @@
 //!
 //! A broker that is down, or that skips images, can miss the removal of its replica. The leader has then
 //! stopped keeping tombstones and transaction markers for it, so the old log could serve deleted or aborted
-//! records for ever. It is renamed to `*-stray`, and the replica starts empty. The broker does not delete it,
-//! because an unclean election may have left it with the only copy of acknowledged records.
+//! records for ever. It is renamed as any removed log is (`replication::removed_replicas`), and the replica
+//! starts empty.
 //!
 //! Every removal bumps the leader epoch. So a copy is known to be uninterrupted if the broker has seen itself
 //! as a replica in each leader epoch. A checkpoint file keeps the latest of those epochs, so that a restart

@@ -5,10 +5,11 @@
 //! every later image ─▶ shards close removed logs ─▶ their directories are renamed ─▶ shards open logs
 //! ```
 //!
-//! A directory of an existing topic whose replica has moved elsewhere is deleted. One of an unknown topic is
-//! a stray and is kept for the operator. A corrupt log that the controller has marked as lost is closed and
-//! assigned again, for its repair (`replication::replica_repair`). The old log of a replica that is added
-//! again becomes a stray too (`added_replicas`).
+//! The directory of a deleted topic is deleted, and so is that of a replica that was in sync at its removal.
+//! Any other removed replica is first compared with the leader (`replication::removed_replicas`), as is the
+//! old log of a replica that is added again (`added_replicas`). A directory of an unknown topic is a stray
+//! and is kept for the operator. A corrupt log that the controller has marked as lost is closed and assigned
+//! again, for its repair (`replication::replica_repair`).
 //!
 //! The steps run in order, so a directory name has one user at a time, and a recreated topic starts empty.
 //! Nothing is done until the image has this incarnation, because an earlier image may be older than the data
@@ -23,16 +24,17 @@ use crate::storage::checkpoints::Checkpoints;
 use crate::storage::dir_deletion::DirDeleter;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::dir_rename;
-use crate::storage::dir_rename::DirOwner;
+use crate::storage::dir_rename::{DirOwner, RenameTo};
 use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::disk_space::DiskSpaceMonitor;
+use crate::storage::set_aside::SetAside;
 use crate::storage::tiered_topics;
 use crate::support::topic_stats::TopicStatsRegistry;
 use controller::{
-    Changes, ClusterImage, ConfigResource, METADATA_TOPIC, Partition, PartitionChange, ReplicaChange,
-    ResourceKind,
+    Changes, ClusterImage, ConfigResource, LeaderRecovery, METADATA_TOPIC, Partition, PartitionChange,
+    ReplicaChange, ResourceKind,
 };
-use log::{PartitionName, RenameReason};
+use log::PartitionName;
 use model::config::{BrokerSettings, TopicConfig};
 use model::{BrokerEpoch, BrokerId, DirectoryId, PartitionKey, TopicId};
 use protocol::ErrorCode;
@@ -52,6 +54,7 @@ pub struct LocalReplicas<R: Runtime> {
     pub(crate) checkpoints: Checkpoints,
     pub(crate) dir_failure: LogDirFailure,
     pub(crate) dir_deleter: DirDeleter,
+    set_aside: SetAside,
     space: DiskSpaceMonitor,
     full: DiskFullReporter,
     /// The last image applied to the shards; `None` until an image has this incarnation.
@@ -61,10 +64,26 @@ pub struct LocalReplicas<R: Runtime> {
     /// `producer.id.expiration.ms`, as last sent to the shards.
     pub(crate) producer_expiration_ms: u64,
     /// Removed partitions whose directories may still exist. Size limit: the partitions that this broker had.
-    pub(crate) pending_deletion: BTreeMap<PartitionName, TopicId>,
+    pub(crate) pending_deletion: BTreeMap<PartitionName, RemovedDir>,
     added: AddedReplicas,
     /// The per-topic counters that the shards update.
     pub(crate) traffic: TopicStatsRegistry,
+}
+
+/// The tasks of the log directory that [`LocalReplicas`] uses.
+pub struct LogDirHandles {
+    pub checkpoints: Checkpoints,
+    pub dir_failure: LogDirFailure,
+    pub dir_deleter: DirDeleter,
+    pub set_aside: SetAside,
+    pub space: DiskSpaceMonitor,
+}
+
+/// The directory of a removed replica.
+pub(crate) struct RemovedDir {
+    topic: TopicId,
+    /// Whether it may have committed records that no other replica has.
+    may_be_needed: bool,
 }
 
 /// A shard has stopped or failed, so the process is ending.
@@ -73,23 +92,23 @@ pub(crate) struct ShardStopped;
 type ShardReply = oneshot::Receiver<Result<(), ErrorCode>>;
 
 impl<R: Runtime> LocalReplicas<R> {
-    /// Creates the state of a broker with no open replica, and starts the task that deletes directories.
-    pub fn start(
+    /// Creates the state of a broker with no open replica.
+    pub fn new(
         rt: &R,
         settings: &BrokerSettings,
         shards: &Shards,
-        checkpoints: &Checkpoints,
-        dir_failure: &LogDirFailure,
-        space: &DiskSpaceMonitor,
+        handles: LogDirHandles,
     ) -> LocalReplicas<R> {
+        let LogDirHandles { checkpoints, dir_failure, dir_deleter, set_aside, space } = handles;
         LocalReplicas {
             rt: rt.clone(),
             settings: settings.clone(),
             shards: shards.clone(),
-            checkpoints: checkpoints.clone(),
-            dir_failure: dir_failure.clone(),
-            dir_deleter: DirDeleter::start(rt, dir_failure.clone()),
-            space: space.clone(),
+            checkpoints,
+            dir_failure,
+            dir_deleter,
+            set_aside,
+            space,
             full: DiskFullReporter::default(),
             applied_image: None,
             brokers: Arc::default(),
@@ -178,7 +197,9 @@ impl<R: Runtime> LocalReplicas<R> {
         for change in changes {
             let is_removed = change.replica_change(self.settings.node_id) == Some(ReplicaChange::Lost);
             if is_removed {
-                self.pending_deletion.insert(name_of(change), change.key.topic);
+                let may_be_needed = !is_clean_removal(change, self.settings.node_id);
+                self.pending_deletion
+                    .insert(name_of(change), RemovedDir { topic: change.key.topic, may_be_needed });
             } else if !self.is_given_up(change).await? {
                 continue;
             }
@@ -231,8 +252,9 @@ impl<R: Runtime> LocalReplicas<R> {
     async fn replace_outdated(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
         if !self.added.outdated.is_empty() {
             let names = self.added.outdated.values().map(name_of).collect();
-            let renamed =
-                dir_rename::rename_dirs(self.rt.disk(), &self.checkpoints, names, RenameReason::Stray).await;
+            let target = RenameTo::Removed { wall_ms: self.rt.wall_ms() };
+            let renamed = dir_rename::rename_dirs(self.rt.disk(), &self.checkpoints, names, target).await;
+            self.set_aside.wake();
             if renamed.is_err() {
                 return self.handle_rename_result(renamed);
             }
@@ -287,27 +309,40 @@ impl<R: Runtime> LocalReplicas<R> {
     }
 
     async fn delete_removed(&mut self) -> Result<(), DiskError> {
-        let disk = self.rt.disk();
-        let mut names = Vec::new();
-        for (name, topic) in &self.pending_deletion {
+        let (mut deleted, mut compared) = (Vec::new(), Vec::new());
+        for (name, RemovedDir { topic, may_be_needed }) in &self.pending_deletion {
             // The directory now belongs to another topic.
-            if matches!(dir_rename::owner(disk, name).await?, DirOwner::Topic(owner) if owner != *topic) {
+            if matches!(dir_rename::owner(self.rt.disk(), name).await?, DirOwner::Topic(owner) if owner != *topic)
+            {
                 continue;
             }
-            names.push(name.clone());
+            if *may_be_needed { &mut compared } else { &mut deleted }.push(name.clone());
         }
-        loop {
-            match dir_rename::rename_dirs(disk, &self.checkpoints, names.clone(), RenameReason::Deleted).await
-            {
-                Err(error) if self.space.release_for(&error).await => {}
-                renamed => break renamed?,
-            }
+        self.rename_with_reserve(deleted, RenameTo::Deleted).await?;
+        self.dir_deleter.wake();
+        if !compared.is_empty() {
+            let renamed =
+                self.rename_with_reserve(compared, RenameTo::Removed { wall_ms: self.rt.wall_ms() }).await;
+            self.set_aside.wake();
+            renamed?;
         }
-        for (name, topic) in std::mem::take(&mut self.pending_deletion) {
+        for (name, RemovedDir { topic, .. }) in std::mem::take(&mut self.pending_deletion) {
             self.rt.report(Event::Left { partition: PartitionKey { topic, index: name.index } });
         }
-        self.dir_deleter.wake();
         Ok(())
+    }
+
+    async fn rename_with_reserve(
+        &self,
+        names: Vec<PartitionName>,
+        target: RenameTo,
+    ) -> Result<(), DiskError> {
+        loop {
+            match dir_rename::rename_dirs(self.rt.disk(), &self.checkpoints, names.clone(), target).await {
+                Err(error) if self.space.release_for(&error).await => {}
+                renamed => return renamed,
+            }
+        }
     }
 
     /// Renames the directories of partitions that are not assigned to this broker. A directory whose name is
@@ -315,7 +350,7 @@ impl<R: Runtime> LocalReplicas<R> {
     async fn rename_strays(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
         let renamed = async {
             let strays = self.strays(image).await?;
-            dir_rename::rename_dirs(self.rt.disk(), &self.checkpoints, strays, RenameReason::Stray).await?;
+            dir_rename::rename_dirs(self.rt.disk(), &self.checkpoints, strays, RenameTo::Stray).await?;
             if self.pending_deletion.is_empty() { Ok(()) } else { self.delete_removed().await }
         };
         let renamed = renamed.await;
@@ -337,7 +372,7 @@ impl<R: Runtime> LocalReplicas<R> {
             }
             match dir_rename::owner(disk, &name).await? {
                 DirOwner::Topic(topic) if image.topic(topic).is_some() => {
-                    self.pending_deletion.insert(name, topic);
+                    self.pending_deletion.insert(name, RemovedDir { topic, may_be_needed: true });
                 }
                 _ => strays.push(name),
             }
@@ -497,6 +532,17 @@ fn is_marked_lost(PartitionChange { before, after, .. }: &PartitionChange, me: B
         && after.directory(me) == Some(DirectoryId::LOST)
         && after.leader_epoch > before.leader_epoch
         && !counted.iter().any(|members| members.contains(&me))
+}
+
+/// Whether the topic was deleted, or a single change has removed the replica on `me` from an ISR whose other
+/// members have all committed records.
+fn is_clean_removal(PartitionChange { before, after, .. }: &PartitionChange, me: BrokerId) -> bool {
+    let (Some(before), Some(after)) = (before, after) else { return true };
+    before.isr.contains(&me)
+        && before.leader.is_some()
+        && after.leader.is_some()
+        && after.partition_epoch.0 == before.partition_epoch.0 + 1
+        && after.recovery == LeaderRecovery::Recovered
 }
 
 /// Whether a reassignment is adding a replica to this broker.

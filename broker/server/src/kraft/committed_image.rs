@@ -2,6 +2,7 @@
 //! (`cluster::metadata_publisher`).
 
 use crate::diagnostics::timeline::TimelineRecorder;
+use crate::storage::set_aside::accepted_losses::AcceptedLosses;
 use controller::ClusterImage;
 use model::{BrokerEpoch, Offset};
 use std::sync::Arc;
@@ -30,6 +31,8 @@ pub struct PublisherHandle {
     committed: Arc<Snapshot<ClusterImage>>,
     /// Takes the causes that an image does not show.
     pub(super) timeline: Arc<TimelineRecorder>,
+    /// Takes the elections that a later image does not show.
+    pub(super) accepted_losses: AcceptedLosses,
     /// The unclean elections that this node has written as the active controller.
     pub(super) unclean_elections: Arc<Counter>,
 }
@@ -78,13 +81,18 @@ pub struct CommittedImages {
 }
 
 /// Creates the channel. Its first image is `empty`.
-pub fn channel(empty: ClusterImage, timeline: Arc<TimelineRecorder>) -> (PublisherHandle, CommittedImages) {
+pub fn channel(
+    empty: ClusterImage,
+    timeline: Arc<TimelineRecorder>,
+    accepted_losses: AcceptedLosses,
+) -> (PublisherHandle, CommittedImages) {
     let (sender, messages) = mpsc::channel(INBOX_MAX);
     let latest = Arc::new(Snapshot::new(empty));
     let handle = PublisherHandle {
         messages: sender,
         committed: latest.clone(),
         timeline: timeline.clone(),
+        accepted_losses,
         unclean_elections: Arc::default(),
     };
     (handle, CommittedImages { messages, latest, timeline })

@@ -24,6 +24,14 @@ pub(super) struct Batch {
     pub records: Vec<MetadataRecord>,
 }
 
+impl Batch {
+    /// Whether a record elects a leader outside the ISR and the ELR.
+    pub fn has_unclean_election(&self) -> bool {
+        let is_unclean = |record: &MetadataRecord| matches!(record, MetadataRecord::PartitionChange(change) if change.leader_recovery_state == 1);
+        self.records.iter().any(is_unclean)
+    }
+}
+
 /// Why the metadata log cannot be replayed. The error is fatal for the node.
 #[derive(Debug)]
 pub enum ReplayError {

@@ -260,14 +260,20 @@ impl<R: Runtime> KraftDriver<R> {
         self.rt.report(Event::HighWatermark { partition: METADATA, to });
         let mut replayed = 0;
         if self.controller.active().is_some() {
+            let before = self.controller.committed().clone();
             self.controller.committed_to(to);
+            self.applied.accepted_losses.record(&before, self.controller.committed());
             self.notify_leaderless();
         } else {
             let from = self.controller.committed().end().max(self.log.start());
-            let controller = &mut self.controller;
+            let (controller, accepted_losses) = (&mut self.controller, &self.applied.accepted_losses);
             let followed = log_replay::replay(&self.log, from, to, |batch| {
+                let before = batch.has_unclean_election().then(|| controller.committed().clone());
                 controller.follow(batch.base, &batch.records)?;
                 controller.follow_to(batch.end);
+                if let Some(before) = before {
+                    accepted_losses.record(&before, controller.committed());
+                }
                 replayed += batch.bytes;
                 Ok(())
             });

@@ -11,6 +11,7 @@ pub(super) fn write_space(text: &mut MetricsWriter, context: &Context) {
     let (disk, sample) = (state.disk_state(), state.sample);
     let unopened = context.unopened.count(&image, context.settings.node_id);
     let paused = if state.admits_copy(0, 0) { 0 } else { copying(&image, context.settings.node_id).count() };
+    let set_aside = context.set_aside.inventory();
     let gauges = [
         (
             "tidemark_disk_full",
@@ -30,6 +31,21 @@ pub(super) fn write_space(text: &mut MetricsWriter, context: &Context) {
             "tidemark_reassignment_paused_replicas",
             "Replicas that are being added to this broker and wait for disk space.",
             paused as u64,
+        ),
+        (
+            "tidemark_set_aside_committed_bytes",
+            "Size of the committed records that were set aside because their leader lacks them.",
+            set_aside.committed_bytes(),
+        ),
+        (
+            "tidemark_set_aside_temporary_bytes",
+            "Size of the other records that were set aside, which the broker deletes by itself.",
+            set_aside.temporary_bytes(),
+        ),
+        (
+            "tidemark_set_aside_waiting_replicas",
+            "Followers that do not replicate because there is no space to set their committed records aside.",
+            context.set_aside.waiting_replicas() as u64,
         ),
     ];
     for (name, help, value) in gauges.into_iter().filter(|(.., value)| *value < u64::MAX) {

@@ -44,6 +44,7 @@ use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::disk_stall::StallWatch;
 use crate::storage::journal::Journal;
+use crate::storage::set_aside::SetAside;
 use crate::storage::unopened_logs::UnopenedLogs;
 use crate::support::deadline_timer::DeadlineTimer;
 use crate::support::fd_permits::FdPermits;
@@ -78,6 +79,7 @@ use produce::producer_expiry::ProducerExpiry;
 use protocol::ErrorCode;
 use purgatory::Purgatory;
 use replica::corrupt_logs::CorruptLogs;
+use replica::divergent_records::DivergentCopies;
 use replica::open_queue::OpenQueue;
 use replica::roles::PendingRemovals;
 use runtime::internal::Event;
@@ -123,6 +125,7 @@ pub struct Shard<R: Runtime> {
     pending_removals: PendingRemovals,
     /// Logs known to be corrupt, including those that could not be opened.
     corrupt: CorruptLogs,
+    divergent: DivergentCopies,
     checkpoints: Checkpoints,
     dir_failure: LogDirFailure,
     others: ShardHandles,
@@ -161,6 +164,8 @@ pub struct ShardHandles {
     pub file_ranges: FileRangeLimit,
     /// Reports of corrupt logs.
     pub corruption: CorruptionReporter,
+    /// Keeps the records that followers truncate.
+    pub set_aside: SetAside,
     /// Pauses of this process.
     pub pauses: Pauses,
 }
@@ -215,6 +220,7 @@ impl<R: Runtime> Shard<R> {
             open_queue: OpenQueue::new(others.fd_permits.clone()),
             pending_removals: PendingRemovals::new(),
             corrupt: CorruptLogs::new(),
+            divergent: DivergentCopies::new(),
             checkpoints,
             dir_failure,
             full: DiskFullReporter::with_monitor(others.space.clone()),
@@ -249,6 +255,7 @@ impl<R: Runtime> Shard<R> {
                     self.opened(outcome);
                     self.schedule_snapshot(key);
                 }
+                results = self.divergent.next(), if self.divergent.has_requests() => self.copies_finished(results),
                 found = self.retention.done(), if self.retention.is_running() => self.apply_retention_results(found),
                 request = self.cleaning.next_request(), if self.cleaning.is_running() => self.handle_compaction_request(request),
                 is_open = inbox.receive() => {

@@ -5,10 +5,11 @@
 //! of that name. Every operation can be interrupted and repeated.
 
 use super::checkpoints::{CheckpointedState, Checkpoints};
+use log::set_aside::{AsideKind, AsideName};
 use log::{CheckpointError, Log, LogConfig, OpenError, PartitionName, RenameReason, partition_metadata};
 use model::{TopicId, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, EntryKind};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use tracing::{info, warn};
 
@@ -23,9 +24,25 @@ pub enum DirOwner {
     Unknown(CheckpointError),
 }
 
+/// What becomes of a renamed directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RenameTo {
+    /// It is deleted.
+    Deleted,
+    /// It is kept for the operator.
+    Stray,
+    /// It is compared with the leader's log (`set_aside`). Its name gets the current wall-clock time.
+    Removed { wall_ms: i64 },
+}
+
 /// Reads which topic the directory of `name` belongs to.
 pub async fn owner<D: Disk>(disk: &D, name: &PartitionName) -> Result<DirOwner, DiskError> {
-    match partition_metadata::read(disk, &name.dir()).await {
+    owner_of(disk, &name.dir()).await
+}
+
+/// Reads which topic a partition's directory belongs to, also a renamed one.
+pub async fn owner_of<D: Disk>(disk: &D, dir: &Path) -> Result<DirOwner, DiskError> {
+    match partition_metadata::read(disk, dir).await {
         Ok(Some(topic)) => Ok(DirOwner::Topic(topic)),
         Ok(None) => Ok(DirOwner::Unassigned),
         Err(CheckpointError::Disk(error)) if error.kind != DiskErrorKind::Unreadable => Err(error),
@@ -42,7 +59,7 @@ pub async fn rename_dirs<D: Disk>(
     disk: &D,
     checkpoints: &Checkpoints,
     names: Vec<PartitionName>,
-    reason: RenameReason,
+    target: RenameTo,
 ) -> Result<(), DiskError> {
     if names.is_empty() {
         return Ok(());
@@ -53,9 +70,12 @@ pub async fn rename_dirs<D: Disk>(
     if names.is_empty() {
         return Ok(());
     }
-    if reason == RenameReason::Stray {
+    let mut high_watermarks = BTreeMap::new();
+    if target != RenameTo::Deleted {
         for name in &names {
-            match replay_journal(disk, checkpoints, name).await {
+            let state = checkpoints.checkpointed_state(name.clone()).await;
+            high_watermarks.insert(name, state.high_watermark);
+            match replay_journal(disk, state, name).await {
                 Ok(()) => {}
                 Err(OpenError::Disk(error)) if error.kind != DiskErrorKind::Unreadable => return Err(error),
                 Err(error) => warn!(dir = %name, %error, "cannot restore a stray log from the journal"),
@@ -66,11 +86,26 @@ pub async fn rename_dirs<D: Disk>(
     checkpoints.skip_recovery(names.clone()).await;
     checkpoints.remove(names.clone()).await?;
     for name in &names {
-        let renamed_to = free_name(&dirs, name, reason);
-        if reason == RenameReason::Deleted {
-            info!(dir = %name, renamed_to, "renaming a partition directory for deletion");
-        } else {
-            warn!(dir = %name, renamed_to, "renaming a stray partition directory: its topic is unknown, or its replica may have been removed");
+        let renamed_to = match target {
+            RenameTo::Deleted => free_name(&dirs, name, RenameReason::Deleted),
+            RenameTo::Stray => free_name(&dirs, name, RenameReason::Stray),
+            RenameTo::Removed { wall_ms } => {
+                let kind = AsideKind::Removed { high_watermark: high_watermarks[name] };
+                AsideName { partition: name.clone(), kind, time_ms: wall_ms.max(0) as u64 }
+                    .reserve(&mut dirs)
+                    .dir()
+            }
+        };
+        match target {
+            RenameTo::Deleted => {
+                info!(dir = %name, renamed_to, "renaming a partition directory for deletion")
+            }
+            RenameTo::Stray => {
+                warn!(dir = %name, renamed_to, "renaming a stray partition directory: its topic is unknown")
+            }
+            RenameTo::Removed { .. } => {
+                info!(dir = %name, renamed_to, "keeping the log of a removed replica until it is compared with the leader's");
+            }
         }
         match disk.rename(&name.dir(), Path::new(&renamed_to)).await {
             Err(error) if error.kind != DiskErrorKind::NotFound => return Err(error),
@@ -84,10 +119,9 @@ pub async fn rename_dirs<D: Disk>(
 /// and the journal is removed once every log has been opened or renamed.
 async fn replay_journal<D: Disk>(
     disk: &D,
-    checkpoints: &Checkpoints,
+    CheckpointedState { recovery, journal, .. }: CheckpointedState,
     name: &PartitionName,
 ) -> Result<(), OpenError> {
-    let CheckpointedState { recovery, journal, .. } = checkpoints.checkpointed_state(name.clone()).await;
     if journal.has_entries_for(disk, &name.dir()).await? {
         let config = LogConfig { producers: true, ..LogConfig::default() };
         let (mut log, _) = Log::open(disk.clone(), name.dir(), config, recovery).await?;

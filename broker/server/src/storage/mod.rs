@@ -18,5 +18,6 @@ pub(crate) mod journal;
 mod journal_linger;
 pub(crate) mod open_transactions;
 pub(crate) mod recovery_report;
+pub(crate) mod set_aside;
 pub(crate) mod tiered_topics;
 pub(crate) mod unopened_logs;

@@ -133,6 +133,15 @@ impl Context {
         }
     }
 
+    /// Whether a partition has had an unclean election. Until its topic's name is known, one of any partition
+    /// of the topic counts.
+    pub(super) fn had_unclean_election(&self, key: PartitionKey) -> bool {
+        match self.topic(key) {
+            Some(topic) => self.unclean_eras.contains_key(&(topic.to_owned(), key.index.0)),
+            None => self.unclean.as_ref().is_some_and(|unclean| unclean.losses().contains_key(&key.topic)),
+        }
+    }
+
     /// Whether a leader may not have known the producer of the batch at `offset`. Producer state is not
     /// replicated, so a follower never learns of a batch that the leader deleted before the fetch.
     pub(super) fn leader_skipped(&self, tp: &TopicPartition, offset: i64) -> bool {

@@ -112,6 +112,7 @@ impl Checkers {
             with_events(durability::file_removals::FileRemovals::default()),
             with_events(durability::paused_leaders::PausedLeaders::default()),
             with_events(durability::corrupt_journal::CorruptJournal::default()),
+            with_events(durability::set_aside::SetAside::default()),
             without_events(durability::stored_files::StoredFiles),
             without_events(progress::Progress::Recovery),
             without_events(progress::Progress::Majority),

@@ -28,6 +28,10 @@ const SENTENCES: &[(&str, &str)] = &[
     ("controlled_shutdown", "A broker shut down while it was still a leader or in an ISR."),
     ("controller_rules", "The controller wrote an ISR or an ELR that the election rules forbid."),
     ("corrupt_journal", "A broker opened a log without records that its corrupt journal had held."),
+    (
+        "set_aside",
+        "A replica found that its leader lacks committed records, although nothing permits a loss.",
+    ),
     ("paused_leaders", "A leader that was replaced during its pause acknowledged a record afterwards."),
     ("isolated_leaders", "A broker kept acting as a leader after it was cut off."),
     ("definite_error", "A broker rejected records that it has stored."),

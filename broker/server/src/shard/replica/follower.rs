@@ -9,7 +9,8 @@
 //! ```
 //!
 //! Data fetched for an earlier role is dropped. A log is not truncated during a group commit or a log start
-//! update (`syncs`, `log_start`); the fetcher retries.
+//! update (`syncs`, `log_start`), or before its records are set aside (`divergent_records`); the fetcher
+//! retries.
 
 use super::follower_append::LogBefore;
 use super::messages::{
@@ -56,6 +57,7 @@ impl<R: Runtime> Shard<R> {
             next.push((key, continuation));
         }
         self.finish_follower_appends(inbox, &mut pending, &mut next).await;
+        self.send_copy_requests();
         // If the fetcher has stopped, the partition has moved to another one.
         let _ = replicated.reply.send(next);
     }
@@ -108,12 +110,16 @@ impl<R: Runtime> Shard<R> {
         let action = follower.handle_response(&response);
         // An assignment that the fetcher received late can have replaced a newer position.
         let is_current = follower.position() == Some(response.from);
+        let divergent = follower.divergent_records(&response, partition.config.cleanup.compact);
         let removes_records = matches!(
             action,
             FollowerAction::Cut(_) | FollowerAction::StartOver(_) | FollowerAction::AppendFrom(_)
         );
         if removes_records && !self.may_truncate(key).await {
             return FetchContinuation::Again;
+        }
+        if let Some(records) = divergent.filter(|records| !self.divergent.is_done(key, *records)) {
+            return self.set_aside(key, records).await;
         }
         let applied = match (action, &part.found) {
             (FollowerAction::AppendFrom(at), ReplicatedPayload::Records(_)) => self.start_over(key, at).await,
@@ -156,7 +162,12 @@ impl<R: Runtime> Shard<R> {
                 continue;
             };
             let Some(follower) = partition.follower(part.leader, part.epoch) else { continue };
-            truncations.push(match follower.handle_response(&leader_response(partition, part)) {
+            let response = leader_response(partition, part);
+            let divergent = follower.divergent_records(&response, partition.config.cleanup.compact);
+            if divergent.is_some_and(|records| !self.divergent.is_done(key, records)) {
+                continue;
+            }
+            truncations.push(match follower.handle_response(&response) {
                 FollowerAction::Cut(to) if self.truncation_may_lose_keys(key, to) => {
                     (offsets_for_reset(partition, part.log_start), part.log_start)
                 }
@@ -253,10 +264,10 @@ impl<R: Runtime> Shard<R> {
         partition.log.truncate(to).await.map_err(|error| truncation_failed(key, &error))?;
         let ends = partition.ends();
         let lost = partition.follower_mut().expect("checked by the caller").truncated(ends);
-        if let Some(committed) = lost {
-            warn!(partition = %key, %committed, "truncated committed records that the leader does not have");
+        if lost.is_some() {
             self.checkpoint_high_watermarks();
         }
+        self.divergent.forget(key);
         self.rt.report(Event::Truncated { partition: key, end: ends.log });
         self.rt.report(Event::Synced { partition: key, end: ends.durable });
         Ok(true)
@@ -279,6 +290,7 @@ impl<R: Runtime> Shard<R> {
         self.checkpoints.record(crate::shard::log_offsets(partition));
         let ends = partition.ends();
         partition.follower_mut().expect("checked by the caller").started_over(ends);
+        self.divergent.forget(key);
         self.checkpoint_high_watermarks();
         self.rt.report(Event::Truncated { partition: key, end: ends.log });
         self.rt.report(Event::Synced { partition: key, end: ends.durable });

@@ -3,6 +3,7 @@
 pub(crate) mod close;
 pub(crate) mod corrupt_logs;
 mod describe;
+pub(crate) mod divergent_records;
 pub(crate) mod follower;
 mod follower_append;
 pub(crate) mod isr;

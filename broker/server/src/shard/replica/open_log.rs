@@ -6,10 +6,10 @@ use super::missing_prefix::MissingPrefix;
 use crate::shard::corruption;
 use crate::storage::checkpoints::{CheckpointedState, Checkpoints, LogOffsets};
 use crate::storage::dir_rename;
-use crate::storage::dir_rename::DirOwner;
+use crate::storage::dir_rename::{DirOwner, RenameTo};
 use log::{
-    CheckpointError, Damage, Log, LogConfig, OpenError, PartitionName, Recovered, Recovery, RenameReason,
-    Replayed, RestoreError, ValidPrefix, partition_metadata,
+    CheckpointError, Damage, Log, LogConfig, OpenError, PartitionName, Recovered, Recovery, Replayed,
+    RestoreError, ValidPrefix, partition_metadata,
 };
 use model::config::TopicConfig;
 use model::{Instant, Offset, PartitionKey};
@@ -201,7 +201,7 @@ async fn is_owned<D: Disk>(
         }
         // Keep the other topic's directory, which may be the last copy of its data.
         DirOwner::Topic(_) => {
-            dir_rename::rename_dirs(disk, checkpoints, vec![name.clone()], RenameReason::Stray).await?;
+            dir_rename::rename_dirs(disk, checkpoints, vec![name.clone()], RenameTo::Stray).await?;
             Ok(false)
         }
     }

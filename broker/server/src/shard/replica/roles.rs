@@ -214,7 +214,15 @@ impl<R: Runtime> Shard<R> {
             None => self.corrupt.remove(&key),
         };
         let removed = self.partitions.remove(&key);
-        removed.iter().for_each(|partition| self.background_writes.remove(&partition.write_progress));
+        if let Some(partition) = &removed {
+            self.background_writes.remove(&partition.write_progress);
+            // The comparison of a removed log with the leader's needs the latest value.
+            let high_watermark = partition.high_watermark();
+            if !is_corrupt && partition.checkpointed_watermark != Some(high_watermark) {
+                self.checkpoints.record_high_watermarks(vec![(partition.name.clone(), high_watermark)]);
+            }
+        }
+        self.divergent.forget(key);
         self.open_files.remove(key, removed.and_then(|partition| partition.file_age));
         self.log_starts.cancel(key);
         self.flushes.remove(key);

@@ -11,4 +11,5 @@ pub(crate) mod log_dir_failures;
 pub(crate) mod paused_leaders;
 pub(crate) mod recovered;
 pub(crate) mod replayed_state;
+pub(crate) mod set_aside;
 pub(crate) mod stored_files;
