@@ -349,6 +349,25 @@ fn line_without_key_does_not_lose_earlier_lines() {
     assert_eq!(consume(address, "keyed", &[]), "1\n2\n");
 }
 
+#[test]
+fn export_that_a_signal_cuts_short_fails() {
+    let Some(broker) = Broker::start_own(&[]) else { return };
+    let address = &broker.address();
+    run_ok(address, &["produce", "tide"], &format!("{}\n", "x".repeat(999)).repeat(20_000));
+    for (options, code) in [(&["-e"][..], CLIENT_FAILED), (&["-e", "--group", "g"], CLIENT_FAILED), (&[], 0)]
+    {
+        let mut consume = tidemark(address, &["consume", "tide", "--from-beginning"]);
+        let mut consume =
+            consume.args(options).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        // The pipe is full long before the last record.
+        BufReader::new(consume.stdout.as_mut().unwrap()).read_line(&mut String::new()).unwrap();
+        run(Command::new("kill").args(["-TERM", &consume.id().to_string()]), b"").expect("kill");
+        let output = consume.wait_with_output().unwrap();
+        let is_reported = String::from_utf8_lossy(&output.stderr).contains("the output is incomplete");
+        assert_eq!((output.status.code(), is_reported), (Some(code), code != 0), "{options:?}");
+    }
+}
+
 /// The broker is paused and the buffer is full. The first signal stops reading input, and the second stops
 /// waiting for acknowledgements.
 #[test]

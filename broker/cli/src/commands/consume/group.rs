@@ -86,7 +86,7 @@ pub async fn read<'a>(
         waits: Waits::new(),
     };
     let ended = tokio::select! { biased;
-        () = signals.next() => Ok(()),
+        () = signals.next() => options.interrupted(),
         ended = consume_loop.run(printer) => ended,
     };
     consume_loop.commit().await;

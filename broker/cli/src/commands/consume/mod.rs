@@ -151,6 +151,11 @@ impl Consume {
         }
         self.output.check()
     }
+
+    /// The result after a signal. It is the usual way to stop, unless the output has a defined end.
+    fn interrupted(&self) -> Result<(), ConsumeFailure> {
+        if self.exit_at_end || self.last.is_some() { Err(ConsumeFailure::Interrupted) } else { Ok(()) }
+    }
 }
 
 /// Consumes until an exit condition is met or a signal arrives.
@@ -173,7 +178,7 @@ async fn consume(rt: TokioRuntime, mut target: Target, options: &Consume) -> Res
     let result = match &options.group {
         Some(group) => group::read(rt, options, target, group, reader, signals, &mut printer).await,
         None => tokio::select! { biased;
-            () = signals.next() => Ok(()),
+            () = signals.next() => options.interrupted(),
             result = read(&mut reader, options, &mut printer) => result,
         },
     };
@@ -256,6 +261,8 @@ async fn read(
 async fn finish(mut result: Result<(), ConsumeFailure>, mut printer: Printer<'_>) -> Result<(), Exit> {
     if matches!(result, Ok(()) | Err(ConsumeFailure::Idle)) {
         result = printer.finish().await;
+    } else if matches!(result, Err(ConsumeFailure::Interrupted)) {
+        result = printer.finish().await.and(result);
     }
     match result {
         // The reader of the pipe has closed it, as `head` does.
@@ -268,6 +275,9 @@ async fn finish(mut result: Result<(), ConsumeFailure>, mut printer: Printer<'_>
         }
         Err(ConsumeFailure::Consumer(why)) => Err(Exit::Client(error_message(&why))),
         Err(ConsumeFailure::Group(why)) => Err(Exit::Client(why.to_string())),
+        Err(ConsumeFailure::Interrupted) => Err(Exit::Client(
+            "a signal arrived before the last record, so the output is incomplete".to_owned(),
+        )),
         Err(ConsumeFailure::Other(why)) => Err(Exit::Client(why)),
         Ok(()) | Err(ConsumeFailure::Idle) => Ok(()),
     }
@@ -280,6 +290,8 @@ pub enum ConsumeFailure {
     Group(MemberError),
     /// `--timeout-ms` has expired, which ends the command with success.
     Idle,
+    /// A signal has arrived before the end that the options ask for.
+    Interrupted,
     /// Any other cause, such as a record that cannot be printed in the chosen format.
     Other(String),
 }
