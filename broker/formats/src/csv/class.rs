@@ -64,6 +64,8 @@ impl Class {
     pub(super) const TRAILING_ZERO: Class = Class(1 << 23);
     /// A [`Class::COMMA`] number that has the comma: `2,50`, but not `1.100.204`, which may be a code.
     pub(super) const COMMA_FRACTION: Class = Class(1 << 24);
+    /// A [`Class::POINT`] number that may be a list of three-digit numbers: `100,200,300`.
+    pub(super) const LIST: Class = Class(1 << 25);
 
     pub(super) const NUMERIC: Class = Class(Class::NUMBER.0 | Class::NUMBER_OR_CODE.0 | Class::CODE.0);
     pub(super) const AMBIGUOUS: Class = Class(Class::AMBIGUOUS_POINT.0 | Class::AMBIGUOUS_COMMA.0);
@@ -166,7 +168,7 @@ fn of_number(text: &str, declared: Option<Decimal>) -> Option<Class> {
             let separator = if text.contains('.') { Class::AMBIGUOUS_POINT } else { Class::AMBIGUOUS_COMMA };
             separator | of_last_digits(text.as_bytes())
         }
-        (Some(_), None) => Class::POINT,
+        (Some(_), None) => Class::POINT | Class::LIST.when(is_list(text)),
         (None, _) => Class::COMMA | Class::COMMA_FRACTION.when(!number.fraction.is_empty()),
     };
     let is_whole = number.fraction.is_empty();
@@ -181,6 +183,11 @@ fn of_number(text: &str, declared: Option<Decimal>) -> Option<Class> {
         (false, false) => Class::NUMBER,
     };
     Some(kind | format)
+}
+
+fn is_list(text: &str) -> bool {
+    text.contains(',')
+        && text.split(',').all(|part| part.len() == 3 && part.bytes().all(|it| it.is_ascii_digit()))
 }
 
 #[cfg(test)]

@@ -31,6 +31,8 @@ enum Assumption {
     },
     /// `1.100.204` is a number.
     DottedNumbers,
+    /// `100,200,300` is a number.
+    ListAsNumber,
     DayFirst,
 }
 
@@ -122,6 +124,11 @@ impl Assumption {
             {
                 Some(Assumption::DottedNumbers)
             }
+            (Decimal::Point, Basis::Cells)
+                if column.cell_type.kind == FieldType::Any && seen.has(Class::LIST) =>
+            {
+                Some(Assumption::ListAsNumber)
+            }
             (_, Basis::Cells) => None,
             (decimal, basis) => {
                 Some(Assumption::Separator { is_point: seen.has(Class::AMBIGUOUS_POINT), decimal, basis })
@@ -149,6 +156,10 @@ impl Assumption {
             }
             Assumption::DottedNumbers => format!(
                 "a cell like 1.234.567 is read as the number 1234567 (for a code, use {})",
+                spell("text-column", "NAME")
+            ),
+            Assumption::ListAsNumber => format!(
+                "a cell like 100,200,300 is read as the number 100200300 (for a list, use {})",
                 spell("text-column", "NAME")
             ),
             Assumption::DayFirst => format!(

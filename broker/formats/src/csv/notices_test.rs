@@ -85,6 +85,12 @@ fn number_that_may_be_a_code_has_a_notice() {
 }
 
 #[test]
+fn number_that_may_be_a_list_has_a_notice() {
+    let notice = "in column \"ids\", a cell like 100,200,300 is read as the number 100200300 (for a list, use --text-column NAME)";
+    assert_eq!(explained(&plain(), "ids,n\n\"100,200,300\",1\n\"101,102\",2\n").unwrap().1, [notice]);
+}
+
+#[test]
 fn dotted_date_has_a_notice_unless_a_cell_or_an_option_gives_the_order() {
     let dates = stored(avro_field(r#"{"type":"int","logicalType":"date"}"#));
     let notice =
