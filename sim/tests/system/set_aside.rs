@@ -163,3 +163,21 @@ fn removed_replica_is_deleted_once_a_leader_has_its_records() {
         assert!(fixture.kept(FIRST, "t-0").is_empty());
     });
 }
+
+#[test]
+fn removed_replica_keeps_its_high_watermark_through_a_kill_before_its_rename() {
+    run_with(6, &[], UNCLEAN, |fixture| async move {
+        let lost = fixture.elect_lagging_replica().await;
+        fixture.complete_move(&[3]).await;
+        fixture.boot(FIRST);
+        let checkpoint = || fixture.nodes[FIRST].disk().live().read("replication-offset-checkpoint".as_ref());
+        while String::from_utf8_lossy(&checkpoint().unwrap()).contains("\nt 0 ") {
+            fixture.world.sleep(Duration::from_micros(20)).await;
+        }
+        fixture.nodes[FIRST].kill();
+        assert!(fixture.nodes[FIRST].disk().live().dirs().any(|dir| dir.ends_with("t-0")));
+        fixture.boot(FIRST);
+        fixture.seconds(20).await;
+        assert!(fixture.kept(FIRST, ".committed-").ends_with(&lost));
+    });
+}

@@ -8,10 +8,12 @@
 //!
 //! Apache Kafka and earlier releases treat them as any other stray directory.
 
+mod high_watermark;
 mod names;
 mod removed;
 mod suffix;
 
+pub use high_watermark::save_high_watermark;
 pub use names::{AsideKind, AsideName};
 pub use removed::RemovedLog;
 pub use suffix::{CopyError, LogSuffix};

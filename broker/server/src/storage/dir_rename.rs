@@ -5,7 +5,7 @@
 //! of that name. Every operation can be interrupted and repeated.
 
 use super::checkpoints::{CheckpointedState, Checkpoints};
-use log::set_aside::{AsideKind, AsideName};
+use log::set_aside::{AsideKind, AsideName, save_high_watermark};
 use log::{CheckpointError, Log, LogConfig, OpenError, PartitionName, RenameReason, partition_metadata};
 use model::{TopicId, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, EntryKind};
@@ -84,6 +84,16 @@ pub async fn rename_dirs<D: Disk>(
     }
     // The removal of the journal frees space for the checkpoints.
     checkpoints.skip_recovery(names.clone()).await;
+    if matches!(target, RenameTo::Removed { .. }) {
+        for (name, offset) in &mut high_watermarks {
+            match save_high_watermark(disk, &name.dir(), *offset).await {
+                Err(error) if matches!(error.kind, DiskErrorKind::Unreadable | DiskErrorKind::NotFound) => {
+                    warn!(dir = %name, %error, "cannot save the high watermark of a removed replica");
+                }
+                saved => *offset = saved?,
+            }
+        }
+    }
     checkpoints.remove(names.clone()).await?;
     for name in &names {
         let renamed_to = match target {
