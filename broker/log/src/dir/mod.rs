@@ -89,8 +89,8 @@ pub struct Directory<D: Disk> {
     _lock: D::Lock,
     meta: Option<MetaProperties>,
     clean: Option<CleanShutdown>,
-    /// Whether there was a clean shutdown file that does not count.
-    has_stale_shutdown: bool,
+    /// A clean shutdown file that does not count.
+    stale_shutdown: Option<CleanShutdown>,
     registrations: Registrations,
     boot: Option<BootFile>,
     clock: Option<ClockFile>,
@@ -137,7 +137,7 @@ impl<D: Disk> Directory<D> {
             _lock: lock,
             meta,
             clean: clean.filter(|_| !has_stale_shutdown),
-            has_stale_shutdown,
+            stale_shutdown: clean.filter(|_| has_stale_shutdown),
             registrations,
             boot,
             clock,
@@ -174,7 +174,7 @@ impl<D: Disk> Directory<D> {
     pub async fn format(&mut self, meta: MetaProperties) -> Result<(), DiskError> {
         assert!(self.meta.is_none(), "the directory is already formatted");
         // An operator who emptied the directory may have missed the dotfiles, which describe the old content.
-        if self.clean.take().is_some() {
+        if self.clean.take().or(self.stale_shutdown.take()).is_some() {
             clean_shutdown::remove(&self.disk).await?;
         }
         if self.boot.take().is_some() {
@@ -195,7 +195,7 @@ impl<D: Disk> Directory<D> {
     /// Whether the directory has changed since its clean shutdown file was written. The file is then ignored.
     #[doc(hidden)]
     pub fn has_stale_shutdown(&self) -> bool {
-        self.has_stale_shutdown
+        self.stale_shutdown.is_some()
     }
 
     /// Durably removes the clean shutdown file. Call it before changing anything else. If this process is
@@ -205,7 +205,7 @@ impl<D: Disk> Directory<D> {
     /// A killed process may have left data only in the page cache. If the disk supports it, this method
     /// fsyncs everything at once, which saves several fsyncs for each of thousands of idle logs.
     pub async fn begin(&mut self, boot: Option<&str>, incarnation: Uuid) -> Result<(), DiskError> {
-        if self.has_stale_shutdown {
+        if self.has_stale_shutdown() {
             // Another program may have written other records at the offsets of the journal's entries.
             match journal::request_quarantine(&self.disk).await {
                 Err(error) if error.kind != DiskErrorKind::NoSpace => return Err(error),

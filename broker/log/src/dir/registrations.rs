@@ -7,7 +7,7 @@
 //! The file is only evidence. If it is missing or corrupt, or the disk has no space for it, the next start
 //! counts as one after a power loss.
 
-use super::Directory;
+use super::{CleanShutdown, Directory};
 use crate::checkpoint::{CheckpointError, read_text, replace_or_remove};
 use bytes::Bytes;
 use model::{BrokerEpoch, Uuid};
@@ -24,7 +24,8 @@ const STARTED_MAX: usize = 16;
 pub struct Registrations {
     /// The latest broker epoch that it is known to have had.
     pub epoch: Option<BrokerEpoch>,
-    /// The incarnation with that epoch, unless it has shut down cleanly.
+    /// The incarnation with that epoch, unless it has shut down cleanly. If it is unknown, this is a later
+    /// one, which does not match the controller's registration.
     pub unclean: Option<Uuid>,
     /// The latest incarnations, oldest first. Any of them may be registered, because a response can be lost
     /// and a request can arrive late.
@@ -78,8 +79,12 @@ impl<D: Disk> Directory<D> {
     #[doc(hidden)]
     pub async fn record_start(&mut self, incarnation: Uuid) -> Result<Registrations, DiskError> {
         let known = &mut self.registrations;
-        if let Some(epoch) = self.clean.and_then(|clean| clean.broker_epoch).filter(|epoch| epoch.0 >= 0) {
+        let epoch_of = |file: Option<CleanShutdown>| file?.broker_epoch.filter(|epoch| epoch.0 >= 0);
+        if let Some(epoch) = epoch_of(self.clean) {
             (known.epoch, known.unclean) = (Some(epoch), None);
+        } else if let (None, Some(epoch)) = (known.epoch, epoch_of(self.stale_shutdown)) {
+            // A backup may have been copied over a later journal, and only this epoch shows its age.
+            (known.epoch, known.unclean) = (Some(epoch), Some(incarnation));
         }
         known.started.push(incarnation);
         known.started.drain(..known.started.len().saturating_sub(STARTED_MAX));

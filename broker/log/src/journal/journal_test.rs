@@ -185,6 +185,22 @@ fn directory_keeps_the_journal_until_every_log_is_replayed() {
 }
 
 #[test]
+fn backup_that_is_copied_over_a_later_journal_keeps_its_epoch() {
+    let disk = MemoryDisk::default();
+    let mut logs = [joined(&disk, 0)];
+    assert!(commit(&mut JournalWriter::new(disk.clone(), 0, BLOCK, 2), &mut logs));
+    finish(finish(Directory::open(disk.clone())).unwrap().close(BrokerEpoch(5))).unwrap();
+    // The first start removes the clean-shutdown file.
+    for incarnation in [Uuid([1; 16]), Uuid([2; 16])] {
+        let mut directory = finish(Directory::open(disk.clone())).unwrap();
+        let found = finish(directory.record_start(incarnation)).unwrap();
+        finish(directory.begin(None, incarnation)).unwrap();
+        assert_eq!(found.clean_epoch(), None);
+        assert_eq!([5, 9].map(|epoch| found.precedes(BrokerEpoch(epoch), Uuid([9; 16]))), [false, true]);
+    }
+}
+
+#[test]
 fn journal_beside_a_clean_shutdown_file_is_replayed_and_kept() {
     let (disk, name) = (MemoryDisk::default(), PartitionName::new("t", PartitionIndex(0)));
     let mut logs = [joined(&disk, 0)];
