@@ -146,13 +146,21 @@ impl<R: Runtime> Broker<R> {
         if metadata.write_target().is_none() {
             return;
         }
+        let deadline = self.rt.now() + DRAIN_MAX;
+        // This covers the leaderships that the image below does not have yet.
+        for shard in 0..shards.count() {
+            tokio::select! { biased;
+                _ = shards.send(shard, Message::BeginShutdown) => {}
+                () = self.rt.sleep_until(deadline) => {}
+            }
+        }
         let (image, me) = (metadata.committed_image(), settings.node_id);
         let has_successor = |key: &PartitionKey| {
             image.partition(*key).is_some_and(|it| it.leader == Some(me) && it.isr.len() > 1)
         };
         let led = image.partitions_in_sync_on(me).filter(has_successor);
         let changes = led.map(|partition| PlannedChange { partition, proposal: None }).collect();
-        shards.drain(changes, self.rt.sleep_until(self.rt.now() + DRAIN_MAX)).await;
+        shards.drain(changes, self.rt.sleep_until(deadline)).await;
     }
 
     /// Requests a controlled shutdown, which moves this broker's leaderships to other replicas.

@@ -83,6 +83,8 @@ pub enum Message {
     IsrChangeResult(IsrChangeResult),
     /// Prepare planned changes of leader.
     BeginHandovers(super::produce::handover::BeginHandovers),
+    /// A controlled shutdown has begun, which moves every leadership that has a successor.
+    BeginShutdown,
     /// Update the brokers that are eligible for an ISR.
     Brokers(Arc<BTreeMap<BrokerId, BrokerEpoch>>),
     /// Send the position of every followed partition to the replica fetchers again.

@@ -374,6 +374,7 @@ impl<R: Runtime> Shard<R> {
             Message::Repair(key) => self.repair_as_follower(key),
             Message::IsrChangeResult(altered) => self.handle_alter_partition_result(&altered),
             Message::BeginHandovers(begin) => self.begin_handovers(begin),
+            Message::BeginShutdown => self.handovers.begin_shutdown(self.rt.now()),
             Message::Brokers(brokers) => self.set_eligible_brokers(brokers),
             Message::UpdateFetchers => self.update_fetchers(),
             Message::Configure(partition, config) => self.configure(partition, *config),

@@ -37,3 +37,18 @@ fn shutdown_waits_only_briefly_for_a_follower_that_does_not_fetch() {
         assert!((1_000..1_500).contains(&longest.as_millis()), "{longest:?}");
     });
 }
+
+#[test]
+fn leader_epoch_that_begins_during_a_shutdown_loses_nothing() {
+    run(0, &[], |fixture| async move {
+        fixture.lead_until_shutdown(&[2, 1, 3]).await;
+        let change = async {
+            fixture.world.net().partition(&[fixture.nodes[1].id()], &[fixture.nodes[2].id()]);
+            fixture.world.sleep(Duration::from_millis(1_500)).await;
+            // The removal of a replica bumps the leader epoch.
+            fixture.start_move(&[2, 1]).await;
+        };
+        fixture.produce_during(5, change).await;
+        assert_eq!(fixture.leader().await, (0, 1));
+    });
+}

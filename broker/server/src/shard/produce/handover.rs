@@ -55,6 +55,8 @@ pub(in crate::shard) struct Handovers {
     partitions: BTreeMap<PartitionKey, Handover>,
     /// The requests that wait, and until when. Size limit: one for each connection.
     held: Vec<(Instant, Produce)>,
+    /// When the broker's shutdown began. Each later leader epoch begins in a handover.
+    shutdown: Option<Instant>,
 }
 
 #[derive(Clone, Copy)]
@@ -77,7 +79,18 @@ impl Handover {
 
 impl Handovers {
     pub(in crate::shard) fn is_empty(&self) -> bool {
-        self.partitions.is_empty()
+        self.partitions.is_empty() && self.shutdown.is_none()
+    }
+
+    pub(in crate::shard) fn begin_shutdown(&mut self, now: Instant) {
+        self.shutdown = Some(now);
+    }
+
+    /// The handover of a leader that may have a successor at the shutdown.
+    fn of_shutdown(&self, leader: &Leader) -> Option<Handover> {
+        let began = self.shutdown.filter(|_| leader.isr().len() > 1 || leader.proposal().is_some())?;
+        let (holds_until, ends_at) = (began + HOLD_MAX, began + HANDOVER_MAX);
+        Some(Handover { epoch: leader.epoch(), proposal: None, holds_until, ends_at })
     }
 
     /// When the next held request must be appended.
@@ -184,9 +197,13 @@ impl<R: Runtime> Shard<R> {
         (self.rt.now() < until).then_some(until)
     }
 
-    fn open_handover(&self, key: PartitionKey) -> Option<(&Handover, &Leader)> {
-        let (handover, leader) = (self.handovers.partitions.get(&key)?, self.leader_of(key)?);
-        handover.is_open(leader, self.rt.now()).then_some((handover, leader))
+    fn open_handover(&self, key: PartitionKey) -> Option<(Handover, &Leader)> {
+        if self.handovers.is_empty() {
+            return None;
+        }
+        let leader = self.leader_of(key)?;
+        let handovers = [self.handovers.partitions.get(&key).copied(), self.handovers.of_shutdown(leader)];
+        Some((handovers.into_iter().flatten().find(|it| it.is_open(leader, self.rt.now()))?, leader))
     }
 
     fn leader_of(&self, key: PartitionKey) -> Option<&Leader> {
