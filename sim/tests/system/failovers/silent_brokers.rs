@@ -1,6 +1,7 @@
 //! Tests what the active controller does with a broker that is silent although its process has not ended.
 
 use super::*;
+use crate::net::{Latency, LinkParams};
 
 /// A way for a broker to become silent.
 #[derive(Clone, Copy, Debug)]
@@ -148,6 +149,41 @@ fn paused_controller_leaves_its_isrs_at_once_and_is_fenced_after_a_session() {
             let after_ms = (at - elected) / 1_000_000;
             assert!(id == paused && next != paused, "seed {seed}: {id}");
             assert!((8_900..9_500).contains(&after_ms), "seed {seed}: {after_ms} ms after the election");
+        });
+    }
+}
+
+#[test]
+fn leader_whose_connections_are_reset_keeps_its_partition() {
+    run(0, ONE_CONTROLLER, move |fixture| async move {
+        fixture.create_on(vec![2, 3], "1").await;
+        let (net, controller, leader) = (fixture.world.net(), fixture.nodes[0].id(), fixture.nodes[1].id());
+        // No response arrives before the next reset.
+        let slow = LinkParams { latency: Latency::fixed(5_000), ..net.params().link };
+        net.set_link(controller, leader, Some(slow));
+        net.set_link(leader, controller, Some(slow));
+        let began = fixture.world.now_nanos();
+        while fixture.ms_since(began) < 6_000 {
+            net.reset(controller, leader);
+            fixture.world.sleep(Duration::from_millis(2)).await;
+        }
+        assert_eq!(fixture.fenced(), []);
+    });
+}
+
+#[test]
+fn controller_that_is_silent_together_with_a_leader_stays_in_its_isr() {
+    for seed in 0..3 {
+        run(seed, DEFAULT_LAYOUT, move |mut fixture| async move {
+            fixture.nodes.push(fixture.world.node("b4"));
+            fixture.boot(3, DEFAULT_LAYOUT);
+            fixture.seconds(5).await;
+            let (paused, _) = fixture.active();
+            fixture.create_on(vec![4, paused as i32 + 1], "1").await;
+            fixture.nodes[3].power_loss();
+            fixture.pause_for([paused].into_iter(), 5);
+            fixture.seconds(15).await;
+            assert_eq!(fixture.isr(paused).await, [paused as i32 + 1], "seed {seed}");
         });
     }
 }
