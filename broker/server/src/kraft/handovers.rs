@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
 use tokio::sync::mpsc;
-use tracing::{debug, info};
+use tracing::{info, warn};
 
 /// The start of the envelope's data. No API has a negative key.
 const MARKER: [u8; 2] = (-81i16).to_be_bytes();
@@ -90,10 +90,14 @@ pub(super) fn sender<R: Runtime>(
     Arc::new(move |leaders| {
         let mut pending = Vec::new();
         for (broker, partitions) in leaders {
-            let Some(at) = broker.endpoint(&listener) else { continue };
-            let link = NodeClient::for_broker(rt.clone(), &security, at.clone(), client_id.clone());
+            // A node that is only a controller need not have the name of the inter-broker listener.
+            let endpoints = broker.endpoint(&listener).map_or(&broker.endpoints[..], std::slice::from_ref);
+            let links = endpoints
+                .iter()
+                .map(|at| NodeClient::for_broker(rt.clone(), &security, at.clone(), client_id.clone()))
+                .collect();
             let request = HandoverRequest { incarnation: broker.incarnation, partitions };
-            pending.push(rt.spawn("handover", send(link, broker.id, request.encode())));
+            pending.push(rt.spawn("handover", send(links, broker.id, request.encode())));
         }
         Box::pin(async move {
             for task in pending {
@@ -103,16 +107,27 @@ pub(super) fn sender<R: Runtime>(
     })
 }
 
-async fn send<R: Runtime>(mut link: NodeClient<R>, leader: BrokerId, request: EnvelopeRequest) {
-    let deadline = link.deadline(DRAIN_MAX + NETWORK_MAX);
-    let response = match link.ready(deadline).await {
-        Ok(()) => link.call_unadvertised(ENVELOPE_VERSION, &request, deadline).await,
-        Err(failure) => Err(failure),
-    };
-    let result = response.map(|response| response.error_code);
-    if result != Ok(0) {
-        debug!(%leader, ?result, "replacing a leader that has not confirmed its handover");
+/// Tries the leader's listeners in order. It accepts the request only on its inter-broker listener.
+async fn send<R: Runtime>(links: Vec<NodeClient<R>>, leader: BrokerId, request: EnvelopeRequest) {
+    let mut results = Vec::new();
+    for mut link in links {
+        let deadline = link.deadline(DRAIN_MAX + NETWORK_MAX);
+        let response = match link.ready(deadline).await {
+            Ok(()) if !link.is_to_tidemark() => return,
+            Ok(()) => link.call_unadvertised(ENVELOPE_VERSION, &request, deadline).await,
+            Err(failure) => Err(failure),
+        };
+        match response.map(|response| response.error_code) {
+            Ok(0) => return,
+            result => results.push(result),
+        }
     }
+    warn!(
+        %leader,
+        ?results,
+        "replacing a leader that has not confirmed its handover, which can lose records with acks=1; check \
+         that this controller can log in to its inter-broker listener"
+    );
 }
 
 /// The partitions for which `records` name a leader, and those leaders.

@@ -1,9 +1,9 @@
 //! Handovers that the active controller requests.
 
 use super::*;
-use crate::CONTROLLER_PORT;
 use crate::net::Traffic;
 use crate::retention::run_with;
+use crate::{CONTROLLER_PORT, cluster};
 use protocol::messages::elect_leaders::ElectLeadersRequest;
 use protocol::messages::envelope::EnvelopeRequest;
 
@@ -32,6 +32,35 @@ fn preferred_election_loses_nothing() {
             assert!(longest < Duration::from_millis(500), "{longest:?}");
         });
     }
+}
+
+#[test]
+fn controller_without_the_name_of_the_leaders_listener_loses_nothing() {
+    run(0, &[], |fixture| async move {
+        let restart = |node: usize, first: &str, inter_broker| {
+            let ip = fixture.nodes[node].ip();
+            let mut listeners = format!("{first}://{ip}:9099,PLAINTEXT://{ip}:9092");
+            if node == 0 {
+                listeners += &format!(",CONTROLLER://{ip}:{CONTROLLER_PORT}");
+            }
+            let protocols = format!("{first}:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT");
+            let own = [
+                ("listeners", &*listeners),
+                ("listener.security.protocol.map", &*protocols),
+                ("inter.broker.listener.name", inter_broker),
+            ];
+            fixture.nodes[node].kill();
+            cluster::boot_broker(&fixture.nodes[node], cluster::settings(&fixture.nodes, node, 1, &own));
+        };
+        restart(1, "EXTERNAL", "PLAINTEXT");
+        fixture.seconds(15).await;
+        fixture.unbalance().await;
+        restart(0, "OTHER", "OTHER");
+        fixture.seconds(15).await;
+        assert_eq!(fixture.leader().await, (1, 2));
+        fixture.produce_during(3, fixture.elect_preferred()).await;
+        assert_eq!(fixture.leader().await, (2, 2));
+    });
 }
 
 #[test]
