@@ -181,3 +181,16 @@ fn removed_replica_keeps_its_high_watermark_through_a_kill_before_its_rename() {
         assert!(fixture.kept(FIRST, ".committed-").ends_with(&lost));
     });
 }
+
+#[test]
+fn high_watermark_is_checkpointed_within_one_interval() {
+    run_with(7, &[], ONE, |fixture| async move {
+        fixture.start_with_two_replicas().await;
+        for end in 4..12 {
+            fixture.produce(1, 1).await;
+            fixture.world.sleep(Duration::from_millis(5_500)).await;
+            let file = fixture.nodes[FIRST].disk().durable().read("replication-offset-checkpoint".as_ref());
+            assert!(String::from_utf8_lossy(&file.unwrap()).contains(&format!("\nt 0 {end}\n")), "{end}");
+        }
+    });
+}

@@ -19,7 +19,7 @@ mod task;
 use super::dir_failure::LogDirFailure;
 use log::{Directory, JournalReplay, PartitionName, Recovery};
 use model::time::Duration;
-use model::{BrokerEpoch, Offset, RetentionClock, Timestamp, Uuid};
+use model::{BrokerEpoch, Instant, Offset, RetentionClock, Timestamp, Uuid};
 use runtime::{DiskError, Runtime};
 use std::sync::Arc;
 use task::CheckpointTask;
@@ -88,6 +88,13 @@ pub struct CheckpointedState {
     pub high_watermark: Offset,
     /// The journal to replay after the recovery.
     pub journal: Arc<JournalReplay>,
+}
+
+/// The first multiple of `interval` after `now`. All shards send their high watermarks then, so that one
+/// write soon afterwards serves them all.
+pub fn next_high_watermarks(now: Instant, interval: Duration) -> Instant {
+    let interval = u64::try_from(interval.as_nanos()).unwrap_or(u64::MAX).max(1);
+    Instant((now.0 - now.0 % interval).saturating_add(interval))
 }
 
 impl Checkpoints {

@@ -3,6 +3,7 @@
 //! `replication-offset-checkpoint`).
 
 use crate::shard::Shard;
+use crate::storage::checkpoints::next_high_watermarks;
 use model::Instant;
 use model::time::Duration;
 use runtime::Runtime;
@@ -15,7 +16,7 @@ pub(crate) struct HighWatermarkSchedule {
 
 impl HighWatermarkSchedule {
     pub(crate) fn new(now: Instant, interval: Duration) -> HighWatermarkSchedule {
-        HighWatermarkSchedule { next: now + interval, interval }
+        HighWatermarkSchedule { next: next_high_watermarks(now, interval), interval }
     }
 
     /// Time of the next checkpoint.
@@ -33,7 +34,8 @@ impl<R: Runtime> Shard<R> {
 
     /// Sends the changed high watermarks to the checkpoint task.
     pub(crate) fn checkpoint_high_watermarks(&mut self) {
-        self.high_watermark_schedule.next = self.rt.now() + self.high_watermark_schedule.interval;
+        self.high_watermark_schedule.next =
+            next_high_watermarks(self.rt.now(), self.high_watermark_schedule.interval);
         let mut moved = Vec::new();
         for partition in self.partitions.values_mut() {
             let to = partition.high_watermark();

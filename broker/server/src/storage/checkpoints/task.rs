@@ -3,7 +3,10 @@
 use super::progress::RecoveryProgress;
 use super::saved_clock::SavedClock;
 use super::table::CheckpointTable;
-use super::{CheckpointMessage, CheckpointedState, DurableUpdate, INBOX_MAX, LifecycleFact, LogOffsets};
+use super::{
+    CheckpointMessage, CheckpointedState, DurableUpdate, INBOX_MAX, LifecycleFact, LogOffsets,
+    next_high_watermarks,
+};
 use crate::storage::dir_failure::LogDirFailure;
 use log::{ClockJump, Directory, PartitionName, Recovery};
 use model::time::Duration;
@@ -25,6 +28,9 @@ const CLOCK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Delay of a requested early write, so that one write serves all shards that request it.
 const WRITE_SOON: Duration = Duration::from_millis(10);
+
+/// Time for which the write of the high watermarks waits for the shards. Later values wait for the next one.
+const SHARDS_LATE_MAX: Duration = Duration::from_millis(200);
 
 /// Minimum time from the end of a write to a requested early write.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
@@ -141,7 +147,9 @@ impl<R: Runtime> CheckpointTask<R> {
             }
             CheckpointMessage::HighWatermarks(offsets) => {
                 self.table.high_watermarks.extend(offsets);
-                self.high_watermarks_at.get_or_insert(self.rt.now() + self.high_watermarks_every);
+                let before = Instant(self.rt.now().0.saturating_sub(SHARDS_LATE_MAX.as_nanos() as u64));
+                let sent_at = next_high_watermarks(before, self.high_watermarks_every);
+                self.high_watermarks_at.get_or_insert(sent_at + SHARDS_LATE_MAX);
             }
             CheckpointMessage::Cleaned(name, to) => {
                 self.table.cleaned.insert(name, to);
