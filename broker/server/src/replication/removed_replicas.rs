@@ -225,7 +225,10 @@ impl<R: Runtime> RemovedReplicas<R> {
                 is_accepted: self.set_aside.accepted_losses.covers(*key, &config, *last_epoch),
             });
         if lost.is_none() {
-            info!(dir, "deleting the log of a removed replica: the leader has all of its records");
+            info!(
+                dir,
+                "deleting the log of a removed replica: the leader has its records, or has deleted their offsets"
+            );
         }
         Ok(Some((name.clone(), lost)))
     }

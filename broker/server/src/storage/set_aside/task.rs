@@ -260,8 +260,8 @@ impl<R: Runtime> SetAsideTask<R> {
             self.report_event(records);
             error!(dir = %name, %from, %end, bytes, limit, "not replicating: the leader lacks committed records of \
                 this replica, and there is no space to set them aside. Remove *.committed-*-stray directories, free \
-                the disk or raise tidemark.set.aside.bytes; or stop this node and run `tidemark log salvage \
-                --discard` on the partition");
+                the disk or restart with a higher tidemark.set.aside.bytes; or stop this node and run \
+                `tidemark log salvage --discard` on the partition");
         }
         false
     }
