@@ -16,6 +16,7 @@ use crate::alter_configs::{self, AlterConfigs};
 use crate::alter_quotas::{self, AlterQuotas};
 use crate::brokers::heartbeat::{Heartbeat, HeartbeatReply};
 use crate::brokers::registration::{BrokerRegistration, ControllerRegistration};
+use crate::brokers::restart_order;
 use crate::brokers::sessions::Sessions;
 use crate::brokers::{heartbeat, registration};
 use crate::decision::{ApiError, Decision, Reason};
@@ -414,6 +415,12 @@ impl Controller {
             let was_killed = request.previous_epoch == Some(broker.epoch) && !broker.in_controlled_shutdown;
             self.sessions.record_kill(broker.id, broker.epoch, was_killed);
         }
+    }
+
+    /// Whether a killed broker must register later, because absent brokers should leave its ISRs first.
+    #[doc(hidden)]
+    pub fn delays_registration(&mut self, request: &BrokerRegistration) -> bool {
+        restart_order::delays_registration(&self.speculative, &mut self.sessions, request, &self.settings)
     }
 
     /// Unregisters a broker that an operator has permanently removed. It stays in existing replica lists.

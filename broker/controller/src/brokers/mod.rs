@@ -3,4 +3,5 @@
 pub(crate) mod directories;
 pub(crate) mod heartbeat;
 pub(crate) mod registration;
+pub(crate) mod restart_order;
 pub(crate) mod sessions;

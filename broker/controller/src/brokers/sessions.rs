@@ -52,6 +52,8 @@ pub(crate) struct Session {
     pub(crate) shutdown_at: Option<Offset>,
     /// Whether it has registered with this controller, and has not been unfenced yet.
     is_starting: bool,
+    /// Whether neither it nor a later incarnation has contacted this controller.
+    is_absent: bool,
     /// The end of this session, if the broker's next incarnation has reported that this one was killed.
     killed_until: Option<Instant>,
     /// The same for the previous incarnation.
@@ -70,6 +72,7 @@ impl Session {
             settled: false,
             shutdown_at: None,
             is_starting: false,
+            is_absent: false,
             killed_until: None,
             previous_killed_until: None,
         }
@@ -91,7 +94,7 @@ impl Sessions {
         assert!(self.brokers.is_empty(), "a standby has no sessions");
         let last = Offset(image.end().0 - 1);
         for broker in image.brokers() {
-            let mut session = Session::new(broker.epoch, last);
+            let mut session = Session { is_absent: true, ..Session::new(broker.epoch, last) };
             if !broker.fenced {
                 (session.last_contact, session.deadline) = (Some(now), Some(now + self.timeout));
             }
@@ -155,7 +158,7 @@ impl Sessions {
         let timeout = self.timeout;
         let Some(session) = self.get_mut(id, epoch) else { return };
         (session.last_contact, session.deadline, session.ended) = (Some(now), Some(now + timeout), false);
-        session.applied = applied.or(session.applied);
+        (session.applied, session.is_absent) = (applied.or(session.applied), false);
     }
 
     /// Extends every running session to a full timeout from `now`, after the controller has stalled.
@@ -178,7 +181,26 @@ impl Sessions {
         let timeout = self.timeout;
         if let Some(session) = self.get_mut(id, epoch) {
             let end = session.last_contact.map_or(Instant::default(), |at| at + timeout);
-            session.killed_until = was_killed.then_some(end);
+            (session.killed_until, session.is_absent) = (was_killed.then_some(end), false);
+        }
+    }
+
+    /// Whether a broker has not contacted this controller.
+    pub(crate) fn is_absent(&self, id: BrokerId) -> bool {
+        self.brokers.get(&id).is_some_and(|session| session.is_absent)
+    }
+
+    /// Whether a broker's next incarnation has reported that the registered one was killed.
+    pub(crate) fn was_killed(&self, id: BrokerId) -> bool {
+        self.brokers.get(&id).is_some_and(|session| session.killed_until.is_some())
+    }
+
+    /// Lets a running session expire after those of the absent brokers.
+    pub(crate) fn extend_past_absent(&mut self, id: BrokerId) {
+        let last = self.brokers.values().filter(|it| it.is_absent).filter_map(|it| it.deadline).max();
+        let own = self.brokers.get_mut(&id).and_then(|session| session.deadline.as_mut());
+        if let (Some(last), Some(own)) = (last, own) {
+            *own = (last + FENCE_RETRY_DELAY).max(*own);
         }
     }
 

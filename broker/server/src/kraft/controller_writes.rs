@@ -246,7 +246,8 @@ impl WriteContext<'_> {
         let known = self.controller.speculative().broker(request.id);
         let same_directory = known.is_some_and(|known| known.directories == request.directories);
         let in_session = self.controller.in_session(self.now, request.id) && !same_directory;
-        self.controller.register_broker(request, self.next, in_session)
+        let must_wait = in_session || self.controller.delays_registration(request);
+        self.controller.register_broker(request, self.next, must_wait)
     }
 
     /// Runs `decide` under the client's mutation quota, charges the quota, and adds the throttle time to the

@@ -187,3 +187,24 @@ fn controller_that_is_silent_together_with_a_leader_stays_in_its_isr() {
         });
     }
 }
+
+#[test]
+fn two_of_three_nodes_that_were_killed_together_elect_a_leader_within_a_session() {
+    for seed in 0..6 {
+        run(seed, DEFAULT_LAYOUT, move |fixture| async move {
+            fixture.create_on(vec![1, 2, 3], "1").await;
+            let absent = seed as usize % 3;
+            fixture.nodes.iter().for_each(|node| node.kill());
+            if seed >= 3 {
+                // The machine refuses no connection, so only its session's end fences it.
+                fixture.silence(absent, Silence::Isolation);
+            }
+            others(absent).for_each(|node| fixture.boot(node, DEFAULT_LAYOUT));
+            fixture.seconds(14).await;
+            let returned = Vec::from_iter(others(absent).map(|node| node as i32 + 1));
+            let node = returned[0] as usize - 1;
+            assert_eq!(fixture.isr(node).await, returned, "seed {seed}");
+            assert_eq!(fixture.fetch(fixture.leader_of(node, "t").await, "t", 0, NO_EPOCH).await, Ok(1));
+        });
+    }
+}
