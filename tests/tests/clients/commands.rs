@@ -354,8 +354,12 @@ fn export_that_a_signal_cuts_short_fails() {
     let Some(broker) = Broker::start_own(&[]) else { return };
     let address = &broker.address();
     run_ok(address, &["produce", "tide"], &format!("{}\n", "x".repeat(999)).repeat(20_000));
-    for (options, code) in [(&["-e"][..], CLIENT_FAILED), (&["-e", "--group", "g"], CLIENT_FAILED), (&[], 0)]
-    {
+    for (options, code) in [
+        (&["-e"][..], CLIENT_FAILED),
+        (&["-e", "--group", "g"], CLIENT_FAILED),
+        (&["--to-time", "now"], CLIENT_FAILED),
+        (&[], 0),
+    ] {
         let mut consume = tidemark(address, &["consume", "tide", "--from-beginning"]);
         let mut consume =
             consume.args(options).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -366,6 +370,29 @@ fn export_that_a_signal_cuts_short_fails() {
         let is_reported = String::from_utf8_lossy(&output.stderr).contains("the output is incomplete");
         assert_eq!((output.status.code(), is_reported), (Some(code), code != 0), "{options:?}");
     }
+}
+
+#[test]
+fn serial_export_times_out_for_a_stopped_broker_but_not_for_a_slow_reader() {
+    let _lock = crate::serial::lock();
+    let Some(broker) = Broker::start_own(&[]) else { return };
+    let address = &broker.address();
+    run_ok(address, &["produce", "tide"], &format!("{}\n", "x".repeat(999)).repeat(20_000));
+    let start = || {
+        let mut consume =
+            tidemark(address, &["consume", "tide", "--from-beginning", "-e", "--timeout-ms", "4000"]);
+        let mut consume = consume.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        std::io::Read::read_exact(consume.stdout.as_mut().unwrap(), &mut [0; 1000]).unwrap();
+        consume
+    };
+    let (slow, cut) = (start(), start());
+    std::thread::sleep(std::time::Duration::from_secs(5));
+    let output = slow.wait_with_output().unwrap();
+    assert_eq!((output.status.code(), output.stdout.len()), (Some(0), 19_999_000));
+    drop(broker);
+    let output = cut.wait_with_output().unwrap();
+    assert_eq!(output.status.code(), Some(CLIENT_FAILED));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("--timeout-ms expired"));
 }
 
 /// The broker is paused and the buffer is full. The first signal stops reading input, and the second stops

@@ -119,7 +119,11 @@ impl GroupConsumeLoop<'_> {
                 self.commit().await;
             }
             self.report_waits(now);
-            self.reader.check_idle_timeout()?;
+            let is_complete = remaining == 0 || self.assigned_at.is_some() && self.reader.is_finished();
+            match self.reader.check_idle_timeout() {
+                Err(_) if is_complete => break,
+                result => result?,
+            }
             tokio::task::yield_now().await;
         }
         Ok(())
@@ -141,6 +145,7 @@ impl GroupConsumeLoop<'_> {
     ) -> Result<u64, ConsumeFailure> {
         let records = &records[..records.len().min(usize::try_from(limit).unwrap_or(usize::MAX))];
         let (printed, result) = printer.print(records).await;
+        self.reader.printed(records);
         let read = |record: &Consumed| ((record.topic.clone(), record.partition), record.progress());
         self.written.extend(records[..printed].iter().map(read));
         result.map(|()| printed as u64)

@@ -154,7 +154,12 @@ impl Consume {
 
     /// The result after a signal. It is the usual way to stop, unless the output has a defined end.
     fn interrupted(&self) -> Result<(), ConsumeFailure> {
-        if self.exit_at_end || self.last.is_some() { Err(ConsumeFailure::Interrupted) } else { Ok(()) }
+        if self.has_end_by(i64::MAX) { Err(ConsumeFailure::Incomplete("a signal arrived")) } else { Ok(()) }
+    }
+
+    /// Whether the offsets at which the output ends are fixed at this wall-clock time.
+    fn has_end_by(&self, wall_ms: i64) -> bool {
+        self.exit_at_end || self.last.is_some() || self.to_time.is_some_and(|end| end <= wall_ms)
     }
 }
 
@@ -248,10 +253,13 @@ async fn read(
         let mut records = reader.poll().await?;
         records.truncate(usize::try_from(remaining).unwrap_or(usize::MAX));
         printer.print(&records).await.1?;
+        reader.printed(&records);
         remaining -= records.len() as u64;
         reader.locate_ends().await?;
         reader.unassign_finished();
-        reader.check_idle_timeout()?;
+        if remaining > 0 && !reader.is_finished() {
+            reader.check_idle_timeout()?;
+        }
         // A poll that has buffered records does not yield, and the caller must see a signal.
         tokio::task::yield_now().await;
     }
@@ -261,7 +269,7 @@ async fn read(
 async fn finish(mut result: Result<(), ConsumeFailure>, mut printer: Printer<'_>) -> Result<(), Exit> {
     if matches!(result, Ok(()) | Err(ConsumeFailure::Idle)) {
         result = printer.finish().await;
-    } else if matches!(result, Err(ConsumeFailure::Interrupted)) {
+    } else if matches!(result, Err(ConsumeFailure::Incomplete(_))) {
         result = printer.finish().await.and(result);
     }
     match result {
@@ -275,9 +283,9 @@ async fn finish(mut result: Result<(), ConsumeFailure>, mut printer: Printer<'_>
         }
         Err(ConsumeFailure::Consumer(why)) => Err(Exit::Client(error_message(&why))),
         Err(ConsumeFailure::Group(why)) => Err(Exit::Client(why.to_string())),
-        Err(ConsumeFailure::Interrupted) => Err(Exit::Client(
-            "a signal arrived before the last record, so the output is incomplete".to_owned(),
-        )),
+        Err(ConsumeFailure::Incomplete(cause)) => {
+            Err(Exit::Client(format!("{cause} before the last record, so the output is incomplete")))
+        }
         Err(ConsumeFailure::Other(why)) => Err(Exit::Client(why)),
         Ok(()) | Err(ConsumeFailure::Idle) => Ok(()),
     }
@@ -288,10 +296,10 @@ pub enum ConsumeFailure {
     Output(io::Error),
     Consumer(ConsumeError),
     Group(MemberError),
-    /// `--timeout-ms` has expired, which ends the command with success.
+    /// `--timeout-ms` has expired and the output has no fixed end, so the command succeeds.
     Idle,
-    /// A signal has arrived before the end that the options ask for.
-    Interrupted,
+    /// This event has stopped the command before the end that the options ask for.
+    Incomplete(&'static str),
     /// Any other cause, such as a record that cannot be printed in the chosen format.
     Other(String),
 }

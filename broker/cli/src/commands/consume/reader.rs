@@ -99,10 +99,8 @@ impl<'a> Reader<'a> {
     /// Lists the partitions' ends if they are due: at once with `--exit-at-end` or `--last`, and otherwise
     /// when `--to-time` has passed.
     pub async fn locate_ends(&mut self) -> Result<(), ConsumeFailure> {
-        let Consume { exit_at_end, last, to_time, .. } = self.options;
-        let is_due = *exit_at_end || last.is_some() || to_time.is_some_and(|end| end <= self.rt.wall_ms());
-        if is_due && !self.has_ends {
-            self.ends = self.locate(to_time.map_or(Start::Latest, Start::Time)).await?;
+        if self.options.has_end_by(self.rt.wall_ms()) && !self.has_ends {
+            self.ends = self.locate(self.options.to_time.map_or(Start::Latest, Start::Time)).await?;
             self.has_ends = true;
         }
         Ok(())
@@ -184,10 +182,24 @@ impl<'a> Reader<'a> {
         finished
     }
 
-    /// Fails with [`ConsumeFailure::Idle`] if no record has arrived for `--timeout-ms`.
+    /// Excludes the time for which the output of these records has blocked from `--timeout-ms`.
+    pub fn printed(&mut self, records: &[Consumed]) {
+        if !records.is_empty() {
+            self.last_record_at = self.rt.now();
+        }
+    }
+
+    /// Fails if no record has arrived for `--timeout-ms`.
     pub fn check_idle_timeout(&self) -> Result<(), ConsumeFailure> {
         match self.options.timeout_ms.map(Duration::from_millis) {
-            Some(timeout) if self.rt.now() - self.last_record_at >= timeout => Err(ConsumeFailure::Idle),
+            Some(timeout) if self.rt.now() - self.last_record_at >= timeout => {
+                let has_end = self.options.has_end_by(self.rt.wall_ms());
+                Err(if has_end {
+                    ConsumeFailure::Incomplete("--timeout-ms expired")
+                } else {
+                    ConsumeFailure::Idle
+                })
+            }
             _ => Ok(()),
         }
     }
