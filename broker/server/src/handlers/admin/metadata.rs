@@ -17,6 +17,7 @@
 //!   suspected to have failed, the response waits briefly for the controller to fence it. A response about
 //!   topics that this broker follows is delayed until ten milliseconds after the request, so that the broker
 //!   can notice such a failure.
+//! * The last brokers of a cluster that shuts down list all brokers instead of none.
 //! * A broker without the client's listener is omitted, and its replicas are offline. A partition that it
 //!   leads has no leader and LISTENER_NOT_FOUND, or LEADER_NOT_AVAILABLE before version 6.
 //! * Version 0 omits such replicas and those of fenced brokers, and reports REPLICA_NOT_AVAILABLE.
@@ -324,8 +325,9 @@ fn respond(
     }
     let lost = context.suspect_leaders.still_listed(context.now());
     let was_just_lost = |broker: &Broker| lost.contains(&broker.id) && !broker.in_controlled_shutdown;
-    let online = image.brokers().filter(|broker| !broker.fenced || was_just_lost(broker));
-    let brokers: Vec<_> = online.filter_map(|broker| node(client.listener, broker)).collect();
+    let is_online = |broker: &Broker| !broker.fenced || was_just_lost(broker);
+    let shuts_down = image.broker(context.settings.node_id).is_some_and(|me| me.in_controlled_shutdown);
+    let brokers = listed_brokers(&image, client.listener, shuts_down, is_online);
     MetadataResponse {
         controller_id: metadata_view::controller(
             context.settings.node_id,
@@ -341,6 +343,22 @@ fn respond(
         },
         ..MetadataResponse::default()
     }
+}
+
+/// The online brokers. If there is none and this broker shuts down, all are listed, because librdkafka
+/// connects to no broker again after an empty list.
+fn listed_brokers(
+    image: &ClusterImage,
+    listener: &str,
+    shuts_down: bool,
+    is_online: impl Fn(&Broker) -> bool,
+) -> Vec<MetadataResponseBroker> {
+    let online = image.brokers().filter(|broker| is_online(broker));
+    let mut listed = Vec::from_iter(online.filter_map(|broker| node(listener, broker)));
+    if listed.is_empty() && shuts_down {
+        listed.extend(image.brokers().filter_map(|broker| node(listener, broker)));
+    }
+    listed
 }
 
 fn find<'a>(image: &'a ClusterImage, requested: &RequestedTopic) -> Option<&'a Arc<Topic>> {

@@ -91,3 +91,14 @@ fn version_0_omits_offline_replicas() {
         assert_eq!((found.error_code, found.leader_id, &*found.replica_nodes), (code as i16, 1, replicas));
     }
 }
+
+#[test]
+fn last_broker_that_shuts_down_sends_no_empty_list_of_brokers() {
+    let image = test_image::image();
+    let listed = |shuts_down, online| {
+        let brokers = listed_brokers(&image, CLIENT.listener, shuts_down, |broker| broker.id.0 == online);
+        Vec::from_iter(brokers.iter().map(|broker| broker.node_id))
+    };
+    assert_eq!((listed(true, 1), listed(false, -1)), (vec![1], Vec::new()));
+    assert!(listed(true, -1).contains(&1));
+}
