@@ -19,6 +19,7 @@ use records::batch::BatchBuilder;
 const ONE_WAY_US: u64 = 20_000;
 /// The time between a response and the producer's next request.
 const PRODUCE_EVERY: Duration = Duration::from_millis(10);
+const PAGE_CACHE: &[(&str, &str)] = &[("flush.messages", "1000000")];
 const MIN_2: (&str, &str) = ("min.insync.replicas", "2");
 
 impl Fixture {
@@ -83,7 +84,6 @@ impl Fixture {
 
 #[test]
 fn move_to_a_new_replica_loses_nothing() {
-    const PAGE_CACHE: &[(&str, &str)] = &[("flush.messages", "1000000")];
     for (seed, configs) in (0..).zip([&[][..], PAGE_CACHE, &[MIN_2]]) {
         run(seed, configs, |fixture| async move {
             fixture.place_on(&[2]).await;

@@ -26,29 +26,36 @@ fn shutdown_of_the_leader_loses_nothing() {
     }
 }
 
+/// In a durable topic, a request may be waiting for its fsync when the shutdown begins. It then waits for the
+/// follower too and fails, so its retry is a duplicate.
 #[test]
 fn shutdown_waits_only_briefly_for_a_follower_that_does_not_fetch() {
-    run(0, &[], |fixture| async move {
-        fixture.lead_until_shutdown(&[2, 1, 3]).await;
-        // The follower still reaches the controller, so it stays in the ISR.
-        let cut = async { fixture.world.net().partition(&[fixture.nodes[1].id()], &[fixture.nodes[2].id()]) };
-        let longest = fixture.produce_during(5, cut).await;
-        assert_eq!(fixture.leader().await, (0, 2));
-        assert!((1_000..1_500).contains(&longest.as_millis()), "{longest:?}");
-    });
+    for seed in 0..8 {
+        run(seed, PAGE_CACHE, |fixture| async move {
+            fixture.lead_until_shutdown(&[2, 1, 3]).await;
+            // The follower still reaches the controller, so it stays in the ISR.
+            let cut =
+                async { fixture.world.net().partition(&[fixture.nodes[1].id()], &[fixture.nodes[2].id()]) };
+            let longest = fixture.produce_during(5, cut).await;
+            assert_eq!(fixture.leader().await, (0, 2));
+            assert!((1_000..1_500).contains(&longest.as_millis()), "{longest:?}");
+        });
+    }
 }
 
 #[test]
 fn leader_epoch_that_begins_during_a_shutdown_loses_nothing() {
-    run(0, &[], |fixture| async move {
-        fixture.lead_until_shutdown(&[2, 1, 3]).await;
-        let change = async {
-            fixture.world.net().partition(&[fixture.nodes[1].id()], &[fixture.nodes[2].id()]);
-            fixture.world.sleep(Duration::from_millis(1_500)).await;
-            // The removal of a replica bumps the leader epoch.
-            fixture.start_move(&[2, 1]).await;
-        };
-        fixture.produce_during(5, change).await;
-        assert_eq!(fixture.leader().await, (0, 1));
-    });
+    for seed in 0..8 {
+        run(seed, PAGE_CACHE, |fixture| async move {
+            fixture.lead_until_shutdown(&[2, 1, 3]).await;
+            let change = async {
+                fixture.world.net().partition(&[fixture.nodes[1].id()], &[fixture.nodes[2].id()]);
+                fixture.world.sleep(Duration::from_millis(1_500)).await;
+                // The removal of a replica bumps the leader epoch.
+                fixture.start_move(&[2, 1]).await;
+            };
+            fixture.produce_during(5, change).await;
+            assert_eq!(fixture.leader().await, (0, 1));
+        });
+    }
 }
