@@ -64,18 +64,19 @@ impl LaunchSpec {
         programs: &Programs,
     ) -> Result<LaunchSpec, String> {
         let config = NodeConfig { id: 1, port: free_port(), controllers: vec![free_port()] };
-        LaunchSpec::for_node(&config, implementation, mode, programs)
+        LaunchSpec::for_node(&config, &programs.scratch, implementation, mode, programs)
     }
 
-    /// Prepares a node's empty data directory.
+    /// Prepares a node's empty data directory below `parent`.
     pub(super) fn for_node(
         config: &NodeConfig,
+        parent: &Path,
         implementation: Implementation,
         mode: Mode,
         programs: &Programs,
     ) -> Result<LaunchSpec, String> {
         let port = config.port;
-        let dir = programs.scratch.join(format!("{implementation:?}-{port}").to_lowercase());
+        let dir = parent.join(format!("{implementation:?}-{port}").to_lowercase());
         let _ = fs::remove_dir_all(&dir);
         fs::create_dir_all(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
         let command = match implementation {

@@ -37,6 +37,10 @@ impl Clients {
         self.java.is_some()
     }
 
+    pub(super) fn java_pid(&self) -> Option<u32> {
+        self.java.as_ref().map(Process::pid)
+    }
+
     pub(super) fn run(
         &mut self,
         task: Task,
@@ -83,8 +87,14 @@ impl Clients {
 }
 
 /// The file whose creation ends a client's run early.
-pub(super) fn stop_file(programs: &Programs) -> PathBuf {
+fn stop_file(programs: &Programs) -> PathBuf {
     programs.scratch.join("stop")
+}
+
+/// Ends the current run early.
+pub(super) fn stop(programs: &Programs) -> Outcome {
+    let path = stop_file(programs);
+    fs::write(&path, "").map_err(|why| format!("{}: {why}", path.display()))
 }
 
 /// Starts a program of `tests/bench/java`.

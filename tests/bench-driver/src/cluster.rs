@@ -20,6 +20,10 @@ const TOPIC_PARTITIONS: u64 = 1000;
 /// to finish.
 const SETTLE_TIME: Duration = Duration::from_secs(15);
 const DELETION_TIMEOUT: Duration = Duration::from_secs(300);
+/// The time for resumed controllers to elect a leader, because their timeouts have expired.
+const ELECTION_TIME: Duration = Duration::from_secs(4);
+/// A record size above the default of `index.interval.bytes`.
+const ABOVE_INDEX_INTERVAL: &str = "4200";
 
 /// Measures one benchmark `pairs` times, alternating between Tidemark and Kafka.
 pub(super) fn measure(
@@ -151,11 +155,22 @@ impl Cluster {
         programs: &Programs,
         configure: impl Fn(&mut LaunchSpec),
     ) -> Result<Cluster, String> {
-        let controllers: Vec<u16> = (0..count.min(NODES)).map(|_| free_port()).collect();
+        Cluster::launch_in(&vec![programs.scratch.clone(); count], implementation, mode, programs, configure)
+    }
+
+    /// Like [`Cluster::launch`], with one node below each directory.
+    pub(super) fn launch_in(
+        dirs: &[PathBuf],
+        implementation: Implementation,
+        mode: Mode,
+        programs: &Programs,
+        configure: impl Fn(&mut LaunchSpec),
+    ) -> Result<Cluster, String> {
+        let controllers: Vec<u16> = (0..dirs.len().min(NODES)).map(|_| free_port()).collect();
         let mut nodes = Vec::new();
-        for id in 1..=count {
+        for (id, dir) in (1..).zip(dirs) {
             let config = NodeConfig { id, port: free_port(), controllers: controllers.clone() };
-            let mut spec = LaunchSpec::for_node(&config, implementation, mode, programs)?;
+            let mut spec = LaunchSpec::for_node(&config, dir, implementation, mode, programs)?;
             configure(&mut spec);
             nodes.push(Broker::spawn(spec)?);
         }
@@ -257,6 +272,36 @@ impl Cluster {
             .map(drop)
     }
 
+    /// Creates a topic, and writes two batches to each partition, so that each has an index entry. Kafka's
+    /// first write to a mapped index file makes the kernel read ahead, which is a cost of a new topic only.
+    pub(super) fn create_indexed(
+        &self,
+        topic: &str,
+        partitions: u64,
+        programs: &Programs,
+    ) -> Result<(), String> {
+        self.create(topic, partitions, programs)?;
+        let (brokers, partitions) = (self.bootstrap(), partitions.to_string());
+        let mut options = vec![("brokers", &*brokers), ("topic", topic), ("size", ABOVE_INDEX_INTERVAL)];
+        options.extend(["partitions", "warmup", "count"].map(|name| (name, &*partitions)));
+        self.generate("produce", &options, programs).map(drop)
+    }
+
+    /// Whether a node has a partition of the topic, including one that is being deleted.
+    pub(super) fn has_files_of(&self, topic: &str) -> bool {
+        self.nodes.iter().any(|node| node.has_files_of(topic))
+    }
+
+    /// Resumes the nodes after SIGSTOP, and waits until all replicas are in sync.
+    pub(super) fn resume(&self, programs: &Programs) -> Result<(), String> {
+        self.signal(Signal::CONT)?;
+        if self.nodes.len() > 1 {
+            std::thread::sleep(ELECTION_TIME);
+            self.ready(0, 1, programs)?;
+        }
+        Ok(())
+    }
+
     /// Returns an error if a node has exited.
     pub(super) fn check(&mut self) -> Result<(), String> {
         self.nodes.iter_mut().try_for_each(Broker::check)
@@ -266,11 +311,11 @@ impl Cluster {
     pub(super) fn delete(&self, topic: &str, programs: &Programs) -> Result<(), String> {
         self.generate("delete", &[("topic", topic)], programs)?;
         let began = Instant::now();
-        while self.nodes.iter().any(|node| node.has_files_of(topic)) {
+        while self.has_files_of(topic) {
             if began.elapsed() > DELETION_TIMEOUT {
                 return Err(format!("the brokers did not delete the files of topic {topic}"));
             }
-            std::thread::sleep(Duration::from_millis(100));
+            std::thread::sleep(Duration::from_millis(20));
         }
         Ok(())
     }

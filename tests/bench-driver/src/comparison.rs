@@ -3,7 +3,6 @@
 //! Each system has one cluster at a time, which the rows share. A row runs in pairs, and the systems take
 //! turns to be first. Each pair is saved at once, so a later command can continue a row.
 
-mod device;
 mod figures;
 mod record;
 pub(super) mod rows;

@@ -6,6 +6,9 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+/// A run is short of CPU if the cores were idle for less than this share of it.
+pub(super) const IDLE_SHARE_MIN: f64 = 0.1;
+
 /// The page cache to prepare for a run: more than a run writes, but too little to trigger writeback.
 const BACKED_BYTES: usize = 1536 << 20;
 
@@ -63,6 +66,11 @@ pub(super) fn busy_ticks() -> u64 {
 /// The idle ticks of all CPUs, including those in which a thread waited for I/O.
 pub(super) fn idle_ticks() -> u64 {
     ticks(&[3, 4])
+}
+
+/// The ticks in which a CPU waited for the hypervisor.
+pub(super) fn steal_ticks() -> u64 {
+    ticks(&[7])
 }
 
 /// The sum of some columns of the first line of `/proc/stat`.

@@ -1,7 +1,9 @@
 //! `cargo xtask bench`: compares the release binary's throughput, latency, cost and startup with Apache
-//! Kafka's. The load comes from `tests/bench`. There are three kinds of rows.
+//! Kafka's. The load comes from `tests/bench`. There are four kinds of rows.
 //!
 //! The *comparison* (`comparison.rs`) has the rates and latencies of the README and the manual.
+//!
+//! The *everyday* rows (`everyday.rs`) depend on the disk, and can run on a model of a cloud volume.
 //!
 //! *Workloads* (`workloads.rs`) compare Tidemark's defaults with Kafka's. They run one system at a time, on
 //! one cluster per size. `targets.rs` has the targets for scale and transactions.
@@ -36,6 +38,8 @@ mod cluster;
 mod comparison;
 mod console;
 mod consumer_groups;
+mod device;
+mod everyday;
 mod files;
 mod groups;
 mod kafka;
@@ -52,6 +56,7 @@ mod run;
 mod sample;
 mod scale;
 mod security;
+mod segments;
 mod setup;
 mod share_groups;
 mod steady;
@@ -62,6 +67,7 @@ mod tls;
 mod traffic;
 mod transactions;
 mod usage;
+mod volume;
 mod wire;
 mod workloads;
 
@@ -114,6 +120,7 @@ fn run(args: &[String]) -> Outcome {
     let programs = prepare(&options)?;
     let (mut results, began) = (Results::default(), Instant::now());
     let measured = comparison::measure(&options, &programs)
+        .and_then(|()| everyday::measure(&options, &programs))
         .and_then(|()| measure_workloads(&options, &programs, &mut results))
         .and_then(|()| security::measure(&options, &programs))
         .and_then(|()| registry::measure(&options, &programs))
@@ -261,6 +268,7 @@ fn prepare(options: &Options) -> Result<Programs, String> {
         || options.selects_share_groups()
         || (options.measures(System::Kafka) && !options.brings_its_own_clients())
         || compared.iter().any(|row| row.traffic.library == Library::Java)
+        || options.everyday_rows().iter().any(|row| row.library == Library::Java)
         || cases.any(|case| case.library() == Some(Library::Java));
     let kafka = if needs_jars { Kafka::find(&cargo::target_dir().join("peer")) } else { None };
     if needs_jars && kafka.is_none() {

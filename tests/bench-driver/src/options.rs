@@ -3,7 +3,7 @@
 use super::page::Page;
 use super::rows::{ROWS, Row};
 use super::workloads::{Case, Kind, Library, System, WORKLOADS, Workload};
-use super::{comparison, recovery};
+use super::{comparison, everyday, recovery, volume};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{ArgAction, Parser};
 use std::num::NonZeroUsize;
@@ -44,12 +44,14 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask bench", no_binary_name = true, args_override_self = true)]
 pub(super) struct Options {
-    /// Rows or groups to measure, by default all but comparison, security, registry, files, console,
-    /// consumer-groups, share-groups, recovery, app and builds. sync-many and inline-write must stand alone
+    /// Rows or groups to measure, by default all but comparison, everyday, security, registry, files,
+    /// console, consumer-groups, share-groups, recovery, app and builds. sync-many and inline-write must
+    /// stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
-    /// Number of pairs for the comparison and every paired row, and of runs for every workload
-    #[arg(long, value_name = "N")]
+    /// Number of pairs for the comparison and every paired row, of rounds for everyday, and of runs for
+    /// every workload
+    #[arg(long, visible_alias = "rounds", value_name = "N")]
     pub(super) pairs: Option<NonZeroUsize>,
     /// Run a tenth of the load and one pair, and write no page
     #[arg(long)]
@@ -60,23 +62,25 @@ pub(super) struct Options {
     /// Systems to measure, separated by commas
     #[arg(long, action = ArgAction::Set, value_delimiter = ',')]
     systems: Vec<System>,
-    /// Partition counts of the comparison and the workloads, separated by commas. recovery uses the first
+    /// Partition counts of the comparison, everyday and the workloads, separated by commas. recovery uses
+    /// the first
     #[arg(long, value_name = "N", action = ArgAction::Set, value_delimiter = ',')]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     partitions: Vec<u64>,
     /// The data of a node in cold-restart and corrupt-journal
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub(super) megabytes: Option<u64>,
-    /// Run the comparison and the workloads only on one node, or only on three
+    /// Run the comparison, everyday and the workloads only on one node, or only on three
     #[arg(long, value_parser = PossibleValuesParser::new(["1", "3"]).try_map(|word| word.parse::<usize>()))]
     nodes: Option<usize>,
-    /// The client of the comparison's rows, except those for TLS and for 100-byte records
+    /// The client of the comparison and of everyday, except for TLS, 100-byte records and serial-*
     #[arg(long)]
     client: Option<Library>,
     /// Run only those cases of the selected workloads that the targets need
     #[arg(long)]
     targets_only: bool,
-    /// Duration of each run [default: 30 or 90 in the comparison, 4 for a workload, 1 with --quick]
+    /// Duration of each run [default: 30 or 90 in the comparison, 3 to 10 in everyday, 4 for a workload,
+    /// 1 with --quick]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=600))]
     seconds: Option<u64>,
     /// A prebuilt broker to measure, instead of building one
@@ -97,6 +101,11 @@ pub(super) struct Options {
     /// A prebuilt tidemark-bench, instead of building one
     #[arg(long, value_name = "FILE")]
     pub(super) generator: Option<PathBuf>,
+    /// A broker setting in the everyday rows, except for Kafka and the baseline. May be repeated
+    #[arg(long = "set", value_name = "NAME=VALUE")]
+    pub(super) settings: Vec<String>,
+    #[command(flatten)]
+    pub(super) volume: volume::Model,
 }
 
 fn names() -> PossibleValuesParser {
@@ -108,7 +117,12 @@ fn names() -> PossibleValuesParser {
             .chain(recovery::ROWS)
             .chain(Page::WORKLOADS.map(Page::name));
     let compared = [comparison::NAME].into_iter().chain(comparison::rows::ROWS.iter().map(|row| row.name));
-    PossibleValuesParser::new(compared.chain(groups).chain(rows).chain(DISK_COSTS))
+    PossibleValuesParser::new(compared.chain(everyday_names()).chain(groups).chain(rows).chain(DISK_COSTS))
+}
+
+fn everyday_names() -> impl Iterator<Item = &'static str> {
+    let rows = everyday::rows::ROWS.iter().map(|row| row.name);
+    [everyday::NAME].into_iter().chain(everyday::rows::PREFIXES).chain(rows)
 }
 
 /// Accepts a name that fits in a cell of a Markdown table.
@@ -139,8 +153,15 @@ impl Options {
         if options.selects_app() && options.binary.is_some() && options.simulator.is_none() {
             return Err("app with --binary needs --simulator".to_string());
         }
+        let is_everyday = |name: &String| everyday_names().any(|other| other == name);
+        let has_other_rows = options.names.is_empty() || !options.names.iter().all(is_everyday);
+        if has_other_rows && (options.volume.is_selected || !options.settings.is_empty()) {
+            return Err("--volume and --set apply only to the rows of everyday".to_string());
+        }
         // Both options set the number of pairs, and the later one wins.
-        let last = args.iter().rfind(|word| *word == "--quick" || word.starts_with("--pairs"));
+        let last = args
+            .iter()
+            .rfind(|word| *word == "--quick" || word.starts_with("--pairs") || word.starts_with("--rounds"));
         if last.is_some_and(|word| word == "--quick") {
             options.pairs = Some(NonZeroUsize::MIN);
         }
@@ -176,6 +197,23 @@ impl Options {
             }
             let counts = if self.partitions.is_empty() { &[row.partitions] } else { &self.partitions[..] };
             rows.extend(counts.iter().map(|&partitions| comparison::rows::Row { partitions, ..row }));
+        }
+        rows
+    }
+
+    /// The selected rows of the group `everyday`, with the changes that the options make.
+    pub(super) fn everyday_rows(&self) -> Vec<everyday::rows::Row> {
+        let mut rows = Vec::new();
+        for &row in everyday::rows::ROWS {
+            let prefix = row.name.split('-').next().unwrap_or_default();
+            let is_named = [everyday::NAME, prefix, row.name].into_iter().any(|name| self.has_name(name))
+                || (prefix == everyday::rows::BESIDE && self.has_name(TARGETS));
+            if !is_named || self.nodes.is_some_and(|nodes| nodes != row.nodes) {
+                continue;
+            }
+            let row = self.client.map_or(row, |library| row.with_client(library));
+            let counts = if self.partitions.is_empty() { &[row.partitions] } else { &self.partitions[..] };
+            rows.extend(counts.iter().map(|&partitions| row.with_partitions(partitions)));
         }
         rows
     }

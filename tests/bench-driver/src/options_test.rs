@@ -180,3 +180,26 @@ fn comparison_is_published_only_with_its_own_loads_and_kafka() {
         assert!(!publishes(option), "{option}");
     }
 }
+
+#[test]
+fn everyday_rows_are_selected_by_group_prefix_or_name() {
+    let labels = |line| Vec::from_iter(parse(line).unwrap().everyday_rows().iter().map(|row| row.label()));
+    assert_eq!(parse("everyday").unwrap().everyday_rows(), everyday::rows::ROWS);
+    assert_eq!(labels("ack-1k-3 sustained"), ["sustained-3", "sustained-100", "ack-1k-3"]);
+    assert_eq!(labels("ack --nodes 3").len(), 4);
+    assert_eq!(
+        labels("beside-catch-up --client java --partitions 9"),
+        ["beside-catch-up (Java, 9 partitions)"]
+    );
+    assert!(labels("").is_empty() && labels("comparison").is_empty());
+}
+
+#[test]
+fn volume_options_are_rejected_where_they_have_no_effect() {
+    assert!(parse("serial --volume --iops 9 --file-system xfs --set a=1 --set b=2").is_ok());
+    for line in
+        ["--volume", "latency-3 --volume", "scale --set a=1", "serial --iops 9", "ack --volume --mibs 0"]
+    {
+        assert!(parse(line).is_err(), "{line}");
+    }
+}

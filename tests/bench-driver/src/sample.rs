@@ -10,6 +10,18 @@ pub(super) struct Sample(pub(super) Value);
 const OTHERS_MAX: f64 = 0.1;
 
 impl Sample {
+    /// A number that every result of its kind has.
+    pub(super) fn required(&self, key: &str) -> Result<f64, String> {
+        self.number(key).ok_or_else(|| format!("the result has no {key}: {}", self.0))
+    }
+
+    /// Adds the fields of a JSON object.
+    pub(super) fn extend(&mut self, other: Value) {
+        if let (Value::Object(fields), Value::Object(other)) = (&mut self.0, other) {
+            fields.extend(other);
+        }
+    }
+
     pub(super) fn number(&self, key: &str) -> Option<f64> {
         self.0[key].as_f64()
     }

@@ -39,7 +39,7 @@ impl Setup {
         }
     }
 
-    fn commits(&self, has_baseline: bool) -> String {
+    pub(super) fn commits(&self, has_baseline: bool) -> String {
         match &self.baseline_commit {
             Some(baseline) if has_baseline => format!("commit {}; baseline commit {baseline}", self.commit),
             _ => format!("commit {}", self.commit),

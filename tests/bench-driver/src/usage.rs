@@ -23,6 +23,17 @@ impl Usage {
     }
 }
 
+/// The CPU time of the JIT compiler threads of a HotSpot JVM, and 0 for another process.
+pub(super) fn compiler_ticks(pid: u32) -> u64 {
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
+    let stats = threads.filter_map(|thread| fs::read_to_string(thread.path().join("stat")).ok());
+    // The kernel truncates a name such as "C2 CompilerThread0".
+    stats
+        .filter(|stat| stat.contains(" CompilerThre"))
+        .filter_map(|stat| Some(parse_stat(&stat)?.ticks))
+        .sum()
+}
+
 /// The peak resident bytes of a process.
 pub(super) fn resident_peak(pid: u32) -> Result<u64, String> {
     read(pid, "status", parse_peak)

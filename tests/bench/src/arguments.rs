@@ -25,6 +25,7 @@ const MEASUREMENTS: &[(&str, &str)] = &[
     ("led", "time until a restarted node leads all its partitions"),
     ("null", "one thread that only receives, appends and fsyncs"),
     ("traffic", "throughput or latency of keyed records with default batching, for a fixed time"),
+    ("serial", "rate of records or transactions that are sent one at a time"),
     ("create", "creates a topic and writes one record to each partition"),
     ("delete", "deletes a topic"),
     ("configure", "replaces the configs of a topic"),
@@ -66,6 +67,7 @@ const OPTIONS: &[(&str, &str)] = &[
     ("stop-file", "end the measurement early when this file exists"),
     ("topic", "the topic name"),
     ("topics", "number of topics"),
+    ("transactional-id", "commit each record in a transaction with this id"),
     ("warmup", "messages to send before measuring"),
     ("writers", "number of writers"),
 ];

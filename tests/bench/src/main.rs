@@ -25,6 +25,7 @@ mod prepare;
 mod produce;
 mod random;
 mod response;
+mod serial;
 mod start;
 mod topic;
 mod traffic;
@@ -63,6 +64,7 @@ fn main() -> ExitCode {
         "rejoined" => cluster::rejoined(&arguments),
         "led" => cluster::led(&arguments),
         "traffic" => traffic::run(&arguments),
+        "serial" => serial::run(&arguments),
         "create" => prepare::create(&arguments),
         "delete" => prepare::delete(&arguments),
         "configure" => prepare::configure(&arguments),

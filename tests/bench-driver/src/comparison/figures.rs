@@ -1,7 +1,7 @@
 //! Computes the figures of the comparison from the raw results.
 
 use super::record::Record;
-use super::rows::{Kind, Row, UNDISTURBED};
+use super::rows::{Kind, Row};
 use crate::sample::{Sample, Spread};
 use crate::workloads::System;
 
@@ -22,7 +22,6 @@ pub(super) enum Figure {
     RecordCost,
     PeakWrites,
     PeakOverMedian,
-    DeviceReads,
     Duration,
 }
 
@@ -39,7 +38,6 @@ impl Figure {
             Figure::RecordCost => "broker CPU per record, µs",
             Figure::PeakWrites => "largest second of writes, MB",
             Figure::PeakOverMedian => "over the median second",
-            Figure::DeviceReads => "device reads, MB/s",
             Figure::Duration => "duration, s",
         }
     }
@@ -61,7 +59,6 @@ impl Figure {
             Figure::Amplification => divide(number("device_written")?, number("stored_bytes")?),
             Figure::PeakWrites => Some(writes()?.max / 1e6),
             Figure::PeakOverMedian => writes().and_then(|writes| divide(writes.max, writes.median)),
-            Figure::DeviceReads => divide(number("device_read")? / 1e6, number("seconds")?),
             Figure::Duration => number("seconds"),
             _ if has_backlog => Some(BACKLOG),
             Figure::BrokerCost => divide(number("broker_cpu")?, number("bytes")? / 1e9),
@@ -87,7 +84,7 @@ impl Figure {
         match row.kind {
             Kind::Rate => Figure::Megabytes,
             Kind::Cost => Figure::BrokerCost,
-            Kind::Latency | Kind::CatchUp | Kind::Compaction => Figure::P99,
+            Kind::Latency => Figure::P99,
         }
     }
 }
@@ -99,12 +96,4 @@ pub(super) fn limit(record: &Record, key: &str) -> Option<Spread> {
         false => Figure::Megabytes.of_run(&record.row, limit),
     };
     Spread::of_values(record.samples(key).iter().filter_map(value).collect())
-}
-
-/// A system's median p99 in a record, over that of the same traffic without the second topic.
-pub(super) fn slowdown(record: &Record, system: System, records: &[Record]) -> Option<f64> {
-    let is_undisturbed =
-        |other: &&Record| other.row.name == UNDISTURBED && other.row.partitions == record.row.partitions;
-    let without = Figure::P99.median(records.iter().find(is_undisturbed)?, system)?;
-    Some(Figure::P99.median(record, system)? / without).filter(|_| without != BACKLOG)
 }

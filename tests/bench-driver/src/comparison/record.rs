@@ -1,7 +1,7 @@
 //! The raw results of a row, and their files in the report's directory.
 
-use super::device;
 use super::rows::{ROWS, Row};
+use crate::device;
 use crate::sample::Sample;
 use crate::{Outcome, Programs, summary};
 use serde_json::{Value, json};

@@ -10,10 +10,6 @@ pub(crate) enum Kind {
     /// The cost of a rate that both brokers sustain.
     Cost,
     Latency,
-    /// Latency while a consumer reads another topic from the device.
-    CatchUp,
-    /// Latency while the broker compacts another topic.
-    Compaction,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,7 +38,7 @@ impl Row {
         match self.kind {
             Kind::Rate => 0,
             Kind::Cost => 40_000,
-            Kind::Latency | Kind::CatchUp | Kind::Compaction => 5000,
+            Kind::Latency => 5000,
         }
     }
 
@@ -51,9 +47,6 @@ impl Row {
         if self.traffic.end_to_end { 90 } else { 30 }
     }
 }
-
-/// The row that has the load of [`Kind::CatchUp`] and [`Kind::Compaction`] without their second topic.
-pub(super) const UNDISTURBED: &str = "latency-3";
 
 /// Every record counts from the start, because the end of the run waits for the writeback of all of them.
 const BULK_JAVA: Traffic = Traffic { ramp_seconds: 0, ..JAVA };
@@ -75,9 +68,7 @@ pub(crate) const ROWS: &[Row] = &[
     row("rate-100b", "100-byte records in large batches", Kind::Rate, 3, SMALL_RECORDS),
     row("rate-tls", "librdkafka with TLS", Kind::Rate, 3, TLS),
     row("cost-100", "41 MB/s to 100 partitions", Kind::Cost, 100, BULK_JAVA),
-    row(UNDISTURBED, "5,000 records/s, 3 partitions", Kind::Latency, 3, LIVE),
+    row("latency-3", "5,000 records/s, 3 partitions", Kind::Latency, 3, LIVE),
     row("latency-1000", "5,000 records/s, 1,000 partitions", Kind::Latency, 1000, LIVE),
-    row("beside-catch-up", "5,000 records/s beside a cold read", Kind::CatchUp, 3, LIVE),
-    row("beside-compaction", "5,000 records/s beside compaction", Kind::Compaction, 3, LIVE),
     Row { nodes: 3, ..row("latency-replicated", "5,000 records/s, three nodes", Kind::Latency, 100, LIVE) },
 ];

@@ -1,19 +1,17 @@
 //! Measures one run of a row on one system, and the limits of the device and of the client.
 
-use super::device::{self, Transferred};
 use super::rows::{Kind, Row};
 use super::subject::{Subject, TOPIC};
-use crate::clients::{Clients, Process, Task, stop_file};
+use crate::clients::{self, Clients, Process, Task};
+use crate::device::{self, Transferred};
 use crate::machine::{busy_ticks, idle_ticks, wait_until_quiet_for};
 use crate::run::generate;
 use crate::sample::Sample;
 use crate::steady::ROUND_SECONDS;
 use crate::usage::{SECONDS_PER_TICK, Usage};
 use crate::workloads::Traffic;
-use crate::{Outcome, Programs};
+use crate::{Programs, segments};
 use serde_json::{Value, json};
-use std::fs;
-use std::path::Path;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
@@ -30,15 +28,6 @@ const IN_FLIGHT_TIME: Duration = Duration::from_secs(1);
 /// A run ends early when the file system has less free space. No data is deleted during a run, because a
 /// deleted dirty page would never be written.
 const FREE_BYTES_MIN: u64 = 4_000_000_000;
-
-/// The topic that is read or compacted beside the measured one.
-const OLD_TOPIC: &str = "old";
-const OLD_PARTITIONS: u64 = 3;
-/// Enough closed segments that compaction covers most of a partition.
-const OLD_SEGMENTS: u64 = 8;
-/// The rate of the cold read, in records of 1 KiB per second. The topic has that many for each second of a
-/// run. Without a limit, the reader would use more of the shared cores with the faster broker.
-const CATCH_UP_RATE: u64 = 100_000;
 
 fn task(row: &Row, seconds: u64) -> Task<'static> {
     Task { traffic: row.traffic, topic: TOPIC, partitions: row.partitions, rate: row.rate(), seconds }
@@ -101,26 +90,17 @@ pub(super) fn measure(
     programs: &Programs,
 ) -> Result<Sample, String> {
     let stored_before = stored_bytes(row, subject);
-    let run = Run { row, subject, programs, stored_before, old_records: CATCH_UP_RATE * (seconds + 1) };
-    let has_old_topic = matches!(row.kind, Kind::CatchUp | Kind::Compaction);
-    let needed = FREE_BYTES_MIN + if has_old_topic { run.old_records * 1024 * 3 / 2 } else { 1 << 30 };
+    let run = Run { row, subject, programs, stored_before };
+    let needed = FREE_BYTES_MIN + (1 << 30);
     if device::free_bytes(&programs.scratch)? < needed {
         return Err(format!("the run needs {} GB of free disk space", needed.div_ceil(1_000_000_000)));
-    }
-    if has_old_topic {
-        run.write_old_topic()?;
     }
     device::write_out(&programs.scratch)?;
     wait_until_quiet_for(QUIET_TIMEOUT);
     if row.traffic.end_to_end && !device::wait_until_idle(&programs.scratch)? {
         println!("the device still stalls without load, so the next run includes those stalls");
     }
-    let sample = clients
-        .run_with(task(row, seconds), &subject.bootstrap(row), programs, |client| run.measure(client))?;
-    if has_old_topic {
-        subject.cluster.delete(OLD_TOPIC, programs)?;
-    }
-    Ok(sample)
+    clients.run_with(task(row, seconds), &subject.bootstrap(row), programs, |client| run.measure(client))
 }
 
 struct Run<'a> {
@@ -129,7 +109,6 @@ struct Run<'a> {
     programs: &'a Programs,
     /// The bytes of [`TOPIC`] before the run.
     stored_before: u64,
-    old_records: u64,
 }
 
 /// The counters at one time. CPU times are in ticks.
@@ -147,7 +126,6 @@ impl Run<'_> {
         let (row, dir) = (self.row, &self.programs.scratch);
         client.wait_for("begin")?;
         let begin = self.counters(client)?;
-        let mut reader = self.start_old_topic_load()?;
         let written = std::thread::scope(|scope| {
             let (running, ended) = mpsc::channel::<()>();
             let monitor = scope.spawn(move || self.monitor(&ended));
@@ -156,8 +134,6 @@ impl Run<'_> {
             outcome.and(monitor.join().expect("the monitor does not panic"))
         })?;
         let end = self.counters(client)?;
-        // Ends the cold read.
-        self.stop()?;
         let is_bulk = !row.traffic.end_to_end;
         if is_bulk {
             device::write_out(dir)?;
@@ -165,11 +141,7 @@ impl Run<'_> {
         let last = self.counters(client)?;
         let mut result = client.result()?;
         let cpu = |ticks: u64| ticks as f64 * SECONDS_PER_TICK;
-        let mut client_cpu = cpu(last.client - begin.client);
-        if let Some(reader) = &mut reader {
-            result["catch_up"] = reader.result()?;
-            client_cpu += result["catch_up"]["client_cpu"].as_f64().unwrap_or(0.0);
-        }
+        let client_cpu = cpu(last.client - begin.client);
         let (broker_cpu, idle) = (cpu(last.brokers - begin.brokers), end.idle.saturating_sub(begin.idle));
         result["broker_cpu"] = json!(broker_cpu);
         result["client_cpu"] = json!(client_cpu);
@@ -184,7 +156,6 @@ impl Run<'_> {
         }
         let after = if is_bulk { device::transferred(dir) } else { end.device };
         if let Some((before, after)) = begin.device.zip(after) {
-            result["device_read"] = json!(after.read - before.read);
             result["device_written"] = json!(after.written - before.written);
         }
         Ok(Sample(result))
@@ -202,110 +173,24 @@ impl Run<'_> {
     }
 
     /// Returns the bytes that the device wrote in each whole second of the run. It stops the client when the
-    /// disk is nearly full, or when compaction has finished.
+    /// disk is nearly full.
     fn monitor(&self, ended: &Receiver<()>) -> Result<Vec<u64>, String> {
         let dir = &self.programs.scratch;
-        let (mut next, mut totals, mut sizes) = (Instant::now(), Vec::new(), Vec::new());
+        let (mut next, mut totals) = (Instant::now(), Vec::new());
         while ended.recv_timeout(next.saturating_duration_since(Instant::now()))
             == Err(RecvTimeoutError::Timeout)
         {
             next += Duration::from_secs(1);
             totals.extend(device::transferred(dir).map(|bytes| bytes.written));
-            let is_over = match self.row.kind {
-                Kind::Rate => device::free_bytes(dir)? < FREE_BYTES_MIN,
-                Kind::Compaction => {
-                    sizes.push(self.old_topic_sizes());
-                    is_compacted(&sizes)
-                }
-                Kind::Cost | Kind::Latency | Kind::CatchUp => false,
-            };
-            if is_over {
-                self.stop()?;
+            if self.row.kind == Kind::Rate && device::free_bytes(dir)? < FREE_BYTES_MIN {
+                clients::stop(self.programs)?;
             }
         }
         Ok(totals.windows(2).map(|totals| totals[1] - totals[0]).collect())
     }
-
-    fn stop(&self) -> Outcome {
-        let path = stop_file(self.programs);
-        fs::write(&path, "").map_err(|why| format!("{}: {why}", path.display()))
-    }
-
-    /// Fills [`OLD_TOPIC`] with two records for each key on average, and evicts it from the page cache.
-    fn write_old_topic(&self) -> Outcome {
-        let (cluster, programs) = (&self.subject.cluster, self.programs);
-        let (brokers, partitions) = (cluster.bootstrap(), OLD_PARTITIONS.to_string());
-        let produce = |count: u64| {
-            let (keys, count) = ((count / 2).to_string(), count.to_string());
-            let topic = [("brokers", &*brokers), ("topic", OLD_TOPIC), ("partitions", &*partitions)];
-            cluster.generate(
-                "produce",
-                &[&topic[..], &[("count", &count), ("keys", &keys)]].concat(),
-                programs,
-            )
-        };
-        // Creates the topic.
-        produce(0)?;
-        let segment_bytes = (self.old_records * 1024 / OLD_PARTITIONS / OLD_SEGMENTS).min(1 << 30);
-        self.configure_old_topic(&format!("segment.bytes={segment_bytes}"))?;
-        produce(self.old_records)?;
-        device::write_out(&programs.scratch)?;
-        wait_until_quiet_for(QUIET_TIMEOUT);
-        cluster.generate("evict", &[("dir", &cluster.log_dir().display().to_string())], programs).map(drop)
-    }
-
-    fn configure_old_topic(&self, config: &str) -> Outcome {
-        let options = [("topic", OLD_TOPIC), ("config", config)];
-        self.subject.cluster.generate("configure", &options, self.programs).map(drop)
-    }
-
-    /// Starts the compaction, or the cold read, whose process it returns.
-    fn start_old_topic_load(&self) -> Result<Option<Process>, String> {
-        match self.row.kind {
-            Kind::Compaction => self.configure_old_topic("cleanup.policy=compact").map(|()| None),
-            Kind::CatchUp => {
-                let options = format!(
-                    "consume --brokers {} --topic {OLD_TOPIC} --partitions {OLD_PARTITIONS} --count {} \
-                     --rate {CATCH_UP_RATE}",
-                    self.subject.cluster.bootstrap(),
-                    self.old_records,
-                );
-                let words: Vec<&str> = options.split(' ').collect();
-                Process::generator(&words, "catch-up", self.programs).map(Some)
-            }
-            Kind::Rate | Kind::Cost | Kind::Latency => Ok(None),
-        }
-    }
-
-    /// The length of all files of each partition of [`OLD_TOPIC`], including those that compaction writes.
-    fn old_topic_sizes(&self) -> Vec<u64> {
-        let log_dir = self.subject.cluster.log_dir();
-        (0..OLD_PARTITIONS)
-            .map(|number| bytes_in(&log_dir.join(format!("{OLD_TOPIC}-{number}")), ""))
-            .collect()
-    }
-}
-
-/// Whether each partition has shrunk, and none has changed for two seconds, given the sizes at each second.
-/// `cleaner-offset-checkpoint` would not do, because Tidemark writes it up to a minute later than Kafka.
-fn is_compacted(sizes: &[Vec<u64>]) -> bool {
-    let [first, .., earlier, previous, last] = sizes else { return false };
-    earlier == last && previous == last && last.iter().zip(first).all(|(now, before)| now < before)
 }
 
 /// The length of the segments of [`TOPIC`] on the first node.
 fn stored_bytes(row: &Row, subject: &Subject) -> u64 {
-    let log_dir = subject.cluster.log_dir();
-    (0..row.partitions).map(|number| bytes_in(&log_dir.join(format!("{TOPIC}-{number}")), ".log")).sum()
+    segments::lengths(&subject.cluster.log_dir(), TOPIC, row.partitions).values().sum()
 }
-
-/// The length of the files in `dir` whose names end with `suffix`.
-fn bytes_in(dir: &Path, suffix: &str) -> u64 {
-    let files = fs::read_dir(dir).into_iter().flatten().flatten();
-    let files = files.filter(|file| file.file_name().to_string_lossy().ends_with(suffix));
-    files.filter_map(|file| file.metadata().ok()).map(|metadata| metadata.len()).sum()
-}
-
-#[cfg(test)]
-#[path = "run_test.rs"]
-mod tests;

@@ -1,32 +1,22 @@
 //! The cluster of one system. It runs only while it is measured, and has topics only then.
 
-use super::device;
 use super::rows::Row;
 use crate::cluster::Cluster;
 use crate::workloads::System;
-use crate::{Outcome, Programs, tls};
+use crate::{Outcome, Programs, device, tls};
 use launcher::{Signal, free_port};
-use std::time::Duration;
 
 /// The measured topic.
 pub(super) const TOPIC: &str = "live";
 
 /// The settings that differ from the defaults, for both brokers. None affects the path of a record.
-const SETTINGS: [&str; 4] = [
+const SETTINGS: [&str; 3] = [
     // The files of a deleted topic are deleted before the next run.
     "log.segment.delete.delay.ms=500",
     "log.initial.task.delay.ms=1000",
     // The controller does not fence a broker that was suspended.
     "broker.session.timeout.ms=3600000",
-    // Compaction starts soon after the start of its run.
-    "log.cleaner.backoff.ms=500",
 ];
-
-/// A record size above the default of `index.interval.bytes`.
-const ABOVE_INDEX_INTERVAL: &str = "4200";
-
-/// The time for resumed controllers to elect a leader, because their timeouts have expired.
-const ELECTION_TIME: Duration = Duration::from_secs(4);
 
 pub(super) struct Subject {
     pub(super) system: System,
@@ -61,12 +51,8 @@ impl Subject {
         programs: &Programs,
         work: impl FnOnce(&Subject) -> Result<T, String>,
     ) -> Result<T, String> {
-        self.cluster.signal(Signal::CONT)?;
-        if row.nodes > 1 {
-            std::thread::sleep(ELECTION_TIME);
-            self.cluster.generate("ready", &[("topics", "0")], programs)?;
-        }
-        let outcome = self.create_topic(row, programs).and_then(|()| work(self));
+        self.cluster.resume(programs)?;
+        let outcome = self.cluster.create_indexed(TOPIC, row.partitions, programs).and_then(|()| work(self));
         // The exit of a broker explains more than the client's error.
         let result =
             self.cluster.check().and(outcome).map_err(|why| format!("{}: {why}", self.system.label()))?;
@@ -78,17 +64,7 @@ impl Subject {
 
     pub(super) fn recreate_topic(&self, row: &Row, programs: &Programs) -> Outcome {
         self.cluster.delete(TOPIC, programs)?;
-        self.create_topic(row, programs)
-    }
-
-    /// Creates [`TOPIC`], and writes two batches to each partition, so that each has an index entry. Kafka's
-    /// first write to a mapped index file makes the kernel read ahead, which is a cost of a new topic only.
-    fn create_topic(&self, row: &Row, programs: &Programs) -> Outcome {
-        self.cluster.create(TOPIC, row.partitions, programs)?;
-        let (brokers, partitions) = (self.cluster.bootstrap(), row.partitions.to_string());
-        let mut options = vec![("brokers", &*brokers), ("topic", TOPIC), ("size", ABOVE_INDEX_INTERVAL)];
-        options.extend(["partitions", "warmup", "count"].map(|name| (name, &*partitions)));
-        self.cluster.generate("produce", &options, programs).map(drop)
+        self.cluster.create_indexed(TOPIC, row.partitions, programs)
     }
 
     /// The value of `bootstrap.servers` for a row.

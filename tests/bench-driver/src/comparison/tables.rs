@@ -6,6 +6,7 @@ use super::figures::{self, BACKLOG};
 use super::record::Record;
 use super::rows::{Kind, Row};
 use super::run::{CLIENT, DEVICE};
+use crate::machine::IDLE_SHARE_MIN;
 use crate::report::{self, Line, markdown};
 use crate::results::OTHER_LOAD_MAX;
 use crate::sample::{Metric, Sample, Spread};
@@ -15,8 +16,6 @@ use std::path::Path;
 
 /// The systems in the manual.
 const PUBLISHED: [System; 2] = [System::Tidemark, System::Kafka];
-/// A run is short of CPU if the cores were idle for less than this share of it.
-const IDLE_SHARE_MIN: f64 = 0.1;
 
 /// One table of the section.
 struct Table {
@@ -28,7 +27,7 @@ struct Table {
 }
 
 const DURABLE_WRITE: &[(&str, &str)] = &[("limit: p99 of a durable write, ms", DEVICE)];
-const TABLES: [Table; 3] = [
+const TABLES: [Table; 2] = [
     Table {
         introduction: "**Rates** on one node. The time includes writing out the dirty pages. `cost-100` has a \
                        fixed rate.",
@@ -40,12 +39,6 @@ const TABLES: [Table; 3] = [
         introduction: "**Latency** at 5,000 records a second, from the scheduled send time to the consumer.",
         kinds: &[Kind::Latency],
         figures: &[Median, P99, AcknowledgedP99, RecordCost, PeakWrites, PeakOverMedian],
-        limits: DURABLE_WRITE,
-    },
-    Table {
-        introduction: "**Latency beside other work**, which reads a second topic from the device.",
-        kinds: &[Kind::CatchUp, Kind::Compaction],
-        figures: &[P99, AcknowledgedP99, DeviceReads],
         limits: DURABLE_WRITE,
     },
 ];
@@ -77,9 +70,7 @@ pub(super) fn all(records: &[Record], systems: &[System]) -> Vec<(&'static str, 
 impl Table {
     /// The header, and a line for each system of each row. Only a row's first line has its name and limits.
     fn lines(&self, records: &[Record], systems: &[System]) -> Vec<Line> {
-        let has_slowdown = self.kinds.contains(&Kind::CatchUp);
-        let head =
-            ["row", "runs", "broker"].into_iter().chain(has_slowdown.then_some("p99 over `latency-3`"));
+        let head = ["row", "runs", "broker"].into_iter();
         let head = head.chain(self.figures.iter().map(|figure| figure.label()));
         let mut lines =
             vec![head.chain(self.limits.iter().map(|limit| limit.0)).map(str::to_string).collect()];
@@ -89,9 +80,6 @@ impl Table {
                 let once = |text: String| if at == 0 { text } else { String::new() };
                 let name = format!("{}{}", system.label(), marks(record, *system));
                 let mut line = vec![once(record.row.label()), runs(record, *system), name];
-                if has_slowdown {
-                    line.push(figures::slowdown(record, *system, records).map_or("–".to_string(), number));
-                }
                 line.extend(self.figures.iter().map(|figure| cell(figure.spread(record, *system))));
                 line.extend(self.limits.iter().map(|(_, key)| once(cell(figures::limit(record, key)))));
                 lines.push(line);

@@ -41,11 +41,9 @@ fn run_that_ended_early_or_was_short_of_cpu_is_shown_as_such() {
     short["seconds"] = json!(41.2);
     short["idle_share"] = json!(0.02);
     let pairs = vec![pair(short, live(8.0, 0)), pair(live(6.0, 0), live(8.0, 0))];
-    let records =
-        [record("latency-3", vec![pair(live(2.0, 0), live(8.0, 0))]), record("beside-compaction", pairs)];
-    let lines = lines(&records);
-    assert!(lines[2].starts_with("beside-compaction|2 × 41–90 s|Tidemark‡|3.00|6.00|"), "{lines:?}");
-    assert!(lines[3].starts_with("|2 × 90 s|Apache Kafka|1.00|8.00|"), "{lines:?}");
+    let lines = lines(&[record("latency-3", pairs)]);
+    assert!(lines[0].starts_with("latency-3|2 × 41–90 s|Tidemark‡|"), "{lines:?}");
+    assert!(lines[1].starts_with("|2 × 90 s|Apache Kafka|"), "{lines:?}");
 }
 
 #[test]

@@ -13,12 +13,12 @@ pub(super) fn table(records: &[Record]) -> Vec<Line> {
     let mut table = vec![targets::HEAD.iter().map(|column| column.to_string()).collect()];
     for record in records {
         let line = |(quantity, limit, figure)| targets::line(&record.row.label(), quantity, limit, figure);
-        table.extend(of_record(record, records).into_iter().map(line));
+        table.extend(of_record(record).into_iter().map(line));
     }
     table
 }
 
-fn of_record(record: &Record, records: &[Record]) -> Vec<(&'static str, Limit, Option<f64>)> {
+fn of_record(record: &Record) -> Vec<(&'static str, Limit, Option<f64>)> {
     use Figure::{Amplification, BrokerCost, Megabytes, P99, PeakOverMedian, RecordCost};
     use Limit::{AtLeast, AtMost, Below};
     let row = &record.row;
@@ -56,9 +56,6 @@ fn of_record(record: &Record, records: &[Record]) -> Vec<(&'static str, Limit, O
             (P99.label(), Below(10.0), ours(P99)),
             ("CPU per record over the baseline's", AtMost(0.5), over(System::Baseline, RecordCost)),
         ],
-        Kind::CatchUp | Kind::Compaction => {
-            vec![("p99 over that without", AtMost(2.0), figures::slowdown(record, System::Tidemark, records))]
-        }
     }
 }
 

@@ -29,9 +29,6 @@ fn backlog_of_tidemark_misses_and_backlog_of_kafka_meets_the_latency_target() {
 #[test]
 fn ratios_need_their_reference() {
     let mut slow = pair(live(9.0, 0), live(1.0, 0));
-    assert_eq!(verdicts(&[("beside-catch-up", slow.clone())]), ["–: not measured"]);
-    let rows = [("beside-catch-up", slow.clone()), ("latency-3", pair(live(3.0, 0), live(1.0, 0)))];
-    assert_eq!(verdicts(&rows)[0], "3.00: missed");
     assert_eq!(verdicts(&[("latency-replicated", slow.clone())]), ["9.00: met", "–: not measured"]);
     slow["baseline"] = live(9.0, 0);
     assert_eq!(verdicts(&[("latency-replicated", slow)])[1], "1.00: missed");

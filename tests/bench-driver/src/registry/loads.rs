@@ -43,6 +43,7 @@ pub(super) fn lookups(programs: &Programs, duration: Duration) -> Measurement<[L
         let config = NodeConfig { id, port: free_port(), controllers: controllers.clone() };
         nodes.push(Broker::spawn(LaunchSpec::for_node(
             &config,
+            &programs.scratch,
             Implementation::Tidemark,
             Mode::Durable,
             programs,

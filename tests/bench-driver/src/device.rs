@@ -18,10 +18,12 @@ const STALL: Duration = Duration::from_millis(15);
 const IDLE_TIME: Duration = Duration::from_millis(2500);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(45);
 
-/// The bytes that a device has transferred since the boot.
+/// What a device has transferred since the boot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Transferred {
-    pub(super) read: u64,
+    /// Write requests.
+    pub(super) writes: u64,
+    /// Their bytes.
     pub(super) written: u64,
 }
 
@@ -33,8 +35,8 @@ pub(super) fn transferred(dir: &Path) -> Option<Transferred> {
 }
 
 fn parse(stat: &str) -> Option<Transferred> {
-    let bytes = |at| Some(stat.split_whitespace().nth(at)?.parse::<u64>().ok()? * SECTOR_BYTES);
-    Some(Transferred { read: bytes(2)?, written: bytes(6)? })
+    let field = |at| stat.split_whitespace().nth(at)?.parse::<u64>().ok();
+    Some(Transferred { writes: field(4)?, written: field(6)? * SECTOR_BYTES })
 }
 
 pub(super) fn free_bytes(dir: &Path) -> Result<u64, String> {

@@ -1,0 +1,108 @@
+//! The rows of the group `everyday`.
+
+use crate::workloads::Library;
+
+/// What a row measures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Load {
+    /// Records that are sent one at a time.
+    Sends,
+    /// Transactions of one record, one at a time.
+    Transactions,
+    /// The latency of acknowledgements, at this many records per second.
+    Latency { rate: u64 },
+    /// That latency while the broker works on another topic, and the rate of that work.
+    Beside(Work),
+    /// The maximum rate of one producer.
+    Sustained,
+}
+
+/// The background work of a row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Work {
+    Rolls,
+    Compaction,
+    CatchUp,
+    Deletion,
+    Creation,
+    Bulk,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Row {
+    /// The name on the command line and in `docs/results/method.md`.
+    pub(crate) name: &'static str,
+    pub(super) load: Load,
+    pub(crate) nodes: usize,
+    /// The partitions of the measured producer's topic.
+    pub(crate) partitions: u64,
+    pub(crate) library: Library,
+    /// The default duration of a run, or of the work in `beside-rolls` and `beside-bulk`.
+    pub(super) seconds: u64,
+}
+
+/// The first words of the names. Each selects its rows on the command line.
+pub(crate) const PREFIXES: [&str; 4] = ["serial", "sustained", BESIDE, "ack"];
+pub(crate) const BESIDE: &str = "beside";
+
+impl Row {
+    /// The name, and what the options have changed.
+    pub(crate) fn label(&self) -> String {
+        if ROWS.contains(self) {
+            return self.name.to_string();
+        }
+        format!("{} ({:?}, {} partitions)", self.name, self.library, self.partitions)
+    }
+
+    /// The row with another client, if that client has the row's load.
+    pub(crate) fn with_client(self, library: Library) -> Row {
+        if matches!(self.load, Load::Sends | Load::Transactions) { self } else { Row { library, ..self } }
+    }
+
+    pub(crate) fn with_partitions(self, partitions: u64) -> Row {
+        Row { partitions, ..self }
+    }
+
+    /// Whether each run of Tidemark gets a new node. A cluster or a large topic takes too long to create.
+    pub(super) fn has_new_node(&self) -> bool {
+        self.nodes == 1 && (self.partitions < 1000 || !matches!(self.load, Load::Latency { .. }))
+    }
+}
+
+const fn row(name: &'static str, load: Load, seconds: u64) -> Row {
+    Row { name, load, nodes: 1, partitions: 3, library: Library::Librdkafka, seconds }
+}
+
+const fn sustained(name: &'static str, partitions: u64) -> Row {
+    Row { partitions, library: Library::Java, ..row(name, Load::Sustained, 8) }
+}
+
+const fn beside(name: &'static str, work: Work) -> Row {
+    row(name, Load::Beside(work), 3)
+}
+
+const fn ack(name: &'static str, rate: u64, partitions: u64, nodes: usize) -> Row {
+    Row { partitions, nodes, ..row(name, Load::Latency { rate }, 4) }
+}
+
+/// All rows, in measurement and report order. A cluster keeps its large topic, so those rows come last.
+pub(crate) const ROWS: &[Row] = &[
+    row("serial-sends", Load::Sends, 3),
+    row("serial-transactions", Load::Transactions, 3),
+    sustained("sustained-3", 3),
+    sustained("sustained-100", 100),
+    beside("beside-rolls", Work::Rolls),
+    beside("beside-compaction", Work::Compaction),
+    beside("beside-catch-up", Work::CatchUp),
+    beside("beside-deletion", Work::Deletion),
+    beside("beside-creation", Work::Creation),
+    beside("beside-bulk", Work::Bulk),
+    ack("ack-1k-3", 1000, 3, 1),
+    ack("ack-5k-3", 5000, 3, 1),
+    ack("ack-1k-1000", 1000, 1000, 1),
+    Row { seconds: 10, ..ack("ack-5k-1000", 5000, 1000, 1) },
+    ack("ack-1k-3-replicated", 1000, 3, 3),
+    ack("ack-5k-3-replicated", 5000, 3, 3),
+    ack("ack-1k-1000-replicated", 1000, 1000, 3),
+    ack("ack-5k-1000-replicated", 5000, 1000, 3),
+];
