@@ -10,7 +10,12 @@ import time
 from pathlib import Path
 
 from node import SMALL_FILES, UNBUFFERED, Node, buffered, node_on_ext4
-from segment_files import acknowledged_but_not_in_segments, segment_sizes, segments
+from segment_files import (
+    acknowledged_but_not_in_segments,
+    journal_files,
+    segment_sizes,
+    segments,
+)
 from wire import KAFKA_STORAGE_ERROR, TIMEOUT_SECONDS, BatchTemplate, Connection
 from workload import PARTITIONS, Ledger, Producer, producer_for, wait_for_end_offset
 
@@ -25,17 +30,6 @@ def start_with_topic(node: Node, ledger: Ledger, settings: list[str]) -> None:
     with Connection(node.port) as connection:
         connection.create_topic(PARTITIONS)
     ledger.check(node.port)
-
-
-def journal_files(node: Node) -> set[tuple[int, str]]:
-    """The inode and the name of each file."""
-    files = set()
-    for path in node.data.glob("*.journal"):
-        try:
-            files.add((path.stat().st_ino, path.name))
-        except FileNotFoundError:
-            continue
-    return files
 
 
 def power_cuts(node: Node, ledger: Ledger, rounds: int) -> None:

@@ -253,23 +253,30 @@ class LoopMount:
 
 
 @contextlib.contextmanager
-def private_mount(kind: str, mebibytes: int) -> Iterator[LoopMount]:
-    """Moves this process to its own mount namespace, and mounts an empty file system there. XFS needs 300 MiB."""
+def private_directory() -> Iterator[Path]:
+    """Moves this process to its own mount namespace, and mounts a tmpfs there. Unmounts all below it at the end."""
     unshare(CLONE_NEWNS)
     run("mount", "--make-rprivate", "/")
     with tempfile.TemporaryDirectory() as name:
         top = Path(name).resolve()
         run("mount", "-t", "tmpfs", "none", top)
         try:
-            image, path = top / "device" / "image", top / "fs"
-            image.parent.mkdir()
-            path.mkdir()
-            run("mount", "-t", "tmpfs", "-o", f"size={mebibytes + 64}m", "none", image.parent)
-            run("truncate", "-s", f"{mebibytes}M", image)
-            run(*MKFS[kind].split(), image)
-            yield LoopMount(image, path, kind)
+            yield top
         finally:
             run("umount", "--lazy", top)
+
+
+@contextlib.contextmanager
+def private_mount(kind: str, mebibytes: int) -> Iterator[LoopMount]:
+    """Mounts an empty file system in a `private_directory`. XFS needs 300 MiB."""
+    with private_directory() as top:
+        image, path = top / "device" / "image", top / "fs"
+        image.parent.mkdir()
+        path.mkdir()
+        run("mount", "-t", "tmpfs", "-o", f"size={mebibytes + 64}m", "none", image.parent)
+        run("truncate", "-s", f"{mebibytes}M", image)
+        run(*MKFS[kind].split(), image)
+        yield LoopMount(image, path, kind)
 
 
 def private_ext4(mebibytes: int) -> contextlib.AbstractContextManager[LoopMount]:

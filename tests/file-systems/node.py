@@ -99,16 +99,21 @@ class Node:
 
 
 @contextlib.contextmanager
-def node_on_ext4(binary: Path, port: int, mebibytes: int) -> Iterator[Node]:
+def node_on(disk: LoopMount, binary: Path, port: int) -> Iterator[Node]:
     """Yields a node that is not started yet. Kills it at the end, and prints its output after a failure."""
-    with private_ext4(mebibytes) as disk:
-        node = Node(binary, port, disk)
-        try:
-            yield node
-        except BaseException:
-            if node.output.exists():
-                print("── broker output ──", node.output.read_text(errors="replace")[-8000:], sep="\n", file=sys.stderr)
-            raise
-        finally:
-            if hasattr(node, "process"):
-                node.kill()
+    node = Node(binary, port, disk)
+    try:
+        yield node
+    except BaseException:
+        if node.output.exists():
+            print("── broker output ──", node.output.read_text(errors="replace")[-8000:], sep="\n", file=sys.stderr)
+        raise
+    finally:
+        if hasattr(node, "process"):
+            node.kill()
+
+
+@contextlib.contextmanager
+def node_on_ext4(binary: Path, port: int, mebibytes: int) -> Iterator[Node]:
+    with private_ext4(mebibytes) as disk, node_on(disk, binary, port) as node:
+        yield node

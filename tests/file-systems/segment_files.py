@@ -1,4 +1,4 @@
-"""Reads a node's segments directly."""
+"""Reads a node's segments and lists its journal files directly."""
 
 import struct
 from collections.abc import Iterator
@@ -15,6 +15,17 @@ def segments(node: Node, partition: int | str = "*") -> list[Path]:
 
 def segment_sizes(node: Node) -> dict[Path, int]:
     return {segment: segment.stat().st_size for segment in segments(node)}
+
+
+def journal_files(node: Node) -> set[tuple[int, str]]:
+    """The inode and the name of each file."""
+    files = set()
+    for path in node.data.glob("*.journal"):
+        try:
+            files.add((path.stat().st_ino, path.name))
+        except FileNotFoundError:
+            continue
+    return files
 
 
 def batch_ranges(segment: Path) -> Iterator[range]:

@@ -15,6 +15,7 @@ TIMEOUT_SECONDS = 30
 KAFKA_STORAGE_ERROR = 56
 # The bytes before a batch's CRC, which the broker sets: the base offset, length, leader epoch and magic.
 BATCH_PREFIX_BYTES = 17
+TRANSACTIONAL_FLAG = 0x10
 
 T = TypeVar("T")
 
@@ -99,10 +100,12 @@ class BatchTemplate:
     The number is last, so that the slow CRC covers `filling` only once.
     """
 
-    def __init__(self, filling: bytes, timestamp: int) -> None:
+    def __init__(self, filling: bytes, timestamp: int, transaction: tuple[int, int, int] | None = None) -> None:
+        """`transaction` has the producer id, the epoch and the sequence number of a transactional batch."""
         # The attributes, both deltas and a null key. The number and the count of headers take 9 bytes.
         record = b"\0\0\0\1" + varint(len(filling) + 8) + filling
-        header = struct.pack(">hiqqqhii", 0, 0, timestamp, timestamp, -1, -1, -1, 1)
+        attributes = TRANSACTIONAL_FLAG if transaction else 0
+        header = struct.pack(">hiqqqhii", attributes, 0, timestamp, timestamp, *(transaction or (-1, -1, -1)), 1)
         self.start = header + varint(len(record) + 9) + record
         self.crc = crc32c(self.start)
 
@@ -191,8 +194,9 @@ class Connection(socket.socket):
             raise UnavailableError(f"OffsetFetch of group {group} fails: {rows}")
         return {partition: offset for partition, offset, *_ in rows}
 
-    def create_topic(self, partitions: int, replicas: int = 1) -> None:
-        topic = string(TOPIC) + struct.pack(">ihii", partitions, replicas, 0, 0)
+    def create_topic(self, partitions: int, replicas: int = 1, configs: dict[str, str] | None = None) -> None:
+        pairs = [string(name) + string(value) for name, value in (configs or {}).items()]
+        topic = string(TOPIC) + struct.pack(">ihi", partitions, replicas, 0) + array(pairs)
         response = self.call(19, 2, array([topic]) + struct.pack(">ib", TIMEOUT_SECONDS * 1000, 0))
         assert response.endswith(string(TOPIC) + b"\0\0\xff\xff"), f"CreateTopics failed: {response!r}"
 
@@ -201,10 +205,11 @@ class Connection(socket.socket):
         response = self.call(37, 0, array([topic]) + struct.pack(">ib", TIMEOUT_SECONDS * 1000, 0))
         assert response.endswith(string(TOPIC) + b"\0\0\xff\xff"), f"CreatePartitions failed: {response!r}"
 
-    def send_produce(self, partitions: Iterable[int], batch: bytes) -> None:
+    def send_produce(self, partitions: Iterable[int], batch: bytes, transactional_id: str | None = None) -> None:
         """Sends a request with acks=all."""
         data = topic_with([struct.pack(">ii", partition, len(batch)) + batch for partition in partitions])
-        self.send_request(0, 3, struct.pack(">hhi", -1, -1, TIMEOUT_SECONDS * 1000) + data)
+        nullable_id = string(transactional_id) if transactional_id else struct.pack(">h", -1)
+        self.send_request(0, 3, nullable_id + struct.pack(">hi", -1, TIMEOUT_SECONDS * 1000) + data)
 
     def read_produce(self) -> list[tuple[int, int]]:
         """The error code and the base offset of each partition."""

@@ -27,6 +27,10 @@ IN_FLIGHT_MAX = 4
 BYTES_PER_SECOND = 16 << 20
 
 
+class LostRecordsError(AssertionError):
+    """A partition ends before a record that it must have."""
+
+
 class Ledger:
     """The batches that the test has sent, and those that each partition must have."""
 
@@ -58,9 +62,12 @@ class Ledger:
             for partition in range(PARTITIONS):
                 self.check_partition(connection, partition, wait_for_end_offset(connection, partition))
 
+    def check_end(self, partition: int, end: int) -> None:
+        if end <= (last := max(self.required[partition], default=-1)):
+            raise LostRecordsError(f"partition {partition} ends at {end}, but offset {last} was acknowledged or fetched")
+
     def check_partition(self, connection: Connection, partition: int, end: int) -> None:
-        last = max(self.required[partition], default=-1)
-        assert end > last, f"partition {partition} ends at {end}, but offset {last} was acknowledged or fetched"
+        self.check_end(partition, end)
         previous, seen = -1, set()
         for offset, batch in enumerate(connection.batches(partition, end)):
             serial = self.check_batch(partition, offset, batch)

@@ -2,6 +2,7 @@
 
 use crate::tools::{missing, python, root};
 use std::io::Write;
+use std::path::Path;
 use std::process::Command;
 
 /// A command that runs a script from `tests/file-systems` as root, through sudo if necessary. Returns None,
@@ -34,4 +35,14 @@ pub fn has_xfs() -> bool {
         return false;
     }
     works("mkfs.xfs -V") || missing::<()>("mkfs.xfs, from xfsprogs,").is_some()
+}
+
+/// Whether the scripts can serve a file through FUSE. A machine without it is only reported, because no
+/// package adds it.
+pub fn has_fuse() -> bool {
+    let exists = Path::new("/dev/fuse").exists();
+    if !exists {
+        let _ = writeln!(std::io::stderr(), "NOT TESTED: torn writes, because this machine has no /dev/fuse");
+    }
+    exists
 }

@@ -31,7 +31,7 @@ mod skip;
 mod storage;
 mod tools;
 
-pub use as_root::{file_system_script, has_xfs};
+pub use as_root::{file_system_script, has_fuse, has_xfs};
 pub use broker::{Broker, binary, directory};
 pub use cluster::{ELECTION, QUORUM, REASSIGN, TOPICS, ThreeNodeCluster, wait_until};
 pub use mixed_cluster::{MixedCluster, Software};

@@ -2,7 +2,7 @@
 //!
 //! The scripts in `tests/file-systems` mount the file systems, start the brokers and check the records.
 
-use tidemark_tests::{Broker, binary, file_system_script, free_port, full, has_xfs, run};
+use tidemark_tests::{Broker, binary, file_system_script, free_port, full, has_fuse, has_xfs, run};
 
 fn inject(fault: &str, options: &[&str]) {
     if Broker::skips_own() {
@@ -24,6 +24,19 @@ fn kernel_behaves_as_the_simulated_disk_assumes() {
 #[test]
 fn power_cuts_and_kills_lose_no_acknowledged_record() {
     inject("power-cuts", &["--rounds", if full() { "60" } else { "12" }]);
+}
+
+#[test]
+fn power_cuts_that_tear_unflushed_writes_lose_no_acknowledged_record_or_commit() {
+    if Broker::skips_own() || !has_fuse() {
+        return;
+    }
+    for file_system in ["ext4"].into_iter().chain((full() && has_xfs()).then_some("xfs")) {
+        let Some(mut script) = file_system_script("power_cuts.py") else { return };
+        script.arg("--binary").arg(binary()).args(["--port", &free_port().to_string()]);
+        script.args(["--file-system", file_system, "--cuts", if full() { "16" } else { "4" }]);
+        println!("{}", run(&mut script, b"").expect(file_system).text());
+    }
 }
 
 #[test]
