@@ -103,7 +103,7 @@ impl Background<'_> {
             Work::Compaction => self.compact().map(|()| megabytes),
             Work::CatchUp => {
                 let options = [("count", self.records()), ("rate", READ_RATE_MAX)];
-                self.generate("consume", &options).map(|_| megabytes)
+                return self.megabytes_per_second("consume", &options);
             }
             Work::Deletion => cluster.delete(TEMPORARY, programs).map(|()| partitions as f64),
             Work::Creation => cluster.create(TEMPORARY, partitions, programs).map(|()| partitions as f64),
@@ -128,7 +128,12 @@ impl Background<'_> {
 
     fn produce_bulk(&self) -> Result<f64, String> {
         let options = [("rate", BULK_RATE), ("seconds", self.seconds), ("ramp-seconds", 0)];
-        let result = self.generate("traffic", &options)?;
+        self.megabytes_per_second("traffic", &options)
+    }
+
+    /// The rate that the load generator reports, which leaves out its start.
+    fn megabytes_per_second(&self, command: &str, options: &[(&str, u64)]) -> Result<f64, String> {
+        let result = self.generate(command, options)?;
         Ok(result.required("bytes")? / 1e6 / result.required("seconds")?)
     }
 
