@@ -62,6 +62,16 @@ pub enum AppendError {
     Fenced(DiskError),
 }
 
+/// The I/O that an append needs before its write.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Preparation {
+    /// A new segment, which takes fsyncs.
+    Roll,
+    /// Opening the segment, truncating a partial write or writing index entries.
+    Files,
+}
+
 impl<D: Disk> Log<D> {
     /// Appends the batches to one segment in one write, and rolls first if necessary. The batches must be in
     /// offset order and start at or after the log end. On success they are readable but not durable. On an
@@ -89,7 +99,11 @@ impl<D: Disk> Log<D> {
         }
         let FileWrite { file, offset, parts, .. } = self.begin_append(batches);
         let written = file.write_at(offset, parts).await;
-        self.finish_append(batches, now, written).await
+        let finished = self.finish_append(batches, now, written);
+        if finished.is_err() {
+            self.free_partial_write().await;
+        }
+        finished
     }
 
     /// Rolls and opens the active segment as necessary. Unless this fails, continue with
@@ -107,14 +121,23 @@ impl<D: Disk> Log<D> {
         let Some(summary) = AppendSummary::new(batches, self.end.0, now) else { return Ok(()) };
         match self.prepare_segment(&summary).await {
             Ok(()) => Ok(()),
-            Err(error) => self.append_failed(error).await,
+            Err(error) => {
+                let error = self.append_failed(error);
+                self.free_partial_write().await;
+                Err(error)
+            }
         }
     }
 
-    /// Whether an append of these batches rolls the active segment first.
+    /// The work that [`Log::prepare_append`] has for these batches. Without any, the call can be left out.
     #[doc(hidden)]
-    pub fn will_roll(&self, batches: &[AppendBatch], now: Option<Timestamp>) -> bool {
-        AppendSummary::new(batches, self.end.0, now).is_some_and(|summary| self.must_roll(&summary))
+    pub fn preparation(&self, batches: &[AppendBatch], now: Option<Timestamp>) -> Option<Preparation> {
+        if self.must_roll(&AppendSummary::new(batches, self.end.0, now)?) {
+            return Some(Preparation::Roll);
+        }
+        let must_spill = self.active.indexes.offsets.tail().len() >= ENTRIES_IN_MEMORY_MAX;
+        (must_spill || self.active.torn || self.active.file.is_none() || self.is_failed())
+            .then_some(Preparation::Files)
     }
 
     async fn prepare_segment(&mut self, summary: &AppendSummary) -> Result<(), DiskError> {
@@ -127,8 +150,8 @@ impl<D: Disk> Log<D> {
         self.active_file().await.map(drop)
     }
 
-    /// Returns the write of the buffered batches and of these. Until [`Log::finish_append`], the log may only
-    /// be read.
+    /// Returns the write of the buffered batches and of these. Until [`Log::finish_append`], the log must not
+    /// be appended to, rolled or truncated, or begin an epoch or a snapshot.
     #[doc(hidden)]
     pub fn begin_append(&mut self, batches: &[AppendBatch]) -> FileWrite<D::File> {
         let (mut write, _) = self.buffered_write(AfterWrite::Nothing).expect("the append was prepared");
@@ -137,16 +160,16 @@ impl<D: Disk> Log<D> {
         write
     }
 
-    /// Completes an append with the result of its write. A partial write is never read, and is truncated.
+    /// Completes an append with the result of its write. A partial write is never read.
     #[doc(hidden)]
-    pub async fn finish_append(
+    pub fn finish_append(
         &mut self,
         batches: &[AppendBatch],
         now: Option<Timestamp>,
         written: Result<(), DiskError>,
     ) -> Result<(), AppendError> {
         if let Err(error) = written {
-            return self.append_failed(error).await;
+            return Err(self.append_failed(error));
         }
         self.active.torn = false;
         self.buffer_written();
@@ -166,15 +189,16 @@ impl<D: Disk> Log<D> {
         self.add_batches(batches, now);
     }
 
-    async fn append_failed(&mut self, error: DiskError) -> Result<(), AppendError> {
-        match self.write_failed(error) {
-            AppendError::NoSpace(error) => {
-                self.durability.journal.skip_next_append();
-                // Free the space of the partial write. If this fails, the next append retries it.
-                let _ = self.truncate_partial_write().await;
-                Err(AppendError::NoSpace(error))
-            }
-            error => Err(error),
+    fn append_failed(&mut self, error: DiskError) -> AppendError {
+        self.durability.journal.skip_next_append();
+        self.write_failed(error)
+    }
+
+    /// Frees the space of a write that has found the disk full. If this fails, the next append retries it.
+    #[doc(hidden)]
+    pub async fn free_partial_write(&mut self) {
+        if !self.is_failed() {
+            let _ = self.truncate_partial_write().await;
         }
     }
 
@@ -190,6 +214,7 @@ impl<D: Disk> Log<D> {
     /// Adds batches that are in the file or in the buffer to the indexes, the producers and the epochs.
     fn add_batches(&mut self, batches: &[AppendBatch], now: Option<Timestamp>) {
         let Some(last) = batches.last() else { return };
+        self.skip_synced_pages();
         self.active.indexes.first_append = self.active.indexes.first_append.or(now);
         let mut position = self.active.size;
         for AppendBatch { header, head, rest } in batches {

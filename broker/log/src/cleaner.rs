@@ -52,6 +52,12 @@ impl<F> Compaction<F> {
         Compaction { clean_to, cleaning: None, swapping: None, names_token: Arc::new(()) }
     }
 
+    /// A copy that does not keep a cleaning alive.
+    pub(crate) fn for_reads(&self) -> Compaction<F> {
+        let (swapping, names_token) = (self.swapping.clone(), self.names_token.clone());
+        Compaction { clean_to: self.clean_to, cleaning: None, swapping, names_token }
+    }
+
     /// Records a truncation to `end`, which cancels a running cleaning.
     pub(crate) fn truncated(&mut self, end: Offset) {
         assert!(self.swapping.is_none(), "truncated during a swap");

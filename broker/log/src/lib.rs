@@ -13,6 +13,7 @@ pub mod cleaner;
 mod config;
 mod corruption;
 mod deprecated;
+mod detach;
 mod dir;
 mod epochs;
 mod index;
@@ -53,6 +54,8 @@ mod truncate;
 mod write_buffer;
 
 pub use aborted::{AbortedTransaction, AbortedTransactions};
+#[doc(hidden)]
+pub use append::Preparation;
 pub use append::{AppendBatch, AppendError, SPAN_MAX};
 pub use checkpoint::{CheckpointError, OffsetCheckpoint, read_text, read_whole, replace};
 pub use config::{LogConfig, Recovery};

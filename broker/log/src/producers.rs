@@ -31,6 +31,7 @@ use model::{Offset, ProducerId, Timestamp};
 use records::batch::BatchHeader;
 use records::control::TransactionMarker;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// Maximum number of producers per partition. When it is exceeded, a tenth of them are evicted, in the order
 /// of their last offsets. A producer with an open transaction is never evicted. (Kafka has no limit, and can
@@ -52,7 +53,8 @@ pub enum AppendOrigin {
 /// The producers of one partition.
 #[derive(Clone, Debug, Default)]
 pub struct Producers {
-    known: BTreeMap<ProducerId, ProducerEntry>,
+    /// Shared with the copy that `Log::detach` leaves.
+    known: Arc<BTreeMap<ProducerId, ProducerEntry>>,
     /// The first offset and the producer of each open transaction.
     open: BTreeSet<(Offset, ProducerId)>,
     /// The offset after the last batch that may have changed the table.
@@ -110,7 +112,11 @@ impl Producers {
     /// Closes all open transactions, without a marker.
     fn forget_transactions(&mut self) {
         for (_, id) in std::mem::take(&mut self.open) {
-            self.known.get_mut(&id).expect("an open transaction has a producer").producer.transaction = None;
+            Arc::make_mut(&mut self.known)
+                .get_mut(&id)
+                .expect("an open transaction has a producer")
+                .producer
+                .transaction = None;
         }
     }
 
@@ -125,7 +131,7 @@ impl Producers {
             return;
         }
         let unknown = || ProducerEntry { producer: Producer::default(), recently_active: true };
-        let known = self.known.entry(header.producer_id).or_insert_with(unknown);
+        let known = Arc::make_mut(&mut self.known).entry(header.producer_id).or_insert_with(unknown);
         known.recently_active = true;
         let before = known.producer.transaction;
         match marker {
@@ -148,7 +154,7 @@ impl Producers {
     /// disable the deduplication of a current retry. (Kafka uses only the clock.)
     pub(crate) fn expire(&mut self, now: Timestamp, after_ms: i64) -> usize {
         let before = self.known.len();
-        self.known.retain(|_, known| {
+        Arc::make_mut(&mut self.known).retain(|_, known| {
             let recently_active = std::mem::take(&mut known.recently_active);
             recently_active || !known.producer.is_expired(now, after_ms)
         });
@@ -167,7 +173,7 @@ impl Producers {
         let known = producers
             .into_iter()
             .map(|(id, producer)| (id, ProducerEntry { producer, recently_active: true }));
-        let mut table = Producers { known: known.collect(), open, changed: end };
+        let mut table = Producers { known: Arc::new(known.collect()), open, changed: end };
         table.evict_if_over(PRODUCERS_MAX);
         table
     }
@@ -185,7 +191,7 @@ impl Producers {
             .collect();
         oldest.sort_unstable();
         for (_, id) in oldest.into_iter().take(max.div_ceil(10)) {
-            self.known.remove(&id);
+            Arc::make_mut(&mut self.known).remove(&id);
         }
     }
 }

@@ -27,7 +27,7 @@ const OPENED_HISTORY_MAX: i64 = 1 << 20;
 const CAPACITY_MIN: usize = 64;
 
 /// The markers that have moved the first unstable offset.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct UnstableHistory {
     /// In the order of both offsets. Size limit: the markers above the high watermark.
     ended: VecDeque<Ended>,

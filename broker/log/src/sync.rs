@@ -82,6 +82,11 @@ impl<D: Disk> Durability<D> {
         }
     }
 
+    /// A copy of the offsets.
+    pub(crate) fn for_reads(&self) -> Durability<D> {
+        Durability { synced: self.synced, failure: self.failure.clone(), ..Durability::new(self.end) }
+    }
+
     pub(crate) fn end(&self) -> DurableEnd {
         self.end
     }

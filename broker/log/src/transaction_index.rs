@@ -25,7 +25,7 @@ const ENTRY_LEN: usize = 34;
 const ALL: Range<Offset> = Offset::ZERO..Offset(i64::MAX);
 
 /// The aborted transactions of a log, and the state of their files.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct TransactionIndex {
     pub(crate) aborted: AbortedTransactions,
     /// The content of each file, by base offset. `None` if the file is malformed.

@@ -18,6 +18,9 @@ use std::sync::Arc;
 /// Writeback ends at a multiple of this, because the next append would change a partial page again.
 const PAGE: u64 = 4096;
 
+/// Maximum bytes of one writeback. A truncation or a removal of the log waits for it.
+const WRITEBACK_BYTES_MAX: u64 = 4 << 20;
+
 /// The memory of a buffered piece apart from its bytes: its slot, its reference count and their allocations.
 const PIECE_OVERHEAD: u64 = 128;
 
@@ -25,7 +28,7 @@ const PIECE_OVERHEAD: u64 = 128;
 pub(crate) type Pieces = Arc<Vec<(u64, Bytes)>>;
 
 /// The end of a log's active segment.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct WriteBuffer {
     /// Never empty. Readers share it, so a change may copy the list.
     pieces: Option<Pieces>,
@@ -82,6 +85,13 @@ impl<D: Disk> Log<D> {
         if is_synced { 0 } else { self.active.size.saturating_sub(self.written_back()) }
     }
 
+    /// Keeps the batches that a log was opened with from counting as dirty. Call it before an append.
+    pub(crate) fn skip_synced_pages(&mut self) {
+        if self.recovery_point() == self.end.0 {
+            self.buffer.written_back = Some((self.active.base, self.active.size - self.active.size % PAGE));
+        }
+    }
+
     fn written_back(&self) -> u64 {
         self.buffer.written_back.filter(|(base, _)| *base == self.active.base).map_or(0, |(_, end)| end)
     }
@@ -128,7 +138,8 @@ impl<D: Disk> Log<D> {
     /// do, or if another such write is outstanding. The log must not be truncated or reset before its end.
     #[doc(hidden)]
     pub fn begin_write(&mut self, writes_back: bool) -> Option<(FileWrite<D::File>, WriteTicket)> {
-        let pages = self.written_back()..self.active.size - self.active.size % PAGE;
+        let from = self.written_back();
+        let pages = from..(self.active.size - self.active.size % PAGE).min(from + WRITEBACK_BYTES_MAX);
         let writes_back = writes_back && self.dirty_bytes() > 0 && !pages.is_empty();
         if self.buffer.is_writing || self.is_failed() || (self.buffer.pieces.is_none() && !writes_back) {
             return None;

@@ -1,8 +1,9 @@
 //! The threads and buffers of one log directory, which its files share.
 
+use crate::background::Background;
 use crate::buffers::BufferPool;
 use crate::counters::Histogram;
-use crate::platform::Platform;
+use crate::platform::{FileSystem, Platform};
 use crate::thread_pool::ThreadPool;
 use std::io;
 use std::num::NonZero;
@@ -12,6 +13,8 @@ use tokio::sync::Semaphore;
 
 /// Threads for directory operations and single fsyncs, beyond those for group commits and the shards' writes.
 const OTHER_THREADS: usize = 16;
+/// Threads for fsyncs that yield to the journal.
+const BACKGROUND_THREADS: usize = 8;
 
 /// What the operations on one log directory share.
 #[derive(Debug)]
@@ -24,11 +27,16 @@ pub(crate) struct DirIo {
     pub(crate) writes: ThreadPool,
     /// One permit for each of those threads that group commits may use.
     pub(crate) sync_threads: Arc<Semaphore>,
+    /// The same for fsyncs in the background.
+    pub(crate) background_threads: Arc<Semaphore>,
+    pub(crate) background: Arc<Background>,
     pub(crate) buffers: BufferPool,
     /// The durations of the fsyncs of files and directories.
     pub(crate) fsyncs: Histogram,
     /// Whether the file system is on another machine, so that even `fstat` and `close` can wait.
     pub(crate) is_remote: bool,
+    /// Whether a read can find out without waiting that its data is not in the page cache.
+    pub(crate) can_probe_cache: bool,
     pub(crate) platform: &'static dyn Platform,
 }
 
@@ -41,15 +49,19 @@ struct ThreadLimits {
 }
 
 impl ThreadLimits {
-    /// There is one shard for each core, and it has at most two writes in progress.
+    /// There is one shard for each core, and it has at most three writes in progress.
     fn for_cores(cores: usize) -> ThreadLimits {
         let syncs = (4 * cores).clamp(16, 128);
-        ThreadLimits { reads: (2 * cores).clamp(8, 64), syncs, writes: syncs + 2 * cores + OTHER_THREADS }
+        ThreadLimits {
+            reads: (2 * cores).clamp(8, 64),
+            syncs,
+            writes: syncs + 3 * cores + BACKGROUND_THREADS + OTHER_THREADS,
+        }
     }
 }
 
 impl DirIo {
-    pub(crate) fn new(platform: &'static dyn Platform, is_remote: bool) -> io::Result<DirIo> {
+    pub(crate) fn new(platform: &'static dyn Platform, file_system: FileSystem) -> io::Result<DirIo> {
         // This count follows the CPU quota of the process's cgroup.
         let limits = ThreadLimits::for_cores(std::thread::available_parallelism().map_or(1, NonZero::get));
         Ok(DirIo {
@@ -57,9 +69,12 @@ impl DirIo {
             reads: ThreadPool::new("tidemark-read", limits.reads)?,
             writes: ThreadPool::new("tidemark-write", limits.writes)?,
             sync_threads: Semaphore::new(limits.syncs).into(),
+            background_threads: Semaphore::new(BACKGROUND_THREADS).into(),
+            background: Background::new(),
             buffers: BufferPool::default(),
             fsyncs: Histogram::default(),
-            is_remote,
+            is_remote: file_system.is_remote,
+            can_probe_cache: file_system.is_local,
             platform,
         })
     }

@@ -6,8 +6,9 @@ use crate::errno::{disk_error, sync_error, uninterrupted};
 use crate::file::TokioFile;
 use crate::platform::{FileSystem, Platform};
 use crate::sync_state::SyncState;
-use crate::sync_strategy::{Strategy, dirty_bytes, sync_file_system, sync_in_parallel};
+use crate::sync_strategy::{Strategy, dirty_bytes, sync_file_system, sync_in_parallel, write_back_all};
 use crate::write_many::write_many;
+use crate::{background, writeback};
 use runtime::{Disk, DiskError, Entry, EntryKind, FileWrite, OpenMode};
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
 use rustix::fs::{AtFlags, Dir, FileType, Mode, OFlags};
@@ -20,6 +21,9 @@ use tokio::sync::Semaphore;
 
 /// Maximum dirty page cache of the machine at which `sync_all` runs, in bytes. Writing it takes about 100 ms.
 const SYNC_ALL_DIRTY_BYTES_MAX: u64 = 64 << 20;
+
+/// From this many files on, a shared commit of the file system saves more than a further call costs.
+const SHARED_COMMIT_FILES_MIN: usize = 4;
 
 /// Interval between attempts to open a directory for its fsync, while no descriptor is free.
 const DESCRIPTOR_RETRY_INTERVAL: Duration = Duration::from_millis(10);
@@ -55,7 +59,7 @@ impl TokioDisk {
         let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
         let root = rustix::fs::open(data_dir, flags, Mode::empty())?;
         let file_system = platform.file_system(root.as_fd());
-        let io = Arc::new(DirIo::new(platform, file_system.is_remote)?);
+        let io = Arc::new(DirIo::new(platform, file_system)?);
         let boot_id = platform.boot_id(root.as_fd()).map(Arc::from);
         let (root, syncfs_state) = (Arc::new(root), Arc::default());
         Ok(TokioDisk { root, syncfs_state, dir_syncs: Arc::default(), file_system, boot_id, io })
@@ -153,8 +157,12 @@ impl Disk for TokioDisk {
     }
 
     async fn remove_file(&self, path: &Path) -> Result<(), DiskError> {
-        let platform = self.io.platform;
-        self.blocking("remove_file", path, move |root, path| platform.remove_file(root, path)).await
+        let (platform, permit) = (self.io.platform, self.io.background.operation().await);
+        self.blocking("remove_file", path, move |root, path| {
+            let _permit = permit;
+            platform.remove_file(root, path)
+        })
+        .await
     }
 
     async fn remove_dir(&self, path: &Path) -> Result<(), DiskError> {
@@ -167,7 +175,9 @@ impl Disk for TokioDisk {
     async fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
         loop {
             let (io, dir_syncs) = (self.io.clone(), self.dir_syncs.clone());
+            let permit = io.background.operation().await;
             let synced = self.blocking("sync_dir", path, move |root, path| {
+                let _permit = permit;
                 let fd = open_dir(root, path)?;
                 let synced = dir_syncs.run(path, || io.fsyncs.time(|| io.platform.sync_dir(fd.as_fd())));
                 Ok(synced.map_err(|errno| sync_error(path, errno)))
@@ -179,12 +189,29 @@ impl Disk for TokioDisk {
         }
     }
 
-    async fn sync_many(&self, files: Vec<TokioFile>) -> Result<(), DiskError> {
+    async fn sync_many(&self, mut files: Vec<TokioFile>) -> Result<(), DiskError> {
+        if self.io.background.must_yield() {
+            return Box::pin(writeback::sync_in_background(&self.io, files)).await;
+        }
+        if files.len() >= SHARED_COMMIT_FILES_MIN {
+            files = self
+                .io
+                .writes
+                .run(move || {
+                    write_back_all(&files);
+                    files
+                })
+                .await;
+        }
         self.sync_with(Strategy::for_round(files.len(), dirty_bytes), files, &self.io.sync_threads).await
     }
 
     async fn write_many(&self, writes: Vec<FileWrite<TokioFile>>) -> Vec<Result<(), DiskError>> {
-        write_many(&self.io, writes).await
+        write_many(self, writes).await
+    }
+
+    fn in_background<F: Future + Send>(&self, work: F) -> impl Future<Output = F::Output> + Send {
+        background::scope(work)
     }
 
     async fn sync_all(&self) -> bool {

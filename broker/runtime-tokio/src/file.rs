@@ -6,8 +6,9 @@ use crate::buffers::PooledBuffer;
 use crate::dir_io::DirIo;
 use crate::errno::{disk_error, read_error, sync_error, uninterrupted};
 use crate::platform::Platform;
+use crate::read_ahead::ReadAhead;
 use crate::sync_state::SyncState;
-use crate::{direct_io, file_range};
+use crate::{direct_io, file_range, writeback};
 use bytes::Bytes;
 use runtime::{DiskError, File, FileRange};
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -17,11 +18,18 @@ use std::io::IoSlice;
 use std::num::NonZeroU64;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::time::Instant;
 
 /// Maximum size of a read that is first tried on the calling worker, in bytes. It covers a consumer's usual
 /// megabyte per partition, plus the bytes read before it to find the first batch.
 const INLINE_READ_BYTES_MAX: usize = 2 << 20;
+
+/// The unit of the page cache.
+const PAGE: u64 = 4096;
+
+/// Maximum size of one write of zeros, in bytes. Its thread keeps a buffer of that size.
+const ZEROS_BYTES_MAX: u64 = 256 << 10;
 
 /// Parts per `pwritev`: the kernel's UIO_MAXIOV.
 const PARTS_MAX: usize = 1024;
@@ -40,6 +48,11 @@ pub(crate) struct OpenFile {
     sync_state: SyncState,
     /// Whether writes bypass the page cache. The first durable write finds out.
     is_direct: OnceLock<bool>,
+    /// Contains the pages that were written through this descriptor and not sent to the device. It only
+    /// serves to pace the writeback.
+    dirty: Mutex<Range<u64>>,
+    /// Set once the kernel's read-ahead is off.
+    read_ahead: OnceLock<Mutex<ReadAhead>>,
     path: PathBuf,
     io: Arc<DirIo>,
 }
@@ -59,8 +72,18 @@ impl Drop for OpenFile {
 
 impl TokioFile {
     pub(crate) fn new(fd: OwnedFd, path: &Path, io: Arc<DirIo>) -> TokioFile {
-        let (sync_state, is_direct) = Default::default();
-        TokioFile { open: Arc::new(OpenFile { fd: Some(fd), sync_state, is_direct, path: path.into(), io }) }
+        let (sync_state, is_direct, dirty, read_ahead) = Default::default();
+        TokioFile {
+            open: Arc::new(OpenFile {
+                fd: Some(fd),
+                sync_state,
+                is_direct,
+                dirty,
+                read_ahead,
+                path: path.into(),
+                io,
+            }),
+        }
     }
 
     /// Runs `call` on one of the log directory's threads.
@@ -90,9 +113,17 @@ impl File for TokioFile {
             return self.open.read_from_device(offset, len).await;
         }
         tokio::task::coop::consume_budget().await;
+        // Even a read that does not wait queues all its missing pages for the device.
+        if self.open.read_ahead().is_some()
+            && len > file_range::PROBE_STEP
+            && !file_range::is_cached(&self.open, offset, self.open.bounded(offset, len)?)
+        {
+            return self.open.read_from_device(offset, len).await;
+        }
         match self.open.read_cached(offset, len)? {
             CachedRead::Complete(bytes) => Ok(bytes),
             CachedRead::Partial(buffer, got) => {
+                Box::pin(self.open.load(offset + got as u64, buffer.as_ref().len() - got)).await?;
                 let open = self.open.clone();
                 self.open.io.reads.run(move || open.read_rest(offset, buffer, got)).await
             }
@@ -100,8 +131,28 @@ impl File for TokioFile {
     }
 
     async fn read_once(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
-        let open = self.open.clone();
-        self.open.io.reads.run(move || open.read_once(offset, len)).await
+        let (background, mut all) = (&self.open.io.background, Vec::new());
+        loop {
+            let (at, wanted) =
+                (offset + all.len() as u64, (len - all.len()).min(background.piece_bytes() as usize));
+            let (open, permit) = (self.open.clone(), background.transfer(wanted as u64).await);
+            let piece = self
+                .open
+                .io
+                .reads
+                .run(move || {
+                    let _permit = permit;
+                    open.read_once(at, wanted)
+                })
+                .await?;
+            if wanted == len {
+                return Ok(piece);
+            }
+            all.extend_from_slice(&piece);
+            if piece.len() < wanted || all.len() == len {
+                return Ok(all.into());
+            }
+        }
     }
 
     async fn cached_range(&self, offset: u64, len: usize) -> Option<FileRange> {
@@ -125,16 +176,46 @@ impl File for TokioFile {
     }
 
     async fn sync(&self) -> Result<(), DiskError> {
+        if self.open.io.background.must_yield() {
+            return Box::pin(writeback::sync_in_background(&self.open.io, vec![self.clone()])).await;
+        }
         self.blocking(OpenFile::sync).await
     }
 
     async fn start_writeback(&self, range: Range<u64>) {
-        self.blocking(move |open| open.start_writeback(range)).await;
+        match self.open.io.background.has_journal() {
+            true => writeback::write_back(&self.open.io, vec![(self.clone(), range)]).await,
+            false => self.blocking(move |open| open.start_writeback(range)).await,
+        }
     }
 
     async fn write_durably(&self, offset: u64, parts: Vec<Bytes>) -> Result<(), DiskError> {
         let open = self.open.clone();
-        self.open.io.journal.run(move || open.write_direct(offset, &parts).and_then(|()| open.sync())).await
+        let write = move || {
+            let (began, bytes) = (Instant::now(), parts.iter().map(|part| part.len() as u64).sum());
+            open.write_direct(offset, &parts)?;
+            open.sync()?;
+            open.io.background.journal_written(bytes, began.elapsed());
+            Ok(())
+        };
+        self.open.io.journal.run(write).await
+    }
+
+    async fn write_zeros(&self, Range { mut start, end }: Range<u64>) -> Result<(), DiskError> {
+        static ZEROS: [u8; PAGE as usize] = [0; PAGE as usize];
+        let background = &self.open.io.background;
+        while start < end {
+            let len = (end - start).min(background.piece_bytes()).min(ZEROS_BYTES_MAX);
+            let permit = background.transfer(len).await;
+            let parts = vec![Bytes::from_static(&ZEROS); (len / PAGE) as usize];
+            self.blocking(move |open| {
+                let _permit = permit;
+                open.write_direct(start, &parts)
+            })
+            .await?;
+            start += len;
+        }
+        Ok(())
     }
 
     async fn allocate(&self, len: u64) {
@@ -180,6 +261,7 @@ impl OpenFile {
 
     /// Syncs data and length.
     pub(crate) fn sync(&self) -> Result<(), DiskError> {
+        *self.dirty() = 0..0;
         let fsync = || self.platform().sync_file(self.fd());
         let synced = self.sync_state.run(|| self.io.fsyncs.time(fsync));
         synced.map_err(|errno| sync_error(&self.path, errno))
@@ -200,7 +282,20 @@ impl OpenFile {
             at += written as u64;
             IoSlice::advance_slices(&mut rest, written);
         }
+        if at > offset {
+            let (mut dirty, start) = (self.dirty(), offset / PAGE * PAGE);
+            *dirty = if dirty.is_empty() { start..at } else { dirty.start.min(start)..dirty.end.max(at) };
+        }
         Ok(())
+    }
+
+    fn dirty(&self) -> MutexGuard<'_, Range<u64>> {
+        self.dirty.lock().expect("no holder panics")
+    }
+
+    /// The range that the next fsync would send to the device.
+    pub(crate) fn dirty_range(&self) -> Range<u64> {
+        self.dirty().clone()
     }
 
     /// Writes whole blocks, through the page cache only if the file system or the device requires that.
@@ -222,6 +317,49 @@ impl OpenFile {
         if let Some(len) = NonZeroU64::new(range.end.saturating_sub(range.start)) {
             self.platform().start_writeback(self.fd(), range.start, len);
         }
+        let mut dirty = self.dirty();
+        // The pieces of one range can start in any order.
+        dirty.start = dirty.start.max(range.end / PAGE * PAGE);
+    }
+
+    /// Waits until the device has the queued pages in `range`. An error fails all later fsyncs.
+    pub(crate) fn await_writeback(&self, range: Range<u64>) {
+        if let Some(len) = NonZeroU64::new(range.end.saturating_sub(range.start)) {
+            let _ = self.sync_state.run(|| self.platform().await_writeback(self.fd(), range.start, len));
+        }
+    }
+
+    /// Replaces the kernel's read-ahead if reads must yield to the journal.
+    pub(crate) fn read_ahead(&self) -> Option<&Mutex<ReadAhead>> {
+        let replace = || {
+            self.platform().disable_readahead(self.fd());
+            Mutex::default()
+        };
+        (self.io.can_probe_cache && self.io.background.has_journal())
+            .then(|| self.read_ahead.get_or_init(replace))
+    }
+
+    /// Loads the bytes and the read-ahead into the page cache, unless the kernel reads ahead. The caller's own
+    /// read reports an error of the device.
+    async fn load(self: &Arc<Self>, offset: u64, len: usize) -> Result<(), DiskError> {
+        let Some(read_ahead) = self.read_ahead() else { return Ok(()) };
+        let size = self.len()?;
+        let read = offset.min(size)..offset.saturating_add(len as u64).min(size);
+        let Range { mut start, end } = read_ahead.lock().expect("no holder panics").plan(read);
+        let (end, mut running) = (end.min(size), Vec::new());
+        while start < end {
+            let len = (end - start).min(self.io.background.piece_bytes());
+            let (open, permit) = (self.clone(), self.io.background.transfer(len).await);
+            running.push(self.io.reads.spawn(move || {
+                let _permit = permit;
+                let _ = open.read_rest(start, open.io.buffers.take(len as usize), 0);
+            }));
+            start += len;
+        }
+        for call in running {
+            call.join().await;
+        }
+        Ok(())
     }
 
     /// Reads on a thread that may wait for the device.
@@ -230,6 +368,9 @@ impl OpenFile {
         offset: u64,
         len: usize,
     ) -> Result<Bytes, DiskError> {
+        if self.read_ahead().is_some() && !file_range::is_cached(self, offset, self.bounded(offset, len)?) {
+            Box::pin(self.load(offset, len)).await?;
+        }
         let open = self.clone();
         let read = move || open.read_rest(offset, open.io.buffers.take(open.bounded(offset, len)?), 0);
         self.io.reads.run(read).await

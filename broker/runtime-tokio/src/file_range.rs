@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 /// Distance between the bytes whose presence in the page cache stands for a whole range. It is the kernel's
 /// default readahead.
-const PROBE_STEP: usize = 128 << 10;
+pub(crate) const PROBE_STEP: usize = 128 << 10;
 /// Time for which pages that were in the cache are assumed to stay there.
 const PROBE_LIFETIME: Duration = Duration::from_millis(50);
 /// The bytes at the start of an older range that are probed, loaded and sent at a time.
@@ -32,7 +32,9 @@ pub(crate) fn if_cached(file: &Arc<OpenFile>, offset: u64, len: usize) -> Option
 }
 
 /// Whether the bytes can be read without waiting for the device.
-fn is_cached(file: &OpenFile, offset: u64, len: usize) -> bool {
+pub(crate) fn is_cached(file: &OpenFile, offset: u64, len: usize) -> bool {
+    // A probe must not start the kernel's read-ahead.
+    file.read_ahead();
     (0..len).step_by(PROBE_STEP).chain(len.checked_sub(1)).all(|at| {
         let at = offset + at as u64;
         file.platform().read_cached(file.fd(), &mut [0], at) == Ok(1)

@@ -13,6 +13,9 @@
 //! write_many.rs     many writes in one call
 //! direct_io.rs      writes that bypass the page cache
 //! config_file.rs    files outside the data directory, such as keystores
+//! background.rs     makes background I/O wait for its budget
+//! read_ahead.rs     the ranges that cold reads load
+//! writeback.rs      writeback and fsyncs within that budget
 //! buffers.rs        the buffer pool for large reads
 //! sync_state.rs     reports a failed sync to all users of a descriptor
 //! sync_strategy.rs  group commits, with the strategy that measured fastest
@@ -28,6 +31,7 @@
 // This crate is the adapter to real clocks, files and threads, which the other crates must not use directly.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod background;
 mod buffers;
 mod config_file;
 mod counters;
@@ -43,11 +47,13 @@ mod lookups;
 mod net;
 mod platform;
 mod process_stats;
+mod read_ahead;
 mod sync_state;
 mod sync_strategy;
 mod thread_pool;
 mod threads;
 mod write_many;
+mod writeback;
 
 pub use disk::{TokioDisk, TokioLock};
 pub use file::TokioFile;
@@ -230,7 +236,14 @@ impl Runtime for TokioRuntime {
 
     fn disk_metrics(&self) -> Option<DiskMetrics> {
         let (fsyncs, (read_bytes, write_bytes)) = (&self.disk.io.fsyncs, process_stats::device_bytes());
-        Some(DiskMetrics { fsyncs: fsyncs.buckets(), fsync_nanos: fsyncs.nanos(), read_bytes, write_bytes })
+        Some(DiskMetrics {
+            fsyncs: fsyncs.buckets(),
+            fsync_nanos: fsyncs.nanos(),
+            congested_nanos: self.disk.io.background.congested_nanos(),
+            background_limit: self.disk.io.background.limit(),
+            read_bytes,
+            write_bytes,
+        })
     }
 
     fn loggers(&self) -> Option<Arc<dyn Loggers>> {

@@ -29,16 +29,23 @@ enum Call {
     SyncAll,
     /// The writeback fails before the sync begins.
     SyncAfterWriteback,
+    /// The same beside a journal, where the wait for the writeback takes the error from the descriptor.
+    SyncAfterPacedWriteback,
+    SyncInBackground,
 }
 
 impl Call {
     async fn succeeds(self, disk: TokioDisk, files: Vec<TokioFile>) -> bool {
+        if matches!(self, Call::SyncAfterPacedWriteback | Call::SyncInBackground) {
+            disk.io.background.journal_written(4096, std::time::Duration::ZERO);
+        }
         match self {
+            Call::SyncInBackground => disk.in_background(disk.sync_many(files)).await.is_ok(),
             Call::Sync => files[0].sync().await.is_ok(),
             Call::SyncMany => disk.sync_many(files).await.is_ok(),
             Call::SyncBy(strategy) => disk.sync_by(strategy, files).await.is_ok(),
             Call::SyncAll => disk.sync_all().await,
-            Call::SyncAfterWriteback => {
+            Call::SyncAfterWriteback | Call::SyncAfterPacedWriteback => {
                 let step = |then| vec![FileWrite { file: files[0].clone(), offset: 0, parts: vec![], then }];
                 for _ in 0..3 {
                     assert_eq!(disk.write_many(step(AfterWrite::StartWriteback(0..8192))).await, [Ok(())]);
@@ -61,6 +68,8 @@ fn failed_writeback_fails_every_overlapping_and_later_sync() {
         Call::SyncBy(Strategy::FileSystem),
         Call::SyncAll,
         Call::SyncAfterWriteback,
+        Call::SyncAfterPacedWriteback,
+        Call::SyncInBackground,
     ]
     .into_iter()
     .enumerate()

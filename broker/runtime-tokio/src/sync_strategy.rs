@@ -78,6 +78,15 @@ pub(crate) async fn sync_in_parallel(
     outcome
 }
 
+/// Sends the data of all files to the device and waits for it, so that one commit of the file system then
+/// serves all their fsyncs.
+pub(crate) fn write_back_all(files: &[TokioFile]) {
+    let ranges: Vec<_> =
+        files.iter().map(|file| (file.blocking_calls(), file.blocking_calls().dirty_range())).collect();
+    ranges.iter().for_each(|(file, range)| file.start_writeback(range.clone()));
+    ranges.into_iter().for_each(|(file, range)| file.await_writeback(range));
+}
+
 fn sync_each(files: &[TokioFile]) -> Result<(), DiskError> {
     files.iter().try_for_each(|file| file.blocking_calls().sync())
 }

@@ -80,6 +80,13 @@ pub trait Disk: Clone + Send + Sync + 'static {
         write_in_turn(self, writes)
     }
 
+    /// Runs `work`, whose fsyncs and removals may yield to those of other tasks. Reads from the device and
+    /// writeback may always yield.
+    #[doc(hidden)]
+    fn in_background<F: Future + Send>(&self, work: F) -> impl Future<Output = F::Output> + Send {
+        work
+    }
+
     /// Makes all files and names in the tree durable, whichever process wrote them. Returns `false` if the
     /// platform cannot do that in one call, if it would take too long, or if it failed. Nothing is guaranteed
     /// then, and the caller must sync files individually. It does not restore data that an earlier failed
@@ -138,8 +145,8 @@ pub trait File: Clone + Send + Sync + 'static {
     /// Makes the file's data and length durable. See the crash contract for what a failure means.
     fn sync(&self) -> impl Future<Output = Result<(), DiskError>> + Send;
 
-    /// Starts to send the written data in `range` to the device, so that a later sync has less to do. It
-    /// makes nothing durable. If the device fails, the next sync reports that.
+    /// Starts to send the written data in `range` to the device, so that a later sync has less to do. It may
+    /// wait for the device, but makes nothing durable. If the device fails, the next sync reports that.
     #[doc(hidden)]
     fn start_writeback(&self, _range: Range<u64>) -> impl Future<Output = ()> + Send {
         std::future::ready(())
@@ -157,6 +164,13 @@ pub trait File: Clone + Send + Sync + 'static {
             self.write_at(offset, parts).await?;
             self.sync().await.map_err(failed_sync)
         }
+    }
+
+    /// Writes zeros to whole blocks of 4,096 bytes that have no data, if that makes a later
+    /// [`File::write_durably`] faster. It restricts the handle as that does. The caller must sync the file.
+    #[doc(hidden)]
+    fn write_zeros(&self, _range: Range<u64>) -> impl Future<Output = Result<(), DiskError>> + Send {
+        std::future::ready(Ok(()))
     }
 
     /// Allocates the first `len` bytes of a file that is empty or has only zeros, if the platform can. The

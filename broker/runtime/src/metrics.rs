@@ -63,6 +63,10 @@ pub struct DiskMetrics {
     pub fsyncs: [u64; LATENCY_BUCKETS.len() + 1],
     /// The sum of their durations, in nanoseconds.
     pub fsync_nanos: u64,
+    /// The time of the journal's writes while they waited in the device's queue, in nanoseconds.
+    pub congested_nanos: u64,
+    /// The current limit of the background I/O in flight, in bytes.
+    pub background_limit: u64,
     /// Bytes read from storage devices, if the kernel counts them.
     pub read_bytes: Option<u64>,
     /// Bytes written for storage devices, if the kernel counts them.

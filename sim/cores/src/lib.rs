@@ -20,6 +20,7 @@ mod replica;
 mod share_partition;
 mod share_state;
 mod transactions;
+mod write_scheduler;
 
 use driver::Plan;
 
@@ -72,6 +73,7 @@ cores! {
     "log": log_model::Model<log_model::Segments>, 3_000;
     "log_cleaner": log_model::Model<log_model::Cleaner>, 2_500;
     "log_journal": log_model::Model<log_model::Journal>, 3_000;
+    "write_scheduler": write_scheduler::Shard, 40_000;
 }
 
 /// The result of one seed.

@@ -44,6 +44,7 @@ mod released_swarm;
 mod restricted_disk;
 mod retention;
 mod rollbacks;
+mod rolls;
 mod scrub;
 mod sequence_gaps;
 mod set_aside;

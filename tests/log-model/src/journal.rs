@@ -105,6 +105,7 @@ impl Process {
 
     pub(crate) fn upkeep(&mut self, steps: Steps) -> Outcome<bool> {
         let (writer, salt) = (&mut self.journal.writer, || self.env.unique());
+        writer.set_zeroing(writer.next_number() % 3 > 0);
         if let Some(upkeep) = writer.begin_first_file(salt).or_else(|| writer.begin_upkeep(true, true, salt))
         {
             ensure!(self.journal.upkeep.replace(Box::pin(upkeep.run())).is_none(), "two upkeeps at once");

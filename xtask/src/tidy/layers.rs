@@ -39,6 +39,7 @@ const LAYERS: &[Layer] = &[
     Layer::shell("tidemark-runtime", &["tidemark-model"]),
     Layer::shell("tidemark-sync", &[]),
     Layer::pure("tidemark-inspection", &[]),
+    Layer::pure("tidemark-scheduler", &["tidemark-model"]),
     Layer::pure("tidemark-records", &["tidemark-model"]),
     Layer::pure("tidemark-protocol", &["tidemark-model", "tidemark-records"]),
     Layer::pure("tidemark-sasl", &["tidemark-model"]),
@@ -115,12 +116,16 @@ const LAYERS: &[Layer] = &[
             "tidemark-replica",
             "tidemark-runtime",
             "tidemark-sasl",
+            "tidemark-scheduler",
             "tidemark-schema",
             "tidemark-sync",
             "tidemark-tls",
         ],
     ),
-    Layer::adapter("tidemark-runtime-tokio", &["tidemark-model", "tidemark-runtime", "tidemark-sync"]),
+    Layer::adapter(
+        "tidemark-runtime-tokio",
+        &["tidemark-model", "tidemark-runtime", "tidemark-scheduler", "tidemark-sync"],
+    ),
     Layer::adapter(
         "tidemark-cli",
         &[
@@ -169,6 +174,7 @@ const LAYERS: &[Layer] = &[
             "tidemark-records",
             "tidemark-registry",
             "tidemark-replica",
+            "tidemark-scheduler",
         ],
     ),
     Layer::adapter("tidemark-sim-runtime", &["tidemark-model", "tidemark-runtime"]),

@@ -93,6 +93,25 @@ fn first_frame_of_a_prepared_journal_takes_one_fsync() {
 }
 
 #[test]
+fn writer_moves_to_written_blocks_as_soon_as_it_has_some() {
+    let disk = MemoryDisk::default();
+    let mut logs = [joined(&disk, 0)];
+    let mut writer = JournalWriter::new(disk.clone(), 0, 2 << 20, 8);
+    writer.set_zeroing(true);
+    let mut frames = [0; 4];
+    for salt in 0..770 {
+        assert!(commit(&mut writer, &mut logs));
+        frames[writer.next_number() as usize - 1] += 1;
+        if let Some(upkeep) = writer.begin_upkeep(false, true, || salt) {
+            assert!(writer.finish_upkeep(finish(upkeep.run()).unwrap()));
+        }
+    }
+    assert_eq!(frames, [1, 256, 512, 1], "an empty file, a small one and a whole one");
+    disk.power_loss(1);
+    assert_eq!(open(&disk, 0).end().0, Offset(771));
+}
+
+#[test]
 fn large_append_and_the_small_one_after_it_need_an_fsync_of_the_segment() {
     let disk = MemoryDisk::default();
     let mut log = joined(&disk, 0);

@@ -8,6 +8,10 @@ use super::removal::remove_durably;
 use crate::checkpoint::{non_retriable, replace_or_remove};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::path::Path;
+use std::sync::Weak;
+
+/// The zeros that are written between two checks whether the journal needs the file.
+const ZEROS_STEP: u64 = 256 << 10;
 
 /// Work that [`JournalWriter::begin_upkeep`](super::JournalWriter::begin_upkeep) has planned.
 #[must_use = "the writer can do no other upkeep until this one is finished"]
@@ -31,6 +35,12 @@ pub(super) struct NextFile {
     pub(super) spare: Option<FileId>,
     /// The bytes to allocate for a new file.
     pub(super) allocate: Option<u64>,
+    /// The bytes at its start whose blocks have been written.
+    pub(super) written: u64,
+    /// The length up to which the other blocks get zeros.
+    pub(super) zeros_to: u64,
+    /// Alive until a frame waits for the file.
+    pub(super) has_time: Weak<()>,
 }
 
 /// The result of an upkeep.
@@ -60,7 +70,7 @@ impl<D: Disk> JournalUpkeep<D> {
         if !done.has_space {
             done.manifest = Some(ManifestChange::Remove);
         }
-        if let Some(next) = next_file {
+        if let Some(mut next) = next_file {
             match next.prepare(&disk).await {
                 Err(error) if error.kind == DiskErrorKind::NoSpace => done.has_space = false,
                 file => done.next_file = Some((next, file?)),
@@ -72,7 +82,7 @@ impl<D: Disk> JournalUpkeep<D> {
 
 impl NextFile {
     /// Reuses the spare file or creates one, and makes its name durable.
-    async fn prepare<D: Disk>(&self, disk: &D) -> Result<D::File, DiskError> {
+    async fn prepare<D: Disk>(&mut self, disk: &D) -> Result<D::File, DiskError> {
         let file = if let Some(spare) = self.spare {
             let file = disk.open(&spare.path(), OpenMode::Write).await?;
             disk.rename(&spare.path(), &self.id.path()).await?;
@@ -85,6 +95,21 @@ impl NextFile {
             file.allocate(bytes).await;
         }
         disk.sync_dir(Path::new("")).await.map_err(non_retriable)?;
+        self.write_zeros(&file).await?;
         Ok(file)
+    }
+
+    /// Writes the file's blocks, so that the fsync of a frame changes no metadata. A full disk only ends that.
+    async fn write_zeros(&mut self, file: &impl File) -> Result<(), DiskError> {
+        let before = self.written;
+        while self.written < self.zeros_to && self.has_time.strong_count() > 0 {
+            let end = self.zeros_to.min(self.written + ZEROS_STEP);
+            match file.write_zeros(self.written..end).await {
+                Err(error) if error.kind == DiskErrorKind::NoSpace => break,
+                written => written?,
+            }
+            self.written = end;
+        }
+        if self.written > before { file.sync().await.map_err(non_retriable) } else { Ok(()) }
     }
 }

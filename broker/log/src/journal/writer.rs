@@ -5,7 +5,8 @@
 //! removed
 //! ```
 //!
-//! An fsync of overwritten blocks changes no file metadata, so it takes half the time of one after an append.
+//! An fsync of overwritten blocks changes no file metadata, so it takes one write of the device and not three.
+//! A prepared file therefore gets zeros, and the writer moves on to it at the end of the written blocks.
 
 use super::format::{self, Entry, FileId, FrameCopy};
 use super::manifest::{self, Manifest};
@@ -16,6 +17,9 @@ use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::Arc;
+
+/// The zeros in the file of a journal that has little traffic.
+const SMALL_FILE_BYTES: u64 = 1 << 20;
 
 /// Keeps a journal file and all later ones from being reused or removed. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -32,6 +36,8 @@ struct JournalFile {
     pin: JournalPin,
     /// The end of its last fsynced frame.
     fsynced: u64,
+    /// The bytes whose blocks had been written before its first frame.
+    written: u64,
 }
 
 impl JournalFile {
@@ -51,8 +57,10 @@ pub struct JournalWriter<D: Disk> {
     files: VecDeque<JournalFile>,
     /// The last of `files` and the position of its next frame, unless it is full.
     active: Option<(D::File, u64)>,
-    /// The file that follows the active one. It has no frames, and is not in `files`.
-    prepared: Option<(FileId, D::File)>,
+    /// The file that follows the active one, and its written bytes. It has no frames, and is not in `files`.
+    prepared: Option<(FileId, D::File, u64)>,
+    /// Set while prepared files get zeros. Dropping it also stops a running upkeep from writing more of them.
+    zeroing: Option<Arc<()>>,
     /// The number of the first file, which names the process's other files.
     first_number: u64,
     /// Whether the file exists that says that the logs buffer appends.
@@ -76,6 +84,7 @@ impl<D: Disk> JournalWriter<D> {
             files: VecDeque::new(),
             active: None,
             prepared: None,
+            zeroing: None,
             first_number,
             is_marked_buffered: false,
             is_upkeep_running: false,
@@ -106,7 +115,7 @@ impl<D: Disk> JournalWriter<D> {
     ) -> Result<Option<JournalPin>, DiskError> {
         let needs_file = !self.has_file();
         if needs_file {
-            let next_file = self.plan_next_file(random, None);
+            let next_file = self.plan_next_file(random, 0);
             if next_file.is_none() {
                 return Ok(None);
             }
@@ -115,11 +124,14 @@ impl<D: Disk> JournalWriter<D> {
                 next_file.as_ref().is_some_and(|next| next.spare.is_some()) && self.lists_oldest();
             self.run_upkeep(is_listed, next_file).await?;
         }
-        if self.active.is_none()
-            && let Some((id, file)) = self.prepared.take()
+        let copy = self.last_frame.as_ref().map(FrameCopy::encode);
+        let entries = tickets.iter().flat_map(JournalTicket::entries);
+        let entries: Vec<_> = entries.chain(copy.as_deref().map(Entry::of_copy)).collect();
+        if self.prefers_prepared(format::frame_len(&entries))
+            && let Some((id, file, written)) = self.prepared.take()
         {
             self.next_number += 1;
-            self.files.push_back(JournalFile { pin: JournalPin(Arc::new(id)), fsynced: 0 });
+            self.files.push_back(JournalFile { pin: JournalPin(Arc::new(id)), fsynced: 0, written });
             self.active = Some((file, 0));
         }
         // After a failed write the file stays inactive.
@@ -131,9 +143,6 @@ impl<D: Disk> JournalWriter<D> {
         }
         let last = self.files.back_mut().expect("the active file is listed");
         let pin = last.pin.clone();
-        let copy = self.last_frame.as_ref().map(FrameCopy::encode);
-        let entries = tickets.iter().flat_map(JournalTicket::entries);
-        let entries: Vec<_> = entries.chain(copy.as_deref().map(Entry::of_copy)).collect();
         let data = tickets.iter().flat_map(JournalTicket::pieces).cloned().chain(copy);
         let frame = format::encode((pin.0.salt, position), &entries, data);
         file.write_durably(position, frame).await?;
@@ -145,6 +154,21 @@ impl<D: Disk> JournalWriter<D> {
             self.update_manifest().await?;
         }
         Ok(Some(pin))
+    }
+
+    /// Whether a frame of `len` bytes should start the prepared file.
+    fn prefers_prepared(&self, len: u64) -> bool {
+        let Some(active) = self.files.back().filter(|_| self.active.is_some()) else { return true };
+        // A file that is left early gets the rest of its size only as zeros.
+        self.zeroing.is_some()
+            && active.fsynced + len > active.written
+            && self.prepared.as_ref().is_some_and(|(.., written)| len <= *written)
+    }
+
+    /// Sets whether the files that an upkeep prepares get zeros. It is off at first.
+    #[doc(hidden)]
+    pub fn set_zeroing(&mut self, is_on: bool) {
+        self.zeroing = is_on.then(|| self.zeroing.take().unwrap_or_default());
     }
 
     /// Durably records which files the logs need and how much of them is fsynced, if that has changed. Until
@@ -175,24 +199,33 @@ impl<D: Disk> JournalWriter<D> {
         if self.is_upkeep_running {
             return None;
         }
-        // A journal with little traffic keeps to one file, which is no longer than its frames.
-        let is_busy =
-            self.files.len() > 1 || self.files.iter().any(|file| file.fsynced >= self.file_bytes / 2);
-        let needs_file = may_grow && is_busy && self.prepared.is_none();
-        let next_file = needs_file.then(|| self.plan_next_file(random, Some(self.file_bytes))).flatten();
+        let bytes = self.next_file_bytes().filter(|_| may_grow && self.prepared.is_none());
+        let next_file = bytes.and_then(|bytes| self.plan_next_file(random, bytes));
         let upkeep = self.plan_upkeep(is_manifest_due || next_file.is_some(), next_file);
         self.is_upkeep_running = upkeep.manifest.is_some() || upkeep.next_file.is_some();
         self.is_upkeep_running.then_some(upkeep)
     }
 
-    /// Plans an empty file for a journal that has none, so that its first frame waits for only one fsync.
+    /// The size of the file to prepare, if one will be needed soon. A journal with little traffic stays small.
+    fn next_file_bytes(&self) -> Option<u64> {
+        let (last, small) = (self.files.back()?, SMALL_FILE_BYTES.min(self.file_bytes));
+        if self.files.iter().map(|file| file.fsynced).sum::<u64>() >= small / 4 {
+            Some(self.file_bytes)
+        } else {
+            (last.written == 0 && self.zeroing.is_some()).then_some(small)
+        }
+    }
+
+    /// Plans a file for a journal that has none, so that its first frame waits for only one fsync. The file is
+    /// empty unless it gets zeros.
     #[doc(hidden)]
     pub fn begin_first_file(&mut self, random: impl FnOnce() -> u64) -> Option<JournalUpkeep<D>> {
         if self.is_upkeep_running || !self.is_empty() {
             return None;
         }
         self.is_upkeep_running = true;
-        Some(self.plan_upkeep(false, self.plan_next_file(random, None)))
+        let bytes = if self.zeroing.is_some() { SMALL_FILE_BYTES.min(self.file_bytes) } else { 0 };
+        Some(self.plan_upkeep(false, self.plan_next_file(random, bytes)))
     }
 
     /// Completes an upkeep. Returns false if the disk is full.
@@ -204,9 +237,9 @@ impl<D: Disk> JournalWriter<D> {
             Some(ManifestChange::Remove) => self.manifest = None,
             None => {}
         }
-        if let Some((NextFile { id, spare, .. }, file)) = done.next_file {
+        if let Some((NextFile { id, spare, written, .. }, file)) = done.next_file {
             self.files.drain(..usize::from(spare.is_some()));
-            self.prepared = Some((id, file));
+            self.prepared = Some((id, file, written));
         }
         done.has_space
     }
@@ -232,14 +265,17 @@ impl<D: Disk> JournalWriter<D> {
     }
 
     /// Returns `None` if the journal has its maximum size.
-    fn plan_next_file(&self, random: impl FnOnce() -> u64, allocate: Option<u64>) -> Option<NextFile> {
+    fn plan_next_file(&self, random: impl FnOnce() -> u64, bytes: u64) -> Option<NextFile> {
         let is_inactive = self.files.len() > usize::from(self.active.is_some());
         let spare = (is_inactive && self.has_spare()).then(|| *self.files[0].pin.0);
         let id = || FileId { number: self.next_number, salt: random() };
         (spare.is_some() || self.files.len() < self.files_max).then(id).map(|id| NextFile {
             id,
             spare,
-            allocate,
+            allocate: (bytes > 0).then_some(bytes),
+            written: spare.map_or(0, |_| self.files[0].written.max(self.files[0].fsynced)),
+            zeros_to: bytes / format::BLOCK * format::BLOCK,
+            has_time: self.zeroing.as_ref().map(Arc::downgrade).unwrap_or_default(),
         })
     }
 
@@ -279,13 +315,26 @@ impl<D: Disk> JournalWriter<D> {
         !self.files.is_empty()
     }
 
+    /// Whether a file has frames or zeros.
+    #[doc(hidden)]
+    pub fn takes_space(&self) -> bool {
+        self.has_frames() || self.prepared.as_ref().is_some_and(|(.., written)| *written > 0)
+    }
+
     /// Removes the prepared file, or the oldest one if no log needs it, and returns whether it did. If a
     /// crash restores the file, a replay skips its entries, because the logs have them.
     pub async fn remove_spare(&mut self) -> Result<bool, DiskError> {
         assert!(!self.is_upkeep_running, "an upkeep is running");
-        if let Some((id, _)) = self.prepared.take() {
+        if let Some((id, ..)) = self.prepared.take() {
             return self.disk.remove_file(&id.path()).await.map(|()| true);
         }
+        self.remove_oldest().await
+    }
+
+    /// As [`JournalWriter::remove_spare`], but keeps the prepared file.
+    #[doc(hidden)]
+    pub async fn remove_oldest(&mut self) -> Result<bool, DiskError> {
+        assert!(!self.is_upkeep_running, "an upkeep is running");
         if !self.has_spare() {
             return Ok(false);
         }

@@ -30,7 +30,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// A log's producer table, its snapshot files and the history of its transactions.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ProducerState {
     pub(crate) table: Producers,
     /// The offsets of the snapshots in the directory.

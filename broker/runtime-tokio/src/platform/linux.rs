@@ -95,14 +95,19 @@ impl Platform for Linux {
         let _ = rustix::fs::fallocate(file, FallocateFlags::empty(), 0, len);
     }
 
-    /// It uses none of the flags that wait: they would take a writeback error from the descriptor, and the
-    /// next fsync would then succeed.
+    /// Without a flag that waits, the call leaves a writeback error for the next fsync.
     fn start_writeback(&self, file: BorrowedFd<'_>, offset: u64, len: NonZeroU64) {
-        let fd = file.as_raw_fd();
-        // SAFETY: The call takes no pointer, and `file` keeps the descriptor open. rustix lacks it.
-        #[allow(unsafe_code)]
-        let _ =
-            unsafe { libc::sync_file_range(fd, offset as _, len.get() as _, libc::SYNC_FILE_RANGE_WRITE) };
+        let _ = sync_file_range(file, offset, len, libc::SYNC_FILE_RANGE_WRITE);
+    }
+
+    fn await_writeback(&self, file: BorrowedFd<'_>, offset: u64, len: NonZeroU64) -> Result<()> {
+        match uninterrupted(|| sync_file_range(file, offset, len, libc::SYNC_FILE_RANGE_WAIT_BEFORE)) {
+            // A sandbox can deny the call. It then also denies one without flags, which does nothing.
+            Err(Errno::PERM) if sync_file_range(file, offset, len, 0).is_err() => Ok(()),
+            // Another kind of sandbox lacks the call or this flag.
+            Err(Errno::NOSYS) => Ok(()),
+            waited => waited,
+        }
     }
 
     fn disable_readahead(&self, file: BorrowedFd<'_>) {
@@ -111,5 +116,16 @@ impl Platform for Linux {
 
     fn evict(&self, file: BorrowedFd<'_>, offset: u64, len: NonZeroU64) {
         let _ = rustix::fs::fadvise(file, offset, Some(len), Advice::DontNeed);
+    }
+}
+
+fn sync_file_range(file: BorrowedFd<'_>, offset: u64, len: NonZeroU64, flags: libc::c_uint) -> Result<()> {
+    // SAFETY: The call takes no pointer, and `file` keeps the descriptor open. rustix lacks it.
+    #[allow(unsafe_code)]
+    let result = unsafe { libc::sync_file_range(file.as_raw_fd(), offset as _, len.get() as _, flags) };
+    if result == 0 {
+        Ok(())
+    } else {
+        Err(Errno::from_io_error(&std::io::Error::last_os_error()).unwrap_or(Errno::IO))
     }
 }

@@ -88,6 +88,12 @@ pub(crate) trait Platform: Debug + Sync + std::panic::RefUnwindSafe {
     /// Queues dirty pages for the device, and does not wait.
     fn start_writeback(&self, _file: BorrowedFd<'_>, _offset: u64, _len: NonZeroU64) {}
 
+    /// Waits for the pages that are being written. It takes a writeback error from the descriptor, so the
+    /// caller must report it for the next fsync.
+    fn await_writeback(&self, _file: BorrowedFd<'_>, _offset: u64, _len: NonZeroU64) -> Result<()> {
+        Ok(())
+    }
+
     fn disable_readahead(&self, _file: BorrowedFd<'_>) {}
 
     /// Advises the kernel to remove bytes from the page cache.

@@ -5,6 +5,7 @@ use crate::cluster::local_replicas::{LocalReplicas, LogDirHandles};
 use crate::cluster::metadata_publisher::MetadataPublisher;
 use crate::diagnostics::Diagnostics;
 use crate::kraft::{Handle, QuorumMembers, RecoveredQuorum, committed_image};
+use crate::storage::log_dir::LogDir;
 use controller::ClusterImage;
 use log::MetaProperties;
 use model::config::{BrokerSettings, RequestSettings};
@@ -39,16 +40,17 @@ impl MetadataTasks {
         settings: &BrokerSettings,
         meta: &MetaProperties,
         quorum: RecoveredQuorum<R>,
-        storage: &StorageTasks,
+        storage: &StorageTasks<R::Disk>,
     ) -> (MetadataTasks, Diagnostics) {
-        let StorageTasks { shards, checkpoints, dir_failure, set_aside, .. } = storage;
+        let shards = &storage.shards;
+        let LogDir { checkpoints, failure: dir_failure, set_aside, .. } = &*storage.dir;
         let members = quorum.replicas.clone();
         let handles = LogDirHandles {
             checkpoints: checkpoints.clone(),
             dir_failure: dir_failure.clone(),
-            dir_deleter: storage.dir_deleter.clone(),
+            dir_deleter: storage.dir.deleter.clone(),
             set_aside: set_aside.clone(),
-            space: storage.space.clone(),
+            space: storage.dir.space.clone(),
         };
         let local_replicas = LocalReplicas::new(rt, settings, shards, handles);
         let diagnostics = Diagnostics::new(rt.clone(), &local_replicas.traffic);

@@ -34,10 +34,10 @@ impl<R: Runtime> Startup<R> {
         let handles = LifecycleHandles {
             metadata: metadata.handle.clone(),
             published: metadata.image.clone(),
-            dir_failure: storage.dir_failure.clone(),
-            space: storage.space.clone(),
-            stall: storage.stall.clone(),
-            checkpoints: storage.checkpoints.clone(),
+            dir_failure: storage.dir.failure.clone(),
+            space: storage.dir.space.clone(),
+            stall: storage.dir.stall.state(),
+            checkpoints: storage.dir.checkpoints.clone(),
         };
         Lifecycle::new(rt.clone(), settings, identity, &metadata.members, handles)
     }
@@ -70,16 +70,16 @@ impl<R: Runtime> Startup<R> {
             epoch,
             image: metadata.image.clone(),
             request_settings: metadata.request_settings.clone(),
-            space: storage.space.clone(),
+            space: storage.dir.space.clone(),
         };
-        let failure = storage.dir_failure.clone();
-        removed_replicas::start(rt, cluster.clone(), storage.set_aside.clone(), failure.clone());
+        let failure = storage.dir.failure.clone();
+        removed_replicas::start(rt, cluster.clone(), storage.dir.set_aside.clone(), failure.clone());
         replica_repair::start(
             rt,
             cluster.clone(),
             shards.clone(),
             failure,
-            storage.space.clone(),
+            storage.dir.space.clone(),
             for_repair,
             from_shards.corruption,
         );

@@ -17,6 +17,7 @@ use crate::network::connection::Port;
 use crate::network::http::HttpServer;
 use crate::security::logins::{LoginTasks, Logins};
 use crate::startup_checks;
+use crate::storage::log_dir::LogDir;
 use crate::support::fd_budget::FdBudget;
 use crate::support::node_security::NodeSecurity;
 use model::BrokerEpoch;
@@ -62,14 +63,14 @@ impl<R: Runtime> Broker<R> {
         let (storage, from_shards) = StorageTasks::start(&rt, &settings, directory, &descriptors);
 
         let meta = &incarnation.meta;
-        let StorageTasks { checkpoints, space, .. } = &storage;
+        let LogDir { checkpoints, space, .. } = &*storage.dir;
         let quorum = kraft::open(&rt, &settings, meta, &inspection, &security, checkpoints, space).await;
         let quorum = quorum.map_err(|error| StartError::Metadata(error.0))?;
         let (metadata, diagnostics) = MetadataTasks::start(&rt, &settings, meta, quorum, &storage);
         if !settings.roles.broker
             && let Some(boot) = incarnation.boot.clone()
         {
-            storage.checkpoints.record_boot(boot, incarnation.id).await;
+            storage.dir.checkpoints.record_boot(boot, incarnation.id).await;
         }
 
         let startup = Startup { rt, settings, security, storage, metadata };
@@ -187,11 +188,11 @@ fn allocate_descriptors(settings: &BrokerSettings, descriptors_max: u64) -> FdBu
 }
 
 /// A node whose storage and metadata tasks run. Its methods start the tasks that use them.
-pub(super) struct Startup<R> {
+pub(super) struct Startup<R: Runtime> {
     pub rt: R,
     pub settings: BrokerSettings,
     pub security: NodeSecurity,
-    pub storage: StorageTasks,
+    pub storage: StorageTasks<R::Disk>,
     pub metadata: MetadataTasks,
 }
 
@@ -223,9 +224,9 @@ impl<R: Runtime> Startup<R> {
             http: Arc::new(http),
             force_close,
             stop_transactions,
-            checkpoints: self.storage.checkpoints.clone(),
-            journal: self.storage.journal.clone(),
-            dir_failure: self.storage.dir_failure.clone(),
+            checkpoints: self.storage.dir.checkpoints.clone(),
+            journal: self.storage.dir.journal.clone(),
+            dir_failure: self.storage.dir.failure.clone(),
         }
     }
 }

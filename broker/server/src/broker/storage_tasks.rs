@@ -8,22 +8,16 @@ use crate::shard::handle::Shards;
 use crate::shard::outbox::{AssignmentReceiver, AssignmentSender, ProposalReceiver, ProposalSender};
 use crate::shard::produce::pauses::Pauses;
 use crate::shard::{INBOX_MAX, Shard, ShardHandles};
-use crate::storage::checkpoints::Checkpoints;
-use crate::storage::dir_deletion::DirDeleter;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_space::DiskSpaceMonitor;
-use crate::storage::disk_stall::{DiskStall, StallWatch};
 use crate::storage::format::identify;
-use crate::storage::journal::{DiskHealth, Journal};
-use crate::storage::set_aside::{SetAside, SetAsideHandles};
-use crate::storage::unopened_logs::UnopenedLogs;
+use crate::storage::log_dir::{LogDir, OpenDirectory};
 use crate::support::fd_budget::FdBudget;
 use crate::support::fd_permits::FdPermits;
 use crate::support::file_records::FileRangeLimit;
 use log::{Directory, MetaProperties, Predecessor};
 use model::Uuid;
 use model::config::BrokerSettings;
-use model::time::Duration;
 use runtime::{Disk, DiskError, Runtime};
 use std::sync::Arc;
 use sync::Budget;
@@ -38,13 +32,6 @@ pub(super) struct Incarnation {
     pub boot: Option<String>,
     /// Empty on a node that is only a controller.
     pub previous: PreviousRun,
-}
-
-/// The open log directory, before a task owns it.
-pub(super) struct OpenDirectory<D: Disk> {
-    directory: Directory<D>,
-    dir_failure: LogDirFailure,
-    space: DiskSpaceMonitor,
 }
 
 /// Opens the log directory, formats it if necessary, starts to monitor its space, and records that a new
@@ -75,20 +62,16 @@ pub(super) async fn open_directory<R: Runtime>(
         );
     }
     directory.begin(boot.as_deref(), id).await.map_err(failed)?;
-    Ok((OpenDirectory { directory, dir_failure, space }, Incarnation { id, meta, boot, previous }))
+    Ok((
+        OpenDirectory { disk: rt.disk().clone(), directory, failure: dir_failure, space },
+        Incarnation { id, meta, boot, previous },
+    ))
 }
 
-/// The handles of the tasks that write to the log directory, and its health.
-pub(super) struct StorageTasks {
+/// The log directory and its shards.
+pub(super) struct StorageTasks<D: Disk> {
+    pub dir: Arc<LogDir<D>>,
     pub shards: Shards,
-    pub checkpoints: Checkpoints,
-    pub journal: Journal,
-    pub dir_failure: LogDirFailure,
-    pub dir_deleter: DirDeleter,
-    pub set_aside: SetAside,
-    pub space: DiskSpaceMonitor,
-    pub stall: DiskStall,
-    pub unopened: UnopenedLogs,
     pub corruption: CorruptionReporter,
     pub pauses: Pauses,
 }
@@ -100,37 +83,14 @@ pub(super) struct ShardOutputs {
     pub corruption: CorruptionReceiver,
 }
 
-impl StorageTasks {
-    pub fn start<R: Runtime>(
+impl<D: Disk> StorageTasks<D> {
+    pub fn start<R: Runtime<Disk = D>>(
         rt: &R,
         settings: &BrokerSettings,
-        OpenDirectory { directory, dir_failure, space }: OpenDirectory<R::Disk>,
+        directory: OpenDirectory<D>,
         descriptors: &FdBudget,
-    ) -> (StorageTasks, ShardOutputs) {
-        let every = Duration::from_millis(settings.replication.high_watermark_every_ms);
-        let first_journal_file = directory.journal().next_number();
-        let checkpoints = Checkpoints::start(rt, directory, dir_failure.clone(), every);
-
-        let (stall, unopened) = (DiskStall::default(), UnopenedLogs::default());
-        // An fsync is overdue when it takes longer than an in-sync follower may lag.
-        let stall_watch =
-            StallWatch::new(stall.clone(), Duration::from_millis(settings.replication.lag_ms_max));
-        let health =
-            DiskHealth { failure: dir_failure.clone(), space: space.clone(), stall: stall_watch.clone() };
-        let mut limited = settings.clone();
-        limited.journal_bytes = space.journal_bytes();
-        let journal = Journal::start(rt, first_journal_file, &limited, health);
-
-        let (dir_deleter, fd_permits) =
-            (DirDeleter::start(rt, dir_failure.clone()), FdPermits::new(descriptors.transient_max));
-        let for_set_aside = SetAsideHandles {
-            dir_failure: dir_failure.clone(),
-            space: space.clone(),
-            dir_deleter: dir_deleter.clone(),
-            fd_permits: fd_permits.clone(),
-        };
-        let set_aside = SetAside::start(rt, settings, for_set_aside);
-
+    ) -> (StorageTasks<D>, ShardOutputs) {
+        let dir = Arc::new(LogDir::start(rt, settings, directory, FdPermits::new(descriptors.transient_max)));
         let (assignment_sender, assignments) = AssignmentSender::new();
         let (proposal_sender, proposals) = ProposalSender::new();
         let (corruption, corruption_reports) = CorruptionReporter::new();
@@ -138,31 +98,13 @@ impl StorageTasks {
         let handles = ShardHandles {
             assignments: assignment_sender,
             proposals: proposal_sender,
-            space: space.clone(),
-            stall: stall_watch,
-            unopened: unopened.clone(),
-            journal: journal.clone(),
             file_ranges: FileRangeLimit::default(),
             open_files_max: descriptors.segment_files_per_shard(settings.shards),
-            fd_permits,
-            set_aside: set_aside.clone(),
             corruption: corruption.clone(),
             pauses: pauses.clone(),
         };
-        let shards = start_shards(rt, settings, &checkpoints, &dir_failure, &handles);
-        let tasks = StorageTasks {
-            shards,
-            checkpoints,
-            journal,
-            dir_failure,
-            dir_deleter,
-            set_aside,
-            space,
-            stall,
-            unopened,
-            corruption,
-            pauses,
-        };
+        let shards = start_shards(rt, settings, &dir, &handles);
+        let tasks = StorageTasks { dir, shards, corruption, pauses };
         (tasks, ShardOutputs { assignments, proposals, corruption: corruption_reports })
     }
 }
@@ -170,16 +112,14 @@ impl StorageTasks {
 fn start_shards<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
-    checkpoints: &Checkpoints,
-    dir_failure: &LogDirFailure,
+    dir: &Arc<LogDir<R::Disk>>,
     handles: &ShardHandles,
 ) -> Shards {
     let budget = Arc::new(Budget::new(settings.tail_cache_bytes));
     let start = |_| {
         let (sender, inbox) = mpsc::channel(INBOX_MAX);
         let tail = TailCache::new(budget.clone());
-        let shard =
-            Shard::new(rt.clone(), settings, tail, checkpoints.clone(), dir_failure.clone(), handles.clone());
+        let shard = Shard::new(rt.clone(), settings, tail, dir.clone(), handles.clone());
         rt.spawn_detached("shard", shard.run(inbox));
         sender
     };

@@ -57,6 +57,15 @@ pub(super) fn write(text: &mut MetricsWriter, disk: &DiskMetrics) {
     let name = "tidemark_fsync_seconds";
     text.family(name, MetricType::Histogram, "Duration of each fsync of a file or a directory.");
     text.histogram(name, &[], &disk.fsyncs, disk.fsync_nanos);
+    let help = "Time during which the journal's writes were slowed by the disk's queue. A rate near 1 means that the disk is at a limit.";
+    text.single(
+        "tidemark_disk_congested_seconds_total",
+        MetricType::Counter,
+        help,
+        disk.congested_nanos as f64 / 1e9,
+    );
+    let help = "Background I/O that the log directory currently allows in flight.";
+    text.single("tidemark_disk_background_limit_bytes", MetricType::Gauge, help, disk.background_limit);
     // They are gauges in Kafka too.
     if let Some(bytes) = disk.read_bytes {
         let help = "Bytes that the process has read from storage devices.";

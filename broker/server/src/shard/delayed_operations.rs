@@ -78,6 +78,7 @@ impl<R: Runtime> Shard<R> {
         if let Some(partition) = self.partitions.get_mut(&key) {
             partition.notify_watchers();
         }
+        self.produce_requests.fail_partition(key, self.watched_offset(key, Committed), code);
         use WatchedOffset::{Committed, Deleted, Local, Stable};
         let completed =
             self.purgatory.evict(key, &[Local, Committed, Stable, Deleted], |delayed| match delayed {

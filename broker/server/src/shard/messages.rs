@@ -12,7 +12,7 @@ use super::cleanup::io_throttler::IoRateLimit;
 use super::produce::describe_producers::DescribeProducers;
 use crate::shard::cleanup::messages::{CleaningWork, DeleteRecords, DirtyLog};
 use crate::shard::fetch::messages::{DelayFetch, Fetch};
-use crate::shard::fetch::offset_messages::ListOffsets;
+use crate::shard::fetch::offset_messages::{ListOffsets, OffsetQuery, Target};
 use crate::shard::replica::messages::{AssignReplica, IsrChangeResult, RemoveReplica, ReplicatedData};
 use crate::support::topic_stats::TopicStats;
 use inspection::ReplicaLog;
@@ -95,6 +95,28 @@ pub enum Message {
     SetProducerExpiration(u64),
     /// Fsync and close all logs. The reply is whether the clean-shutdown file may be written.
     Stop(oneshot::Sender<bool>),
+}
+
+impl Message {
+    /// The partition, if the message must wait for that one's earlier operations.
+    pub(super) fn ordered_partition(&self) -> Option<PartitionKey> {
+        match self {
+            Message::AssignReplica(assignment) => Some(assignment.partition),
+            Message::RemoveReplica(RemoveReplica { partition, .. })
+            | Message::Configure(partition, _)
+            | Message::Clean { partition, .. } => Some(*partition),
+            // A coordinator loads its log up to this offset, which must cover the batches that it has sent.
+            Message::ListOffsets(list) => match list.parts[..] {
+                [OffsetQuery { partition, target: Target::EndOf(_), .. }] => Some(partition),
+                _ => None,
+            },
+            Message::Scrub(request) => match **request {
+                super::scrub::ScrubRequest::Step { partition, .. } => Some(partition),
+                super::scrub::ScrubRequest::List(_) => None,
+            },
+            _ => None,
+        }
+    }
 }
 
 /// Size and offsets of one log.

@@ -1,13 +1,13 @@
-//! A shard: the task that owns a subset of the partitions and performs all operations on them, one message at
-//! a time.
+//! A shard: the task that owns a subset of a log directory's partitions. It never waits for the disk.
 //!
-//! The inbox is drained in batches. Consecutive produce requests become one write per partition. Other tasks
-//! make the appends durable, through the journal or a group commit, while appends continue. Writes and fsyncs
+//! The inbox is drained in batches. Reads are served at once, and changes run in order for each partition
+//! (`operations`). Consecutive produce requests become one write per partition. Other tasks make the appends
+//! durable, through the journal or a group commit, while appends continue (`flush`). Writes and fsyncs
 //! therefore grow with the load.
 //!
 //! ```text
-//! inbox ─▶ produce requests ─▶ write, or write buffer ─▶ tail cache ─▶ offsets advance ─▶ responses
-//!                                 └▶ journal or group commit ─▶ offsets advance ─▶ responses
+//! inbox ─▶ the partition's queue ─▶ write, or write buffer ─▶ tail cache ─▶ offsets advance ─▶ responses
+//!                                      └▶ journal or group commit ─▶ offsets advance ─▶ responses
 //! ```
 //!
 //! Other tasks open the logs. A partition that is not open yet gets the same error as one on another broker,
@@ -24,30 +24,23 @@ pub(crate) mod error_codes;
 pub(crate) mod fetch;
 pub(crate) mod flush;
 pub(crate) mod handle;
-mod inbox;
 pub mod messages;
 mod open_files;
+mod operations;
 pub(crate) mod outbox;
 mod partition;
-mod pending_appends;
 pub(crate) mod produce;
 pub(crate) mod purgatory;
 pub(crate) mod replica;
 pub(crate) mod scrub;
+mod stop;
 
-pub use inbox::INBOX_MAX;
 pub use produce::placement::produce_rules;
 
-use crate::storage::checkpoints::{Checkpoints, LogOffsets};
-use crate::storage::dir_failure::LogDirFailure;
+use crate::storage::checkpoints::LogOffsets;
 use crate::storage::disk_full::DiskFullReporter;
-use crate::storage::disk_space::DiskSpaceMonitor;
-use crate::storage::disk_stall::StallWatch;
-use crate::storage::journal::Journal;
-use crate::storage::set_aside::SetAside;
-use crate::storage::unopened_logs::UnopenedLogs;
+use crate::storage::log_dir::LogDir;
 use crate::support::deadline_timer::DeadlineTimer;
-use crate::support::fd_permits::FdPermits;
 use crate::support::file_records::FileRangeLimit;
 use cleanup::compaction::CompactionState;
 use cleanup::delete_records::DelayedDeleteRecords;
@@ -56,45 +49,53 @@ use cleanup::retention::RetentionChecker;
 use corruption::CorruptionReporter;
 use fetch::messages::Wake;
 use fetch::tail_cache::TailCache;
-use flush::background_writes::BackgroundWrites;
-use flush::group_commit::{GroupCommit, SyncOutcome};
 use flush::high_watermarks::HighWatermarkSchedule;
-use flush::journal_commit::JournalCommit;
-use flush::load::Load;
 use flush::recovery_points::PendingRecoveryPoints;
-use flush::scheduled::FlushSchedule;
-use flush::snapshots::SnapshotSchedule;
-use inbox::Inbox;
+use flush::tasks::IoTasks;
 use messages::Message;
 use model::config::{BrokerSettings, ReplicationSettings};
 use model::time::Duration;
-use model::{BrokerEpoch, BrokerId, DurableEnd, Instant, PartitionKey};
+use model::{BrokerEpoch, BrokerId, Instant, PartitionKey};
 use open_files::OpenFiles;
+use operations::append_writes::AppendWrites;
+use operations::log_events::LogEvent;
+use operations::queues::OperationQueues;
+use operations::{OPERATIONS_MAX, Operation};
 use outbox::{AssignmentSender, ProposalSender};
-use partition::{Partition, SyncProgress};
+use partition::Partition;
 use produce::delayed_produce::DelayedProduce;
 use produce::handover::Handovers;
 use produce::pauses::Pauses;
 use produce::producer_expiry::ProducerExpiry;
+use produce::requests::ProduceRequests;
 use protocol::ErrorCode;
 use purgatory::Purgatory;
 use replica::corrupt_logs::CorruptLogs;
 use replica::divergent_records::DivergentCopies;
+use replica::fetch_responses::FetchResponses;
 use replica::open_queue::OpenQueue;
 use replica::roles::PendingRemovals;
 use runtime::internal::Event;
 use runtime::{Disk, OfflineReason, Runtime};
+use scheduler::Scheduler;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::mpsc;
-use tracing::{error, warn};
 
+/// Capacity of a shard's inbox. Further senders wait.
+pub const INBOX_MAX: usize = 1024;
+/// Messages that a shard takes from its inbox at once.
+const DRAIN_MAX: usize = 256;
 /// Capacity of a shard's purgatory. A further request completes at once, as if it had timed out.
 const DELAYED_MAX: usize = 100_000;
 /// Minimum purgatory size at which abandoned fetches are purged.
 const SWEEP_MIN: usize = 1024;
 /// Interval between checks for followers that lag or have stalled while joining the ISR.
 const TICK_EVERY: Duration = Duration::from_millis(500);
+
+/// Boxed, because a map allocates up to twice as many slots as it has entries, and a partition takes over a
+/// kilobyte.
+type Partitions<D> = BTreeMap<PartitionKey, Box<Partition<D>>>;
 
 /// A shard's state.
 pub struct Shard<R: Runtime> {
@@ -103,19 +104,19 @@ pub struct Shard<R: Runtime> {
     settings: ReplicationSettings,
     /// The brokers eligible for an ISR and their epochs, from the latest image.
     brokers: Arc<BTreeMap<BrokerId, BrokerEpoch>>,
-    /// Boxed, because a map allocates up to twice as many slots as it has entries, and a partition takes over
-    /// a kilobyte.
-    partitions: BTreeMap<PartitionKey, Box<Partition<R::Disk>>>,
+    dir: Arc<LogDir<R::Disk>>,
+    partitions: Partitions<R::Disk>,
     tail: TailCache,
     purgatory: Purgatory<DelayedRequest>,
     /// Purgatory size at which abandoned fetches are next purged.
     sweep_at: usize,
-    group_commit: GroupCommit<R>,
-    journal: JournalCommit,
-    background_writes: BackgroundWrites<R>,
-    load: Load,
+    operations: OperationQueues<Operation>,
+    produce_requests: ProduceRequests,
+    fetch_responses: FetchResponses,
+    append_writes: AppendWrites<R::Disk>,
+    scheduler: Scheduler,
+    io: IoTasks<R>,
     open_files: OpenFiles,
-    flushes: FlushSchedule,
     log_starts: LogStartAdvancer<R>,
     retention: RetentionChecker<R>,
     cleaning: CompactionState<R::Disk>,
@@ -126,8 +127,6 @@ pub struct Shard<R: Runtime> {
     /// Logs known to be corrupt, including those that could not be opened.
     corrupt: CorruptLogs,
     divergent: DivergentCopies,
-    checkpoints: Checkpoints,
-    dir_failure: LogDirFailure,
     others: ShardHandles,
     /// Time of the next check for lagging followers.
     next_tick: Instant,
@@ -137,7 +136,6 @@ pub struct Shard<R: Runtime> {
     producer_expiry: ProducerExpiry,
     high_watermark_schedule: HighWatermarkSchedule,
     recovery_points: PendingRecoveryPoints,
-    snapshots: SnapshotSchedule,
     full: DiskFullReporter,
 }
 
@@ -148,24 +146,12 @@ pub struct ShardHandles {
     pub assignments: AssignmentSender,
     /// ISR changes for the controller.
     pub proposals: ProposalSender,
-    /// Reports of a full disk.
-    pub space: DiskSpaceMonitor,
-    /// Reports of a stalled disk.
-    pub stall: StallWatch,
-    /// The replicas without an open log.
-    pub unopened: UnopenedLogs,
-    /// The write-ahead journal.
-    pub journal: Journal,
     /// The number of segment files that each shard may keep open.
     pub open_files_max: usize,
-    /// The limit on the descriptors of opens, closes, rolls and group commits.
-    pub fd_permits: FdPermits,
     /// The limit on records that responses send from files.
     pub file_ranges: FileRangeLimit,
     /// Reports of corrupt logs.
     pub corruption: CorruptionReporter,
-    /// Keeps the records that followers truncate.
-    pub set_aside: SetAside,
     /// Pauses of this process.
     pub pauses: Pauses,
 }
@@ -183,8 +169,7 @@ impl<R: Runtime> Shard<R> {
         rt: R,
         settings: &BrokerSettings,
         tail: TailCache,
-        checkpoints: Checkpoints,
-        dir_failure: LogDirFailure,
+        dir: Arc<LogDir<R::Disk>>,
         others: ShardHandles,
     ) -> Shard<R> {
         let next_tick = rt.now() + TICK_EVERY;
@@ -192,14 +177,14 @@ impl<R: Runtime> Shard<R> {
         let every = Duration::from_millis(settings.replication.high_watermark_every_ms);
         let high_watermark_schedule = HighWatermarkSchedule::new(rt.now(), every);
         let recovery_points = PendingRecoveryPoints::new(rt.now(), settings.recovery_point_bytes);
-        let snapshots = SnapshotSchedule::new(rt.now(), settings.recovery_point_bytes);
-        let retention = RetentionChecker::new(rt.now(), settings, checkpoints.retention_clock());
-        let group_commit = GroupCommit::new(&rt, others.stall.clone(), others.fd_permits.clone());
-        let journal = JournalCommit::new(others.journal.clone(), settings.shards, rt.now());
-        let background_writes = BackgroundWrites::new(&rt, settings.write_buffer(), settings.shards);
-        let load = Load::new(settings.write_buffer().rate_min, settings.shards, rt.now());
+        let retention = RetentionChecker::new(rt.now(), settings, dir.checkpoints.retention_clock());
+        let for_scheduler = scheduler::Settings {
+            shards: settings.shards,
+            journal_file_bytes: dir.journal.file_bytes(),
+            write_buffer: settings.write_buffer(),
+            recovery_point_bytes: settings.recovery_point_bytes,
+        };
         Shard {
-            rt,
             me: settings.node_id,
             settings: settings.replication,
             brokers: Arc::default(),
@@ -207,23 +192,22 @@ impl<R: Runtime> Shard<R> {
             tail,
             purgatory: Purgatory::new(DELAYED_MAX),
             sweep_at: SWEEP_MIN,
-            group_commit,
-            journal,
-            background_writes,
-            load,
+            operations: OperationQueues::new(),
+            produce_requests: ProduceRequests::default(),
+            fetch_responses: FetchResponses::default(),
+            append_writes: AppendWrites::new(dir.disk.clone(), dir.stall.clone()),
+            scheduler: Scheduler::new(for_scheduler, rt.now()),
+            io: IoTasks::new(&rt, &dir),
             open_files: OpenFiles::new(others.open_files_max),
-            flushes: FlushSchedule::default(),
             log_starts: LogStartAdvancer::new(),
             retention,
             cleaning: CompactionState::new(),
             deleting_until: None,
-            open_queue: OpenQueue::new(others.fd_permits.clone()),
+            open_queue: OpenQueue::new(),
             pending_removals: PendingRemovals::new(),
             corrupt: CorruptLogs::new(),
             divergent: DivergentCopies::new(),
-            checkpoints,
-            dir_failure,
-            full: DiskFullReporter::with_monitor(others.space.clone()),
+            full: DiskFullReporter::with_monitor(dir.space.clone()),
             others,
             next_tick,
             needs_tick: BTreeSet::new(),
@@ -231,118 +215,116 @@ impl<R: Runtime> Shard<R> {
             producer_expiry,
             high_watermark_schedule,
             recovery_points,
-            snapshots,
+            dir,
+            rt,
         }
     }
 
     /// Serves the inbox until a `Stop` message, or until all senders are dropped.
-    pub async fn run(mut self, inbox: mpsc::Receiver<Message>) {
+    pub async fn run(mut self, mut inbox: mpsc::Receiver<Message>) {
         let rt = self.rt.clone();
-        let mut inbox = Inbox::new(&rt, inbox);
-        let mut timer = DeadlineTimer::new(&rt);
-        let (stall, mut stall_timer) = (self.others.stall.clone(), DeadlineTimer::new(&rt));
+        let (mut timer, mut received) = (DeadlineTimer::new(&rt), Vec::new());
         loop {
-            let deadline = self.due();
+            let (deadline, has_room) = (self.due(), self.operations.len() < OPERATIONS_MAX);
             // Messages wait while any outcome is ready. They cause outcomes, which would otherwise pile up.
-            let mut message_count = 0;
             tokio::select! { biased;
-                outcome = self.journal.next() => outcome.into_iter().for_each(|outcome| self.journaled(outcome)),
-                outcome = self.group_commit.done(), if self.group_commit.is_running() => self.synced(outcome),
-                outcome = self.background_writes.done(), if self.background_writes.is_running() => self.background_writes_done(outcome),
-                outcome = self.log_starts.done(), if self.log_starts.is_running() => self.log_start_job_done(outcome),
-                outcome = self.open_queue.done(), if self.open_queue.in_progress() => {
-                    let key = outcome.key;
-                    self.opened(outcome);
-                    self.schedule_snapshot(key);
-                }
-                results = self.divergent.next(), if self.divergent.has_requests() => self.copies_finished(results),
-                found = self.retention.done(), if self.retention.is_running() => self.apply_retention_results(found),
-                request = self.cleaning.next_request(), if self.cleaning.is_running() => self.handle_compaction_request(request),
-                is_open = inbox.receive() => {
-                    if !is_open {
-                        return;
-                    }
-                    message_count = inbox.received.len();
-                }
+                () = self.apply_next_outcome() => {}
+                count = inbox.recv_many(&mut received, DRAIN_MAX), if has_room => if count == 0 { return },
                 () = timer.until(deadline) => {}
             }
-            // A segment roll or a truncation fsyncs in this task, and blocks all of its partitions meanwhile.
-            let applied = self.apply_messages(&mut inbox, message_count);
-            if let Some(stopped) = stall.watch(&rt, &mut stall_timer, applied).await {
-                let _ = stopped.send(self.stop().await);
-                return;
+            for message in received.drain(..) {
+                if let Message::Stop(stopped) = message {
+                    let _ = stopped.send(Box::pin(self.stop()).await);
+                    return;
+                }
+                self.receive(message);
             }
-            // The following steps take negligible time, so one clock reading serves them all.
-            let now = rt.now();
-            self.start_retention_checks(now);
-            self.start_log_start_job(now);
-            self.start_sync(now);
-            self.start_background_writes(now);
-            self.start_openings(now);
-            self.complete_removals();
-            self.expire(now);
-            self.tick(now);
-            self.release_held_requests(&mut inbox);
-            self.expire_producers(now);
-            self.checkpoint_high_watermarks_if_due(now);
-            self.report_recovery_points(now);
+            self.run_operations();
+            self.start_due_work();
         }
     }
 
-    /// Handles about `left` received messages up to the first `Stop`, and returns that one's reply channel.
-    /// Messages that arrive during a write may be left for the next call.
-    async fn apply_messages(
-        &mut self,
-        inbox: &mut Inbox<'_, R>,
-        mut left: usize,
-    ) -> Option<tokio::sync::oneshot::Sender<bool>> {
-        while left > 0
-            && let Some(message) = inbox.received.pop_front()
-        {
-            left -= 1;
-            match message {
-                Message::Produce(produce) => {
-                    let run = inbox.take_run(produce);
-                    left = left.saturating_sub(run.len() - 1);
-                    let run = self.hold_for_handovers(run);
-                    if !run.is_empty() {
-                        self.produce(inbox, run).await;
-                    }
-                }
-                Message::Stop(stopped) => return Some(stopped),
-                Message::ReplicatedData(replicated) => self.apply_replicated(inbox, replicated).await,
-                Message::RemoveReplica(removal) => {
-                    // The log may be opened again, as a corrupt one is.
-                    if !self.write_buffer(removal.partition).await {
-                        warn!(partition = %removal.partition, "removing a replica whose last records could not be written");
-                    }
-                    self.remove_replica(removal);
-                }
-                other => self.serve(other),
+    /// Waits for the end of any I/O, and applies its outcome. Cancel-safe.
+    async fn apply_next_outcome(&mut self) {
+        tokio::select! { biased;
+            (appends, results) = self.append_writes.done() => self.appends_written(appends, results),
+            outcome = self.io.next(self.scheduler.pins_journal()) => self.io_ended(outcome),
+            outcome = self.log_starts.done(), if self.log_starts.is_running() => self.log_start_job_done(outcome),
+            outcome = self.open_queue.done(), if self.open_queue.in_progress() => self.opened(outcome),
+            results = self.divergent.next(), if self.divergent.has_requests() => self.copies_finished(results),
+            found = self.retention.done(), if self.retention.is_running() => self.apply_retention_results(found),
+            (key, request) = self.cleaning.next_request(), if self.cleaning.is_running() => {
+                self.apply_event(key, LogEvent::Compaction(request), self.rt.now());
             }
         }
-        self.roll_expired().await;
-        self.prepare_snapshots().await;
-        None
+    }
+
+    /// Serves a message, or adds it to its partition's queue.
+    fn receive(&mut self, message: Message) {
+        if let Message::Produce(produce) = message {
+            return self.receive_produce(produce);
+        }
+        // The message overtakes only those operations that have to wait.
+        self.run_operations();
+        if let Message::AssignReplica(assignment) = &message {
+            self.resign_early(assignment);
+        }
+        match message.ordered_partition() {
+            Some(key) => self.operations.push(key, Operation::Message(message)),
+            None => self.serve(message),
+        }
+    }
+
+    fn start_due_work(&mut self) {
+        // These steps take negligible time, so one clock reading serves them all.
+        let now = self.rt.now();
+        // A truncation must begin before the log's next I/O does.
+        self.run_blocked_operations();
+        self.expire(now);
+        self.tick(now);
+        self.release_held_requests();
+        self.start_retention_checks(now);
+        if !self.dir.failure.has_failed() {
+            for key in self.scheduler.start_snapshots(now) {
+                self.operations.push(key, Operation::PrepareSnapshot);
+            }
+        }
+        self.run_operations();
+        self.start_log_start_job(now);
+        self.advance_operations(true, now);
+        self.start_openings(now);
+        self.complete_removals();
+        self.expire_producers(now);
+        self.checkpoint_high_watermarks_if_due(now);
+        self.report_recovery_points(now);
+    }
+
+    /// Runs the operations that need not wait, and starts their I/O. With `writes`, also starts background
+    /// writes.
+    fn advance_operations(&mut self, writes: bool, now: Instant) {
+        self.run_operations();
+        self.start_io(writes, now);
+        // A log that was to free a descriptor may have needed no fsync, so that no outcome follows.
+        while self.operations.has_blocked() {
+            let has_run = self.run_blocked_operations();
+            self.start_io(writes, now);
+            if !has_run {
+                break;
+            }
+        }
+        self.start_append_writes(now);
+        self.fetch_responses.send();
     }
 
     /// The earliest deadline of the shard's timed work.
     fn due(&self) -> Instant {
         let waiting = [self.purgatory.next_deadline(), self.open_queue.next_try(), self.tick_due()];
         let kept = [self.tail.due(), self.recovery_points.due(), self.handovers.due()];
-        let log_starts = self
-            .log_starts
-            .due()
-            .into_iter()
-            .chain(self.flushes.due())
-            .chain(self.journal.due())
-            .chain(self.group_commit.due())
-            .chain(self.snapshots_due())
-            .chain(self.background_writes.due())
-            .filter(|_| !self.dir_failure.has_failed());
+        let io = [self.log_starts.due(), self.scheduler.due(), self.append_writes.due()];
+        let io = io.into_iter().filter(|_| !self.dir.failure.has_failed());
         let always =
             self.producer_expiry.due().min(self.high_watermark_schedule.due()).min(self.retention.due());
-        waiting.into_iter().chain(kept).flatten().chain(log_starts).fold(always, Instant::min)
+        waiting.into_iter().chain(kept).chain(io).flatten().fold(always, Instant::min)
     }
 
     fn serve(&mut self, message: Message) {
@@ -379,135 +361,31 @@ impl<R: Runtime> Shard<R> {
             Message::UpdateFetchers => self.update_fetchers(),
             Message::Configure(partition, config) => self.configure(partition, *config),
             Message::SetProducerExpiration(ms) => self.producer_expiry.set_expiration(ms),
-            Message::Produce(_)
-            | Message::ReplicatedData(_)
-            | Message::RemoveReplica(_)
-            | Message::Stop(_) => {
-                unreachable!("the loop serves these itself")
+            Message::ReplicatedData(replicated) => self.receive_replicated(replicated),
+            Message::Produce(_) | Message::RemoveReplica(_) | Message::Stop(_) => {
+                unreachable!("the callers serve these")
             }
         }
     }
 
     /// Starts opening the logs that are due.
     fn start_openings(&mut self, now: Instant) {
-        if self.dir_failure.has_failed() {
+        if self.dir.failure.has_failed() {
             self.open_queue.fail_queued(ErrorCode::KafkaStorageError);
         } else {
-            self.open_queue.start(&self.rt, &self.checkpoints, &self.corrupt, &self.others.space, now);
+            self.open_queue.start(&self.rt, &self.dir, &self.corrupt, now);
         }
-    }
-
-    /// Sends new appends to the journal, and starts a group commit if one is needed and none is running.
-    fn start_sync(&mut self, now: Instant) {
-        if !self.dir_failure.has_failed() {
-            self.flush(now);
-            self.start_journal_commit(now);
-            self.group_commit.start(&mut self.partitions, now);
-        }
-    }
-
-    fn synced(&mut self, outcome: SyncOutcome) {
-        let done = match outcome {
-            Ok(done) => done,
-            Err(error) => {
-                error!(%error, "fsync failed: data written since the last fsync may be lost");
-                for partition in self.partitions.values_mut() {
-                    partition.log.fail_sync(&error);
-                }
-                self.fail_dir(OfflineReason::SyncFailed);
-                return;
-            }
-        };
-        let now = self.rt.now();
-        for (key, done) in done {
-            // The partition may have been removed meanwhile.
-            let Some(partition) = self.partitions.get_mut(&key) else { continue };
-            let (before, no_space) = (partition.sync_progress(), done.no_space().cloned());
-            let bytes = done.bytes();
-            partition.bypasses_journal &= self.load.continues_bypass(bytes);
-            let end = partition.log.finish_sync(done);
-            if let Some(error) = no_space {
-                self.buffer_has_no_space(key, &error, now);
-                self.group_commit.retry_later(key, now);
-            } else {
-                self.recovery_points.add(key, bytes);
-            }
-            self.track_writes(key, now);
-            self.became_durable(key, end, before, now);
-            self.close_file_after_sync(key);
-        }
-    }
-
-    /// Applies a log's new durable end. `before` is from before the log recorded the fsync.
-    fn became_durable(&mut self, key: PartitionKey, end: DurableEnd, before: SyncProgress, now: Instant) {
-        let partition = self.partitions.get_mut(&key).expect("checked by the caller");
-        let step = partition.synced(end, now);
-        if end != before.durable_end {
-            self.rt.report(Event::Synced { partition: key, end });
-        }
-        // In page-cache mode the fetcher already has the position. Sending it again late would move the
-        // fetcher back.
-        if partition.position() != before.position {
-            self.update_fetcher(key);
-        }
-        self.offsets_changed(key, step);
     }
 
     /// Fails the log directory and all delayed requests.
     fn fail_dir(&mut self, why: OfflineReason) {
-        if self.dir_failure.fail(why) {
+        if self.dir.failure.fail(why) {
             self.rt.report(Event::Fenced(why));
         }
         let waiting: Vec<PartitionKey> = self.partitions.keys().copied().collect();
         for key in waiting {
             self.evict(key, ErrorCode::KafkaStorageError);
         }
-    }
-
-    /// Completes all requested writes to the journal and group commits.
-    async fn finish_syncs(&mut self) {
-        // Each log gets one more attempt, or a full disk could keep this loop running.
-        let now = self.rt.now();
-        loop {
-            self.start_sync(now);
-            if self.group_commit.is_running() {
-                let outcome = self.group_commit.done().await;
-                self.synced(outcome);
-            } else if !self.journal.is_running() {
-                return;
-            } else if let Some(outcome) = self.journal.next().await {
-                self.journaled(outcome);
-            }
-        }
-    }
-
-    /// Fsyncs and closes every log. Returns whether the clean-shutdown file may be written, which it may not
-    /// if any log was never opened and recovered.
-    async fn stop(&mut self) -> bool {
-        // Number of logs that the next start must recover.
-        let mut unclean = self.open_queue.fail_queued(ErrorCode::NotLeaderOrFollower);
-        while self.open_queue.in_progress() {
-            let outcome = self.open_queue.done().await;
-            self.opened(outcome);
-            unclean += self.open_queue.fail_queued(ErrorCode::NotLeaderOrFollower);
-        }
-        self.finish_background_writes().await;
-        // Fsync all appends first, so that their requests get responses.
-        self.finish_syncs().await;
-        // A log that cannot be closed drops its pin, so it must not need the journal by then.
-        self.release_journal();
-        self.finish_syncs().await;
-        self.keep_needed_journal();
-        while self.log_starts.is_running() {
-            let outcome = self.log_starts.done().await;
-            self.log_start_job_done(outcome);
-        }
-        self.stop_cleaning().await;
-        self.complete_removals();
-        self.checkpoint_high_watermarks();
-        unclean += self.corrupt.keys().filter(|key| !self.partitions.contains_key(*key)).count();
-        unclean += self.close_logs().await;
-        unclean == 0 && !self.dir_failure.has_failed()
     }
 }
 

@@ -3,14 +3,14 @@
 //!
 //! A log opens its file at its first write. Above three quarters of the limit, the shard closes the files
 //! that were opened first, after an fsync in the background if they need one. At the limit, a write to
-//! another log waits for such an fsync.
+//! another log waits for such an fsync. Writes to the chosen logs then wait behind it, or their files might
+//! never close.
 //!
 //! A sealed segment stays open until its fsync. An eighth of the shard's files are set apart for those, and a
-//! write waits for their fsync when they are all in use.
+//! roll waits for their fsync when they are all in use.
 
 use crate::shard::Shard;
-use log::{AppendBatch, AppendError};
-use model::{PartitionKey, Timestamp};
+use model::PartitionKey;
 use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,8 +25,9 @@ pub(crate) struct OpenFiles {
     next_age: u64,
     /// The logs whose file is closed after their next fsync.
     closing: BTreeSet<PartitionKey>,
-    /// The log of each roll whose sealed segment may still be open.
-    rolled: Vec<PartitionKey>,
+    /// The number of sealed segments that each log may still have open, and their sum.
+    rolled: BTreeMap<PartitionKey, usize>,
+    rolled_total: usize,
     rolled_max: usize,
 }
 
@@ -40,6 +41,7 @@ impl OpenFiles {
             next_age: 0,
             closing,
             rolled,
+            rolled_total: 0,
             rolled_max,
         }
     }
@@ -55,91 +57,67 @@ impl OpenFiles {
     pub(crate) fn remove(&mut self, key: PartitionKey, age: Option<u64>) {
         self.closing.remove(&key);
         age.and_then(|age| self.by_age.remove(&age));
+        self.sealed_closed(key);
+    }
+
+    /// Whether another sealed segment may stay open.
+    pub(crate) fn may_roll(&self) -> bool {
+        self.rolled_total < self.rolled_max
+    }
+
+    pub(crate) fn roll_began(&mut self, key: PartitionKey) {
+        *self.rolled.entry(key).or_default() += 1;
+        self.rolled_total += 1;
+    }
+
+    fn sealed_closed(&mut self, key: PartitionKey) {
+        self.rolled_total -= self.rolled.remove(&key).unwrap_or(0);
     }
 }
 
 impl<R: Runtime> Shard<R> {
-    /// Whether [`Shard::reserve_file`] would close other files. No append may be pending then.
-    pub(crate) fn must_close_files(&self, key: PartitionKey) -> bool {
-        let OpenFiles { limit, by_age, closing, rolled, rolled_max, .. } = &self.open_files;
-        rolled.len() >= *rolled_max
-            || by_age.len() + closing.len() >= limit - limit / 4
-                && self.partitions.get(&key).is_some_and(|partition| partition.file_age.is_none())
+    /// Counts the file of a log that is about to be written. Returns false if other files must close first.
+    pub(crate) fn reserve_file(&mut self, key: PartitionKey) -> bool {
+        if self.keeps_file(key) {
+            return true;
+        }
+        // A chosen log that is written again becomes the last to be chosen.
+        let has_room = self.open_files.closing.remove(&key) || self.make_room();
+        if has_room {
+            self.partitions.get_mut(&key).expect("checked above").file_age = Some(self.open_files.add(key));
+        }
+        has_room
     }
 
-    /// Makes room for the file of a log that is about to be written.
-    pub(crate) async fn reserve_file(&mut self, key: PartitionKey) {
-        if self.open_files.rolled.len() >= self.open_files.rolled_max {
-            self.close_sealed_files().await;
-        }
-        if self.partitions.get(&key).is_none_or(|partition| partition.file_age.is_some()) {
-            return;
-        }
-        loop {
-            self.close_oldest_files();
-            let OpenFiles { limit, by_age, closing, .. } = &self.open_files;
-            if by_age.len() + closing.len() < *limit || self.dir_failure.has_failed() {
-                break;
-            }
-            self.start_sync(self.rt.now());
-            if self.group_commit.is_running() {
-                let outcome = self.group_commit.done().await;
-                self.synced(outcome);
-                // On a full disk, a log with a write buffer cannot close its file.
-                if self.group_commit.has_retries() {
-                    break;
-                }
-            } else {
-                // No fsync can close these files, because a failed write has left bytes in them.
-                break;
-            }
-        }
-        self.partitions.get_mut(&key).expect("checked above").file_age = Some(self.open_files.add(key));
+    /// Whether the log's file is counted, and is not chosen to be closed.
+    pub(crate) fn keeps_file(&self, key: PartitionKey) -> bool {
+        self.partitions[&key].file_age.is_some() && !self.open_files.closing.contains(&key)
     }
 
-    /// Waits until the next roll may leave another sealed segment open.
-    async fn close_sealed_files(&mut self) {
-        // The running group commit may have begun before the rolls. The next one covers them all.
-        for _ in 0..2 {
-            let OpenFiles { rolled, rolled_max, .. } = &mut self.open_files;
-            rolled.retain(|key| {
-                self.partitions.get(key).is_some_and(|open| open.log.has_open_sealed_segment())
-            });
-            if rolled.len() < *rolled_max {
-                return;
-            }
-            rolled.iter().for_each(|key| self.group_commit.mark(*key));
-            self.start_sync(self.rt.now());
-            if self.group_commit.is_running() {
-                let outcome = self.group_commit.done().await;
-                self.synced(outcome);
-            }
-        }
-        // A segment is still open only if the disk is full or has failed.
-        self.open_files.rolled.clear();
+    fn make_room(&mut self) -> bool {
+        self.close_oldest_files();
+        let OpenFiles { limit, by_age, closing, .. } = &self.open_files;
+        // No fsync can close a file in which a failed write has left bytes, or on a full disk that of a log
+        // with a write buffer. The shard then exceeds the limit.
+        let will_close =
+            |key: &PartitionKey| self.scheduler.will_sync(*key) || self.operations.is_running(*key);
+        by_age.len() + closing.len() < *limit
+            || self.scheduler.any_lacks_space()
+            || !closing.iter().any(will_close)
     }
 
-    /// As `Log::prepare_append`, but a roll waits for its descriptors. Call [`Shard::reserve_file`] first.
-    pub(crate) async fn prepare_append(
-        &mut self,
-        key: PartitionKey,
-        batches: &[AppendBatch],
-        wall: Timestamp,
-    ) -> Result<(), AppendError> {
-        let log = &mut self.partitions.get_mut(&key).expect("checked by the caller").log;
-        let mut _permit = None;
-        if log.will_roll(batches, Some(wall)) {
-            self.open_files.rolled.push(key);
-            _permit = Some(self.others.fd_permits.roll().await);
+    /// Stops counting the log's sealed segments if they are closed.
+    pub(crate) fn release_sealed_files(&mut self, key: PartitionKey) {
+        if !self.partitions[&key].log.has_open_sealed_segment() {
+            self.open_files.sealed_closed(key);
         }
-        log.prepare_append(batches, Some(wall)).await
     }
 
-    /// As `Log::roll`, but waits for its descriptors. Call [`Shard::reserve_file`] first.
-    pub(crate) async fn roll_segment(&mut self, key: PartitionKey) -> Result<(), AppendError> {
-        self.open_files.rolled.push(key);
-        let _permit = self.others.fd_permits.roll().await;
-        self.partitions.get_mut(&key).expect("checked by the caller").log.roll().await
+    /// Closes the log's file if it is chosen for that, or requests the fsync that this needs.
+    pub(crate) fn continue_closing(&mut self, key: PartitionKey) {
+        if self.open_files.closing.contains(&key) && !self.close_file(key) {
+            self.scheduler.sync_in_background(key, self.rt.now());
+        }
     }
 
     fn close_oldest_files(&mut self) {
@@ -147,28 +125,14 @@ impl<R: Runtime> Shard<R> {
             && let Some((_, key)) = self.open_files.by_age.pop_first()
         {
             self.open_files.closing.insert(key);
-            if !self.close_file(key) {
-                self.group_commit.mark_background(key);
-            }
+            self.continue_closing(key);
         }
     }
 
-    /// Closes the file of a log that was chosen for it. A log that was written during the fsync is busy, so
-    /// it keeps its file and becomes the last to be chosen again.
-    pub(crate) fn close_file_after_sync(&mut self, key: PartitionKey) {
-        if self.open_files.closing.contains(&key)
-            && !self.close_file(key)
-            && let Some(partition) = self.partitions.get_mut(&key)
-        {
-            self.open_files.closing.remove(&key);
-            partition.file_age = Some(self.open_files.add(key));
-        }
-    }
-
-    /// Closes the file of a chosen log, unless it needs an fsync first.
+    /// Closes the file of a chosen log, unless an operation uses it or it needs an fsync first.
     fn close_file(&mut self, key: PartitionKey) -> bool {
         let Some(partition) = self.partitions.get_mut(&key) else { return false };
-        let is_closed = partition.log.close_file();
+        let is_closed = !self.operations.is_running(key) && partition.log.attached().close_file();
         if is_closed {
             partition.file_age = None;
             self.open_files.closing.remove(&key);

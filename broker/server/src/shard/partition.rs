@@ -4,8 +4,8 @@ use super::corruption::CorruptionReporter;
 use super::error_codes;
 use super::fetch::follower_reads::FollowerReads;
 use super::fetch::watchers::Watchers;
-use super::flush::background_writes::WriteProgress;
 use super::messages::AppendRejection;
+use super::operations::log_slot::LogSlot;
 use super::produce::sequence_gate::SequenceGate;
 use super::produce::verification::Verifications;
 use super::replica::messages::{FetchPosition, Role};
@@ -23,7 +23,7 @@ use records::batch::BatchHeader;
 use replica::{Acks, Advance, Ends, Follower, Leader, LeaderConfig, Step};
 use runtime::Disk;
 use runtime::internal::Event;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 /// A partition of which this broker has a replica.
 pub struct Partition<D: Disk> {
@@ -33,9 +33,12 @@ pub struct Partition<D: Disk> {
     /// Its name, which is also its directory's name.
     pub name: PartitionName,
     /// Its log.
-    pub log: Log<D>,
+    pub(super) log: LogSlot<D>,
     /// The replication state for this broker's role.
     state: RoleState,
+    /// Set while a leader's change to follower waits for an earlier operation. Other tasks already know of
+    /// the change, so the replica serves nothing as the leader.
+    pub(super) is_resigning: bool,
     /// Batches rejected by this replica that the producers will retry.
     pub(super) sequence_gate: SequenceGate,
     /// The verification guards that this leader has issued.
@@ -48,10 +51,6 @@ pub struct Partition<D: Disk> {
     pub(super) pending_log_start: Option<Offset>,
     /// Set while the log's file counts as open (`open_files`).
     pub(super) file_age: Option<u64>,
-    /// Its place in the shard's background writes.
-    pub(super) write_progress: WriteProgress,
-    /// Whether its fsyncs are so large that even a small append waits for one (`flush::load`).
-    pub(super) bypasses_journal: bool,
     /// The mode of the replication state. It stays durable until the write buffer is empty, because the page
     /// cache mode would acknowledge the buffered records.
     pub(super) durability: Durability,
@@ -125,16 +124,15 @@ impl<D: Disk> Partition<D> {
             host,
             key,
             name: PartitionName::new(&**topic, key.index),
-            log,
+            log: LogSlot::new(log),
             state,
+            is_resigning: false,
             sequence_gate,
             verifications: Verifications::default(),
             isr_observed: None,
             checkpointed_watermark: None,
             pending_log_start: None,
             file_age: None,
-            write_progress: WriteProgress::default(),
-            bypasses_journal: false,
             durability: config.durability(),
             missing_prefix,
             end_watchers: Watchers::default(),
@@ -160,11 +158,11 @@ impl<D: Disk> Partition<D> {
                 leader.isr_changed(leadership.isr, leadership.partition_epoch, now)
             }
             (Role::Leader(leadership), RoleState::Leader(leader)) => {
-                self.log.begin_epoch(leadership.epoch);
+                self.log.attached().begin_epoch(leadership.epoch);
                 leader.bump_epoch(leadership, now)
             }
             (Role::Leader(leadership), RoleState::Follower(_)) => {
-                self.log.begin_epoch(leadership.epoch);
+                self.log.attached().begin_epoch(leadership.epoch);
                 self.missing_prefix.iter_mut().for_each(MissingPrefix::accept);
                 let rules = LeaderConfig { durability: self.durability, lag_max: self.host.lag_max };
                 let leader = Leader::new(self.host.me, leadership, rules, ends, committed, now);
@@ -176,6 +174,7 @@ impl<D: Disk> Partition<D> {
             }
             (Role::Follower { epoch, leader }, _) => {
                 let durability = self.durability;
+                self.is_resigning = false;
                 self.state = RoleState::Follower(Follower::new(epoch, leader, durability, ends, committed));
                 self.verifications = Verifications::default();
                 Step::default()
@@ -221,14 +220,17 @@ impl<D: Disk> Partition<D> {
     pub fn forget_stable_transactions(&mut self) {
         // The cleaner also waits until a marker is durable.
         let needed = if self.config.cleanup.compact { self.log.durable_end().0 } else { self.log.end().0 };
-        self.log.forget_unstable(self.high_watermark().min(needed));
+        let below = self.high_watermark().min(needed);
+        if let Some(log) = self.log.get_mut() {
+            log.forget_unstable(below);
+        }
     }
 
     /// The leader state, or NOT_LEADER_OR_FOLLOWER.
     pub fn leader(&self) -> Result<&Leader, ErrorCode> {
         match &self.state {
-            RoleState::Leader(leader) => Ok(leader),
-            RoleState::Follower(_) => Err(ErrorCode::NotLeaderOrFollower),
+            RoleState::Leader(leader) if !self.is_resigning => Ok(leader),
+            _ => Err(ErrorCode::NotLeaderOrFollower),
         }
     }
 
@@ -297,10 +299,15 @@ impl<D: Disk> Partition<D> {
         ends(&self.log)
     }
 
-    /// Invalidates all reads in progress, before the log is truncated.
-    pub fn invalidate_reads(&mut self) {
-        self.open = Arc::new(());
+    /// Invalidates all reads in progress, before the log is truncated. Returns their token.
+    pub fn invalidate_reads(&mut self) -> Weak<()> {
         self.notify_watchers();
+        Arc::downgrade(&std::mem::take(&mut self.open))
+    }
+
+    /// A token for a read of the log's files. It is dead once the log is closed or its truncation has begun.
+    pub(super) fn read_token(&self) -> Weak<()> {
+        if self.log.is_truncating() { Weak::new() } else { Arc::downgrade(&self.open) }
     }
 
     /// Passes the log start offset to the replication state. Returns whether it has changed.
@@ -322,15 +329,15 @@ impl<D: Disk> Partition<D> {
     /// The mutable leader state, or NOT_LEADER_OR_FOLLOWER.
     pub fn leader_mut(&mut self) -> Result<&mut Leader, ErrorCode> {
         match &mut self.state {
-            RoleState::Leader(leader) => Ok(leader),
-            RoleState::Follower(_) => Err(ErrorCode::NotLeaderOrFollower),
+            RoleState::Leader(leader) if !self.is_resigning => Ok(leader),
+            _ => Err(ErrorCode::NotLeaderOrFollower),
         }
     }
 
     /// Applies a new topic config.
     pub fn configure(&mut self, config: TopicConfig, now: Instant) -> Step {
-        self.log.set_config(log_config(&config));
-        self.log.use_journal(self.host.has_journal && config.durability() == Durability::Durable);
+        self.log.attached().set_config(log_config(&config));
+        self.log.attached().use_journal(self.host.has_journal && config.durability() == Durability::Durable);
         let min = config.min_insync_replicas as usize;
         self.config = config;
         let step = self.apply_durability(now);
@@ -380,6 +387,12 @@ impl<D: Disk> Partition<D> {
     /// Offset below which this leader's own log meets `acks=1`.
     pub fn local_end(&self) -> Offset {
         self.leader().map_or(Offset::ZERO, |leader| leader.acknowledged_below(Acks::Leader))
+    }
+
+    /// Passes the end of a leader's append to the replication state, also if the leader is resigning.
+    pub(super) fn leader_appended(&mut self, now: Instant) -> Step {
+        let RoleState::Leader(leader) = &mut self.state else { panic!("a new role waits for the append") };
+        leader.local_appended(self.log.end(), now)
     }
 
     /// Passes the log's new durable end to the replication state.

@@ -70,7 +70,7 @@ enum CheckpointMessage {
     HighWatermarks(Vec<(PartitionName, Offset)>),
     Cleaned(PartitionName, Offset),
     Closed(LogOffsets),
-    Durably { updates: Vec<DurableUpdate>, reply: oneshot::Sender<Result<(), DiskError>> },
+    Durably { update: DurableUpdate, reply: oneshot::Sender<Result<(), DiskError>> },
     Starts { offsets: Vec<(PartitionName, Offset)>, reply: oneshot::Sender<Result<(), DiskError>> },
     Lifecycle { fact: LifecycleFact, reply: oneshot::Sender<()> },
     CheckpointedState { name: PartitionName, reply: oneshot::Sender<CheckpointedState> },
@@ -213,23 +213,18 @@ impl Checkpoints {
     /// lowers its high watermark. After an error, which includes a failed log directory, the caller must not
     /// truncate.
     pub async fn record_truncation(&self, points: LogOffsets, to: Offset) -> Result<(), DiskError> {
-        self.durably(vec![(points, Some(to))]).await
-    }
-
-    /// As [`Checkpoints::record_truncation`], for several logs with one write.
-    pub async fn record_truncations(&self, truncations: Vec<(LogOffsets, Offset)>) -> Result<(), DiskError> {
-        self.durably(truncations.into_iter().map(|(points, to)| (points, Some(to))).collect()).await
+        self.durably((points, Some(to))).await
     }
 
     /// Durably records a log's offsets and removes its cleaner offset. For a log without a checkpointed high
     /// watermark.
     pub async fn record_durably(&self, points: LogOffsets) -> Result<(), DiskError> {
-        self.durably(vec![(points, None)]).await
+        self.durably((points, None)).await
     }
 
-    async fn durably(&self, updates: Vec<DurableUpdate>) -> Result<(), DiskError> {
+    async fn durably(&self, update: DurableUpdate) -> Result<(), DiskError> {
         let (reply, response) = oneshot::channel();
-        if self.sender.send(CheckpointMessage::Durably { updates, reply }).await.is_err() {
+        if self.sender.send(CheckpointMessage::Durably { update, reply }).await.is_err() {
             return Ok(());
         }
         // No reply means that the broker is stopping and writes nothing more.

@@ -24,9 +24,9 @@ pub struct DirDeleter {
 
 impl DirDeleter {
     /// Starts the task, which first deletes what an earlier process left.
-    pub fn start<R: Runtime>(rt: &R, dir_failure: LogDirFailure) -> DirDeleter {
+    pub fn start<R: Runtime>(rt: &R, disk: R::Disk, dir_failure: LogDirFailure) -> DirDeleter {
         let (wake, woken) = mpsc::channel(1);
-        rt.spawn_detached("removals", run(rt.clone(), dir_failure, woken));
+        rt.spawn_detached("removals", run(rt.clone(), disk, dir_failure, woken));
         DirDeleter { wake }
     }
 
@@ -37,9 +37,9 @@ impl DirDeleter {
     }
 }
 
-async fn run<R: Runtime>(rt: R, dir_failure: LogDirFailure, mut woken: mpsc::Receiver<()>) {
+async fn run<R: Runtime>(rt: R, disk: R::Disk, dir_failure: LogDirFailure, mut woken: mpsc::Receiver<()>) {
     while !dir_failure.has_failed() {
-        let retry_at = match remove_all(rt.disk(), &dir_failure).await {
+        let retry_at = match disk.in_background(remove_all(&disk, &dir_failure)).await {
             Ok(()) => None,
             Err(DeletionError::Sync(error)) => {
                 error!(%error, "cannot fsync the data directory");

@@ -3,7 +3,7 @@
 //! There is one directory, so there is one flag. The task that hits the error sets it, every writer checks
 //! it, and the broker then exits. It is never cleared within a process.
 
-use runtime::OfflineReason;
+use runtime::{DiskError, DiskErrorKind, OfflineReason};
 use std::sync::Arc;
 use tokio::sync::SetOnce;
 use tracing::error;
@@ -39,6 +39,11 @@ impl LogDirFailure {
         self.reason.initialized()
     }
 
+    /// Returns an error if the directory has failed.
+    pub fn check(&self) -> Result<(), DiskError> {
+        if self.has_failed() { Err(dir_failed_error()) } else { Ok(()) }
+    }
+
     /// Waits until the directory fails, and returns the reason.
     pub async fn wait(&self) -> OfflineReason {
         *self.reason.wait().await
@@ -49,4 +54,10 @@ impl Default for LogDirFailure {
     fn default() -> LogDirFailure {
         LogDirFailure::new()
     }
+}
+
+/// The error of a write that is left out because the log directory has failed.
+pub fn dir_failed_error() -> DiskError {
+    let detail = "the data directory has failed".to_owned();
+    DiskError { kind: DiskErrorKind::Io, op: "write", path: ".".into(), detail }
 }

@@ -4,8 +4,6 @@
 //! Such a broker still sends heartbeats, so it would stay the leader and block all writes, although other
 //! replicas are complete. It therefore resigns, as with a full disk (`disk_fencing`), until the disk responds
 //! again.
-//!
-//! The task that runs the fsync reports the delay, because a shard may hang too, in a write to the same disk.
 
 use crate::support::deadline_timer::DeadlineTimer;
 use model::Instant;
@@ -47,6 +45,21 @@ impl StallWatch {
     /// Creates a watch that reports to `stall` after `late_after`.
     pub fn new(stall: DiskStall, late_after: Duration) -> StallWatch {
         StallWatch { stall, late_after }
+    }
+
+    /// The state that it reports to.
+    pub fn state(&self) -> DiskStall {
+        self.stall.clone()
+    }
+
+    /// When a write that begins `now` is overdue.
+    pub fn late_at(&self, now: Instant) -> Instant {
+        now + self.late_after
+    }
+
+    /// Reports an overdue write.
+    pub fn report(&self, now: Instant) {
+        self.stall.report(now);
     }
 
     /// Runs an fsync that requests wait for.

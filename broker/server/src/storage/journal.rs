@@ -5,13 +5,12 @@
 //! prepares the next file meanwhile, so that a round waits for one fsync.
 //!
 //! The journal is only a faster way to durability. While it has its maximum size or the disk is full, it
-//! declines tickets, and the shards fsync the segments. It gives up its disk space when the disk is full and
-//! when it is idle.
+//! declines tickets, and the shards fsync the segments. It gives up its disk space when the disk is full, and
+//! all but one small file when it is idle.
 
 use super::dir_failure::LogDirFailure;
 use super::disk_space::DiskSpaceMonitor;
 use super::disk_stall::StallWatch;
-use super::journal_linger::{Linger, Wait};
 use crate::support::deadline_timer::DeadlineTimer;
 use log::{JournalDone, JournalPin, JournalTicket, JournalWriter, UpkeepDone};
 use model::config::BrokerSettings;
@@ -19,13 +18,12 @@ use model::time::Duration;
 use model::{Instant, PartitionKey};
 use runtime::internal::Event;
 use runtime::{DiskError, OfflineReason, Runtime};
+use scheduler::{DeviceLoad, JOURNAL_FILES, JournalStatus, Linger, Wait};
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::error;
 
-/// The number of files into which `tidemark.journal.bytes` is divided.
-pub const FILES_MAX: u64 = 64;
 /// A round takes no further requests once it has this many bytes.
 const ROUND_BYTES: usize = 4 << 20;
 /// Time without a write after which unneeded files are removed.
@@ -46,15 +44,6 @@ pub struct Journal {
     /// The status when `changed` last returned.
     seen: JournalStatus,
     file_bytes: u64,
-}
-
-/// What the shards need to decide when to release journal files.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct JournalStatus {
-    /// The number of the next journal file.
-    pub next_file: u64,
-    /// The logs that pin a file below this number should be fsynced now, because space is short.
-    pub release_below: u64,
 }
 
 /// The status and its notification. tokio's `watch` wakes its receivers in a random order, which a simulation
@@ -98,15 +87,16 @@ impl Journal {
     /// Starts the task. Its files have numbers from `first_file` on.
     pub fn start<R: Runtime>(
         rt: &R,
+        disk: R::Disk,
         first_file: u64,
         settings: &BrokerSettings,
         health: DiskHealth,
     ) -> Journal {
         let (requests, inbox) = mpsc::unbounded_channel();
-        let seen = JournalStatus { next_file: first_file, release_below: 0 };
+        let seen = JournalStatus { next_file: first_file, ..JournalStatus::default() };
         let status = Arc::new(SharedStatus { current: Snapshot::new(seen), changed: Notify::new() });
-        let file_bytes = settings.journal_bytes.div_ceil(FILES_MAX);
-        let writer = JournalWriter::new(rt.disk().clone(), first_file, file_bytes, FILES_MAX as usize);
+        let file_bytes = settings.journal_bytes.div_ceil(JOURNAL_FILES);
+        let writer = JournalWriter::new(disk, first_file, file_bytes, JOURNAL_FILES as usize);
         let task = JournalTask {
             rt: rt.clone(),
             is_enabled: file_bytes > 0,
@@ -116,6 +106,7 @@ impl Journal {
             declines_until: None,
             upkeep: None,
             linger: Linger::new(Duration::from_millis(settings.journal_linger_ms()), rt.now()),
+            device: DeviceLoad::default(),
             written_at: rt.now(),
         };
         rt.spawn_detached("journal", task.run(inbox));
@@ -169,6 +160,7 @@ struct JournalTask<R: Runtime> {
     /// Set when a write has found no space.
     declines_until: Option<Instant>,
     linger: Linger,
+    device: DeviceLoad,
     /// The end of the last round.
     written_at: Instant,
     /// The running upkeep.
@@ -198,17 +190,9 @@ impl<R: Runtime> JournalTask<R> {
                     self.finish_upkeep(outcome);
                     continue;
                 }
-                () = timer.until(check_at), if self.writer.has_frames() => {
-                    let now = rt.now();
-                    check_at = now + CHECK_INTERVAL;
-                    if self.health.space.must_free_space() {
-                        self.release_all(now);
-                    }
-                    if now >= self.written_at + IDLE_AFTER || self.declines_until.is_some_and(|until| now < until + CHECK_INTERVAL) {
-                        self.remove_spares().await;
-                        self.prepare_first_file();
-                    }
-                    self.start_upkeep(true);
+                () = timer.until(check_at), if self.writer.takes_space() => {
+                    check_at = rt.now() + CHECK_INTERVAL;
+                    self.check_files().await;
                     continue;
                 }
                 request = inbox.recv() => match request {
@@ -219,7 +203,7 @@ impl<R: Runtime> JournalTask<R> {
             let round = match self.collect_round(request, &mut inbox, &mut linger_timer).await {
                 Ok(round) => round,
                 Err(closed) => {
-                    self.remove_spares().await;
+                    self.remove_spares(false).await;
                     let _ = closed.send(self.writer.is_empty() && !self.health.failure.has_failed());
                     return;
                 }
@@ -228,6 +212,25 @@ impl<R: Runtime> JournalTask<R> {
             self.written_at = rt.now();
             self.start_upkeep(false);
         }
+    }
+
+    /// Updates the manifest, and removes the files that a full disk needs or an idle journal does not.
+    async fn check_files(&mut self) {
+        let now = self.rt.now();
+        if self.health.space.must_free_space() {
+            self.release_all(now);
+        }
+        if now >= self.written_at + CHECK_INTERVAL {
+            self.device.idled();
+            self.publish_status();
+        }
+        let lacks_space = self.declines_until.is_some_and(|until| now < until + CHECK_INTERVAL);
+        if lacks_space || (now >= self.written_at + IDLE_AFTER && self.writer.has_frames()) {
+            self.remove_spares(!lacks_space).await;
+            self.update_zeroing();
+            self.prepare_first_file();
+        }
+        self.start_upkeep(true);
     }
 
     /// Returns the writes of the round that begins with `first`, or the reply channel of a request to close.
@@ -286,6 +289,7 @@ impl<R: Runtime> JournalTask<R> {
         timer: &mut DeadlineTimer<'_, R>,
     ) -> Result<Option<JournalPin>, DiskError> {
         if !self.writer.has_file() {
+            self.writer.set_zeroing(false);
             let upkeep = upkeep_outcome::<R>(&mut self.upkeep);
             if let Some(outcome) = self.health.stall.watch(&self.rt, timer, upkeep).await {
                 self.finish_upkeep(outcome);
@@ -295,12 +299,16 @@ impl<R: Runtime> JournalTask<R> {
         if declines || self.health.space.must_free_space() || self.health.failure.has_failed() {
             return Ok(None);
         }
+        let began = self.rt.now();
         let write = self.writer.write(tickets, || self.rt.draw());
         let written = self.health.stall.watch(&self.rt, timer, write).await;
         match &written {
             Ok(Some(_)) => {
-                let next_file = self.writer.next_number();
-                self.status.publish(JournalStatus { next_file, ..*self.status.current.load() });
+                let bytes = tickets.iter().map(|ticket| ticket.bytes() as u64).sum();
+                if self.device.written(bytes, self.rt.now().since(began)) {
+                    self.linger.round_was_delayed();
+                }
+                self.publish_status();
             }
             Ok(None) => self.release_all(self.rt.now()),
             Err(error) => self.fail(error, OfflineReason::SyncFailed),
@@ -308,20 +316,38 @@ impl<R: Runtime> JournalTask<R> {
         written
     }
 
+    fn publish_status(&self) {
+        let (next_file, lacks_bandwidth) = (self.writer.next_number(), self.device.lacks_bandwidth());
+        self.status.publish(JournalStatus { next_file, lacks_bandwidth, ..*self.status.current.load() });
+    }
+
+    /// Zeros are a third write of each byte, which pays only for small frames and needs free space.
+    fn update_zeroing(&mut self) {
+        let has_space = self.declines_until.is_none_or(|until| self.rt.now() >= until + CHECK_INTERVAL);
+        self.writer.set_zeroing(has_space && !self.device.has_large_writes());
+    }
+
     /// Asks the shards to fsync all logs that need the journal, and declines tickets meanwhile.
     fn release_all(&mut self, now: Instant) {
         self.declines_until = Some(now + 2 * CHECK_INTERVAL);
         let next_file = self.writer.next_number();
-        self.status.publish(JournalStatus { next_file, release_below: next_file });
+        self.status.publish(JournalStatus { next_file, release_below: next_file, lacks_bandwidth: false });
     }
 
-    async fn remove_spares(&mut self) {
+    /// With `keeps_next`, the prepared file stays while another one does. A rare record would otherwise cost
+    /// a file of zeros each time.
+    async fn remove_spares(&mut self, keeps_next: bool) {
+        self.writer.set_zeroing(false);
         if let Some(outcome) = upkeep_outcome::<R>(&mut self.upkeep).await {
             self.finish_upkeep(outcome);
         }
         // After a failure, a log that was dropped may still need its entries.
         while !self.health.failure.has_failed() {
-            match self.writer.remove_spare().await {
+            let removed = match keeps_next && self.writer.has_frames() {
+                true => self.writer.remove_oldest().await,
+                false => self.writer.remove_spare().await,
+            };
+            match removed {
                 Ok(true) => {}
                 Ok(false) => return,
                 Err(error) => self.fail(&error, OfflineReason::WriteFailed),
@@ -330,6 +356,7 @@ impl<R: Runtime> JournalTask<R> {
     }
 
     fn start_upkeep(&mut self, is_manifest_due: bool) {
+        self.update_zeroing();
         if !self.health.failure.has_failed()
             && let Some(upkeep) =
                 self.writer.begin_upkeep(is_manifest_due, self.may_grow(), || self.rt.draw())
@@ -338,7 +365,7 @@ impl<R: Runtime> JournalTask<R> {
         }
     }
 
-    /// Creates an empty file if the journal has none. It takes no space.
+    /// Creates a file if the journal has none. It takes no space until the node has had a record.
     fn prepare_first_file(&mut self) {
         if self.is_enabled
             && !self.health.failure.has_failed()

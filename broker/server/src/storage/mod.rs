@@ -15,7 +15,7 @@ pub(crate) mod format;
 pub(crate) mod initial_features;
 pub(crate) mod initial_voters;
 pub(crate) mod journal;
-mod journal_linger;
+pub(crate) mod log_dir;
 pub(crate) mod open_transactions;
 pub(crate) mod recovery_report;
 pub(crate) mod set_aside;

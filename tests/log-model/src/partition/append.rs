@@ -66,7 +66,7 @@ impl Partition {
             },
         }));
         let (now, base) = (self.env.now(), self.log.active_base());
-        let rolls = self.log.will_roll(&calls, Some(now));
+        let rolls = self.log.preparation(&calls, Some(now)) == Some(log::Preparation::Roll);
         ensure_eq!(
             rolls,
             self.must_roll(&batches).unwrap_or(rolls),

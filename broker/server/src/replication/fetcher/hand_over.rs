@@ -51,7 +51,7 @@ pub(super) struct HandOver {
     shards: Shards,
     /// The unused part of [`PENDING_KIB_MAX`].
     budget: Arc<Semaphore>,
-    /// Size limit: one for each shard and pending response.
+    /// Size limit: one for each part of a pending response.
     replies: (mpsc::UnboundedSender<Reply>, mpsc::UnboundedReceiver<Reply>),
 }
 
@@ -98,9 +98,11 @@ impl HandOver {
         for (shard, (parts, handed)) in by_shard {
             let (replies, permit) = (self.replies.0.clone(), permit.clone());
             let reply = ContinuationSender(Box::new(move |next| {
-                drop(permit);
-                let reply = unexpected(handed, next);
-                reply.is_empty() || replies.send(reply).is_ok()
+                let _permit = &permit;
+                let reply = unexpected(&handed, next);
+                if !reply.is_empty() {
+                    let _ = replies.send(reply);
+                }
             }));
             self.shards.send(shard, Message::ReplicatedData(ReplicatedData { parts, reply })).await;
         }
@@ -112,9 +114,9 @@ impl HandOver {
     }
 }
 
-fn unexpected(handed: Vec<HandedPart>, next: Continuations) -> Reply {
-    let all = handed.into_iter().zip(next).filter_map(|(part, (partition, next))| {
-        assert_eq!(part.partition, partition, "a shard replies in the order of the parts");
+fn unexpected(handed: &[HandedPart], next: Continuations) -> Reply {
+    let all = next.into_iter().filter_map(|(index, next)| {
+        let part = handed[index];
         let is_expected = matches!(
             (part.content, next),
             (Content::Offsets, FetchContinuation::Same) | (Content::SmallRecords, FetchContinuation::Later)

@@ -52,7 +52,7 @@ impl Fixture {
         let Ok(Message::ReplicatedData(data)) = self.inboxes[index as usize].try_recv() else {
             panic!("the shard has no data")
         };
-        data.reply.send(vec![(key(index), next)]);
+        data.reply.send(vec![(0, next)]);
         let Poll::Ready(reply) = poll(self.hand_over.next_reply()) else { return false };
         reply.into_iter().for_each(|(part, next)| _ = part.resume(&mut self.session, next));
         true

@@ -100,6 +100,9 @@ impl<R: Runtime> Shard<R> {
         for (key, partition) in
             self.partitions.iter().filter(|(_, partition)| partition.config.cleanup.compact)
         {
+            if partition.log.is_truncating() || self.cleaning.covers(*key) {
+                continue;
+            }
             let when = when(&partition.config);
             let dirty = partition.log.dirty(partition.high_watermark());
             if let Some(dirty) = dirty.filter(|dirty| dirty.may_be_due(&when)) {
@@ -121,7 +124,7 @@ impl<R: Runtime> Shard<R> {
         settings: CleanerSettings,
         rate: IoRateLimit,
     ) -> Option<CleaningWork> {
-        if self.dir_failure.has_failed() || self.cleaning.covers(key) || self.may_delete_for_size(key) {
+        if self.dir.failure.has_failed() || self.cleaning.covers(key) || self.may_delete_for_size(key) {
             return None;
         }
         let now = self.retention_time();
@@ -130,7 +133,7 @@ impl<R: Runtime> Shard<R> {
         if partition.last_stable_offset() < up_to {
             return None;
         }
-        let mut cleaning = partition.log.begin_cleaning(up_to)?;
+        let mut cleaning = partition.log.attached().begin_cleaning(up_to)?;
         // The cache must not serve aborted records after the cleaner has removed their index entries.
         self.tail.remove_below(key, up_to);
         // A replica that misses a tombstone keeps the deleted value. An expired tombstone was committed more
@@ -147,12 +150,13 @@ impl<R: Runtime> Shard<R> {
         };
         let cancelled = Arc::new(SetOnce::new());
         let throttler = IoThrottler::new(self.rt.clone(), rate, cancelled.clone());
-        let (dir_failure, shard) = (self.dir_failure.clone(), self.cleaning.sender.clone());
-        let space = self.others.space.clone();
+        let (dir_failure, shard) = (self.dir.failure.clone(), self.cleaning.sender.clone());
+        let space = self.dir.space.clone();
         let mut host = CompactionHost { partition: key, throttler, dir_failure, space, shard };
         self.cleaning.running.insert(key, RunningCompaction { swapping: false, cancelled });
+        let disk = self.dir.disk.clone();
         Some(Box::pin(async move {
-            let cleaned = cleaning.run(options, &mut host).await;
+            let cleaned = disk.in_background(Box::pin(cleaning.run(options, &mut host))).await;
             host.send(CompactionRequest::Finished(cleaned.clone())).await;
             cleaned
         }))
@@ -161,14 +165,15 @@ impl<R: Runtime> Shard<R> {
     /// Handles a request from the compaction job of a partition.
     pub(crate) fn handle_compaction_request(
         &mut self,
-        (key, request): (PartitionKey, CompactionRequest<R::Disk>),
+        key: PartitionKey,
+        request: CompactionRequest<R::Disk>,
     ) {
         let running = self.cleaning.running.get_mut(&key).expect("a compaction is running");
         // The partition may have been removed meanwhile.
-        let partition = self.partitions.get_mut(&key).filter(|_| !self.dir_failure.has_failed());
+        let partition = self.partitions.get_mut(&key).filter(|_| !self.dir.failure.has_failed());
         match request {
             CompactionRequest::Swap(replacement, reply) => {
-                let swap = partition.and_then(|partition| partition.log.begin_swap(replacement));
+                let swap = partition.and_then(|partition| partition.log.attached().begin_swap(replacement));
                 running.swapping = swap.is_some();
                 // The cleaner ends only with the process.
                 let _ = reply.send(swap);
@@ -176,7 +181,7 @@ impl<R: Runtime> Shard<R> {
             CompactionRequest::Swapped(swapped) => {
                 running.swapping = false;
                 if let Some(partition) = partition {
-                    partition.log.finish_swap(swapped);
+                    partition.log.attached().finish_swap(swapped);
                 }
             }
             CompactionRequest::Finished(cleaned) => {
@@ -195,11 +200,11 @@ impl<R: Runtime> Shard<R> {
     /// Finishes a compaction. `to` is the offset up to which the log is clean; `None` if the job failed.
     fn finish_compaction(&mut self, key: PartitionKey, to: Option<Offset>) {
         let partition = self.partitions.get_mut(&key).expect("checked by the caller");
-        partition.log.end_cleaning(to);
+        partition.log.attached().end_cleaning(to);
         if to.is_some() {
             // This is lower than `to` if the log was truncated meanwhile.
             let to = partition.log.clean_to();
-            self.checkpoints.record_cleaned(partition.name.clone(), to);
+            self.dir.checkpoints.record_cleaned(partition.name.clone(), to);
             // Later reads must see the compacted log.
             self.tail.remove_below(key, to);
             self.rt.report(Event::Cleaned { partition: key, to });
@@ -214,12 +219,12 @@ impl<R: Runtime> Shard<R> {
     pub(crate) async fn stop_cleaning(&mut self) {
         for key in self.cleaning.running.keys() {
             if let Some(partition) = self.partitions.get_mut(key) {
-                partition.log.end_cleaning(None);
+                partition.log.attached().end_cleaning(None);
             }
         }
         while self.cleaning.running.values().any(|running| running.swapping) {
-            let request = self.cleaning.next_request().await;
-            self.handle_compaction_request(request);
+            let (key, request) = self.cleaning.next_request().await;
+            self.handle_compaction_request(key, request);
         }
     }
 }

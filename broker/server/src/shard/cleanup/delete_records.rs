@@ -44,7 +44,7 @@ impl<R: Runtime> Shard<R> {
         for part in parts {
             let key = part.partition;
             let to = match self.partitions.get(&key) {
-                _ if self.dir_failure.has_failed() => Err(ErrorCode::KafkaStorageError),
+                _ if self.dir.failure.has_failed() => Err(ErrorCode::KafkaStorageError),
                 None => Err(ErrorCode::NotLeaderOrFollower),
                 Some(partition) => partition.deletable(&part),
             };

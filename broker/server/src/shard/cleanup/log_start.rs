@@ -12,6 +12,7 @@
 //! to and fsynced, but not truncated or closed.
 
 use crate::shard::Shard;
+use crate::shard::operations::log_events::LogEvent;
 use crate::shard::partition::Partition;
 use crate::storage::checkpoints::Checkpoints;
 use log::{PartitionName, Removal, Removed};
@@ -19,12 +20,14 @@ use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
 use replica::Step;
 use runtime::internal::Event;
-use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
+use runtime::{Disk, DiskError, DiskErrorKind, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use tracing::{debug, error, warn};
 
 /// Maximum number of logs whose files one job removes. Each needs a few directory fsyncs.
 const REMOVED_AT_ONCE_MAX: usize = 8;
+/// Delay of a deletion that is due while a job has the log.
+const DETACHED_BACKOFF: Duration = Duration::from_millis(10);
 /// Backoff after the disk was full.
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
@@ -136,7 +139,13 @@ impl<R: Runtime> LogStartAdvancer<R> {
     }
 
     /// Starts a job that runs `removals`, if there are any. `below` has each log's offset.
-    fn remove(&mut self, rt: &R, below: Vec<(PartitionKey, Offset)>, removals: Vec<Removal<R::Disk>>) {
+    fn remove(
+        &mut self,
+        rt: &R,
+        disk: R::Disk,
+        below: Vec<(PartitionKey, Offset)>,
+        removals: Vec<Removal<R::Disk>>,
+    ) {
         if removals.is_empty() {
             return;
         }
@@ -144,7 +153,7 @@ impl<R: Runtime> LogStartAdvancer<R> {
         self.job = Some(rt.spawn("segment removals", async move {
             let mut removed = Vec::with_capacity(removals.len());
             for removal in removals {
-                match removal.run().await {
+                match disk.in_background(removal.run()).await {
                     Ok(done) => removed.push(done),
                     Err(error) => return LogStartOutcome::Removed(below, Err(error)),
                 }
@@ -158,7 +167,7 @@ impl<R: Runtime> Shard<R> {
     /// Starts a job, if there is work and none is running.
     pub(crate) fn start_log_start_job(&mut self, now: Instant) {
         let idle = self.log_starts.requested.is_empty() && self.log_starts.garbage.is_empty();
-        if idle || self.log_starts.is_running() || self.dir_failure.has_failed() {
+        if idle || self.log_starts.is_running() || self.dir.failure.has_failed() {
             return;
         }
         if self.log_starts.backoff_until.is_none_or(|until| now >= until) {
@@ -190,9 +199,13 @@ impl<R: Runtime> Shard<R> {
         for (key, to) in &self.log_starts.requested {
             let partition =
                 self.partitions.get_mut(key).expect("requests of removed partitions are cancelled");
+            // Its previous log start offset may still be waiting for the job.
+            if partition.log.is_detached() {
+                continue;
+            }
             let synced = partition.log.recovery_point();
-            if synced < *to && !self.group_commit.will_retry(*key) {
-                self.group_commit.mark(*key);
+            if synced < *to && !self.scheduler.lacks_space(*key) {
+                self.scheduler.sync_now(*key);
                 continue;
             }
             // If the disk has no space for the log's write buffer, the fsynced part goes first and frees
@@ -211,13 +224,13 @@ impl<R: Runtime> Shard<R> {
                 self.log_starts.requested.remove(key);
             }
         }
-        self.log_starts.checkpoint(&self.rt, &self.checkpoints, starts);
+        self.log_starts.checkpoint(&self.rt, &self.dir.checkpoints, starts);
     }
 
     /// Removes the segments whose `file.delete.delay.ms` has passed, or all garbage if the disk is nearly
     /// full.
     fn remove_garbage(&mut self, now: Instant) {
-        let now = if self.others.space.must_free_space() { Instant(u64::MAX) } else { now };
+        let now = if self.dir.space.must_free_space() { Instant(u64::MAX) } else { now };
         let mut due: BTreeMap<PartitionKey, Offset> = BTreeMap::new();
         while due.len() < REMOVED_AT_ONCE_MAX
             && let Some(entry) = self.log_starts.garbage.first_entry()
@@ -230,34 +243,29 @@ impl<R: Runtime> Shard<R> {
         let (mut logs, mut removals) = (Vec::new(), Vec::new());
         for (key, below) in due {
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
+            let Some(log) = partition.log.get_mut() else {
+                self.log_starts.garbage.insert((self.rt.now() + DETACHED_BACKOFF, key), below);
+                continue;
+            };
             // The log may have been reset since.
-            let below = below.min(partition.log.start());
-            if let Some(removal) = partition.log.begin_removal(below) {
+            let below = below.min(log.start());
+            if let Some(removal) = log.begin_removal(below) {
                 logs.push((key, below));
                 removals.push(removal);
             }
         }
-        self.log_starts.remove(&self.rt, logs, removals);
+        self.log_starts.remove(&self.rt, self.dir.disk.clone(), logs, removals);
     }
 
     pub(crate) fn log_start_job_done(&mut self, outcome: LogStartOutcome) {
-        if self.dir_failure.has_failed() {
+        if self.dir.failure.has_failed() {
             return;
         }
         let now = self.rt.now();
         match outcome {
             LogStartOutcome::Checkpointed(starts, Ok(())) => {
                 for (key, to) in starts {
-                    // The partition may have been removed meanwhile.
-                    let Some(partition) = self.partitions.get_mut(&key) else { continue };
-                    partition.pending_log_start = None;
-                    let needed = partition.log.first_needed();
-                    partition.log.move_start(to);
-                    if partition.log.first_needed() > needed {
-                        let delay = Duration::from_millis(partition.config.file_delete_delay_ms);
-                        self.log_starts.garbage.insert((now + delay, key), partition.log.first_needed());
-                    }
-                    self.start_moved(key);
+                    self.apply_event(key, LogEvent::StartCheckpointed(to), now);
                 }
             }
             LogStartOutcome::Checkpointed(starts, Err(error)) if error.kind == DiskErrorKind::NoSpace => {
@@ -268,12 +276,7 @@ impl<R: Runtime> Shard<R> {
             }
             LogStartOutcome::Removed(logs, Ok(removed)) => {
                 for ((key, below), removed) in logs.into_iter().zip(removed) {
-                    let Some(partition) = self.partitions.get_mut(&key) else { continue };
-                    partition.log.finish_removal(removed);
-                    if partition.log.has_deletable_segments() {
-                        self.log_starts.garbage.insert((now, key), below);
-                    }
-                    self.start_moved(key);
+                    self.apply_event(key, LogEvent::SegmentsRemoved(below, removed), now);
                 }
             }
             LogStartOutcome::Checkpointed(_, Err(error)) | LogStartOutcome::Removed(_, Err(error)) => {
@@ -281,6 +284,34 @@ impl<R: Runtime> Shard<R> {
                 self.fail_dir(OfflineReason::WriteFailed);
             }
         }
+    }
+
+    pub(crate) fn start_checkpointed(&mut self, key: PartitionKey, to: Offset, now: Instant) {
+        // The partition may have been removed meanwhile.
+        let Some(partition) = self.partitions.get_mut(&key) else { return };
+        partition.pending_log_start = None;
+        let needed = partition.log.first_needed();
+        partition.log.attached().move_start(to);
+        if partition.log.first_needed() > needed {
+            let delay = Duration::from_millis(partition.config.file_delete_delay_ms);
+            self.log_starts.garbage.insert((now + delay, key), partition.log.first_needed());
+        }
+        self.start_moved(key);
+    }
+
+    pub(crate) fn segments_removed(
+        &mut self,
+        key: PartitionKey,
+        below: Offset,
+        removed: Removed,
+        now: Instant,
+    ) {
+        let Some(partition) = self.partitions.get_mut(&key) else { return };
+        partition.log.attached().finish_removal(removed);
+        if partition.log.has_deletable_segments() {
+            self.log_starts.garbage.insert((now, key), below);
+        }
+        self.start_moved(key);
     }
 
     /// Deletes whole segments because there is no space for the checkpoint. That also advances the start
@@ -292,12 +323,12 @@ impl<R: Runtime> Shard<R> {
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
             partition.pending_log_start = None;
             self.log_starts.request(key, to);
-            if let Some(removal) = partition.log.begin_removal(to) {
+            if let Some(removal) = partition.log.get_mut().and_then(|log| log.begin_removal(to)) {
                 logs.push((key, to));
                 removals.push(removal);
             }
         }
-        self.log_starts.remove(&self.rt, logs, removals);
+        self.log_starts.remove(&self.rt, self.dir.disk.clone(), logs, removals);
     }
 
     /// Publishes a log's start offset, if it has changed.

@@ -4,7 +4,6 @@
 //!
 //! Most logs are checked in memory. If files must be read, another task does that, and its result is used
 //! unless the log was truncated meanwhile. If all records have expired, the active segment is rolled first.
-//! That is done one log at a time, because the shard waits for its fsyncs.
 //!
 //! Compaction shrinks a log, so a log with `retention.bytes` is not checked and compacted at the same time.
 //! Otherwise retention would delete segments for a size that the log no longer has.
@@ -13,15 +12,18 @@
 //! [`RetentionClock`].
 
 use crate::shard::Shard;
+use crate::shard::operations::jobs::Job;
+use crate::shard::operations::log_events::LogEvent;
+use crate::shard::operations::queues::Resource;
+use crate::shard::operations::{Operation, Progress};
 use crate::shard::partition::Partition;
 use log::{AppendError, ReadError, Retention, RetentionResult};
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey, RetentionClock, Timestamp};
-use runtime::internal::Event;
 use runtime::{Disk, OfflineReason, Runtime};
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::{Arc, Weak};
+use std::sync::Weak;
 use tracing::{error, warn};
 
 /// Maximum number of logs that one task checks.
@@ -40,9 +42,8 @@ pub(crate) struct RetentionChecker<R: Runtime> {
     remaining: VecDeque<PartitionKey>,
     /// The running check task, if any.
     task: Option<R::Task<Vec<CheckedLog>>>,
-    /// Logs whose records have expired up to an offset in the active segment. Size limit: the shard's
-    /// partitions.
-    expired: VecDeque<(PartitionKey, Offset, Weak<()>)>,
+    /// Logs that wait for the roll of their expired active segment. Size limit: the shard's partitions.
+    expired: BTreeSet<PartitionKey>,
     /// Logs whose check waits for the end of their compaction. Size limit: the shard's partitions.
     deferred: BTreeSet<PartitionKey>,
     clock: RetentionClock,
@@ -91,7 +92,7 @@ impl<R: Runtime> RetentionChecker<R> {
     pub(crate) fn new(now: Instant, settings: &BrokerSettings, clock: RetentionClock) -> RetentionChecker<R> {
         let first_after = Duration::from_millis(settings.first_retention_check_ms());
         let interval = Duration::from_millis(settings.retention_check_ms);
-        let (remaining, expired) = (VecDeque::new(), VecDeque::new());
+        let (remaining, expired) = (VecDeque::new(), BTreeSet::new());
         RetentionChecker {
             schedule: Schedule::new(now, first_after, interval),
             remaining,
@@ -104,7 +105,7 @@ impl<R: Runtime> RetentionChecker<R> {
 
     /// When the shard must next run retention work.
     pub(crate) fn due(&self) -> Instant {
-        if self.expired.is_empty() { self.schedule.next } else { Instant::default() }
+        self.schedule.next
     }
 
     /// Whether a check task is running.
@@ -143,14 +144,14 @@ impl<R: Runtime> Shard<R> {
         self.partitions.get(&key).is_some_and(|partition| has_size_limit(partition))
             && (self.retention.is_running()
                 || self.retention.deferred.contains(&key)
-                || self.retention.expired.iter().any(|(expired, _, _)| *expired == key)
+                || self.retention.expired.contains(&key)
                 || self.log_starts.is_pending(key))
     }
 
     /// Starts retention checks if they are due.
     pub(crate) fn start_retention_checks(&mut self, now: Instant) {
         let is_due = self.retention.schedule.take_due(now, self.partitions.len());
-        let is_disk_full = self.others.space.rejects_records();
+        let is_disk_full = self.dir.space.rejects_records();
         if is_disk_full {
             self.retention.schedule.disk_is_full(now);
         }
@@ -178,7 +179,7 @@ impl<R: Runtime> Shard<R> {
             let (start, end) = (partition.log.start(), partition.log.end().0);
             // DeleteRecords has emptied the active segment, and no append can roll it now.
             if is_disk_full && start == end && partition.log.active_base() < end {
-                self.retention.expired.push_back((key, end, Arc::downgrade(&partition.open)));
+                self.queue_roll(key, end, partition.read_token());
                 continue;
             }
             let Some(retention) = partition.retention() else { continue };
@@ -187,7 +188,7 @@ impl<R: Runtime> Shard<R> {
                 continue;
             }
             if let Some(check) = partition.log.plan_retention(retention, wall, partition.high_watermark()) {
-                checks.push((key, Arc::downgrade(&partition.open), check));
+                checks.push((key, partition.read_token(), check));
             }
         }
         if checks.is_empty() {
@@ -202,53 +203,85 @@ impl<R: Runtime> Shard<R> {
         }));
     }
 
-    /// Advances log start offsets past the expired records.
     pub(crate) fn apply_retention_results(&mut self, found: Vec<CheckedLog>) {
-        for CheckedLog { key, open, result } in found {
-            let Some(partition) = self.partitions.get_mut(&key) else { continue };
-            if open.strong_count() == 0 {
-                continue;
+        let now = self.rt.now();
+        found
+            .into_iter()
+            .for_each(|checked| self.apply_event(checked.key, LogEvent::RetentionChecked(checked), now));
+    }
+
+    /// Advances the log start offset past the expired records.
+    pub(crate) fn retention_checked(
+        &mut self,
+        key: PartitionKey,
+        CheckedLog { open, result, .. }: CheckedLog,
+    ) {
+        let Some(partition) = self.partitions.get_mut(&key).filter(|_| open.strong_count() > 0) else {
+            return;
+        };
+        let to = match result {
+            Ok(result) => partition.log.attached().finish_retention(result),
+            // The segment was compacted meanwhile. The next check reads the new one.
+            Err(ReadError::Replaced) => return,
+            Err(error) => {
+                warn!(partition = %key, %error, "cannot determine the age of a segment; keeping it");
+                return;
             }
-            let to = match result {
-                Ok(result) => partition.log.finish_retention(result),
-                // The segment was compacted meanwhile. The next check reads the new one.
-                Err(ReadError::Replaced) => continue,
-                Err(error) => {
-                    warn!(partition = %key, %error, "cannot determine the age of a segment; keeping it");
-                    continue;
-                }
-            };
-            if to > partition.log.active_base() {
-                self.retention.expired.push_back((key, to, open));
-            } else if to > partition.log.start() {
-                self.log_starts.request(key, to);
-            }
+        };
+        if to > partition.log.active_base() {
+            self.queue_roll(key, to, open);
+        } else {
+            self.delete_sealed_below(key, to);
         }
     }
 
-    /// Rolls the active segment of one fully expired log, unless it has new records. The older segments are
-    /// deleted either way.
-    pub(crate) async fn roll_expired(&mut self) {
-        let Some((key, to, open)) = self.retention.expired.pop_front() else { return };
-        self.reserve_file(key).await;
-        if self.dir_failure.has_failed() || open.strong_count() == 0 {
-            return;
+    fn queue_roll(&mut self, key: PartitionKey, to: Offset, open: Weak<()>) {
+        if self.retention.expired.insert(key) {
+            self.operations.push(key, Operation::RollExpired(to, open));
         }
-        let Some(partition) = self.partitions.get(&key) else { return };
-        if partition.log.end().0 == to {
-            match self.roll_segment(key).await {
-                Ok(()) => {
-                    self.group_commit.mark(key);
-                    self.rt.report(Event::Rolled { partition: key, base: to });
-                }
-                // The next check retries.
-                Err(AppendError::NoSpace(error)) => self.others.space.optional_write_failed(&error),
-                Err(error) => {
-                    error!(partition = %key, %error, "cannot roll a segment");
-                    return self.fail_dir(OfflineReason::WriteFailed);
-                }
+    }
+
+    /// Rolls the active segment of a fully expired log, unless it has new records. The older segments are
+    /// deleted either way.
+    pub(crate) fn roll_expired(&mut self, key: PartitionKey, to: Offset, open: Weak<()>) -> Progress {
+        if !self.dir.failure.has_failed() && open.strong_count() > 0 {
+            let log = &self.partitions[&key].log;
+            if log.end().0 == to && log.active_base() < to {
+                return match self.lacking(key, &[Resource::SealedFile, Resource::ActiveFile]) {
+                    Some(resource) => Progress::Blocked(resource, Operation::RollExpired(to, open)),
+                    None => self.start_job(key, Job::RollExpired(to)),
+                };
+            }
+            self.delete_sealed_below(key, to);
+        }
+        self.retention.expired.remove(&key);
+        Progress::Done
+    }
+
+    pub(crate) fn expired_rolled(
+        &mut self,
+        key: PartitionKey,
+        to: Offset,
+        result: Result<(), AppendError>,
+        now: Instant,
+    ) {
+        self.retention.expired.remove(&key);
+        if self.partitions[&key].log.active_base() == to {
+            self.rolled(key, now);
+        }
+        match result {
+            Ok(()) => {}
+            // The next check retries.
+            Err(AppendError::NoSpace(error)) => self.dir.space.optional_write_failed(&error),
+            Err(error) => {
+                error!(partition = %key, %error, "cannot roll a segment");
+                return self.fail_dir(OfflineReason::WriteFailed);
             }
         }
+        self.delete_sealed_below(key, to);
+    }
+
+    fn delete_sealed_below(&mut self, key: PartitionKey, to: Offset) {
         let log = &self.partitions[&key].log;
         let to = to.min(log.active_base());
         if to > log.start() {

@@ -35,7 +35,7 @@ impl<R: Runtime> Shard<R> {
             };
             let result = match (self.partitions.get_mut(&part.partition), &part.replica) {
                 // No more data will arrive here, so the client must not wait.
-                _ if self.dir_failure.has_failed() => Err(ErrorCode::KafkaStorageError),
+                _ if self.dir.failure.has_failed() => Err(ErrorCode::KafkaStorageError),
                 (None, _) => Err(ErrorCode::NotLeaderOrFollower),
                 (Some(partition), None) => partition.read_for_consumer(part, heard_since, limits),
                 (Some(partition), Some(replica)) => {
@@ -92,7 +92,7 @@ impl<R: Runtime> Shard<R> {
             .collect();
         let moved =
             waits.iter().any(|wait| self.watched_offset(wait.partition, wait.watched) >= wait.threshold);
-        if moved || self.dir_failure.has_failed() {
+        if moved || self.dir.failure.has_failed() {
             wake_fetch(&wake);
             return;
         }

@@ -211,7 +211,7 @@ impl<D: Disk> Partition<D> {
 
     /// The validator for reads of the log in its current state.
     fn validator(&self) -> ReadValidator {
-        let (open, corruption) = (Arc::downgrade(&self.open), self.host.corruption.clone());
+        let (open, corruption) = (self.read_token(), self.host.corruption.clone());
         ReadValidator { key: self.key, open, corruption, has_others: self.has_other_replicas() }
     }
 

@@ -37,14 +37,14 @@ impl<R: Runtime> Shard<R> {
         self.high_watermark_schedule.next =
             next_high_watermarks(self.rt.now(), self.high_watermark_schedule.interval);
         let mut moved = Vec::new();
-        for partition in self.partitions.values_mut() {
+        for partition in self.partitions.values_mut().filter(|it| !it.log.is_truncating()) {
             let to = partition.high_watermark();
             if partition.checkpointed_watermark.replace(to) != Some(to) {
                 moved.push((partition.name.clone(), to));
             }
         }
         if !moved.is_empty() {
-            self.checkpoints.record_high_watermarks(moved);
+            self.dir.checkpoints.record_high_watermarks(moved);
         }
     }
 }

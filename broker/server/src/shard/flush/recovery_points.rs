@@ -40,7 +40,7 @@ impl PendingRecoveryPoints {
     }
 
     /// Makes the next report request an early write.
-    pub(super) fn make_urgent(&mut self) {
+    fn make_urgent(&mut self) {
         self.bytes = self.bytes_max;
     }
 
@@ -71,17 +71,20 @@ impl PendingRecoveryPoints {
 impl<R: Runtime> Shard<R> {
     /// Reports the recovery points that are due.
     pub(crate) fn report_recovery_points(&mut self, now: Instant) {
+        if self.scheduler.take_checkpoint() {
+            self.recovery_points.make_urgent();
+        }
         let is_urgent = self.recovery_points.is_urgent(now);
         for key in self.recovery_points.take(now) {
             // The partition may have been removed meanwhile.
             if let Some(partition) = self.partitions.get(&key)
-                && !self.checkpoints.record(log_offsets(partition))
+                && (partition.log.is_truncating() || !self.dir.checkpoints.record(log_offsets(partition)))
             {
                 self.recovery_points.add(key, 0);
             }
         }
         if is_urgent {
-            self.checkpoints.write_soon();
+            self.dir.checkpoints.write_soon();
         }
     }
 }

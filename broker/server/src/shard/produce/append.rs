@@ -1,19 +1,18 @@
-//! Appends a run of produce requests, with one write for each partition in it.
+//! Appends the parts of produce requests. Consecutive parts for one partition share a write.
 
 use super::leader_append::{PartResult, PlacedParts};
-use crate::shard::inbox::Inbox;
+use super::requests::{OpenRequest, QueuedPart};
 use crate::shard::messages::{AppendRejection, Produce, ProducePart, TransactionCheck};
-use crate::shard::pending_appends::{Append, Finished, PendingAppends};
-use crate::shard::produce::delayed_produce::DelayedProduce;
+use crate::shard::operations::appends::{Append, Source};
+use crate::shard::operations::{Operation, Progress};
 use crate::shard::{Shard, error_codes};
 use crate::storage::disk_full::DISK_FULL;
-use log::AppendError;
+use log::{AppendBatch, AppendError};
 use model::time::Duration;
 use model::{Instant, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use runtime::internal::Event;
 use runtime::{Acks, OfflineReason, Runtime};
-use std::collections::BTreeMap;
 use tracing::{error, warn};
 
 /// Maximum batches in one write. With the limits per batch, this keeps a write well within the log's own
@@ -23,41 +22,13 @@ const WRITE_BATCHES_MAX: usize = 32;
 /// Maximum bytes in one write, unless a single batch is larger.
 const WRITE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// The parts that a run of produce requests has for one partition.
-#[derive(Default)]
-struct PartitionParts {
-    parts: Vec<ProducePart>,
-    /// For each part, the index of its request in the run, and its slot in that request.
-    from: Vec<(usize, usize)>,
-}
+/// For each part of an append, its request and its slot in that request.
+type Senders = Vec<(u64, usize)>;
 
-impl PartitionParts {
-    /// Removes and returns the parts that do not fit into the first write, if there are any.
-    fn split_after_write(&mut self) -> Option<PartitionParts> {
-        let mut bytes = 0;
-        let fits = |part: &&ProducePart| {
-            bytes += part.batch.len();
-            bytes <= WRITE_BYTES_MAX
-        };
-        let count = self.parts.iter().take(WRITE_BATCHES_MAX).take_while(fits).count().max(1);
-        (count < self.parts.len())
-            .then(|| PartitionParts { parts: self.parts.split_off(count), from: self.from.split_off(count) })
-    }
-}
-
-/// The state of an append during its write: its parts, and where they are from.
-type Placed = (PlacedParts, Vec<(usize, usize)>);
-
-/// Adds the results of one partition's parts to their requests.
-fn report(
-    requests: &mut [DelayedProduce],
-    key: PartitionKey,
-    from: Vec<(usize, usize)>,
-    results: impl IntoIterator<Item = PartResult>,
-) {
-    for ((request, slot), result) in from.into_iter().zip(results) {
-        requests[request].add(key, slot, result);
-    }
+/// The state of a leader's append during its write.
+pub(crate) struct ProducedAppend {
+    placed: PlacedParts,
+    senders: Senders,
 }
 
 /// The same error for any number of parts.
@@ -71,44 +42,44 @@ fn has_client_records(part: &ProducePart) -> bool {
 }
 
 impl<R: Runtime> Shard<R> {
-    /// Appends a run of produce requests: one write for each partition in it.
-    pub(crate) async fn produce(&mut self, inbox: &mut Inbox<'_, R>, run: Vec<Produce>) {
-        let (began, has_request_quota) = (self.rt.now(), run[0].has_request_quota);
-        let mut delayed_produces = Vec::with_capacity(run.len());
-        let mut replies = Vec::with_capacity(run.len());
-        let mut by_partition: BTreeMap<PartitionKey, PartitionParts> = BTreeMap::new();
-        for (request, produce) in run.into_iter().enumerate() {
-            delayed_produces.push(DelayedProduce::new(produce.done, produce.parts.len(), began));
-            replies.push((produce.acks, produce.deadline, produce.applied));
-            for part in produce.parts {
-                if part.led_in.is_none()
-                    && let Err(rejection) = self.admit(&part, produce.acks)
-                {
-                    delayed_produces[request].add(part.partition, part.slot, Err(rejection));
-                    continue;
-                }
-                let grouped = by_partition.entry(part.partition).or_default();
-                grouped.from.push((request, part.slot));
-                grouped.parts.push(part);
+    /// Adds the parts of a request to their partitions' queues, unless it must wait for a handover.
+    pub(crate) fn receive_produce(&mut self, produce: Produce) {
+        let Some(produce) = self.hold_for_handover(produce) else { return };
+        for queued in self.produce_requests.add(produce, self.rt.now()) {
+            self.operations.push(queued.part.partition, Operation::Produce(queued));
+        }
+    }
+
+    /// Adds the results of one partition's parts to their requests.
+    fn report(
+        &mut self,
+        key: PartitionKey,
+        senders: &[(u64, usize)],
+        results: impl IntoIterator<Item = PartResult>,
+    ) {
+        for (sender, result) in senders.iter().zip(results) {
+            if let Some(request) = self.produce_requests.record(*sender, key, result) {
+                self.await_acks(request);
             }
         }
-        while !by_partition.is_empty() {
-            by_partition = self.append_round(inbox, by_partition, &mut delayed_produces).await;
+    }
+
+    /// Responds to a request whose parts are all appended or rejected, or delays it.
+    fn await_acks(
+        &mut self,
+        OpenRequest { results, acks, deadline, applied, charged_from, .. }: OpenRequest,
+    ) {
+        let mut waits = results.waits(acks);
+        if acks == Acks::All {
+            waits.extend(self.sequence_error_waits(&results));
         }
-        let took = if has_request_quota { self.rt.now().since(began) } else { Duration::ZERO };
-        for (delayed_produce, (acks, deadline, applied)) in delayed_produces.into_iter().zip(replies) {
-            let mut waits = delayed_produce.waits(acks);
-            if acks == Acks::All {
-                waits.extend(self.sequence_error_waits(&delayed_produce));
-            }
-            waits.retain(|wait| self.watched_offset(wait.partition, wait.watched) < wait.threshold);
-            if waits.is_empty() {
-                delayed_produce.done();
-            } else {
-                self.delay_produce(delayed_produce, waits, deadline);
-            }
-            let _ = applied.send(took);
+        waits.retain(|wait| self.watched_offset(wait.partition, wait.watched) < wait.threshold);
+        if waits.is_empty() {
+            results.done();
+        } else {
+            self.delay_produce(results, waits, deadline);
         }
+        let _ = applied.send(charged_from.map_or(Duration::ZERO, |from| self.rt.now().since(from)));
     }
 
     /// Rejects a batch whose verification has failed, and checks `min.insync.replicas` for a batch with
@@ -129,92 +100,81 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Appends to each partition as many parts as fit into one write, and returns the others.
-    async fn append_round(
-        &mut self,
-        inbox: &mut Inbox<'_, R>,
-        by_partition: BTreeMap<PartitionKey, PartitionParts>,
-        requests: &mut [DelayedProduce],
-    ) -> BTreeMap<PartitionKey, PartitionParts> {
-        let (mut pending, mut later) = (PendingAppends::new(), BTreeMap::new());
-        for (key, mut parts) in by_partition {
-            later.extend(parts.split_after_write().map(|rest| (key, rest)));
-            if self.must_close_files(key) {
-                self.finish_leader_appends(inbox, &mut pending, requests).await;
+    /// Returns the admitted parts among `first` and those after it that fit into one write.
+    fn take_parts(&mut self, key: PartitionKey, first: QueuedPart) -> (Vec<ProducePart>, Senders) {
+        let (mut parts, mut senders, mut bytes) = (Vec::with_capacity(1), Vec::new(), 0);
+        let mut next = Some(Operation::Produce(first));
+        while let Some(Operation::Produce(QueuedPart { request, acks, has_request_quota, part })) = next {
+            if has_request_quota {
+                self.produce_requests.charge_from(request, self.rt.now());
             }
-            self.begin_leader_append(&mut pending, key, parts, requests).await;
+            if part.led_in.is_none()
+                && let Err(rejection) = self.admit(&part, acks)
+            {
+                self.report(key, &[(request, part.slot)], [Err(rejection)]);
+            } else {
+                bytes += part.batch.len();
+                senders.push((request, part.slot));
+                parts.push(part);
+            }
+            let has_room = !has_request_quota && parts.len() < WRITE_BATCHES_MAX;
+            let fits = |next: &QueuedPart| {
+                !next.has_request_quota && bytes + next.part.batch.len() <= WRITE_BYTES_MAX
+            };
+            next = self
+                .operations
+                .take_if(key, |next| matches!(next, Operation::Produce(next) if has_room && fits(next)));
         }
-        self.finish_leader_appends(inbox, &mut pending, requests).await;
-        later
+        (parts, senders)
     }
 
-    async fn begin_leader_append(
-        &mut self,
-        pending: &mut PendingAppends<R, Placed>,
-        key: PartitionKey,
-        PartitionParts { parts, from }: PartitionParts,
-        requests: &mut [DelayedProduce],
-    ) {
-        self.reserve_file(key).await;
-        if self.dir_failure.has_failed() {
-            return report(requests, key, from, all_failed(ErrorCode::KafkaStorageError));
-        }
-        let Some(partition) = self.partitions.get_mut(&key) else {
-            return report(requests, key, from, all_failed(ErrorCode::NotLeaderOrFollower));
+    /// Begins the append of the parts at the front of a partition's queue.
+    pub(crate) fn append_produced(&mut self, key: PartitionKey, first: QueuedPart) -> Progress {
+        let (parts, senders) = self.take_parts(key, first);
+        let has_failed = self.dir.failure.has_failed();
+        let Some(partition) = self.partitions.get_mut(&key).filter(|_| !has_failed) else {
+            let code = if has_failed { ErrorCode::KafkaStorageError } else { ErrorCode::NotLeaderOrFollower };
+            self.report(key, &senders, all_failed(code));
+            return Progress::Done;
         };
         let (now, wall) = (self.rt.now(), Timestamp(self.rt.wall_ms()));
-        let is_rejected = self.others.space.rejects_records() && parts.iter().any(has_client_records);
+        let is_rejected = self.dir.space.rejects_records() && parts.iter().any(has_client_records);
         let (placed, batches) = partition.place_parts(parts, now, wall);
         if batches.is_empty() {
-            return report(requests, key, from, placed.results);
-        }
-        if is_rejected {
+            self.report(key, &senders, placed.results);
+        } else if is_rejected {
             partition.parts_failed(&batches, now);
             let rejection =
                 || AppendRejection { message: Some(DISK_FULL), ..ErrorCode::KafkaStorageError.into() };
-            return report(requests, key, from, std::iter::repeat_with(|| Err(rejection())));
+            self.report(key, &senders, std::iter::repeat_with(|| Err(rejection())));
+        } else {
+            let source = Source::Producers(ProducedAppend { placed, senders });
+            return self.begin_append(Append { key, batches, wall, source, has_rolled: false });
         }
-        let append = Append { key, batches, wall };
-        if let Some(finished) = self.begin_append(pending, append, (placed, from), false, now).await {
-            self.leader_append_done(finished, requests, now);
-        }
+        Progress::Done
     }
 
-    async fn finish_leader_appends(
+    /// Applies the result of a leader's append.
+    pub(crate) fn leader_append_ended(
         &mut self,
-        inbox: &mut Inbox<'_, R>,
-        pending: &mut PendingAppends<R, Placed>,
-        requests: &mut [DelayedProduce],
-    ) {
-        for finished in self.write_pending(inbox, pending).await {
-            self.leader_append_done(finished, requests, self.rt.now());
-        }
-    }
-
-    fn leader_append_done(
-        &mut self,
-        finished: Finished<Placed>,
-        requests: &mut [DelayedProduce],
+        key: PartitionKey,
+        batches: &[AppendBatch],
+        ProducedAppend { mut placed, senders }: ProducedAppend,
+        result: Result<(), AppendError>,
         now: Instant,
     ) {
-        let (Append { key, batches, .. }, (mut placed, from), result) = finished;
-        let partition = self.partitions.get_mut(&key).expect("no log is removed during a write");
+        let partition = self.partitions.get_mut(&key).expect("a removal waits for the append");
         if let Err(error) = result {
-            partition.parts_failed(&batches, now);
+            partition.parts_failed(batches, now);
             self.leader_append_failed(key, &error, now);
-            return report(requests, key, from, all_failed(ErrorCode::KafkaStorageError));
+            return self.report(key, &senders, all_failed(ErrorCode::KafkaStorageError));
         }
-        let step = partition.parts_appended(&mut placed, &batches, now, &mut self.tail);
-        let (epoch, end, segment) = (partition.epoch(), partition.log.end(), partition.log.active_base());
+        let step = partition.parts_appended(&mut placed, batches, now, &mut self.tail);
+        let (epoch, end) = (partition.epoch(), partition.log.end());
         let crc = batches.last().expect("an append has batches").header.crc;
         self.rt.report(Event::Appended { partition: key, epoch, base: placed.base, end, crc });
-        let rolled = segment != placed.segment;
-        if rolled {
-            self.rt.report(Event::Rolled { partition: key, base: segment });
-        }
-        self.schedule_sync(key, rolled);
         self.offsets_changed(key, step);
-        report(requests, key, from, placed.results);
+        self.report(key, &senders, placed.results);
     }
 
     fn leader_append_failed(&mut self, key: PartitionKey, error: &AppendError, now: Instant) {

@@ -8,7 +8,7 @@ use crate::shard::messages::{AppendRejection, AppendedBatch, Produced};
 use crate::shard::purgatory::{Until, Wait, WatchedOffset};
 use crate::shard::{DelayedRequest, Shard};
 use model::time::Duration;
-use model::{Instant, PartitionKey};
+use model::{Instant, Offset, PartitionKey};
 use protocol::ErrorCode;
 use runtime::{Acks, Runtime};
 use tokio::sync::oneshot;
@@ -22,6 +22,8 @@ const EXTENSION_MIN: Duration = Duration::from_millis(10);
 /// A produce request's results so far, and its response channel.
 pub struct DelayedProduce {
     parts: Vec<(PartitionKey, Produced)>,
+    /// The parts that were committed when their leadership ended. They wait for nothing.
+    committed: Vec<Produced>,
     done: oneshot::Sender<Vec<Produced>>,
     /// When the shard began to append.
     began: Instant,
@@ -72,7 +74,7 @@ impl<R: Runtime> Shard<R> {
 impl DelayedProduce {
     /// Creates the state with no results yet.
     pub fn new(done: oneshot::Sender<Vec<Produced>>, parts: usize, began: Instant) -> DelayedProduce {
-        DelayedProduce { parts: Vec::with_capacity(parts), done, began }
+        DelayedProduce { parts: Vec::with_capacity(parts), committed: Vec::new(), done, began }
     }
 
     /// Records the result of one part.
@@ -99,6 +101,14 @@ impl DelayedProduce {
         self.parts.iter().filter_map(placed).collect()
     }
 
+    /// Makes the results of this partition's parts final if they end at or below `high_watermark`.
+    pub fn keep_committed(&mut self, partition: PartitionKey, high_watermark: Offset) {
+        let committed = self.parts.extract_if(.., |(key, produced)| {
+            *key == partition && produced.result.as_ref().is_ok_and(|placed| placed.end <= high_watermark)
+        });
+        self.committed.extend(committed.map(|(_, produced)| produced));
+    }
+
     /// Fails all parts of this partition with `code`.
     pub fn fail_partition(&mut self, partition: PartitionKey, code: ErrorCode) {
         for (_, produced) in self.parts.iter_mut().filter(|(key, _)| *key == partition) {
@@ -113,7 +123,9 @@ impl DelayedProduce {
     /// Sends the response. Every part has completed or failed.
     pub fn done(self) {
         // The connection may have closed.
-        let _ = self.done.send(self.parts.into_iter().map(|(_, produced)| produced).collect());
+        let _ = self
+            .done
+            .send(self.parts.into_iter().map(|(_, produced)| produced).chain(self.committed).collect());
     }
 
     /// Fails the parts of the `open` waits with `code`, and sends the response.

@@ -66,7 +66,7 @@ impl<R: Runtime> Shard<R> {
         let mut results = Vec::with_capacity(parts.len());
         for (slot, key) in parts {
             let result = match self.partitions.get(&key) {
-                _ if self.dir_failure.has_failed() => Err(ErrorCode::KafkaStorageError),
+                _ if self.dir.failure.has_failed() => Err(ErrorCode::KafkaStorageError),
                 None => Err(ErrorCode::NotLeaderOrFollower),
                 Some(partition) => active(partition.log.producers(), left),
             };

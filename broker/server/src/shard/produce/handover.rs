@@ -14,8 +14,8 @@
 use super::delayed_produce::DelayedProduce;
 use crate::shard::Shard;
 use crate::shard::handle::Shards;
-use crate::shard::inbox::Inbox;
 use crate::shard::messages::{Message, Produce, Produced};
+use crate::shard::operations::Operation;
 use crate::shard::purgatory::{Wait, WatchedOffset};
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, Offset, PartitionEpoch, PartitionKey};
@@ -46,6 +46,14 @@ pub struct BeginHandovers {
     changes: Vec<PlannedChange>,
     /// Completes like a produce request without parts, when the followers have the logs.
     drained: oneshot::Sender<Vec<Produced>>,
+}
+
+/// A drain that does not yet know the log end of some partitions.
+pub(crate) struct PendingDrain {
+    partitions: Vec<PartitionKey>,
+    waits: Vec<Wait>,
+    drain: DelayedProduce,
+    deadline: Instant,
 }
 
 /// A shard's handovers.
@@ -129,10 +137,10 @@ impl<R: Runtime> Shard<R> {
     pub(in crate::shard) fn begin_handovers(&mut self, BeginHandovers { changes, drained }: BeginHandovers) {
         let now = self.rt.now();
         self.remove_ended_handovers(now);
-        let mut waits = Vec::new();
+        let mut partitions = Vec::new();
         for PlannedChange { partition, proposal } in changes {
             let Some(leader) = self.leader_of(partition) else { continue };
-            let (epoch, threshold) = (leader.epoch(), leader.ends().log.0);
+            let epoch = leader.epoch();
             // A retry of the change does not hold the requests again.
             let earlier = self.handovers.partitions.get(&partition);
             let handover = Handover {
@@ -142,12 +150,37 @@ impl<R: Runtime> Shard<R> {
                 ends_at: now + HANDOVER_MAX,
             };
             self.handovers.partitions.insert(partition, handover);
-            if self.watched_offset(partition, WatchedOffset::Local) < threshold {
-                waits.push(Wait { partition, watched: WatchedOffset::Local, threshold });
-            }
+            partitions.push(partition);
         }
-        let drain = DelayedProduce::new(drained, 0, now);
-        if waits.is_empty() { drain.done() } else { self.delay_produce(drain, waits, now + DRAIN_MAX) }
+        let (drain, deadline) = (DelayedProduce::new(drained, 0, now), now + DRAIN_MAX);
+        self.continue_drain(PendingDrain { partitions, waits: Vec::new(), drain, deadline }, None);
+    }
+
+    /// Reads each log end after the appends that were queued before the handover. `has_turn` is the partition
+    /// in whose queue the drain has waited.
+    pub(in crate::shard) fn continue_drain(
+        &mut self,
+        mut pending: PendingDrain,
+        has_turn: Option<PartitionKey>,
+    ) {
+        while let Some(&partition) = pending.partitions.last() {
+            if Some(partition) != has_turn && self.operations.contains(partition) {
+                return self.operations.push(partition, Operation::Drain(Box::new(pending)));
+            }
+            pending.partitions.pop();
+            let end = self.leader_of(partition).map(|leader| leader.ends().log.0);
+            pending.waits.extend(end.map(|threshold| Wait {
+                partition,
+                watched: WatchedOffset::Local,
+                threshold,
+            }));
+        }
+        let PendingDrain { mut waits, drain, deadline, .. } = pending;
+        waits.retain(|wait| {
+            self.leader_of(wait.partition).is_some()
+                && self.watched_offset(wait.partition, wait.watched) < wait.threshold
+        });
+        if waits.is_empty() { drain.done() } else { self.delay_produce(drain, waits, deadline) }
     }
 
     /// During a handover, the offset below which every possible successor has the records.
@@ -155,29 +188,18 @@ impl<R: Runtime> Shard<R> {
         self.open_handover(key).map(|(_, leader)| leader.replicated_end())
     }
 
-    /// Keeps the requests that must wait for a handover, and returns the others. A connection sends no
-    /// further request meanwhile, so its batches stay in order.
-    pub(in crate::shard) fn hold_for_handovers(&mut self, run: Vec<Produce>) -> Vec<Produce> {
-        if self.handovers.is_empty() {
-            return run;
-        }
-        let mut others = Vec::with_capacity(run.len());
-        for produce in run {
-            match self.held_until(&produce) {
-                Some(until) => self.handovers.held.push((until, produce)),
-                None => others.push(produce),
-            }
-        }
-        others
+    /// Returns the request, or keeps it if it must wait for a handover. A connection sends no further request
+    /// meanwhile, so its batches stay in order.
+    pub(in crate::shard) fn hold_for_handover(&mut self, produce: Produce) -> Option<Produce> {
+        let Some(until) = self.held_until(&produce) else { return Some(produce) };
+        self.handovers.held.push((until, produce));
+        None
     }
 
-    /// Returns the requests that need not wait any longer to the inbox.
-    pub(in crate::shard) fn release_held_requests(&mut self, inbox: &mut Inbox<'_, R>) {
+    /// Continues with the requests that need not wait any longer.
+    pub(in crate::shard) fn release_held_requests(&mut self) {
         for (_, produce) in std::mem::take(&mut self.handovers.held) {
-            match self.held_until(&produce) {
-                Some(until) => self.handovers.held.push((until, produce)),
-                None => inbox.received.push_back(Message::Produce(produce)),
-            }
+            self.receive_produce(produce);
         }
     }
 

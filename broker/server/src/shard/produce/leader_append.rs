@@ -23,8 +23,6 @@ pub(crate) struct PlacedParts {
     entries: Vec<Entry>,
     /// The offset of the first new record.
     pub(crate) base: Offset,
-    /// The base offset of the active segment before the append.
-    pub(crate) segment: Offset,
 }
 
 impl<D: Disk> Partition<D> {
@@ -35,12 +33,12 @@ impl<D: Disk> Partition<D> {
         now: Instant,
         wall: Timestamp,
     ) -> (PlacedParts, Vec<AppendBatch>) {
-        let (base, segment) = (self.log.end().0, self.log.active_base());
+        let base = self.log.end().0;
         if let Err(code) = self.leader() {
             // This replica may lead when the producer's next batch arrives.
             parts.iter().for_each(|part| self.expect_retry(&part.batch, code, now));
             let results = parts.iter().map(|_| Err(code.into())).collect();
-            return (PlacedParts { results, entries: Vec::new(), base, segment }, Vec::new());
+            return (PlacedParts { results, entries: Vec::new(), base }, Vec::new());
         }
         let mut next = base;
         let mut results = Vec::with_capacity(parts.len());
@@ -66,7 +64,7 @@ impl<D: Disk> Partition<D> {
             }
         }
         (self.sequence_gate, self.verifications) = (state.sequence_gate, state.verifications);
-        (PlacedParts { results, entries, base, segment }, appends)
+        (PlacedParts { results, entries, base }, appends)
     }
 
     /// Records that the log has the batches. Returns the effects on the high watermark and the ISR.
@@ -87,7 +85,7 @@ impl<D: Disk> Partition<D> {
         for entry in placed.entries.drain(..) {
             tail.push(self.key, entry, now);
         }
-        self.leader_mut().expect("a role does not change during a write").local_appended(end, now)
+        self.leader_appended(now)
     }
 
     /// Records that none of the batches is in the log, after a disk error.

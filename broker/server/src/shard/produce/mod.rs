@@ -9,6 +9,7 @@ pub(crate) mod messages;
 pub(crate) mod pauses;
 pub(crate) mod placement;
 pub(crate) mod producer_expiry;
+pub(crate) mod requests;
 pub(crate) mod sequence_gate;
 pub(crate) mod transactions;
 pub(crate) mod verification;

@@ -1,8 +1,9 @@
 //! Producer ID expiration (`producer.id.expiration.ms`), for all partitions of a shard in any role.
 
 use crate::shard::Shard;
+use crate::shard::operations::log_events::LogEvent;
 use model::time::Duration;
-use model::{Instant, Timestamp};
+use model::{Instant, PartitionKey, Timestamp};
 use runtime::Runtime;
 use tracing::debug;
 
@@ -38,15 +39,17 @@ impl<R: Runtime> Shard<R> {
             return;
         }
         self.producer_expiry.next = now + self.producer_expiry.interval;
+        self.apply_to_all(|| LogEvent::ExpireProducers, now);
+    }
+
+    pub(crate) fn expire_producers_of(&mut self, key: PartitionKey, now: Instant) {
+        let Some(partition) = self.partitions.get_mut(&key) else { return };
         let (wall, expiration_ms) = (Timestamp(self.rt.wall_ms()), self.producer_expiry.expiration_ms);
-        let mut forgotten = 0;
-        for partition in self.partitions.values_mut() {
-            forgotten += partition.log.expire_producers(wall, expiration_ms);
-            partition.sequence_gate.expire(now);
-            partition.verifications.expire(now);
-        }
+        let forgotten = partition.log.attached().expire_producers(wall, expiration_ms);
+        partition.sequence_gate.expire(now);
+        partition.verifications.expire(now);
         if forgotten > 0 {
-            debug!(forgotten, "expired idle producer IDs");
+            debug!(partition = %key, forgotten, "expired idle producer IDs");
         }
     }
 }

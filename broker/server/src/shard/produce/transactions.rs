@@ -1,13 +1,16 @@
 //! The leader's checks of transactional batches and transaction markers.
 
-use super::messages::{AppendRejection, StartVerification, TransactionCheck};
+use super::messages::{
+    AppendRejection, StartVerification, TransactionCheck, VerificationResult, VerificationStart,
+};
 use super::sequence_gate::SequenceGate;
 use super::verification::Verifications;
+use crate::shard::operations::Operation;
 use crate::shard::partition::Partition;
 use crate::shard::{Shard, error_codes};
 use bytes::Bytes;
 use log::producers::{Admission, AppendOrigin, Draft, OPEN_TRANSACTIONS_MAX, ProducerStateError};
-use model::Instant;
+use model::{Instant, PartitionKey};
 use protocol::ErrorCode;
 use records::batch::BatchHeader;
 use records::control::TransactionMarker;
@@ -20,21 +23,42 @@ pub struct WriteState<'a> {
     pub verifications: Verifications,
 }
 
+/// A request for verification guards, and the results of its first parts.
+pub(crate) struct PendingVerification {
+    request: StartVerification,
+    results: Vec<VerificationResult>,
+}
+
 impl<R: Runtime> Shard<R> {
     /// Issues a verification guard for each batch that would begin a transaction.
-    pub(crate) fn start_verification(&mut self, StartVerification { parts, reply }: StartVerification) {
-        let now = self.rt.now();
-        let results = parts.iter().map(|start| {
-            if self.dir_failure.has_failed() {
-                return Err(ErrorCode::KafkaStorageError);
+    pub(crate) fn start_verification(&mut self, request: StartVerification) {
+        self.continue_verification(PendingVerification { request, results: Vec::new() }, None);
+    }
+
+    /// A part waits for its partition's earlier operations, or its guard could outlast a marker that is being
+    /// written. `has_turn` is the partition in whose queue the request has waited.
+    pub(crate) fn continue_verification(
+        &mut self,
+        mut pending: PendingVerification,
+        has_turn: Option<PartitionKey>,
+    ) {
+        while let Some(start) = pending.request.parts.get(pending.results.len()) {
+            if Some(start.partition) != has_turn && self.operations.contains(start.partition) {
+                return self.operations.push(start.partition, Operation::Verify(Box::new(pending)));
             }
-            let partition =
-                self.partitions.get_mut(&start.partition).ok_or(ErrorCode::NotLeaderOrFollower)?;
-            let epoch = partition.leader()?.epoch();
-            partition.verifications.start(start, partition.log.producers().get(start.producer_id), epoch, now)
-        });
+            pending.results.push(self.issue_guard(start));
+        }
         // The connection may have closed.
-        let _ = reply.send(results.collect());
+        let _ = pending.request.reply.send(pending.results);
+    }
+
+    fn issue_guard(&mut self, start: &VerificationStart) -> VerificationResult {
+        if self.dir.failure.has_failed() {
+            return Err(ErrorCode::KafkaStorageError);
+        }
+        let partition = self.partitions.get_mut(&start.partition).ok_or(ErrorCode::NotLeaderOrFollower)?;
+        let (epoch, now) = (partition.leader()?.epoch(), self.rt.now());
+        partition.verifications.start(start, partition.log.producers().get(start.producer_id), epoch, now)
     }
 }
 

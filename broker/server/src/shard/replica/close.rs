@@ -29,7 +29,7 @@ impl<R: Runtime> Shard<R> {
         let mut unclean = 0;
         loop {
             while in_progress.len() < LOGS_PER_SHARD_MAX
-                && !self.dir_failure.has_failed()
+                && !self.dir.failure.has_failed()
                 && let Some((key, partition)) = open.next()
             {
                 // Count a log with a missing prefix as unclean. After a clean shutdown the next start would
@@ -38,10 +38,10 @@ impl<R: Runtime> Shard<R> {
                 unclean += usize::from(before_loss.is_some());
                 let Partition { name, log, .. } = *partition;
                 let log_start = before_loss.unwrap_or(log.start());
-                let permits = self.others.fd_permits.clone();
+                let permits = self.dir.fd_permits.clone();
                 let task = self.rt.spawn("closing", async move {
                     let _permit = permits.open_or_close().await;
-                    log.close().await
+                    log.into_log().close().await
                 });
                 in_progress.push_back(Closing { key, name, log_start, task });
             }
@@ -51,7 +51,7 @@ impl<R: Runtime> Shard<R> {
             match task.await.expect("closing tasks are never aborted") {
                 Ok(recovery_point) => {
                     self.rt.report(Event::Synced { partition: key, end: DurableEnd(recovery_point) });
-                    self.checkpoints.record_closed(LogOffsets { name, recovery_point, log_start }).await;
+                    self.dir.checkpoints.record_closed(LogOffsets { name, recovery_point, log_start }).await;
                 }
                 Err(error) if error.kind == DiskErrorKind::NoSpace => {
                     warn!(partition = %key, %error, "cannot close a log: {}; the next start will recover it", error.shortage());

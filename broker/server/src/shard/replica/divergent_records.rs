@@ -5,12 +5,17 @@
 //!                              └─▶ Failed ─▶ it fetches again after a backoff, and repeats the request
 //! ```
 //!
-//! The requests of one response complete together, so that their truncations still share a checkpoint write.
+//! Requests that are made together complete together, so that their truncations still share a checkpoint write.
 
+use super::fetch_responses::PartId;
 use super::messages::FetchContinuation;
 use crate::shard::Shard;
+use crate::shard::operations::Progress;
+use crate::shard::operations::jobs::Job;
 use crate::storage::set_aside::{CopyRequest, CopyResults, LostRecords};
-use model::{LeaderEpoch, PartitionKey};
+use log::AppendError;
+use log::set_aside::LogSuffix;
+use model::{Instant, LeaderEpoch, PartitionKey};
 use replica::DivergentRecords;
 use runtime::Runtime;
 use std::collections::BTreeMap;
@@ -20,7 +25,9 @@ use tokio::sync::mpsc;
 /// A shard's requests. Size limit of each collection: one for each partition.
 pub(crate) struct DivergentCopies {
     copies: BTreeMap<PartitionKey, DivergentCopy>,
-    /// The requests of the response that is being applied.
+    /// The number of jobs that are looking for the records.
+    searching: usize,
+    /// The requests that wait for those jobs.
     unsent: Vec<CopyRequest>,
     results: (mpsc::UnboundedSender<CopyResults>, mpsc::UnboundedReceiver<CopyResults>),
 }
@@ -41,7 +48,12 @@ enum CopyState {
 
 impl DivergentCopies {
     pub(crate) fn new() -> DivergentCopies {
-        DivergentCopies { copies: BTreeMap::new(), unsent: Vec::new(), results: mpsc::unbounded_channel() }
+        DivergentCopies {
+            copies: BTreeMap::new(),
+            searching: 0,
+            unsent: Vec::new(),
+            results: mpsc::unbounded_channel(),
+        }
     }
 
     /// Whether a result may be outstanding.
@@ -49,7 +61,7 @@ impl DivergentCopies {
         !self.copies.is_empty()
     }
 
-    /// Waits for the results of one response's requests. Cancel-safe.
+    /// Waits for the results of requests that were sent together. Cancel-safe.
     pub(crate) async fn next(&mut self) -> CopyResults {
         self.results.1.recv().await.expect("self has a sender")
     }
@@ -61,6 +73,14 @@ impl DivergentCopies {
         }
     }
 
+    /// Keeps a copy valid while its truncation runs, because that may find the disk full and be repeated.
+    pub(super) fn token_replaced(&mut self, key: PartitionKey, old: &Weak<()>, new: &Arc<()>) {
+        let is_valid = |copy: &&mut DivergentCopy| copy.state == CopyState::Done && copy.open.ptr_eq(old);
+        if let Some(copy) = self.copies.get_mut(&key).filter(is_valid) {
+            copy.open = Arc::downgrade(new);
+        }
+    }
+
     /// Whether the follower may truncate these records.
     pub(super) fn is_done(&self, key: PartitionKey, records: DivergentRecords) -> bool {
         let is_current = |copy: &DivergentCopy| copy.records == records && copy.open.strong_count() > 0;
@@ -69,19 +89,18 @@ impl DivergentCopies {
 }
 
 impl<R: Runtime> Shard<R> {
-    /// Requests a copy of the records, unless one is in progress or has just failed. The write buffer must be
-    /// empty.
-    pub(super) async fn set_aside(
-        &mut self,
-        key: PartitionKey,
-        records: DivergentRecords,
-    ) -> FetchContinuation {
+    /// Requests a copy of the records, unless one is in progress or has just failed.
+    pub(super) fn set_aside(&mut self, id: PartId, key: PartitionKey, records: DivergentRecords) -> Progress {
         let state = self.divergent.copies.get(&key).map(|copy| copy.state);
         self.divergent.forget(key);
-        match state {
-            Some(CopyState::Copying) => return FetchContinuation::Later,
-            Some(CopyState::Failed) => return FetchContinuation::Again,
-            Some(CopyState::Done) | None => {}
+        let next = if state == Some(CopyState::Failed) {
+            FetchContinuation::Again
+        } else {
+            FetchContinuation::Later
+        };
+        self.fetch_responses.record(id, next);
+        if matches!(state, Some(CopyState::Copying | CopyState::Failed)) {
+            return Progress::Done;
         }
         let partition = &self.partitions[&key];
         let epoch = partition.log.records_up_to(LeaderEpoch(i32::MAX)).epoch;
@@ -89,21 +108,40 @@ impl<R: Runtime> Shard<R> {
             partition: key,
             offsets: records.from..records.end,
             committed_to: records.committed_to,
-            is_accepted: self.others.set_aside.accepted_losses.covers(key, &partition.config, epoch),
+            is_accepted: self.dir.set_aside.accepted_losses.covers(key, &partition.config, epoch),
         };
-        let suffix = partition.log.suffix(records.from).await;
-        self.divergent.unsent.push(CopyRequest { name: partition.name.clone(), records: lost, suffix });
         let copy =
             DivergentCopy { records, open: Arc::downgrade(&partition.open), state: CopyState::Copying };
         self.divergent.copies.insert(key, copy);
-        FetchContinuation::Later
+        self.divergent.searching += 1;
+        self.start_job(key, Job::FindSuffix(lost))
     }
 
-    /// Sends the requests of the response that has been applied.
-    pub(super) fn send_copy_requests(&mut self) {
-        if !self.divergent.unsent.is_empty() {
+    /// Sends the requests once no job is looking for further records.
+    pub(crate) fn suffix_found(
+        &mut self,
+        records: LostRecords,
+        found: Result<LogSuffix, AppendError>,
+        now: Instant,
+    ) {
+        let key = records.partition;
+        match found {
+            Ok(suffix) => {
+                self.divergent.unsent.push(CopyRequest {
+                    name: self.partitions[&key].name.clone(),
+                    records,
+                    suffix,
+                });
+            }
+            Err(error) => {
+                self.buffer_write_failed(key, &error, now);
+                self.copies_finished(vec![(key, false)]);
+            }
+        }
+        self.divergent.searching -= 1;
+        if self.divergent.searching == 0 && !self.divergent.unsent.is_empty() {
             let requests = std::mem::take(&mut self.divergent.unsent);
-            self.others.set_aside.copy(requests, self.divergent.results.0.clone());
+            self.dir.set_aside.copy(requests, self.divergent.results.0.clone());
         }
     }
 

@@ -1,7 +1,9 @@
 //! A follower's append of its leader's batches, before and after its write.
 
+use super::follower::Decision;
 use crate::shard::Shard;
-use crate::shard::pending_appends::Append;
+use crate::shard::operations::Progress;
+use crate::shard::operations::appends::{Append, Source};
 use bytes::Bytes;
 use controller::INTERNAL_TOPICS;
 use log::{AppendBatch, AppendError, SPAN_MAX};
@@ -11,16 +13,35 @@ use runtime::internal::Event;
 use runtime::{OfflineReason, Runtime};
 use tracing::{error, warn};
 
-/// A log's end offset and the base offset of its active segment, before an append.
-#[derive(Clone, Copy)]
-pub(super) struct LogBefore {
-    end: Offset,
-    segment: Offset,
-}
-
 impl<R: Runtime> Shard<R> {
+    /// Begins the append of a leader's batches.
+    pub(super) fn append_replicated(&mut self, decision: Decision, bytes: &Bytes) -> Progress {
+        let key = decision.key;
+        let is_applied = match self.plan_replicated(key, bytes) {
+            None => false,
+            Some(batches) if batches.is_empty() => true,
+            Some(batches) if self.rejects_replicated(key, &batches) => {
+                // The leader's log start offset may free space.
+                self.adopt_leader_offsets(key, &decision.response);
+                false
+            }
+            Some(batches) => {
+                let source = Source::Leader(decision, self.partitions[&key].log.end().0);
+                return self.begin_append(Append {
+                    key,
+                    batches,
+                    wall: Timestamp(self.rt.wall_ms()),
+                    source,
+                    has_rolled: false,
+                });
+            }
+        };
+        self.part_applied(&decision, Ok(is_applied));
+        Progress::Done
+    }
+
     /// Validates a leader's batches, which may be none. Returns `None` if they do not continue the log.
-    pub(super) fn plan_replicated(&self, key: PartitionKey, bytes: &Bytes) -> Option<(Append, LogBefore)> {
+    fn plan_replicated(&self, key: PartitionKey, bytes: &Bytes) -> Option<Vec<AppendBatch>> {
         let partition = &self.partitions[&key];
         let from = partition.log.end().0;
         let latest = partition.log.latest_epoch().unwrap_or(model::LeaderEpoch(0));
@@ -38,49 +59,52 @@ impl<R: Runtime> Shard<R> {
         // fetched again.
         let first = batches.first().map_or(from, |first| first.header.base_offset);
         batches.truncate(batches.partition_point(|batch| batch.header.next_offset().0 - first.0 <= SPAN_MAX));
-        let append = Append { key, batches, wall: Timestamp(self.rt.wall_ms()) };
-        Some((append, LogBefore { end: from, segment: partition.log.active_base() }))
+        Some(batches)
     }
 
     /// Whether the append must wait because the disk is full. What coordinators write, and transaction
     /// markers, may use the reserve.
-    pub(super) fn rejects_replicated(&self, Append { key, batches, .. }: &Append) -> bool {
+    fn rejects_replicated(&self, key: PartitionKey, batches: &[AppendBatch]) -> bool {
         let is_internal = |topic: &str| INTERNAL_TOPICS.contains(&topic) || topic == registry::TOPIC;
-        self.others.space.rejects_records()
-            && !is_internal(&self.partitions[key].name.topic)
+        self.dir.space.rejects_records()
+            && !is_internal(&self.partitions[&key].name.topic)
             && !batches.iter().all(|batch| batch.header.is_control())
     }
 
-    /// Applies the result of the append. Returns false if the disk is full.
-    pub(super) fn replicated(
+    /// Applies the result of a follower's append at `base`.
+    pub(crate) fn follower_append_ended(
         &mut self,
-        Append { key, batches, .. }: Append,
-        before: LogBefore,
+        batches: &[AppendBatch],
+        decision: &Decision,
+        base: Offset,
         result: Result<(), AppendError>,
-    ) -> Result<bool, OfflineReason> {
-        match result {
-            Ok(()) => {}
+    ) {
+        let key = decision.key;
+        let applied = match result {
+            Ok(()) => {
+                let partition = self.partitions.get_mut(&key).expect("a removal waits for the append");
+                let (last, end) =
+                    (batches.last().expect("an append has batches").header, partition.log.end());
+                partition.traffic.replicated(batches);
+                partition.follower_mut().expect("a new role waits for the append").appended(end);
+                self.rt.report(Event::Appended {
+                    partition: key,
+                    epoch: last.leader_epoch,
+                    base,
+                    end,
+                    crc: last.crc,
+                });
+                Ok(true)
+            }
             Err(AppendError::NoSpace(error)) => {
                 self.no_space(key, &error);
-                return Ok(false);
+                Ok(false)
             }
             Err(error) => {
                 error!(partition = %key, %error, "append failed");
-                return Err(OfflineReason::WriteFailed);
+                Err(OfflineReason::WriteFailed)
             }
-        }
-        let partition = self.partitions.get_mut(&key).expect("no log is removed during a write");
-        let last = batches.last().expect("an append has batches").header;
-        let (epoch, crc) = (last.leader_epoch, last.crc);
-        partition.traffic.replicated(&batches);
-        let end = partition.log.end();
-        partition.follower_mut().expect("a role does not change during a write").appended(end);
-        self.rt.report(Event::Appended { partition: key, epoch, base: before.end, end, crc });
-        let rolled = partition.log.active_base() != before.segment;
-        if rolled {
-            self.rt.report(Event::Rolled { partition: key, base: partition.log.active_base() });
-        }
-        self.schedule_sync(key, rolled);
-        Ok(true)
+        };
+        self.part_applied(decision, applied);
     }
 }

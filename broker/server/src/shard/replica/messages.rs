@@ -17,16 +17,17 @@ pub struct ReplicatedData {
     pub reply: ContinuationSender,
 }
 
-/// The next step for each part of a [`ReplicatedData`], in the same order.
-pub type Continuations = Vec<(PartitionKey, FetchContinuation)>;
+/// The next steps for some parts of a [`ReplicatedData`], each with the index of its part.
+pub type Continuations = Vec<(usize, FetchContinuation)>;
 
-/// Passes a fetcher those next steps that it does not expect, so that the others do not wake it.
-pub struct ContinuationSender(pub Box<dyn FnOnce(Continuations) -> bool + Send>);
+/// Passes a fetcher those next steps that it does not expect, so that the others do not wake it. The shard
+/// drops it after the last part.
+pub struct ContinuationSender(pub Box<dyn Fn(Continuations) + Send>);
 
 impl ContinuationSender {
-    /// Returns false if the fetcher has stopped.
-    pub fn send(self, next: Continuations) -> bool {
-        self.0(next)
+    /// Does nothing if the fetcher has stopped, because the partitions have then moved to another one.
+    pub fn send(&self, next: Continuations) {
+        self.0(next);
     }
 }
 

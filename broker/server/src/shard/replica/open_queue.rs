@@ -13,15 +13,14 @@
 use super::corrupt_logs::CorruptLogs;
 use super::messages::{AssignReplica, Role};
 use super::open_log::{OpenLogError, OpenedLog, open};
-use crate::storage::checkpoints::Checkpoints;
-use crate::storage::disk_space::DiskSpaceMonitor;
-use crate::support::fd_permits::{FdPermits, LOGS_PER_SHARD_MAX};
+use crate::storage::log_dir::LogDir;
+use crate::support::fd_permits::LOGS_PER_SHARD_MAX;
 use crate::support::topic_stats::TopicStats;
 use model::config::TopicConfig;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 use protocol::ErrorCode;
-use runtime::Runtime;
+use runtime::{Disk, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
@@ -38,7 +37,6 @@ pub struct OpenQueue<R: Runtime> {
     next_number: u64,
     backoffs: BTreeSet<(Instant, PartitionKey)>,
     in_progress: usize,
-    permits: FdPermits,
     /// Has capacity for the result of every running task.
     finished: mpsc::Sender<Finished<R>>,
     outcomes: mpsc::Receiver<Finished<R>>,
@@ -99,7 +97,7 @@ impl PendingReplica {
 
 impl<R: Runtime> OpenQueue<R> {
     /// Creates an empty queue.
-    pub fn new(permits: FdPermits) -> OpenQueue<R> {
+    pub fn new() -> OpenQueue<R> {
         let (finished, outcomes) = mpsc::channel(LOGS_PER_SHARD_MAX);
         OpenQueue {
             pending: BTreeMap::new(),
@@ -107,7 +105,7 @@ impl<R: Runtime> OpenQueue<R> {
             next_number: 0,
             backoffs: BTreeSet::new(),
             in_progress: 0,
-            permits,
+
             finished,
             outcomes,
         }
@@ -182,14 +180,7 @@ impl<R: Runtime> OpenQueue<R> {
     }
 
     /// Starts tasks for queued partitions and those whose backoff has ended, up to the concurrency limit.
-    pub fn start(
-        &mut self,
-        rt: &R,
-        checkpoints: &Checkpoints,
-        corrupt: &CorruptLogs,
-        space: &DiskSpaceMonitor,
-        now: Instant,
-    ) {
+    pub fn start(&mut self, rt: &R, dir: &Arc<LogDir<R::Disk>>, corrupt: &CorruptLogs, now: Instant) {
         while let Some((until, key)) = self.backoffs.first().copied().filter(|(until, _)| *until <= now) {
             self.backoffs.remove(&(until, key));
             self.queue(key);
@@ -199,15 +190,21 @@ impl<R: Runtime> OpenQueue<R> {
             let pending = self.pending.get_mut(&key).expect("a queued partition is pending");
             pending.state = OpenState::InProgress;
             let (topic, config) = (pending.topic.clone(), pending.config.clone());
-            let (disk, checkpoints) = (rt.disk().clone(), checkpoints.clone());
-            let (finished, permits) = (self.finished.clone(), self.permits.clone());
+            let (dir, finished) = (dir.clone(), self.finished.clone());
             let corrupt = corrupt.get(&key).cloned().unwrap_or_default();
-            let usable_bytes = space.usable_bytes();
+            let usable_bytes = dir.space.usable_bytes();
             self.in_progress += 1;
             rt.spawn_detached("opening", async move {
-                let permit = permits.open_or_close().await;
-                let result =
-                    open(disk, &checkpoints, key, &topic, &config, (&corrupt, usable_bytes, now)).await;
+                let permit = dir.fd_permits.open_or_close().await;
+                let opening = open(
+                    dir.disk.clone(),
+                    &dir.checkpoints,
+                    key,
+                    &topic,
+                    &config,
+                    (&corrupt, usable_bytes, now),
+                );
+                let result = dir.disk.in_background(Box::pin(opening)).await;
                 drop(permit);
                 // The shard ends only with the process.
                 let _ = finished.send((key, result)).await;

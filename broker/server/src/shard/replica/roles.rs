@@ -15,12 +15,14 @@ use super::messages::{AssignReplica, RemoveReplica, Role};
 use super::open_log::OpenLogError;
 use super::open_queue;
 use crate::shard::Shard;
+use crate::shard::operations::Progress;
+use crate::shard::operations::jobs::Job;
 use crate::shard::partition::{BrokerEnv, Partition};
 use crate::storage::recovery_report::report_recovery;
-use log::Damage;
-use model::PartitionKey;
+use log::{AppendError, Damage};
 use model::config::TopicConfig;
 use model::time::Duration;
+use model::{Instant, PartitionKey};
 use protocol::ErrorCode;
 use runtime::internal::Event;
 use runtime::{OfflineReason, Runtime};
@@ -34,9 +36,20 @@ use tracing::{error, warn};
 pub(crate) type PendingRemovals = BTreeMap<PartitionKey, oneshot::Sender<Result<(), ErrorCode>>>;
 
 impl<R: Runtime> Shard<R> {
+    /// Ends a leadership now if the assignment that ends it has to wait in the partition's queue.
+    pub(crate) fn resign_early(&mut self, AssignReplica { partition: key, role, .. }: &AssignReplica) {
+        if matches!(role, Role::Follower { .. })
+            && self.operations.contains(*key)
+            && let Some(partition) = self.partitions.get_mut(key).filter(|it| it.leader().is_ok())
+        {
+            partition.is_resigning = true;
+            self.evict(*key, ErrorCode::NotLeaderOrFollower);
+        }
+    }
+
     pub(crate) fn assign_replica(&mut self, assignment: AssignReplica) {
         let key = assignment.partition;
-        if self.dir_failure.has_failed() {
+        if self.dir.failure.has_failed() {
             // The metadata publisher may have stopped.
             let _ = assignment.done.send(Err(ErrorCode::KafkaStorageError));
         } else if self.partitions.contains_key(&key) {
@@ -50,7 +63,7 @@ impl<R: Runtime> Shard<R> {
                 !self.pending_removals.contains_key(&key),
                 "{key} is assigned before its removal has completed"
             );
-            self.others.unopened.insert(key);
+            self.dir.unopened.insert(key);
             let was_lost = self.open_queue.get(key).is_some_and(|pending| pending.is_lost);
             let is_elected = was_lost && matches!(assignment.role, Role::Leader(_));
             self.open_queue.enqueue(assignment);
@@ -64,7 +77,7 @@ impl<R: Runtime> Shard<R> {
     /// checkpointed with its first record.
     fn set_role(&mut self, key: PartitionKey, role: Role) {
         let partition = self.partitions.get_mut(&key).expect("the log is open");
-        let (led, before) = (partition.leader().is_ok(), partition.epoch());
+        let (led, before) = (partition.leader().is_ok() || partition.is_resigning, partition.epoch());
         let step = partition.set_role(role.clone(), self.rt.now());
         if led && partition.leader().is_err() {
             self.evict(key, ErrorCode::NotLeaderOrFollower);
@@ -86,8 +99,8 @@ impl<R: Runtime> Shard<R> {
             Role::Leader(leadership) => {
                 self.rt.report(Event::BecameLeader { partition: key, epoch: leadership.epoch });
                 self.observe_isr(key);
-                let leader = self.partitions[&key].leader().expect("the role was applied");
-                self.rt.report(Event::HighWatermark { partition: key, to: leader.high_watermark() });
+                let to = self.partitions[&key].high_watermark();
+                self.rt.report(Event::HighWatermark { partition: key, to });
             }
             Role::Follower { epoch, leader: Some(leader) } => {
                 self.rt.report(Event::BecameFollower { partition: key, epoch: *epoch, leader: *leader });
@@ -99,7 +112,7 @@ impl<R: Runtime> Shard<R> {
     /// Handles the result of opening a log.
     pub(crate) fn opened(&mut self, outcome: open_queue::OpenOutcome<R>) {
         let open_queue::OpenOutcome { key, mut pending, result } = outcome;
-        if self.dir_failure.has_failed() {
+        if self.dir.failure.has_failed() {
             return pending.reply(Err(ErrorCode::KafkaStorageError));
         }
         let topic = pending.topic.clone();
@@ -114,12 +127,12 @@ impl<R: Runtime> Shard<R> {
                 let host = BrokerEnv {
                     me: self.me,
                     lag_max,
-                    has_journal: self.journal.is_enabled(),
+                    has_journal: self.dir.journal.file_bytes() > 0,
                     corruption: self.others.corruption.clone(),
                     file_ranges: self.others.file_ranges.clone(),
                 };
                 let partition = Partition::new(host, key, &pending, opened, self.rt.now());
-                if !self.checkpoints.record(crate::shard::log_offsets(&partition)) {
+                if !self.dir.checkpoints.record(crate::shard::log_offsets(&partition)) {
                     self.recovery_points.add(key, 0);
                 }
                 if partition.log.has_deletable_segments() {
@@ -128,8 +141,10 @@ impl<R: Runtime> Shard<R> {
                 if partition.needs_tick() {
                     self.needs_tick.insert(key);
                 }
+                self.scheduler.add(key);
+                self.scheduler.log_grew(key, partition.bytes_for_snapshot(), self.rt.now());
                 self.partitions.insert(key, Box::new(partition));
-                self.others.unopened.remove(key);
+                self.dir.unopened.remove(key);
                 self.observe_role(key, &pending.role);
                 self.update_fetcher(key);
                 pending.reply(Ok(()));
@@ -200,32 +215,54 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
+    /// Removes a replica after the write of its buffer. The log may be opened again, as a corrupt one is.
+    pub(crate) fn begin_removal(&mut self, removal: RemoveReplica) -> Progress {
+        let key = removal.partition;
+        if self.partitions.get(&key).is_some_and(|partition| partition.log.buffered_bytes() > 0) {
+            return self.start_job(key, Job::WriteBuffer(removal));
+        }
+        self.remove_replica(removal);
+        Progress::Done
+    }
+
+    pub(crate) fn remove_written_replica(
+        &mut self,
+        removal: RemoveReplica,
+        written: Result<(), AppendError>,
+        now: Instant,
+    ) {
+        if let Err(error) = written {
+            self.buffer_write_failed(removal.partition, &error, now);
+            warn!(partition = %removal.partition, "removing a replica whose last records could not be written");
+        }
+        self.remove_replica(removal);
+    }
+
     /// Removes a partition and fails its delayed requests. The reply is sent once its files are unused.
-    pub(crate) fn remove_replica(&mut self, removal: RemoveReplica) {
+    fn remove_replica(&mut self, removal: RemoveReplica) {
         let RemoveReplica { partition: key, is_corrupt, done } = removal;
-        if self.dir_failure.has_failed() {
+        if self.dir.failure.has_failed() {
             let _ = done.send(Err(ErrorCode::KafkaStorageError));
             return;
         }
         self.open_queue.cancel(key);
-        self.others.unopened.remove(key);
+        self.dir.unopened.remove(key);
         match self.close_corrupt(key).filter(|_| is_corrupt) {
             Some(closed) => self.corrupt.insert(key, closed),
             None => self.corrupt.remove(&key),
         };
         let removed = self.partitions.remove(&key);
         if let Some(partition) = &removed {
-            self.background_writes.remove(&partition.write_progress);
+            self.scheduler.remove(key);
             // The comparison of a removed log with the leader's needs the latest value.
             let high_watermark = partition.high_watermark();
             if !is_corrupt && partition.checkpointed_watermark != Some(high_watermark) {
-                self.checkpoints.record_high_watermarks(vec![(partition.name.clone(), high_watermark)]);
+                self.dir.checkpoints.record_high_watermarks(vec![(partition.name.clone(), high_watermark)]);
             }
         }
         self.divergent.forget(key);
         self.open_files.remove(key, removed.and_then(|partition| partition.file_age));
         self.log_starts.cancel(key);
-        self.flushes.remove(key);
         self.cleaning.cancel(key);
         self.update_fetcher(key);
         self.evict(key, ErrorCode::NotLeaderOrFollower);
@@ -237,22 +274,15 @@ impl<R: Runtime> Shard<R> {
     /// Replies to the removals whose files are no longer in use. After a log directory failure, fails all of
     /// them.
     pub(crate) fn complete_removals(&mut self) {
-        let dir_failed = self.dir_failure.has_failed();
+        let dir_failed = self.dir.failure.has_failed();
         let result = if dir_failed { Err(ErrorCode::KafkaStorageError) } else { Ok(()) };
-        let Shard {
-            group_commit: syncs,
-            log_starts: trims,
-            cleaning,
-            open_queue: openings,
-            pending_removals: leaving,
-            ..
-        } = self;
-        let busy =
-            |key| syncs.covers(key) || trims.covers(key) || cleaning.covers(key) || openings.is_opening(key);
-        let unused = leaving.extract_if(.., |key, _| dir_failed || !busy(*key));
-        for (_, done) in unused {
+        let mut pending = std::mem::take(&mut self.pending_removals);
+        let is_used =
+            |key| self.changes_files(key) || self.cleaning.covers(key) || self.open_queue.is_opening(key);
+        for (_, done) in pending.extract_if(.., |key, _| dir_failed || !is_used(*key)) {
             let _ = done.send(result);
         }
+        self.pending_removals = pending;
     }
 
     pub(crate) fn configure(&mut self, key: PartitionKey, config: TopicConfig) {
@@ -266,7 +296,7 @@ impl<R: Runtime> Shard<R> {
         let step = partition.configure(config, self.rt.now());
         let moved = partition.position() != before;
         // Data in the page cache may have to be durable under the new config.
-        self.group_commit.mark(key);
+        self.scheduler.sync_now(key);
         if moved {
             self.update_fetcher(key);
         }

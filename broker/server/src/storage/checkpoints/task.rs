@@ -7,14 +7,13 @@ use super::{
     CheckpointMessage, CheckpointedState, DurableUpdate, INBOX_MAX, LifecycleFact, LogOffsets,
     next_high_watermarks,
 };
-use crate::storage::dir_failure::LogDirFailure;
+use crate::storage::dir_failure::{LogDirFailure, dir_failed_error};
 use log::{ClockJump, Directory, PartitionName, Recovery};
 use model::time::Duration;
 use model::{BrokerEpoch, Instant, Offset, RetentionClock, Timestamp};
 use runtime::internal::Event;
 use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::sync::{SetOnce, mpsc, oneshot};
 use tracing::warn;
@@ -159,7 +158,7 @@ impl<R: Runtime> CheckpointTask<R> {
                 self.write_fact(fact).await;
                 let _ = reply.send(());
             }
-            CheckpointMessage::Durably { updates, reply } => self.record_durably(updates, reply),
+            CheckpointMessage::Durably { update, reply } => self.record_durably(update, reply),
             CheckpointMessage::Starts { offsets, reply } => {
                 let _ = reply.send(self.record_log_starts(offsets).await);
             }
@@ -198,18 +197,18 @@ impl<R: Runtime> CheckpointTask<R> {
     }
 
     /// Replies at once if the files need no change.
-    fn record_durably(&mut self, updates: Vec<DurableUpdate>, reply: oneshot::Sender<Result<(), DiskError>>) {
-        let mut must_wait = self.dir_failure.has_failed();
-        for (points, truncate_to) in updates {
-            let name = points.name.clone();
-            self.table.remove_cleaned(&name);
-            if let Some(to) = truncate_to {
-                self.table.truncate(&name, to);
-            }
-            self.table.record(points);
-            must_wait |= self.table.needs_write(&name);
+    fn record_durably(
+        &mut self,
+        (points, truncate_to): DurableUpdate,
+        reply: oneshot::Sender<Result<(), DiskError>>,
+    ) {
+        let name = points.name.clone();
+        self.table.remove_cleaned(&name);
+        if let Some(to) = truncate_to {
+            self.table.truncate(&name, to);
         }
-        if must_wait {
+        self.table.record(points);
+        if self.dir_failure.has_failed() || self.table.needs_write(&name) {
             self.waiting.push(reply);
         } else {
             let _ = reply.send(Ok(()));
@@ -413,13 +412,6 @@ impl<R: Runtime> CheckpointTask<R> {
 /// slow, and that is when the most data waits for a recovery point.
 fn pause(logs: usize) -> Duration {
     (PAUSE_PER_LOG * u32::try_from(logs).unwrap_or(u32::MAX)).max(PAUSE_MIN)
-}
-
-/// The error for a durable update after a log directory failure. It stops the caller from changing a log,
-/// which would then disagree with the checkpoints.
-fn dir_failed_error() -> DiskError {
-    let detail = "the data directory has failed".to_owned();
-    DiskError { kind: DiskErrorKind::Io, op: "write", path: PathBuf::new(), detail }
 }
 
 #[cfg(test)]

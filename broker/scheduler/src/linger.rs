@@ -1,7 +1,8 @@
-//! Decides whether a round of the journal waits for more appends. It performs no I/O.
+//! Decides whether a round of the journal waits for more appends.
 //!
 //! On a fast disk, a steady stream of small appends gets an fsync and a block for nearly each. That costs
-//! more CPU and more of the device than the appends do. So the rounds then begin at a fixed interval.
+//! more CPU and more of the device than the appends do. So once rounds have had to wait for either, they
+//! begin at a fixed interval, until none has had to for a second.
 //!
 //! Clients that send only after a response gain nothing from that, and lose throughput. Once they are all
 //! waiting, no append arrives. The journal then stops waiting, for ever longer. A producer at its limit of
@@ -19,9 +20,11 @@ const ROUND_BYTES_MIN: usize = 32 << 10;
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(10));
 /// The time for which the rate without waiting is assumed to hold.
 const RATE_LIFETIME: Duration = Duration::from_secs(10);
+/// The time for which a shortage of CPU or of device operations is assumed to last.
+const SHORTAGE_LIFETIME: Duration = Duration::from_secs(1);
 
 /// The state of the decision.
-pub(super) struct Linger {
+pub struct Linger {
     /// `tidemark.journal.linger.ms`.
     interval: Duration,
     is_on: bool,
@@ -32,6 +35,9 @@ pub(super) struct Linger {
     without_waiting: (Sample, Instant),
     backoff: Duration,
     off_until: Instant,
+    short_until: Instant,
+    /// The rounds of the sample that have waited for the CPU or the device.
+    delayed: u32,
 }
 
 /// Consecutive rounds.
@@ -57,30 +63,51 @@ impl Sample {
 
 /// The times of one round's wait.
 #[derive(Clone, Copy)]
-pub(super) struct Wait {
-    pub(super) began: Instant,
-    pub(super) last_arrival: Instant,
+pub struct Wait {
+    /// When the round had its first append.
+    pub began: Instant,
+    /// When it got its last one.
+    pub last_arrival: Instant,
 }
 
 impl Linger {
-    pub(super) fn new(interval: Duration, now: Instant) -> Linger {
+    /// `interval` is `tidemark.journal.linger.ms`.
+    pub fn new(interval: Duration, now: Instant) -> Linger {
         let (sample, backoff) = (Sample::new(now), BACKOFF.0);
         let without_waiting = (sample, now);
-        Linger { interval, is_on: false, last_write: now, sample, without_waiting, backoff, off_until: now }
+        Linger {
+            interval,
+            is_on: false,
+            last_write: now,
+            sample,
+            without_waiting,
+            backoff,
+            off_until: now,
+            short_until: now,
+            delayed: 0,
+        }
+    }
+
+    /// Records that a round has waited for the CPU or in the device's queue.
+    pub fn round_was_delayed(&mut self) {
+        self.delayed += 1;
     }
 
     /// Until when a round of this size waits, if it does.
-    pub(super) fn deadline(&self, bytes: usize, now: Instant) -> Option<Instant> {
+    pub fn deadline(&self, bytes: usize, now: Instant) -> Option<Instant> {
         Some(self.last_write + self.interval).filter(|at| self.is_on && bytes < ROUND_BYTES_MIN && now < *at)
     }
 
     /// Records that the write of a round begins, and its wait if it had one.
-    pub(super) fn round_began(&mut self, bytes: usize, wait: Option<Wait>, now: Instant) {
+    pub fn round_began(&mut self, bytes: usize, wait: Option<Wait>, now: Instant) {
         let is_silent = |wait: Wait| wait.last_arrival.since(wait.began) <= now.since(wait.began) / 2;
         self.sample.silent += u32::from(wait.is_some_and(is_silent));
         self.sample.rounds += 1;
         self.sample.bytes += bytes as u64;
         self.last_write = now;
+        if self.delayed > SAMPLE_ROUNDS / 4 {
+            self.short_until = now + SHORTAGE_LIFETIME;
+        }
         if self.slows_clients(now) {
             (self.is_on, self.off_until) = (false, now + self.backoff);
             self.backoff = (2 * self.backoff).min(BACKOFF.1);
@@ -88,12 +115,13 @@ impl Linger {
             return;
         } else if self.is_on {
             self.backoff = (self.backoff / 2).max(BACKOFF.0);
+            self.is_on = now < self.short_until;
         } else {
             let is_frequent = now.since(self.sample.began) < self.interval * SAMPLE_ROUNDS / 2;
-            self.is_on = is_frequent && now >= self.off_until;
+            self.is_on = is_frequent && now >= self.off_until && now < self.short_until;
             self.without_waiting = (self.sample, now);
         }
-        self.sample = Sample::new(now);
+        (self.sample, self.delayed) = (Sample::new(now), 0);
     }
 
     /// Whether the waiting lowers the throughput. A few rounds show that, so the clients lose little.
@@ -108,5 +136,5 @@ impl Linger {
 }
 
 #[cfg(test)]
-#[path = "journal_linger_test.rs"]
+#[path = "linger_test.rs"]
 mod tests;

@@ -7,6 +7,7 @@ use model::time::Duration;
 pub(crate) const TICK: Duration = Duration::from_millis(25);
 
 /// Decides how many logs of a queue to serve now.
+#[derive(Debug)]
 pub(crate) struct Pace {
     /// The logs per tick that a short queue gets.
     least: usize,

@@ -24,6 +24,7 @@ fn run(
         let later = arrivals.split_off(&(now, usize::MAX));
         let round = std::mem::replace(&mut arrivals, later);
         let last_arrival = round.last().unwrap().0.max(began);
+        linger.round_was_delayed();
         linger.round_began(100 * round.len(), deadline.map(|_| Wait { began, last_arrival }), now);
         now = now + fsync;
         (fsyncs, appends, longest) =
@@ -43,8 +44,23 @@ fn steady_appends_share_fsyncs_and_wait_at_most_one_interval() {
 }
 
 #[test]
+fn rounds_wait_only_during_a_shortage_and_for_a_second_after_it() {
+    let (mut linger, mut waits) = (Linger::new(INTERVAL, Instant(0)), [false; 5]);
+    for now in (0..25_000).map(|count| Instant(count * 200_000)) {
+        let second = (now.0 / 1_000_000_000) as usize;
+        if second == 1 {
+            linger.round_was_delayed();
+        }
+        linger.round_began(100, None, now);
+        waits[second] |= linger.deadline(100, now).is_some();
+    }
+    assert_eq!([waits[0], waits[1], waits[4]], [false, true, false]);
+}
+
+#[test]
 fn large_round_does_not_wait() {
     let mut linger = Linger::new(INTERVAL, Instant(0));
+    (0..SAMPLE_ROUNDS).for_each(|_| linger.round_was_delayed());
     (0..SAMPLE_ROUNDS).for_each(|_| linger.round_began(100, None, Instant(0)));
     assert_eq!(linger.deadline(ROUND_BYTES_MIN - 1, Instant(1)), Some(Instant(0) + INTERVAL));
     assert_eq!(linger.deadline(ROUND_BYTES_MIN, Instant(1)), None);
@@ -60,6 +76,7 @@ fn waiting_goes_on_while_a_silent_producer_keeps_its_rate() {
             let deadline = linger.deadline(1000, began);
             now = deadline.unwrap_or(began);
             let wait = deadline.map(|_| Wait { began, last_arrival: began });
+            linger.round_was_delayed();
             linger.round_began(if wait.is_some() { bytes_per_wait } else { 1000 }, wait, now);
             waits += usize::from(wait.is_some());
         }

@@ -1,11 +1,11 @@
-//! Measures a shard's appends and fsyncs, and derives from them how to make the next append durable. It
-//! performs no I/O.
+//! Measures a shard's appends and fsyncs, and derives from them how to make the next append durable.
 //!
 //! The journal saves fsyncs, and costs a second write. So a log bypasses it once so many of its bytes are
-//! waiting that fsyncs of that size would keep up with the rate. On a disk at its bandwidth limit the waiting
-//! bytes grow, and each byte is then written once. A log that changed back and forth would pay for both, so
-//! it returns only when its fsyncs have become much smaller.
+//! waiting that fsyncs of that size would keep up with the rate. While the device lacks bandwidth, a log
+//! bypasses it as soon as its waiting bytes are worth an operation of their own. A log that changed back and
+//! forth would pay for both ways, so it returns only when its fsyncs have become much smaller.
 
+use crate::budget::OPERATION_BYTES;
 use model::Instant;
 use model::time::Duration;
 
@@ -23,8 +23,25 @@ const SMALL_BYTES: u64 = 32 << 10;
 const BYPASS_BYTES_MIN: u64 = 64 << 10;
 /// A log returns to the journal after an fsync that is smaller than that limit by this factor.
 const RETURN_FACTOR: u64 = 5;
+/// A log's waiting bytes must also exceed what this many bytes per second amount to during one fsync. A
+/// client with few requests in flight would otherwise be slowed by the longer fsync of a segment.
+const BYPASS_RATE_MIN: u64 = 64 << 20;
+/// While bandwidth is short, a log bypasses the journal with the first number of waiting bytes, and returns
+/// when its fsyncs have less than the second on average. Smaller ones would use up the device's operations.
+const BANDWIDTH_BYTES: (u64, u64) = (29 << 10, OPERATION_BYTES / 2);
+
+/// Why a log bypasses the journal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Bypass {
+    LargeBacklog,
+    /// With the mean size of its recent fsyncs, which vary with the arrival of a few requests.
+    Bandwidth {
+        mean_bytes: u64,
+    },
+}
 
 /// A shard's recent load.
+#[derive(Debug)]
 pub(crate) struct Load {
     /// `tidemark.write.buffer.min.rate`.
     rate_min: u64,
@@ -76,19 +93,33 @@ impl Load {
     }
 
     /// Whether a log with this many bytes waiting should bypass the journal.
-    pub(crate) fn starts_bypass(&self, waiting: u64) -> bool {
-        self.is_busy() && waiting > self.bypass_bytes()
+    pub(crate) fn start_bypass(&self, waiting: u64, lacks_bandwidth: bool) -> Option<Bypass> {
+        if !self.is_busy() {
+            None
+        } else if lacks_bandwidth && waiting >= BANDWIDTH_BYTES.0 {
+            Some(Bypass::Bandwidth { mean_bytes: waiting.min(OPERATION_BYTES) })
+        } else {
+            (waiting > BYPASS_BYTES_MIN && waiting > self.bypass_bytes()).then_some(Bypass::LargeBacklog)
+        }
     }
 
-    /// Whether such a log should go on after an fsync of this many bytes.
-    pub(crate) fn continues_bypass(&self, synced: u64) -> bool {
-        self.is_busy() && synced >= self.bypass_bytes() / RETURN_FACTOR
+    /// The state of such a log after an fsync of this many bytes, unless it should return to the journal.
+    pub(crate) fn continue_bypass(&self, bypass: Bypass, synced: u64) -> Option<Bypass> {
+        match bypass {
+            _ if !self.is_busy() => None,
+            Bypass::LargeBacklog => (synced >= self.bypass_bytes() / RETURN_FACTOR).then_some(bypass),
+            Bypass::Bandwidth { mean_bytes } => {
+                // The first fsync also covers all that the journal has made durable.
+                let mean_bytes = (mean_bytes * 7 + synced.min(2 * OPERATION_BYTES)) / 8;
+                (mean_bytes >= BANDWIDTH_BYTES.1).then_some(Bypass::Bandwidth { mean_bytes })
+            }
+        }
     }
 
     /// The bytes that all shards append during one fsync of a segment, which writes the inode too.
     fn bypass_bytes(&self) -> u64 {
         let sync_time = (2 * self.latency.unwrap_or_default()).max(SYNC_TIME_MIN);
-        let rate = u128::from(self.bytes.0.max(self.bytes.1) * self.shards);
+        let rate = u128::from((self.bytes.0.max(self.bytes.1) * self.shards).max(BYPASS_RATE_MIN));
         ((rate * sync_time.as_nanos() / WINDOW.as_nanos()) as u64).max(BYPASS_BYTES_MIN)
     }
 }

@@ -11,6 +11,26 @@ fn run(load: &mut Load, from: Instant, seconds: u32, per_second: u32, bytes: u64
     from + WINDOW * seconds
 }
 
+fn continues(load: &Load, synced: u64) -> bool {
+    load.continue_bypass(Bypass::LargeBacklog, synced).is_some()
+}
+
+fn bypasses(load: &Load, waiting: u64) -> bool {
+    load.start_bypass(waiting, false).is_some()
+}
+
+#[test]
+fn five_small_batches_bypass_the_journal_of_a_volume_only_if_it_lacks_bandwidth() {
+    let mut load = Load::new(200, 1, Instant(0));
+    load.journaled(100, Duration::from_millis(1));
+    run(&mut load, Instant(0), 3, 1000, 16_384);
+    assert_eq!(
+        [false, true].map(|lacks| load.start_bypass(5 * 16_384, lacks)),
+        [None, Some(Bypass::Bandwidth { mean_bytes: OPERATION_BYTES })]
+    );
+    assert_eq!(load.start_bypass(1000, true), None);
+}
+
 #[test]
 fn only_a_lasting_load_is_busy() {
     let mut load = Load::new(200, 2, Instant(0));
@@ -27,14 +47,14 @@ fn only_a_lasting_load_is_busy() {
 #[test]
 fn slower_disk_needs_larger_fsyncs_but_a_queue_does_not() {
     let mut load = Load::new(200, 1, Instant(0));
-    assert!(!load.starts_bypass(u64::MAX));
+    assert!(!bypasses(&load, u64::MAX));
     run(&mut load, Instant(0), 3, 1000, 100_000);
-    assert!(load.starts_bypass(100_001) && !load.starts_bypass(100_000));
-    assert!(load.continues_bypass(20_000) && !load.continues_bypass(19_999));
+    assert!(bypasses(&load, 100_001) && !bypasses(&load, 100_000));
+    assert!(continues(&load, 20_000) && !continues(&load, 19_999));
     load.journaled(1 << 20, Duration::from_millis(1));
     load.journaled(100, Duration::from_millis(4));
     (0..50).for_each(|_| load.journaled(100, Duration::from_millis(400)));
-    assert!(load.starts_bypass(810_000) && !load.starts_bypass(800_000));
+    assert!(bypasses(&load, 810_000) && !bypasses(&load, 800_000));
 }
 
 proptest! {
@@ -50,7 +70,7 @@ proptest! {
         load.journaled(100, Duration::from_micros(latency_micros));
         run(&mut load, Instant(0), 3, per_second, bytes);
         let syncs = u64::from(shards * per_second) * bytes / waiting;
-        prop_assert!(!load.starts_bypass(waiting) || (syncs <= 1000 && syncs * 2 * latency_micros <= 1_000_000));
-        prop_assert!(!load.starts_bypass(waiting) || load.continues_bypass(waiting));
+        prop_assert!(!bypasses(&load, waiting) || (syncs <= 1000 && syncs * 2 * latency_micros <= 1_000_000));
+        prop_assert!(!bypasses(&load, waiting) || continues(&load, waiting));
     }
 }

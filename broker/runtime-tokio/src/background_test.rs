@@ -1,0 +1,75 @@
+//! Tests which calls wait for the budget, and that calls in pieces have the same results.
+
+use crate::tests::directory;
+use crate::{Threads, TokioDisk, TokioFile, TokioRuntime};
+use bytes::Bytes;
+use runtime::{Disk, File, OpenMode, Runtime};
+use std::num::NonZeroU64;
+use std::path::Path;
+use std::time::Duration;
+
+const LEN: usize = (5 << 20) + 123;
+
+async fn create(disk: &TokioDisk, name: &str) -> TokioFile {
+    disk.open(Path::new(name), OpenMode::CreateNew).await.unwrap()
+}
+
+async fn write_journal(journal: &TokioFile) {
+    journal.write_durably(0, vec![Bytes::from(vec![7; 4096])]).await.unwrap();
+}
+
+fn run<F: Future>(test: impl FnOnce(TokioDisk) -> F) {
+    Threads::default().run(directory().path(), |rt: TokioRuntime| test(rt.disk().clone())).unwrap();
+}
+
+#[test]
+fn only_background_fsyncs_beside_a_journal_wait_for_the_budget() {
+    run(|disk| async move {
+        let (journal, file) = (create(&disk, "journal").await, create(&disk, "segment").await);
+        let first_in_line = disk.io.background.turn.lock().await;
+        disk.in_background(file.sync()).await.unwrap();
+
+        write_journal(&journal).await;
+        let mut waiting = Box::pin(disk.in_background(file.sync()));
+        assert!(tokio::time::timeout(Duration::from_millis(200), &mut waiting).await.is_err());
+        file.sync().await.unwrap();
+        write_journal(&journal).await;
+
+        drop(first_in_line);
+        waiting.await.unwrap();
+    });
+}
+
+#[test]
+fn cold_reads_in_pieces_return_what_was_written_in_pieces() {
+    run(|disk| async move {
+        write_journal(&create(&disk, "journal").await).await;
+        let (file, content) =
+            (create(&disk, "segment").await, Bytes::from_iter((0..LEN).map(|at| (at % 251) as u8)));
+        file.write_at(0, vec![content.clone()]).await.unwrap();
+        file.start_writeback(0..1 << 20).await;
+        let open = file.blocking_calls();
+        assert_eq!(open.dirty_range(), 1 << 20..LEN as u64);
+        disk.in_background(file.sync()).await.unwrap();
+        assert!(open.dirty_range().is_empty());
+
+        for (offset, len) in [(0, 61), (5000, 1 << 20), (1, 3 << 20), (LEN - 9, 1 << 20), (LEN, 9), (7, 0)] {
+            let expected = content.slice(offset..LEN.min(offset + len));
+            open.platform().evict(open.fd(), 0, NonZeroU64::new(LEN as u64).unwrap());
+            assert!(file.read_once(offset as u64, len).await.unwrap() == expected, "{offset} {len}");
+            assert!(file.read_at(offset as u64, len).await.unwrap() == expected, "{offset} {len}");
+        }
+    });
+}
+
+#[test]
+fn zeros_have_no_bytes_of_earlier_writes() {
+    run(|disk| async move {
+        let file = create(&disk, "journal").await;
+        write_journal(&file).await;
+        file.write_zeros(4096..1 << 20).await.unwrap();
+        let reader = disk.open(Path::new("journal"), OpenMode::Read).await.unwrap();
+        let expected = [vec![7; 4096], vec![0; (1 << 20) - 4096]].concat();
+        assert!(reader.read_at(0, 2 << 20).await.unwrap() == expected);
+    });
+}

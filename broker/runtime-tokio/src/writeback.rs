@@ -1,0 +1,63 @@
+//! Sends dirty pages to the device in pieces, within the budget of background I/O.
+
+use crate::dir_io::DirIo;
+use crate::file::TokioFile;
+use scheduler::OPERATION_BYTES;
+use std::collections::VecDeque;
+use std::ops::Range;
+
+/// Writes the ranges back, and waits for that. A file's next fsync reports an error.
+pub(crate) async fn write_back(io: &DirIo, ranges: Vec<(TokioFile, Range<u64>)>) {
+    let mut ranges: VecDeque<_> = ranges.into_iter().filter(|(_, range)| !range.is_empty()).collect();
+    let mut running = Vec::new();
+    while !ranges.is_empty() {
+        let (piece, cost) = take_piece(&mut ranges, io.background.piece_bytes());
+        let permit = io.background.transfer(cost).await;
+        running.push(io.writes.spawn(move || {
+            let _permit = permit;
+            piece.iter().for_each(|(file, range)| file.blocking_calls().start_writeback(range.clone()));
+            piece.into_iter().for_each(|(file, range)| file.blocking_calls().await_writeback(range));
+        }));
+    }
+    for call in running {
+        call.join().await;
+    }
+}
+
+/// Removes the ranges for one call, and returns them with their cost. Small ranges share a call.
+fn take_piece<F: Clone>(ranges: &mut VecDeque<(F, Range<u64>)>, size: u64) -> (Vec<(F, Range<u64>)>, u64) {
+    let (mut piece, mut total) = (Vec::new(), 0);
+    while let Some((file, range)) = ranges.front_mut() {
+        let end = range.end.min(range.start + size);
+        let cost = (end - range.start).max(OPERATION_BYTES);
+        if total > 0 && total + cost > size {
+            break;
+        }
+        piece.push((file.clone(), range.start..end));
+        (total, range.start) = (total + cost, end);
+        if range.is_empty() {
+            ranges.pop_front();
+        }
+    }
+    (piece, total)
+}
+
+/// Fsyncs the files within the budget. Their data goes first, so that the fsyncs are small and share the
+/// file system's commit.
+pub(crate) async fn sync_in_background(io: &DirIo, files: Vec<TokioFile>) -> Result<(), runtime::DiskError> {
+    write_back(io, files.iter().map(|file| (file.clone(), file.blocking_calls().dirty_range())).collect())
+        .await;
+    let mut running = Vec::with_capacity(files.len());
+    for file in files {
+        let permits = (io.background_threads.clone().acquire_owned().await, io.background.transfer(0).await);
+        running.push(io.writes.spawn(move || {
+            let _permits = permits;
+            file.blocking_calls().sync()
+        }));
+    }
+    let mut outcome = Ok(());
+    for call in running {
+        outcome = outcome.and(call.join().await);
+    }
+    outcome
+}
