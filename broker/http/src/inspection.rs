@@ -44,6 +44,12 @@ pub trait Inspection: Send + Sync {
     /// cluster. Other events are left out.
     fn timeline<'a>(&'a self, identity: &'a Identity, query: TimelineQuery) -> Inspected<'a, Timeline>;
 
+    /// As [`Inspection::history`], with the brokers whose disk was at a limit in their latest interval.
+    #[doc(hidden)]
+    fn history_and_congestion<'a>(&'a self, identity: &'a Identity) -> Inspected<'a, (History, Vec<i32>)> {
+        Box::pin(async move { Ok((self.history(identity).await?, Vec::new())) })
+    }
+
     /// When the disks of the responding brokers became full or had space again. Needs Describe on the
     /// cluster.
     #[doc(hidden)]

@@ -34,7 +34,7 @@ async fn overview(cx: Context) -> Result<Page> {
     let (node, mut admin) = (cx.session.node(), partial::admin(&cx).await?);
     let (for_quorum, cluster) = (partial::admin(&cx).await?, cx.brokers().await?);
     let brokers = admin.brokers().await?;
-    let history = node.inspection().history(cx.session.identity());
+    let history = node.inspection().history_and_congestion(cx.session.identity());
     let with_storage = async {
         let (mut topics, moves) = admin.topics_and_moves().await?;
         let moving = moves.exclude_adding(&mut topics);
@@ -59,14 +59,25 @@ async fn overview(cx: Context) -> Result<Page> {
         moving,
         controller: controller.map_or_else(|| "–".to_owned(), |id| format!("Node {id}")),
         address: own.map_or_else(|| "localhost:9092".to_owned(), |own| address(&own.host, own.port)),
-        charts: history.as_ref().map(|history| charts(history, node.wall_ms())).unwrap_or_default(),
+        charts: history.as_ref().map(|(history, _)| charts(history, node.wall_ms())).unwrap_or_default(),
     };
     let page = Page::new("Overview", &overview).badge(state, tone).live();
     let page = page.subtitle(format!("Cluster {}", cluster.cluster_id.unwrap_or_default()));
     Ok(match history {
-        Ok(history) => warn_of_silent(page, &history.silent, "throughput and lag"),
+        Ok((history, congested)) => {
+            warn_of_silent(warn_of_congestion(page, &congested), &history.silent, "throughput and lag")
+        }
         Err(_) => page.warning("The charts and the active controller need Describe on the cluster."),
     })
+}
+
+fn warn_of_congestion(page: Page, brokers: &[i32]) -> Page {
+    let disks = match brokers {
+        [] => return page,
+        [broker] => format!("The disk of broker {broker} is"),
+        brokers => format!("The disks of brokers {} are", crate::ui::format::list(brokers)),
+    };
+    page.warning(format!("{disks} at a limit of bandwidth or IOPS, which delays producers."))
 }
 
 /// `HOST:PORT`, with an IPv6 address in brackets.

@@ -20,6 +20,9 @@ pub struct Counts {
     pub bytes_out: u64,
     pub records_in: u64,
     pub requests: u64,
+    /// The time during which the disk's queue slowed the journal. Earlier releases do not send it.
+    #[serde(default)]
+    pub disk_congested_ms: u64,
     /// The latencies of Produce requests. Unlike percentiles, buckets can be added across brokers.
     pub produce: Buckets,
 }
@@ -32,6 +35,7 @@ impl Counts {
             bytes_out: self.bytes_out.wrapping_sub(earlier.bytes_out),
             records_in: self.records_in.wrapping_sub(earlier.records_in),
             requests: self.requests.wrapping_sub(earlier.requests),
+            disk_congested_ms: self.disk_congested_ms.wrapping_sub(earlier.disk_congested_ms),
             produce: std::array::from_fn(|at| self.produce[at].wrapping_sub(earlier.produce[at])),
         }
     }

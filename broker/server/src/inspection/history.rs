@@ -31,6 +31,11 @@ pub(super) fn merge(brokers: &[Vec<Sample>]) -> History {
     History { interval_ms: INTERVAL_MS, points: points.collect(), silent: Vec::new() }
 }
 
+/// Whether the broker's disk was congested for most of its latest interval.
+pub(super) fn is_congested(samples: &[Sample]) -> bool {
+    samples.last().is_some_and(|latest| latest.counts.disk_congested_ms > latest.elapsed_ms / 2)
+}
+
 fn add((point, produce): &mut (HistoryPoint, Buckets), sample: &Sample) {
     let per_second = |count: u64| count as f64 * 1000.0 / sample.elapsed_ms.max(1) as f64;
     point.bytes_in_per_second += per_second(sample.counts.bytes_in);

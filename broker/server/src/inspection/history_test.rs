@@ -43,6 +43,16 @@ fn wrong_clock_neither_doubles_a_sample_nor_stops_the_history() {
 }
 
 #[test]
+fn disk_is_congested_only_for_most_of_the_latest_interval() {
+    let with = |disk_congested_ms| Sample {
+        counts: Counts { disk_congested_ms, ..Counts::default() },
+        ..sample(1, 0, None)
+    };
+    assert!(is_congested(&[with(0), with(5001)]));
+    assert!(!is_congested(&[with(9000), with(5000)]) && !is_congested(&[]));
+}
+
+#[test]
 fn history_has_the_last_hour() {
     let samples = Samples::default();
     (1..=1000).for_each(|interval| samples.push(sample(interval, 0, None)));

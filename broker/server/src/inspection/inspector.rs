@@ -94,11 +94,17 @@ impl<R: Runtime> Inspector<R> {
 
 impl<R: Runtime> Inspection for Inspector<R> {
     fn history<'a>(&'a self, identity: &'a Identity) -> Inspected<'a, History> {
+        Box::pin(async move { Ok(self.history_and_congestion(identity).await?.0) })
+    }
+
+    fn history_and_congestion<'a>(&'a self, identity: &'a Identity) -> Inspected<'a, (History, Vec<i32>)> {
         Box::pin(async move {
             let client = self.authorize(identity, Subject::History)?;
             let part = |reply| if let Reply::History(samples) = reply { Some(samples) } else { None };
             let Parts { replies, silent } = self.gather(&client, self.brokers(), Query::History, part).await;
-            Ok(History { silent, ..history::merge(&replies.into_values().collect::<Vec<_>>()) })
+            let congested =
+                replies.iter().filter(|(_, it)| history::is_congested(it)).map(|(id, _)| *id).collect();
+            Ok((History { silent, ..history::merge(&replies.into_values().collect::<Vec<_>>()) }, congested))
         })
     }
 

@@ -67,6 +67,7 @@ fn totals<R: Runtime>(rt: &R, context: &Context) -> Counts {
         bytes_out: traffic.bytes_out.get(),
         records_in: traffic.messages_in.get(),
         requests: of_kafka.flat_map(|histogram| histogram.within).sum(),
+        disk_congested_ms: rt.disk_metrics().map_or(0, |disk| disk.congested_nanos / 1_000_000),
         produce: produce.map(|histogram| histogram.within).unwrap_or_default(),
     }
 }
