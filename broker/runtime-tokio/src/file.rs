@@ -339,8 +339,8 @@ impl OpenFile {
             .then(|| self.read_ahead.get_or_init(replace))
     }
 
-    /// Loads the bytes and the read-ahead into the page cache, unless the kernel reads ahead. The caller's own
-    /// read reports an error of the device.
+    /// Loads the bytes and the read-ahead into the page cache, unless the kernel reads ahead. The caller's
+    /// own read reports an error of the device.
     async fn load(self: &Arc<Self>, offset: u64, len: usize) -> Result<(), DiskError> {
         let Some(read_ahead) = self.read_ahead() else { return Ok(()) };
         let size = self.len()?;

@@ -1,6 +1,6 @@
 //! The write scheduler, against logs that consist of byte positions.
 //!
-//! * No work begins on a log that is removed or that a job has, and a log has one fsync and one write at most.
+//! * No work begins on a removed or detached log, and a log has one fsync and one write at most.
 //! * The buffers stay within their memory.
 //! * After a plan, each append that must be durable is covered, or waits for running I/O.
 //! * After a plan, nothing is due, so the shard does not spin.

@@ -99,7 +99,7 @@ impl NextFile {
         Ok(file)
     }
 
-    /// Writes the file's blocks, so that the fsync of a frame changes no metadata. A full disk only ends that.
+    /// Writes the file's blocks, so that the fsync of a frame changes no metadata. A full disk ends that.
     async fn write_zeros(&mut self, file: &impl File) -> Result<(), DiskError> {
         let before = self.written;
         while self.written < self.zeros_to && self.has_time.strong_count() > 0 {

@@ -5,7 +5,7 @@
 //! removed
 //! ```
 //!
-//! An fsync of overwritten blocks changes no file metadata, so it takes one write of the device and not three.
+//! An fsync of overwritten blocks changes no file metadata, so it takes one device write and not three.
 //! A prepared file therefore gets zeros, and the writer moves on to it at the end of the written blocks.
 
 use super::format::{self, Entry, FileId, FrameCopy};
@@ -206,7 +206,7 @@ impl<D: Disk> JournalWriter<D> {
         self.is_upkeep_running.then_some(upkeep)
     }
 
-    /// The size of the file to prepare, if one will be needed soon. A journal with little traffic stays small.
+    /// The size of the next file, if one will be needed soon. A journal with little traffic stays small.
     fn next_file_bytes(&self) -> Option<u64> {
         let (last, small) = (self.files.back()?, SMALL_FILE_BYTES.min(self.file_bytes));
         if self.files.iter().map(|file| file.fsynced).sum::<u64>() >= small / 4 {
@@ -216,8 +216,8 @@ impl<D: Disk> JournalWriter<D> {
         }
     }
 
-    /// Plans a file for a journal that has none, so that its first frame waits for only one fsync. The file is
-    /// empty unless it gets zeros.
+    /// Plans a file for a journal that has none, so that its first frame waits for only one fsync. The file
+    /// is empty unless it gets zeros.
     #[doc(hidden)]
     pub fn begin_first_file(&mut self, random: impl FnOnce() -> u64) -> Option<JournalUpkeep<D>> {
         if self.is_upkeep_running || !self.is_empty() {

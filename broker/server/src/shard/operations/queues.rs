@@ -83,7 +83,7 @@ impl<T> OperationQueues<T> {
         self.len += 1;
     }
 
-    /// Returns an operation that can begin. Its partition counts as running until [`OperationQueues::resume`].
+    /// Returns an operation that can begin. It counts as running until [`OperationQueues::resume`].
     pub(crate) fn begin(&mut self) -> Option<(PartitionKey, T)> {
         let key = self.ready.pop_front()?;
         let queue = self.queues.get_mut(&key).expect("a ready partition has a queue");

@@ -5,7 +5,7 @@
 //!                              └─▶ Failed ─▶ it fetches again after a backoff, and repeats the request
 //! ```
 //!
-//! Requests that are made together complete together, so that their truncations still share a checkpoint write.
+//! Requests that are made together complete together, so that their truncations share a checkpoint write.
 
 use super::fetch_responses::PartId;
 use super::messages::FetchContinuation;
