@@ -8,7 +8,7 @@ use scheduler::IoBudget;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, Semaphore};
 
 tokio::task_local! {
     /// Set within [`Disk::in_background`](runtime::Disk::in_background).
@@ -26,7 +26,7 @@ pub(crate) struct Background {
     origin: std::time::Instant,
     budget: Mutex<IoBudget>,
     /// The first waiting task holds it. Size limit of its queue: the operations in progress.
-    turn: tokio::sync::Mutex<()>,
+    turn: Semaphore,
     ended: Notify,
     has_journal: AtomicBool,
     congested_nanos: AtomicU64,
@@ -47,11 +47,11 @@ impl Drop for Permit {
 
 impl Background {
     pub(crate) fn new() -> Arc<Background> {
-        let (budget, turn, ended, has_journal, congested_nanos) = Default::default();
+        let (budget, ended, has_journal, congested_nanos) = Default::default();
         Arc::new(Background {
             origin: std::time::Instant::now(),
             budget,
-            turn,
+            turn: Semaphore::new(1),
             ended,
             has_journal,
             congested_nanos,
@@ -102,7 +102,7 @@ impl Background {
     pub(crate) async fn transfer(self: &Arc<Self>, bytes: u64) -> Permit {
         // Boxed, because it would otherwise enlarge the future of every file operation.
         Box::pin(async {
-            let _turn = self.turn.lock().await;
+            let _turn = self.turn.acquire().await;
             while let Some(wait) =
                 self.with(|budget, now| (!budget.try_start(bytes, now)).then(|| budget.due().since(now)))
             {

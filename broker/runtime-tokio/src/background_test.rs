@@ -26,7 +26,7 @@ fn run<F: Future>(test: impl FnOnce(TokioDisk) -> F) {
 fn only_background_fsyncs_beside_a_journal_wait_for_the_budget() {
     run(|disk| async move {
         let (journal, file) = (create(&disk, "journal").await, create(&disk, "segment").await);
-        let first_in_line = disk.io.background.turn.lock().await;
+        let first_in_line = disk.io.background.turn.acquire().await;
         disk.in_background(file.sync()).await.unwrap();
 
         write_journal(&journal).await;

@@ -18,6 +18,8 @@ const IDLE_AFTER: Duration = Duration::from_secs(2);
 /// The time without a start or an end after which another operation starts anyway, so that a few that hang
 /// do not block all others.
 const STUCK_AFTER: Duration = Duration::from_millis(100);
+/// The preferred size of a piece. Smaller ones would use up the operations of a volume.
+const PIECE_BYTES: u64 = 2 * OPERATION_BYTES;
 /// The unit of a transfer.
 const PAGE: u64 = 4096;
 
@@ -73,9 +75,10 @@ impl IoBudget {
         self.window.max(least.min(WINDOW.1))
     }
 
-    /// The size of the pieces of a large transfer. Two are in flight, so that the device is never idle.
+    /// The size of the pieces of a large transfer. Two to eight are in flight, so the device stays busy.
     pub fn piece_bytes(&self, now: Instant) -> u64 {
-        self.limit(now) / 2 / PAGE * PAGE
+        let limit = self.limit(now);
+        PIECE_BYTES.clamp(limit / 8, limit / 2) / PAGE * PAGE
     }
 
     /// Starts an operation of `bytes` if it fits.

@@ -3,7 +3,7 @@
 //! * No work begins on a removed or detached log, and a log has one fsync and one write at most.
 //! * The buffers stay within their memory.
 //! * After a plan, each append that must be durable is covered, or waits for running I/O.
-//! * After a plan, nothing is due, so the shard does not spin.
+//! * After two plans, nothing is due, so the shard does not spin.
 //! * Without further appends, the scheduler's own deadlines lead to logs that hold nothing.
 
 use crate::check::Checked;
@@ -246,6 +246,16 @@ impl Shard {
 
     /// Starts all work that is due, as the shard does after each input.
     fn plan(&mut self) -> Checked {
+        self.plan_once()?;
+        // The fsyncs that have begun leave fewer pinning logs, which may pin fewer files.
+        if self.core.due().is_some_and(|due| due <= self.now) {
+            self.plan_once()?;
+        }
+        ensure!(self.core.due().is_none_or(|due| due > self.now), "work is due right after two plans");
+        Ok(())
+    }
+
+    fn plan_once(&mut self) -> Checked {
         let before = self.dir.running();
         while let snapshots @ [_, ..] = &self.core.start_snapshots(self.now)[..] {
             for key in snapshots {
@@ -266,7 +276,6 @@ impl Shard {
             "running I/O got more logs"
         );
         ensure_eq!(self.core.is_idle(), after == [0; 3] && self.dir.journal.is_empty());
-        ensure!(self.core.due().is_none_or(|due| due > self.now), "work is due right after a plan");
         for (key, log) in &self.dir.logs {
             let may_wait = log.is_detached || self.dir.is_syncing(*key) || after[0] > 0;
             ensure!(log.awaited <= log.issued || may_wait, "an append of {key} waits for nothing");

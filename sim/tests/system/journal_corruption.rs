@@ -12,7 +12,8 @@ use std::path::{Path, PathBuf};
 
 const RECORDS: usize = 30;
 const SEGMENT: &str = "t-0/00000000000000000000.log";
-/// The position of the journal's tenth frame. Each frame has one record, from the log's second on.
+/// The position of the journal's tenth frame, across its files. Each frame has one record, from the log's
+/// second on.
 const FRAME: u64 = 9 * 4096;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -33,9 +34,21 @@ fn files(node: &NodeHandle, extension: &str) -> Vec<PathBuf> {
     paths.filter(|path| path.extension() == Some(extension.as_ref())).collect()
 }
 
+/// The file and the position of each frame.
+fn frames(node: &NodeHandle) -> Vec<(PathBuf, u64)> {
+    let mut frames = Vec::new();
+    for path in files(node, "journal") {
+        let bytes = node.disk().live().read(&path).unwrap();
+        let count = bytes.chunks(4096).take_while(|block| block.starts_with(b"TMJ1")).count() as u64;
+        frames.extend((0..count).map(|index| (path.clone(), index * 4096)));
+    }
+    frames
+}
+
 /// Leaves only the first batch in the segment of a stopped node, and applies the fault to its journal.
-async fn corrupt(node: &NodeHandle, fault: Fault) {
-    let journal = files(node, "journal").remove(0);
+/// Returns the journal's remaining files.
+async fn corrupt(node: &NodeHandle, fault: Fault) -> Vec<PathBuf> {
+    let frames = frames(node);
     let first_batch = split(node.disk().live().read(Path::new(SEGMENT)).unwrap()).next().unwrap().unwrap();
     node.boot(move |runtime| async move {
         let disk = runtime.disk();
@@ -44,25 +57,30 @@ async fn corrupt(node: &NodeHandle, fault: Fault) {
         segment.sync().await.unwrap();
         match fault {
             Fault::ChangedByte(at) => {
-                let file = disk.open(&journal, OpenMode::Write).await.unwrap();
+                let (path, frame) = &frames[at as usize / 4096];
+                let (file, at) = (disk.open(path, OpenMode::Write).await.unwrap(), frame + at % 4096);
                 let byte = file.read_at(at, 1).await.unwrap()[0];
                 file.write_at(at, vec![Bytes::from(vec![!byte])]).await.unwrap();
                 file.sync().await.unwrap();
             }
             Fault::TwoZeroedFrames => {
-                let file = disk.open(&journal, OpenMode::Write).await.unwrap();
-                file.write_at(FRAME, vec![Bytes::from(vec![0; 2 * 4096])]).await.unwrap();
-                file.sync().await.unwrap();
+                for (path, at) in &frames[FRAME as usize / 4096..][..2] {
+                    let file = disk.open(path, OpenMode::Write).await.unwrap();
+                    file.write_at(*at, vec![Bytes::from(vec![0; 4096])]).await.unwrap();
+                    file.sync().await.unwrap();
+                }
             }
-            Fault::MissingFile => disk.remove_file(&journal).await.unwrap(),
+            Fault::MissingFile => disk.remove_file(&frames[0].0).await.unwrap(),
         }
         disk.sync_dir(Path::new("")).await.unwrap();
     });
     node.ended().await;
+    files(node, "journal")
 }
 
-fn assert_journal_is_quarantined(node: &NodeHandle, fault: Fault) {
-    assert_eq!(files(node, "journal-corrupt").len(), usize::from(fault != Fault::MissingFile), "{fault:?}");
+fn assert_journal_is_quarantined(node: &NodeHandle, journal: &[PathBuf]) {
+    let renamed: Vec<_> = journal.iter().map(|path| path.with_extension("journal-corrupt")).collect();
+    assert_eq!(files(node, "journal-corrupt"), renamed);
 }
 
 #[test]
@@ -75,11 +93,11 @@ fn replica_with_corrupt_journal_is_repaired_from_the_others() {
             let (leader, _) = fixture.leader().await;
             let stopped = if all_lose_power { 0..3 } else { leader..leader + 1 };
             stopped.clone().for_each(|node| fixture.nodes[node].power_loss());
-            corrupt(&fixture.nodes[leader], fault).await;
+            let journal = corrupt(&fixture.nodes[leader], fault).await;
             stopped.for_each(|node| fixture.boot(node));
             fixture.wait_whole().await;
             assert_eq!(fixture.offset(LATEST).await, RECORDS as i64, "{fault:?}");
-            assert_journal_is_quarantined(&fixture.nodes[leader], fault);
+            assert_journal_is_quarantined(&fixture.nodes[leader], &journal);
         });
     }
 }
@@ -152,13 +170,13 @@ fn corrupt_replica_is_kept_until_another_replica_has_opened_its_log() {
             fixture.in_sync(3).await;
             fixture.produce(RECORDS, 1).await;
             fixture.nodes.iter().for_each(NodeHandle::power_loss);
-            corrupt(&fixture.nodes[1], IN_A_BATCH).await;
+            let journal = corrupt(&fixture.nodes[1], IN_A_BATCH).await;
             (0..2).for_each(|node| fixture.boot(node));
             fixture.seconds(20).await;
             assert!(files(&fixture.nodes[1], "journal-corrupt").is_empty(), "seed {seed}");
             fixture.boot(2);
             fixture.wait_whole().await;
-            assert_journal_is_quarantined(&fixture.nodes[1], IN_A_BATCH);
+            assert_journal_is_quarantined(&fixture.nodes[1], &journal);
             assert_eq!(fixture.offset(LATEST).await, RECORDS as i64);
         });
     }

@@ -201,7 +201,8 @@ impl<D: Disk> JournalWriter<D> {
         }
         let bytes = self.next_file_bytes().filter(|_| may_grow && self.prepared.is_none());
         let next_file = bytes.and_then(|bytes| self.plan_next_file(random, bytes));
-        let upkeep = self.plan_upkeep(is_manifest_due || next_file.is_some(), next_file);
+        let lacks_last = self.manifest.as_ref().is_some_and(|manifest| manifest.end() < self.next_number);
+        let upkeep = self.plan_upkeep(is_manifest_due || lacks_last || next_file.is_some(), next_file);
         self.is_upkeep_running = upkeep.manifest.is_some() || upkeep.next_file.is_some();
         self.is_upkeep_running.then_some(upkeep)
     }

@@ -27,6 +27,9 @@ const CLOCK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Delay of a requested early write, so that one write serves all shards that request it.
 const WRITE_SOON: Duration = Duration::from_millis(10);
+/// The pause between two writes for truncations. After a change of leader, many logs request one within a
+/// short time, and each write takes several fsyncs.
+const TRUNCATIONS_PAUSE: Duration = Duration::from_millis(50);
 
 /// Time for which the write of the high watermarks waits for the shards. Later values wait for the next one.
 const SHARDS_LATE_MAX: Duration = Duration::from_millis(200);
@@ -59,6 +62,8 @@ pub(super) struct CheckpointTask<R: Runtime> {
     early_write: Option<Instant>,
     /// The earliest time of a requested early write.
     pause_until: Instant,
+    /// The earliest time of the write for the waiting callers.
+    waiting_until: Instant,
     high_watermarks_every: Duration,
     /// When to write the high watermarks; `None` while they are unchanged.
     high_watermarks_at: Option<Instant>,
@@ -89,6 +94,7 @@ impl<R: Runtime> CheckpointTask<R> {
             next_write: Instant::default(),
             early_write: None,
             pause_until: Instant::default(),
+            waiting_until: Instant::default(),
             high_watermarks_every,
             high_watermarks_at: None,
         }
@@ -117,6 +123,7 @@ impl<R: Runtime> CheckpointTask<R> {
                     Some(message) => self.apply(message).await,
                     None => return,
                 },
+                () = self.rt.sleep_until(self.waiting_until), if !self.waiting.is_empty() => {}
                 () = self.rt.sleep_until(self.next_write), if self.changed => self.write_changes().await,
                 () = self.rt.sleep_until(early_write), if self.early_write.is_some() => self.write_early().await,
                 () = self.rt.sleep_until(high_watermarks_at), if self.high_watermarks_at.is_some() => {
@@ -125,7 +132,7 @@ impl<R: Runtime> CheckpointTask<R> {
                 () = self.rt.sleep_until(clock_at), if self.clock_at.is_some() => self.write_clock().await,
             }
             self.handled += usize::from(!self.waiting.is_empty());
-            if inbox.is_empty() || self.handled >= INBOX_MAX {
+            if (inbox.is_empty() && self.rt.now() >= self.waiting_until) || self.handled >= INBOX_MAX {
                 self.write_for_waiting().await;
             }
         };
@@ -210,6 +217,9 @@ impl<R: Runtime> CheckpointTask<R> {
         self.table.record(points);
         if self.dir_failure.has_failed() || self.table.needs_write(&name) {
             self.waiting.push(reply);
+            if truncate_to.is_none() {
+                self.waiting_until = Instant::default();
+            }
         } else {
             let _ = reply.send(Ok(()));
         }
@@ -224,7 +234,7 @@ impl<R: Runtime> CheckpointTask<R> {
             true => Err(dir_failed_error()),
             false => self.table.write(&self.directory).await,
         };
-        self.handled = 0;
+        (self.handled, self.waiting_until) = (0, self.rt.now() + TRUNCATIONS_PAUSE);
         for reply in self.waiting.drain(..) {
             let _ = reply.send(written.clone());
         }
