@@ -423,8 +423,9 @@ const BROKER: &[(&str, &str)] = &[
         "The maximum size of the write-ahead journal, which makes small appends to many partitions durable \
          with one fsync. With 0, the broker fsyncs each partition's segment instead.",
     ),
-    ("tidemark.journal.linger.ms", "The time from one fsync of the journal to the next while small appends arrive steadily, in \
-     milliseconds. The journal does not wait for clients that wait for it. 0 turns the delay off."),
+    ("tidemark.journal.linger.ms", "The time from one fsync of the journal to the next while small appends arrive steadily and \
+     the CPU or the disk delays them, in milliseconds. The journal does not wait for clients that wait for it. \
+     0 turns the delay off."),
     ("tidemark.pending.memory.bytes", "Memory for requests that wait for their responses. Followers have a separate budget of the same size."),
     ("tidemark.proxy.excluded.hosts", "The OAuth hosts that are reached without a proxy, separated by a vertical bar. A name may \
      start or end with *. Defaults to http.nonProxyHosts in KAFKA_OPTS and the loopback names."),
