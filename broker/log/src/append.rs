@@ -6,6 +6,7 @@
 //! ```
 
 use crate::Log;
+use crate::checkpoint::non_retriable;
 use crate::names::{self, segment_file};
 use crate::segment::{ActiveSegment, remove_segment};
 use bytes::Bytes;
@@ -350,7 +351,7 @@ impl<D: Disk> Log<D> {
             files.push(file);
             stored = Some(at);
         }
-        let synced = self.durability.snapshot.index_sync().sync(&self.disk, &self.dir, files).await;
+        let synced = self.disk.sync_many(files).await.map_err(non_retriable);
         synced.inspect_err(|error| self.durability.set_failed(error))?;
         if let Some(at) = stored {
             self.producer_state.publish(&self.disk, &self.dir, at).await?;

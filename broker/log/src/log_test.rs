@@ -188,6 +188,7 @@ fn recovery_rewrites_records_after_failed_fsync() {
     log.fail_sync(&error);
     assert!(log.begin_sync().is_none(), "no retry");
     drop(log);
+    disk.kill();
     // After a kill without power loss, the record is readable but only from the page cache.
     let (log, found) = try_open(&disk, &LogConfig::default(), Recovery::default()).unwrap();
     assert_eq!((log.durable_end(), found.rewritten_bytes), (DurableEnd(Offset(1)), log.size_bytes()));
@@ -498,6 +499,7 @@ fn append_avoids_file_whose_fsync_may_have_failed() {
         log.begin_epoch(LeaderEpoch(1));
         disk.fail_syncs(1);
         finish(log.begin_sync().expect("an epoch has begun").run(&disk)).expect_err("the sync fails");
+        disk.kill();
         let mut log = goes_on.reopen(&disk, log);
         append(&mut log, 2, 1, b"y");
         let end = sync(&disk, &mut log);

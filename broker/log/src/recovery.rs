@@ -20,7 +20,6 @@
 //! everything was made durable at startup ([`Recovery::settled`]), recovery neither writes nor fsyncs them.
 
 pub(crate) mod index_mark;
-mod index_sync;
 pub(crate) mod snapshot;
 mod start;
 

@@ -5,6 +5,7 @@ use crate::buffers::BufferPool;
 use crate::counters::Histogram;
 use crate::platform::{FileSystem, Platform};
 use crate::thread_pool::ThreadPool;
+use runtime::FsyncResults;
 use std::io;
 use std::num::NonZero;
 use std::sync::Arc;
@@ -33,6 +34,7 @@ pub(crate) struct DirIo {
     pub(crate) buffers: BufferPool,
     /// The durations of the fsyncs of files and directories.
     pub(crate) fsyncs: Histogram,
+    pub(crate) fsync_results: FsyncResults,
     /// Whether the file system is on another machine, so that even `fstat` and `close` can wait.
     pub(crate) is_remote: bool,
     /// Whether a read can find out without waiting that its data is not in the page cache.
@@ -73,6 +75,7 @@ impl DirIo {
             background: Background::new(),
             buffers: BufferPool::default(),
             fsyncs: Histogram::default(),
+            fsync_results: FsyncResults::default(),
             is_remote: file_system.is_remote,
             can_probe_cache: file_system.is_local,
             platform,

@@ -1,15 +1,13 @@
 //! The data directory: directory operations and locks, all relative to one open directory descriptor.
 
 use crate::dir_io::DirIo;
-use crate::dir_syncs::DirSyncs;
-use crate::errno::{disk_error, sync_error, uninterrupted};
+use crate::errno::{disk_error, uninterrupted};
 use crate::file::TokioFile;
 use crate::platform::{FileSystem, Platform};
-use crate::sync_state::SyncState;
 use crate::sync_strategy::{Strategy, dirty_bytes, sync_file_system, sync_in_parallel, write_back_all};
 use crate::write_many::write_many;
-use crate::{background, writeback};
-use runtime::{Disk, DiskError, Entry, EntryKind, FileWrite, OpenMode};
+use crate::{background, fsync, writeback};
+use runtime::{Disk, DiskError, Entry, EntryKind, FileWrite, FsyncTarget, OpenMode};
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
 use rustix::fs::{AtFlags, Dir, FileType, Mode, OFlags};
 use rustix::io::Errno;
@@ -34,9 +32,6 @@ pub struct TokioDisk {
     /// The data directory, opened once before any write. A `syncfs` on a later descriptor would miss the
     /// errors that another process has seen meanwhile.
     root: Arc<OwnedFd>,
-    /// The state of `syncfs` on `root`.
-    syncfs_state: Arc<SyncState>,
-    dir_syncs: Arc<DirSyncs>,
     file_system: FileSystem,
     /// See [`Platform::boot_id`]. It cannot change, because `root` keeps the file system mounted.
     pub(crate) boot_id: Option<Arc<str>>,
@@ -61,8 +56,7 @@ impl TokioDisk {
         let file_system = platform.file_system(root.as_fd());
         let io = Arc::new(DirIo::new(platform, file_system)?);
         let boot_id = platform.boot_id(root.as_fd()).map(Arc::from);
-        let (root, syncfs_state) = (Arc::new(root), Arc::default());
-        Ok(TokioDisk { root, syncfs_state, dir_syncs: Arc::default(), file_system, boot_id, io })
+        Ok(TokioDisk { root: Arc::new(root), file_system, boot_id, io })
     }
 
     /// Syncs `files` with `strategy` instead of the automatically chosen one. After an error, the sync counts
@@ -80,9 +74,8 @@ impl TokioDisk {
         match strategy {
             Strategy::AtOnce(threads) => sync_in_parallel(files, threads, &self.io.writes, permits).await,
             Strategy::FileSystem if self.file_system.has_syncfs => {
-                let (platform, root, state) =
-                    (self.io.platform, self.root.clone(), self.syncfs_state.clone());
-                self.io.writes.run(move || sync_file_system(platform, &root, &state, files)).await
+                let (io, root) = (self.io.clone(), self.root.clone());
+                self.io.writes.run(move || sync_file_system(&io, &root, files)).await
             }
             Strategy::InTurn | Strategy::FileSystem => {
                 sync_in_parallel(files, 1, &self.io.writes, permits).await
@@ -125,17 +118,20 @@ impl Disk for TokioDisk {
             tokio::task::coop::consume_budget().await;
             cached = open_cached(self.io.platform, self.root.as_fd(), path, flags);
         }
-        let fd = match cached {
+        let (fd, target) = match cached {
             Some(opened) => opened.map_err(|errno| disk_error("open", path, errno))?,
             None => self.blocking("open", path, move |root, path| open_file(root, path, flags)).await?,
         };
-        Ok(TokioFile::new(fd, path, self.io.clone()))
+        if matches!(mode, OpenMode::CreateNew | OpenMode::Truncate) {
+            self.io.fsync_results.emptied(&target);
+        }
+        Ok(TokioFile::new(fd, target, path, self.io.clone()))
     }
 
     async fn lock(&self, path: &Path) -> Result<TokioLock, DiskError> {
         let platform = self.io.platform;
         self.blocking("lock", path, move |root, path| {
-            let fd = open_file(root, path, OFlags::RDWR | OFlags::CREATE)?;
+            let (fd, _) = open_file(root, path, OFlags::RDWR | OFlags::CREATE)?;
             platform.lock(fd.as_fd())?;
             Ok(TokioLock { _fd: fd })
         })
@@ -174,13 +170,13 @@ impl Disk for TokioDisk {
     /// treat an error as a failed fsync.
     async fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
         loop {
-            let (io, dir_syncs) = (self.io.clone(), self.dir_syncs.clone());
+            let io = self.io.clone();
             let permit = io.background.operation().await;
             let synced = self.blocking("sync_dir", path, move |root, path| {
                 let _permit = permit;
                 let fd = open_dir(root, path)?;
-                let synced = dir_syncs.run(path, || io.fsyncs.time(|| io.platform.sync_dir(fd.as_fd())));
-                Ok(synced.map_err(|errno| sync_error(path, errno)))
+                let call = || io.fsyncs.time(|| io.platform.sync_dir(fd.as_fd()));
+                Ok(fsync::run(&io.fsync_results, FsyncTarget::Directory(path.to_owned()), path, call))
             });
             match synced.await {
                 Err(error) if error.lacks_descriptor() => tokio::time::sleep(DESCRIPTOR_RETRY_INTERVAL).await,
@@ -218,13 +214,11 @@ impl Disk for TokioDisk {
         if !self.file_system.syncfs_reports_errors {
             return false;
         }
-        let (platform, state) = (self.io.platform, self.syncfs_state.clone());
-        let synced = self.blocking("sync_all", Path::new(""), move |root, _| {
+        let io = self.io.clone();
+        let synced = self.blocking("sync_all", Path::new(""), move |root, path| {
             let use_syncfs = dirty_bytes() <= SYNC_ALL_DIRTY_BYTES_MAX && is_single_file_system(root)?;
-            if use_syncfs {
-                state.run(|| platform.syncfs(root))?;
-            }
-            Ok(use_syncfs)
+            let call = || io.platform.syncfs(root);
+            Ok(use_syncfs && fsync::run(&io.fsync_results, FsyncTarget::FileSystem, path, call).is_ok())
         });
         synced.await.unwrap_or(false)
     }
@@ -273,7 +267,7 @@ fn open_cached(
     root: BorrowedFd<'_>,
     path: &Path,
     flags: OFlags,
-) -> Option<rustix::io::Result<OwnedFd>> {
+) -> Option<rustix::io::Result<(OwnedFd, FsyncTarget)>> {
     match platform.open_cached(root, path, flags | OFlags::CLOEXEC) {
         Ok(fd) => Some(reject_directory(fd)),
         Err(Errno::NOENT) => Some(Err(Errno::NOENT)),
@@ -281,16 +275,17 @@ fn open_cached(
     }
 }
 
-fn open_file(root: BorrowedFd<'_>, path: &Path, flags: OFlags) -> rustix::io::Result<OwnedFd> {
+fn open_file(root: BorrowedFd<'_>, path: &Path, flags: OFlags) -> rustix::io::Result<(OwnedFd, FsyncTarget)> {
     let fd = uninterrupted(|| rustix::fs::openat(root, path, flags | OFlags::CLOEXEC, Mode::from(0o666)))?;
     reject_directory(fd)
 }
 
 /// Rejects a directory. Opening one for reading succeeds, but the `Disk` trait requires `WrongKind`.
-fn reject_directory(fd: OwnedFd) -> rustix::io::Result<OwnedFd> {
-    match FileType::from_raw_mode(rustix::fs::fstat(&fd)?.st_mode) {
+fn reject_directory(fd: OwnedFd) -> rustix::io::Result<(OwnedFd, FsyncTarget)> {
+    let stat = rustix::fs::fstat(&fd)?;
+    match FileType::from_raw_mode(stat.st_mode) {
         FileType::Directory => Err(Errno::ISDIR),
-        _ => Ok(fd),
+        _ => Ok((fd, fsync::target(&stat))),
     }
 }
 

@@ -7,10 +7,9 @@ use crate::dir_io::DirIo;
 use crate::errno::{disk_error, read_error, sync_error, uninterrupted};
 use crate::platform::Platform;
 use crate::read_ahead::ReadAhead;
-use crate::sync_state::SyncState;
-use crate::{direct_io, file_range, writeback};
+use crate::{direct_io, file_range, fsync, writeback};
 use bytes::Bytes;
-use runtime::{DiskError, File, FileRange};
+use runtime::{DiskError, File, FileRange, FsyncTarget};
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
 use rustix::fs::Dev;
 use rustix::io::Errno;
@@ -45,7 +44,7 @@ pub struct TokioFile {
 pub(crate) struct OpenFile {
     /// `None` only while it is dropped.
     fd: Option<OwnedFd>,
-    sync_state: SyncState,
+    target: FsyncTarget,
     /// Whether writes bypass the page cache. The first durable write finds out.
     is_direct: OnceLock<bool>,
     /// Contains the pages that were written through this descriptor and not sent to the device. It only
@@ -71,12 +70,12 @@ impl Drop for OpenFile {
 }
 
 impl TokioFile {
-    pub(crate) fn new(fd: OwnedFd, path: &Path, io: Arc<DirIo>) -> TokioFile {
-        let (sync_state, is_direct, dirty, read_ahead) = Default::default();
+    pub(crate) fn new(fd: OwnedFd, target: FsyncTarget, path: &Path, io: Arc<DirIo>) -> TokioFile {
+        let (is_direct, dirty, read_ahead) = Default::default();
         TokioFile {
             open: Arc::new(OpenFile {
                 fd: Some(fd),
-                sync_state,
+                target,
                 is_direct,
                 dirty,
                 read_ahead,
@@ -262,9 +261,8 @@ impl OpenFile {
     /// Syncs data and length.
     pub(crate) fn sync(&self) -> Result<(), DiskError> {
         *self.dirty() = 0..0;
-        let fsync = || self.platform().sync_file(self.fd());
-        let synced = self.sync_state.run(|| self.io.fsyncs.time(fsync));
-        synced.map_err(|errno| sync_error(&self.path, errno))
+        let call = || self.io.fsyncs.time(|| self.platform().sync_file(self.fd()));
+        fsync::run(&self.io.fsync_results, self.target.clone(), &self.path, call)
     }
 
     pub(crate) fn write(&self, offset: u64, parts: &[Bytes]) -> Result<(), DiskError> {
@@ -325,7 +323,9 @@ impl OpenFile {
     /// Waits until the device has the queued pages in `range`. An error fails all later fsyncs.
     pub(crate) fn await_writeback(&self, range: Range<u64>) {
         if let Some(len) = NonZeroU64::new(range.end.saturating_sub(range.start)) {
-            let _ = self.sync_state.run(|| self.platform().await_writeback(self.fd(), range.start, len));
+            let running = self.io.fsync_results.begin(self.target.clone());
+            let written = self.platform().await_writeback(self.fd(), range.start, len);
+            drop(running.end(written.map_err(|errno| sync_error(&self.path, errno))));
         }
     }
 

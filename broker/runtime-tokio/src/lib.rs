@@ -17,7 +17,7 @@
 //! read_ahead.rs     the ranges that cold reads load
 //! writeback.rs      writeback and fsyncs within that budget
 //! buffers.rs        the buffer pool for large reads
-//! sync_state.rs     reports a failed sync to all users of a descriptor
+//! fsync.rs          reports a failed fsync to all users of a file
 //! sync_strategy.rs  group commits, with the strategy that measured fastest
 //! platform/         the system calls of Linux, and portable ones for development
 //! host.rs           the hostname and the user
@@ -36,19 +36,18 @@ mod buffers;
 mod config_file;
 mod counters;
 mod dir_io;
-mod dir_syncs;
 mod direct_io;
 mod disk;
 mod errno;
 mod file;
 mod file_range;
+mod fsync;
 mod host;
 mod lookups;
 mod net;
 mod platform;
 mod process_stats;
 mod read_ahead;
-mod sync_state;
 mod sync_strategy;
 mod thread_pool;
 mod threads;

@@ -1,11 +1,11 @@
 //! Group commit: syncs many files together, with one `fdatasync` for each.
 
-use crate::errno::{disk_error, sync_error};
+use crate::dir_io::DirIo;
+use crate::errno::disk_error;
 use crate::file::TokioFile;
-use crate::platform::Platform;
-use crate::sync_state::SyncState;
+use crate::fsync;
 use crate::thread_pool::ThreadPool;
-use runtime::DiskError;
+use runtime::{DiskError, FsyncTarget};
 use rustix::fd::{AsFd, OwnedFd};
 use std::path::Path;
 use std::sync::Arc;
@@ -91,13 +91,8 @@ fn sync_each(files: &[TokioFile]) -> Result<(), DiskError> {
     files.iter().try_for_each(|file| file.blocking_calls().sync())
 }
 
-/// Performs [`Strategy::FileSystem`] on the calling thread. `state` is that of `root`, the data directory.
-pub(crate) fn sync_file_system(
-    platform: &dyn Platform,
-    root: &OwnedFd,
-    state: &SyncState,
-    files: Vec<TokioFile>,
-) -> Result<(), DiskError> {
+/// Performs [`Strategy::FileSystem`] on the calling thread. `root` is the data directory.
+pub(crate) fn sync_file_system(io: &DirIo, root: &OwnedFd, files: Vec<TokioFile>) -> Result<(), DiskError> {
     let root_path = Path::new("");
     let root_device = rustix::fs::fstat(root).map_err(|errno| disk_error("stat", root_path, errno))?.st_dev;
     let mut elsewhere = Vec::new();
@@ -106,7 +101,7 @@ pub(crate) fn sync_file_system(
             elsewhere.push(file);
         }
     }
-    state.run(|| platform.syncfs(root.as_fd())).map_err(|errno| sync_error(root_path, errno))?;
+    fsync::run(&io.fsync_results, FsyncTarget::FileSystem, root_path, || io.platform.syncfs(root.as_fd()))?;
     sync_each(&elsewhere)
 }
 

@@ -58,7 +58,8 @@ fn one_failed_file_fails_the_group_commit() {
             // Syncing a pipe fails with EINVAL. It is not on the data directory's file system, so the
             // `syncfs` strategy syncs it individually too.
             let (_reader, writer) = rustix::pipe::pipe().unwrap();
-            let bad = TokioFile::new(writer, Path::new("bad"), rt.disk().io.clone());
+            let target = fsync::target(&rustix::fs::fstat(&writer).unwrap());
+            let bad = TokioFile::new(writer, target, Path::new("bad"), rt.disk().io.clone());
             for strategy in [Strategy::InTurn, Strategy::AtOnce(4), Strategy::FileSystem] {
                 let files = vec![good.clone(), bad.clone(), good.clone()];
                 let error = rt.disk().sync_by(strategy, files).await.unwrap_err();

@@ -13,9 +13,9 @@
 //! * Killing the process loses no completed write. An interrupted write leaves a prefix of any length. A
 //!   power loss is a crash.
 //! * **After a failed `sync`, no data written to that file since its last successful `sync` can be trusted**,
-//!   even if it reads back correctly and a second `sync` succeeds. The caller must not retry on that file,
-//!   and the log directory goes offline. Bytes that the next process writes again, in place, become durable
-//!   by a successful `sync`, which also stores the file's length.
+//!   even if it reads back correctly. This process's overlapping and later syncs of that file fail too, on
+//!   any handle, and the log directory goes offline. The next process's syncs succeed, but store only the
+//!   file's length and the bytes that it has written again, in place.
 //! * **Readable does not mean durable.** Data that recovery finds after a kill may be only in the page cache.
 //!   It counts as durable once this incarnation has synced it.
 //! * Reads may return corrupt bytes or fail, once or every time. Writes may fail on a full disk after writing

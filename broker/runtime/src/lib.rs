@@ -8,6 +8,7 @@ mod disk;
 mod event;
 mod file_range;
 mod file_write;
+mod fsync_results;
 mod loggers;
 mod metrics;
 mod net;
@@ -23,6 +24,8 @@ pub use event::{Acks, CompletedRequest, FencingReason, OfflineReason};
 pub use file_range::FileRange;
 #[doc(hidden)]
 pub use file_write::{AfterWrite, FileWrite};
+#[doc(hidden)]
+pub use fsync_results::{FsyncResults, FsyncTarget, RunningFsync};
 pub use loggers::{LogLevel, Loggers};
 #[doc(hidden)]
 pub use metrics::DiskMetrics;

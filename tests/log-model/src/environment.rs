@@ -89,6 +89,7 @@ impl Environment {
     }
 
     pub(crate) fn power_loss(&self, seed: Option<u64>) {
+        self.disk.kill();
         if let Some(seed) = seed {
             self.disk.power_loss(seed);
             self.boot.update(|boot| boot + 1);

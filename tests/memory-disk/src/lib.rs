@@ -1,7 +1,7 @@
 //! An in-memory disk for tests. A crash may lose everything that the crash contract does not guarantee.
 //!
 //! `power_loss` uses a seed to choose which unsynced writes, lengths and directory entries survive, and tears
-//! writes at sector boundaries. To simulate a kill, drop the log and keep the disk. `stop_after` blocks every
+//! writes at sector boundaries. To simulate a kill, drop the log and call `kill`. `stop_after` blocks every
 //! operation from the n-th on, so a test can crash at any point. After a failed fsync, a file still returns
 //! the lost data.
 #![allow(clippy::disallowed_types, reason = "the state that all handles of a disk share")]
@@ -11,7 +11,7 @@ mod operations;
 
 use bytes::Bytes;
 pub use executor::{finish, run};
-use runtime::{DiskError, DiskErrorKind};
+use runtime::{DiskError, DiskErrorKind, FsyncResults, FsyncTarget};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -75,6 +75,7 @@ struct State {
     handles: Arc<()>,
     fails_next: bool,
     lacks_sync_all: bool,
+    fsync_results: FsyncResults,
     failed_syncs: u64,
     fail_syncs: u64,
     fail_writes: u64,
@@ -172,6 +173,12 @@ impl State {
         path == Path::new("") || self.visible.get(path) == Some(&Node::Dir)
     }
 
+    fn sync_file(&mut self, inode: u64) -> Result<(), DiskError> {
+        let result =
+            self.sync(inode).then_some(()).ok_or_else(|| error(DiskErrorKind::Io, "sync", Path::new("")));
+        finish(self.fsync_results.begin(FsyncTarget::File { device: 0, inode }).end(result))
+    }
+
     fn sync(&mut self, inode: u64) -> bool {
         let fails = std::mem::take(&mut self.fails_next) || self.fail_syncs > 0;
         self.failed_syncs += u64::from(fails);
@@ -247,9 +254,15 @@ impl MemoryDisk {
         if fails { Err(error(DiskErrorKind::Io, op, path)) } else { Ok(()) }
     }
 
+    /// Simulates the end of a process. The next one does not know which fsyncs have failed.
+    pub fn kill(&self) {
+        self.state().fsync_results = FsyncResults::default();
+    }
+
     /// Simulates a power loss. The seed selects which unsynced changes survive: none for seed 0, all for seed
     /// 1.
     pub fn power_loss(&self, seed: u64) {
+        self.kill();
         let mut state = self.state();
         let state = &mut *state;
         let mut rng = FaultRng(seed);

@@ -21,6 +21,7 @@ impl Disk for MemoryDisk {
             (OpenMode::CreateNew, Some(_)) => return Err(error(DiskErrorKind::AlreadyExists, "open", path)),
             (OpenMode::Truncate, Some(inode)) => {
                 state.change(inode, Change::SetLen(0));
+                state.fsync_results.emptied(&FsyncTarget::File { device: 0, inode });
                 inode
             }
             (_, Some(inode)) => inode,
@@ -125,7 +126,7 @@ impl Disk for MemoryDisk {
         self.step().await;
         let mut state = self.state();
         state.sync_calls += 1;
-        let failed = files.iter().filter(|file| !state.sync(file.inode)).count();
+        let failed = files.iter().filter(|file| state.sync_file(file.inode).is_err()).count();
         if failed == 0 { Ok(()) } else { Err(error(DiskErrorKind::Io, "sync_many", Path::new(""))) }
     }
 
@@ -196,9 +197,6 @@ impl File for MemoryFile {
         self.disk.step().await;
         let mut state = self.disk.state();
         state.sync_calls += 1;
-        match state.sync(self.inode) {
-            true => Ok(()),
-            false => Err(error(DiskErrorKind::Io, "sync", Path::new(""))),
-        }
+        state.sync_file(self.inode)
     }
 }

@@ -12,7 +12,6 @@ use crate::checkpoint::non_retriable;
 use crate::names::{self, TEMPORARY, segment_file};
 use crate::producers::files;
 use crate::recovery::index_mark::{self, IndexMark};
-use crate::recovery::index_sync::IndexSync;
 use crate::{AppendError, Log};
 use bytes::Bytes;
 use model::Offset;
@@ -37,18 +36,13 @@ pub(crate) struct SnapshotState {
     covered: u64,
     /// The job for the next sync.
     prepared: Option<SnapshotJob>,
-    /// Set while an outstanding sync ticket has a job.
-    running: Option<IndexSync>,
+    /// Whether an outstanding sync ticket has a job.
+    is_running: bool,
 }
 
 impl SnapshotState {
     pub(crate) fn is_prepared(&self) -> bool {
         self.prepared.is_some()
-    }
-
-    /// Orders an fsync of the active indexes with that of the running job, if there is one.
-    pub(crate) fn index_sync(&self) -> IndexSync {
-        self.running.clone().unwrap_or_default()
     }
 
     /// Records that another segment has become active.
@@ -58,7 +52,7 @@ impl SnapshotState {
 
     /// Prepares a truncation or a reset.
     pub(crate) fn discard(&mut self) {
-        assert!(self.running.is_none(), "a snapshot is being stored");
+        assert!(!self.is_running, "a snapshot is being stored");
         self.rolled();
     }
 }
@@ -78,7 +72,6 @@ pub(crate) struct SnapshotJob {
     high_watermark: Offset,
     /// The snapshots to remove.
     obsolete: Vec<Offset>,
-    index_sync: IndexSync,
     is_stored: bool,
 }
 
@@ -116,7 +109,7 @@ impl SnapshotJob {
             file.write_at(0, vec![content.clone()]).await?;
             files.push(file);
         }
-        self.index_sync.sync(disk, dir, files).await?;
+        disk.sync_many(files).await.map_err(non_retriable)?;
         if self.producers.is_some() {
             disk.rename(temp, &segment_file(dir, self.at, names::PRODUCERS)).await?;
         }
@@ -160,7 +153,6 @@ impl<D: Disk> Log<D> {
             mark: None,
             high_watermark,
             obsolete: Vec::new(),
-            index_sync: IndexSync::default(),
             is_stored: false,
         });
         Ok(())
@@ -181,14 +173,14 @@ impl<D: Disk> Log<D> {
         let kept: Vec<Offset> = committed.chain(job.obsolete.first()).copied().collect();
         job.obsolete.retain(|at| !kept.contains(at));
         job.mark = self.durability.snapshot.mark;
-        self.durability.snapshot.running = Some(job.index_sync.clone());
+        self.durability.snapshot.is_running = true;
         Some(job)
     }
 
     /// Records the result of a ticket's job, which may not have run.
     pub(crate) fn finish_snapshot(&mut self, job: SnapshotJob) {
         let state = &mut self.durability.snapshot;
-        (state.mark, state.running) = (job.mark, None);
+        (state.mark, state.is_running) = (job.mark, false);
         if !job.is_stored {
             state.covered = 0;
             return;
@@ -211,7 +203,7 @@ impl<D: Disk> Log<D> {
     /// Removes the mark after a roll, unless a ticket is using it. A crash may safely restore it.
     pub(crate) async fn remove_sealed_mark(&mut self) -> Result<(), DiskError> {
         let state = &mut self.durability.snapshot;
-        if state.running.is_none() {
+        if !state.is_running {
             state.mark = index_mark::replace(&self.disk, &self.dir, state.mark, None).await?;
         }
         Ok(())

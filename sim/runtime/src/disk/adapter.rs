@@ -4,7 +4,9 @@ use super::call::DiskCall;
 use super::directory::Inode;
 use super::perform::{DiskRequest, DiskResponse, FileRef};
 use crate::runtime::Process;
-use ::runtime::{Disk, DiskError, DiskErrorKind, Entry, File, FileRange, OpenMode};
+use ::runtime::{
+    Disk, DiskError, DiskErrorKind, Entry, File, FileRange, FsyncResults, FsyncTarget, OpenMode,
+};
 use bytes::Bytes;
 use std::ops::Range;
 use std::path::Path;
@@ -14,12 +16,13 @@ use std::sync::Arc;
 #[derive(Clone)]
 pub struct SimDisk {
     process: Process,
+    fsync_results: Arc<FsyncResults>,
 }
 
 /// An open file of a simulated process.
 #[derive(Clone)]
 pub struct SimFile {
-    process: Process,
+    disk: SimDisk,
     file: FileRef,
     writable: bool,
 }
@@ -33,7 +36,21 @@ pub struct SimLock {
 
 impl SimDisk {
     pub(crate) fn new(process: Process) -> SimDisk {
-        SimDisk { process }
+        SimDisk { process, fsync_results: Arc::default() }
+    }
+
+    /// Executes an fsync under the rule that the real disk follows.
+    async fn fsync(&self, targets: Vec<FsyncTarget>, request: DiskRequest) -> Result<(), DiskError> {
+        let running: Vec<_> = targets.into_iter().map(|target| self.fsync_results.begin(target)).collect();
+        let result = self.execute(request).await;
+        // A directory that cannot be opened gets no fsync.
+        if let Err(DiskError { kind: DiskErrorKind::NotFound | DiskErrorKind::WrongKind, .. }) = result {
+            return result;
+        }
+        for reliable in running.into_iter().map(|fsync| fsync.end(result.clone())).collect::<Vec<_>>() {
+            reliable.await?;
+        }
+        result
     }
 
     async fn execute(&self, request: DiskRequest) -> Result<(), DiskError> {
@@ -49,7 +66,11 @@ impl Disk for SimDisk {
         let request = DiskRequest::Open { path: path.to_owned(), mode };
         match DiskCall::new(&self.process, request).await? {
             DiskResponse::File(file) => {
-                Ok(SimFile { process: self.process.clone(), file, writable: mode != OpenMode::Read })
+                let file = SimFile { disk: self.clone(), file, writable: mode != OpenMode::Read };
+                if matches!(mode, OpenMode::CreateNew | OpenMode::Truncate) {
+                    self.fsync_results.emptied(&file.target());
+                }
+                Ok(file)
             }
             _ => unreachable!("open returns a file"),
         }
@@ -88,12 +109,14 @@ impl Disk for SimDisk {
     }
 
     async fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
-        self.execute(DiskRequest::SyncDir { path: path.to_owned(), below: None }).await
+        let request = DiskRequest::SyncDir { path: path.to_owned(), below: None };
+        self.fsync(vec![FsyncTarget::Directory(path.to_owned())], request).await
     }
 
     async fn sync_many(&self, files: Vec<SimFile>) -> Result<(), DiskError> {
+        let targets = files.iter().map(SimFile::target).collect();
         let files = files.into_iter().map(|file| file.file).collect();
-        self.execute(DiskRequest::Sync { files, below: Vec::new() }).await
+        self.fsync(targets, DiskRequest::Sync { files, below: Vec::new() }).await
     }
 
     async fn sync_all(&self) -> bool {
@@ -110,8 +133,18 @@ impl Disk for SimDisk {
 }
 
 impl SimFile {
+    fn target(&self) -> FsyncTarget {
+        FsyncTarget::File { device: 0, inode: self.file.inode }
+    }
+
+    /// The file as the next process would open it, which does not know of a failed fsync.
+    #[cfg(test)]
+    pub(super) fn in_next_process(self) -> SimFile {
+        SimFile { disk: SimDisk::new(self.disk.process), ..self }
+    }
+
     async fn execute(&self, request: DiskRequest) -> Result<(), DiskError> {
-        DiskCall::new(&self.process, request).await.map(DiskResponse::nothing)
+        self.disk.execute(request).await
     }
 
     fn writable(&self, op: &'static str) -> Result<(), DiskError> {
@@ -131,7 +164,8 @@ impl File for SimFile {
     }
 
     async fn read_at(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
-        match DiskCall::new(&self.process, DiskRequest::Read { file: self.file.clone(), offset, len }).await?
+        match DiskCall::new(&self.disk.process, DiskRequest::Read { file: self.file.clone(), offset, len })
+            .await?
         {
             DiskResponse::Data(data) => Ok(data),
             _ => unreachable!("read returns data"),
@@ -144,14 +178,14 @@ impl File for SimFile {
     }
 
     async fn len(&self) -> Result<u64, DiskError> {
-        match DiskCall::new(&self.process, DiskRequest::Len { file: self.file.clone() }).await? {
+        match DiskCall::new(&self.disk.process, DiskRequest::Len { file: self.file.clone() }).await? {
             DiskResponse::Len(len) => Ok(len),
             _ => unreachable!("len returns a length"),
         }
     }
 
     async fn modified(&self) -> Result<i64, DiskError> {
-        match DiskCall::new(&self.process, DiskRequest::Modified { file: self.file.clone() }).await? {
+        match DiskCall::new(&self.disk.process, DiskRequest::Modified { file: self.file.clone() }).await? {
             DiskResponse::Modified(at_ms) => Ok(at_ms),
             _ => unreachable!("modified returns a time"),
         }
@@ -163,7 +197,7 @@ impl File for SimFile {
     }
 
     async fn sync(&self) -> Result<(), DiskError> {
-        self.execute(DiskRequest::Sync { files: vec![self.file.clone()], below: Vec::new() }).await
+        self.disk.sync_many(vec![self.clone()]).await
     }
 
     async fn start_writeback(&self, range: Range<u64>) {
@@ -179,7 +213,7 @@ impl File for SimFile {
     /// Allocates only the start of a large file, because the checkers read every byte of the journal.
     async fn allocate(&self, len: u64) {
         let len = if len < 1 << 20 { len } else { 16 << 10 };
-        if SimDisk::new(self.process.clone()).free().await.is_ok_and(|free| free >= len) {
+        if self.disk.free().await.is_ok_and(|free| free >= len) {
             let _ = self.set_len(len).await;
         }
     }

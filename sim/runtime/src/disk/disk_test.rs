@@ -152,8 +152,10 @@ fn data_of_failed_fsync_may_be_lost_after_later_successful_fsync() {
         node.disk().fail_next(NextFailure { op: DiskOp::Sync, path_contains: String::new() });
         file.sync().await.unwrap_err();
         assert_eq!(file.read_at(0, 1).await.unwrap(), "b", "the data is still readable from the page cache");
+        let reopened = rt.disk().open(path("f"), OpenMode::Write).await.unwrap();
+        reopened.sync().await.expect_err("this process knows of the failure");
         write(&file, 512, &[b'c'; 512]).await;
-        file.sync().await.unwrap();
+        file.in_next_process().sync().await.unwrap();
         sectors(&node, "f")
     });
     assert_eq!(seen, set(&["ac", "bc"]));
@@ -177,7 +179,7 @@ fn fsync_failing_with_no_space_may_also_lose_data() {
         write(&file, 0, b"b").await;
         node.disk().fail_next(NextFailure { op: DiskOp::Sync, path_contains: String::new() });
         let error = file.sync().await.unwrap_err();
-        file.sync().await.unwrap();
+        file.in_next_process().sync().await.unwrap();
         format!("{:?} {}", error.kind, sectors(&node, "f"))
     });
     assert_eq!(seen, set(&["Io a", "Io b", "NoSpace a", "NoSpace b"]));
@@ -191,7 +193,7 @@ fn failed_sync_many_affects_every_file() {
         write(&g, 0, b"b").await;
         node.disk().fail_next(NextFailure { op: DiskOp::Sync, path_contains: "g".to_owned() });
         rt.disk().sync_many(vec![f.clone(), g]).await.unwrap_err();
-        f.sync().await.unwrap();
+        f.in_next_process().sync().await.unwrap();
         sectors(&node, "f")
     });
     assert_eq!(seen, set(&["a", "b"]));

@@ -11,7 +11,7 @@ async fn after_failed_fsync(node: &NodeHandle, rt: &SimRuntime) -> SimFile {
     write(&file, 512, &[b'b'; 1024]).await;
     node.disk().fail_next(NextFailure { op: DiskOp::Sync, path_contains: String::new() });
     file.sync().await.unwrap_err();
-    file
+    file.in_next_process()
 }
 
 #[test]

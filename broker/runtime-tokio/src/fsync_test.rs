@@ -12,7 +12,7 @@ use std::io::Write;
 use std::path::Path;
 use std::process::Command;
 
-const TEST: &str = "sync_state::tests::failed_writeback_fails_every_overlapping_and_later_sync";
+const TEST: &str = "fsync::tests::failed_writeback_fails_every_overlapping_and_later_sync";
 /// Set in the mount namespace, whose process has a temporary working directory.
 const IN_NAMESPACE: &str = "TIDEMARK_TEST_IN_NAMESPACE";
 /// The first 16 MiB of the image are allocated, and hold all metadata. The file `old` takes their data
@@ -101,6 +101,11 @@ async fn check(call: Call, disk: &TokioDisk, pool: &Path) {
         for succeeded in calls {
             assert!(!succeeded.await.unwrap(), "{call:?} reports lost data as durable ({round})");
         }
+    }
+    if !matches!(call, Call::SyncAll | Call::SyncBy(_)) {
+        disk.rename(Path::new("0"), Path::new("renamed")).await.unwrap();
+        let reopened = disk.open(Path::new("renamed"), OpenMode::Write).await.unwrap();
+        assert!(reopened.sync().await.is_err(), "after {call:?}, a new descriptor misses the failure");
     }
 }
 
