@@ -1,7 +1,7 @@
 //! Starts the tasks that replicate the metadata log and publish its images.
 
 use super::storage_tasks::StorageTasks;
-use crate::cluster::local_replicas::{LocalReplicas, LogDirHandles};
+use crate::cluster::local_replicas::LocalReplicas;
 use crate::cluster::metadata_publisher::MetadataPublisher;
 use crate::diagnostics::Diagnostics;
 use crate::kraft::{Handle, QuorumMembers, RecoveredQuorum, committed_image};
@@ -45,14 +45,7 @@ impl MetadataTasks {
         let shards = &storage.shards;
         let LogDir { checkpoints, failure: dir_failure, set_aside, .. } = &*storage.dir;
         let members = quorum.replicas.clone();
-        let handles = LogDirHandles {
-            checkpoints: checkpoints.clone(),
-            dir_failure: dir_failure.clone(),
-            dir_deleter: storage.dir.deleter.clone(),
-            set_aside: set_aside.clone(),
-            space: storage.dir.space.clone(),
-        };
-        let local_replicas = LocalReplicas::new(rt, settings, shards, handles);
+        let local_replicas = LocalReplicas::new(rt, settings, shards, storage.dir.clone());
         let diagnostics = Diagnostics::new(rt.clone(), &local_replicas.traffic);
         let (committed, images) = committed_image::channel(
             ClusterImage::new(meta.cluster.clone()),

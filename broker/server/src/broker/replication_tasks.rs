@@ -61,7 +61,13 @@ impl<R: Runtime> Startup<R> {
         alter_partition::start(rt, me, epoch.clone(), for_isr, handle, shards.clone(), proposals);
         producer_id_manager::start(rt, me, epoch.clone(), for_ids, id_requests);
         self.start_log_cleaner(context.clone());
-        scrub::start(rt, &self.settings, shards.clone(), self.storage.corruption.clone());
+        scrub::start(
+            rt,
+            storage.dir.disk.clone(),
+            &self.settings,
+            shards.clone(),
+            self.storage.corruption.clone(),
+        );
         self.start_pause_detection(context.clone());
 
         let cluster = Cluster {
@@ -73,7 +79,7 @@ impl<R: Runtime> Startup<R> {
             space: storage.dir.space.clone(),
         };
         let failure = storage.dir.failure.clone();
-        removed_replicas::start(rt, cluster.clone(), storage.dir.set_aside.clone(), failure.clone());
+        removed_replicas::start(rt, cluster.clone(), &storage.dir);
         replica_repair::start(
             rt,
             cluster.clone(),

@@ -40,10 +40,11 @@ pub(super) async fn open_directory<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
 ) -> Result<(OpenDirectory<R::Disk>, Incarnation), StartError> {
-    let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
+    let disk = rt.disk().clone();
+    let mut directory = Directory::open(disk.clone()).await.map_err(StartError::Directory)?;
     let meta = identify(rt, &mut directory, settings).await?;
     let dir_failure = LogDirFailure::new();
-    let space = DiskSpaceMonitor::start(rt, settings, &dir_failure).await;
+    let space = DiskSpaceMonitor::start(rt, &disk, settings, &dir_failure).await;
     let (id, boot) = (Uuid::from_random_bits(rt.draw(), rt.draw()), rt.boot());
     if directory.has_stale_shutdown() {
         warn!(
@@ -63,7 +64,7 @@ pub(super) async fn open_directory<R: Runtime>(
     }
     directory.begin(boot.as_deref(), id).await.map_err(failed)?;
     Ok((
-        OpenDirectory { disk: rt.disk().clone(), directory, failure: dir_failure, space },
+        OpenDirectory { disk, directory, failure: dir_failure, space },
         Incarnation { id, meta, boot, previous },
     ))
 }

@@ -20,14 +20,10 @@ use super::added_replicas::AddedReplicas;
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
 use crate::shard::replica::messages::{AssignReplica, RemoveReplica, Role};
-use crate::storage::checkpoints::Checkpoints;
-use crate::storage::dir_deletion::DirDeleter;
-use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::dir_rename;
 use crate::storage::dir_rename::{DirOwner, RenameTo};
 use crate::storage::disk_full::DiskFullReporter;
-use crate::storage::disk_space::DiskSpaceMonitor;
-use crate::storage::set_aside::SetAside;
+use crate::storage::log_dir::LogDir;
 use crate::storage::tiered_topics;
 use crate::support::topic_stats::TopicStatsRegistry;
 use controller::{
@@ -51,11 +47,7 @@ pub struct LocalReplicas<R: Runtime> {
     pub(crate) rt: R,
     pub(crate) settings: BrokerSettings,
     pub(crate) shards: Shards,
-    pub(crate) checkpoints: Checkpoints,
-    pub(crate) dir_failure: LogDirFailure,
-    pub(crate) dir_deleter: DirDeleter,
-    set_aside: SetAside,
-    space: DiskSpaceMonitor,
+    pub(crate) dir: Arc<LogDir<R::Disk>>,
     full: DiskFullReporter,
     /// The last image applied to the shards; `None` until an image has this incarnation.
     pub(crate) applied_image: Option<ClusterImage>,
@@ -68,15 +60,6 @@ pub struct LocalReplicas<R: Runtime> {
     added: AddedReplicas,
     /// The per-topic counters that the shards update.
     pub(crate) traffic: TopicStatsRegistry,
-}
-
-/// The tasks of the log directory that [`LocalReplicas`] uses.
-pub struct LogDirHandles {
-    pub checkpoints: Checkpoints,
-    pub dir_failure: LogDirFailure,
-    pub dir_deleter: DirDeleter,
-    pub set_aside: SetAside,
-    pub space: DiskSpaceMonitor,
 }
 
 /// The directory of a removed replica.
@@ -97,18 +80,13 @@ impl<R: Runtime> LocalReplicas<R> {
         rt: &R,
         settings: &BrokerSettings,
         shards: &Shards,
-        handles: LogDirHandles,
+        dir: Arc<LogDir<R::Disk>>,
     ) -> LocalReplicas<R> {
-        let LogDirHandles { checkpoints, dir_failure, dir_deleter, set_aside, space } = handles;
         LocalReplicas {
             rt: rt.clone(),
             settings: settings.clone(),
             shards: shards.clone(),
-            checkpoints,
-            dir_failure,
-            dir_deleter,
-            set_aside,
-            space,
+            dir,
             full: DiskFullReporter::default(),
             applied_image: None,
             brokers: Arc::default(),
@@ -128,7 +106,7 @@ impl<R: Runtime> LocalReplicas<R> {
                 self.reject_tiered_topics(image)?;
                 self.rename_strays(image).await?;
                 if is_being_added(image, me) {
-                    self.added = AddedReplicas::load(self.rt.disk()).await;
+                    self.added = AddedReplicas::load(&self.dir.disk).await;
                 }
                 ClusterImage::new(image.cluster_id().clone())
             }
@@ -153,7 +131,7 @@ impl<R: Runtime> LocalReplicas<R> {
     fn reject_tiered_topics(&self, image: &ClusterImage) -> Result<(), ShardStopped> {
         let Some(error) = tiered_topics::start_error(&tiered_topics::find(image)) else { return Ok(()) };
         error!("cannot start: {error}");
-        if self.dir_failure.fail(OfflineReason::MetadataFailed) {
+        if self.dir.failure.fail(OfflineReason::MetadataFailed) {
             self.rt.report(Event::Fenced(OfflineReason::MetadataFailed));
         }
         Err(ShardStopped)
@@ -233,7 +211,7 @@ impl<R: Runtime> LocalReplicas<R> {
             return Ok(());
         }
         // Without a listing, each replica may have an old log.
-        let dirs = dir_rename::dirs(self.rt.disk()).await.ok();
+        let dirs = dir_rename::dirs(&self.dir.disk).await.ok();
         let mut closing = Vec::new();
         for change in unconfirmed {
             if dirs.as_ref().is_some_and(|dirs| !dirs.contains(&name_of(change).to_string())) {
@@ -253,8 +231,8 @@ impl<R: Runtime> LocalReplicas<R> {
         if !self.added.outdated.is_empty() {
             let names = self.added.outdated.values().map(name_of).collect();
             let target = RenameTo::Removed { wall_ms: self.rt.wall_ms() };
-            let renamed = dir_rename::rename_dirs(self.rt.disk(), &self.checkpoints, names, target).await;
-            self.set_aside.wake();
+            let renamed = dir_rename::rename_dirs(&self.dir.disk, &self.dir.checkpoints, names, target).await;
+            self.dir.set_aside.wake();
             if renamed.is_err() {
                 return self.handle_rename_result(renamed);
             }
@@ -265,7 +243,7 @@ impl<R: Runtime> LocalReplicas<R> {
             }
             self.assign(image, &changes).await?;
         }
-        match self.added.save(self.rt.disk()).await {
+        match self.added.save(&self.dir.disk).await {
             Err(error) if error.kind != DiskErrorKind::NoSpace => {
                 error!(%error, "cannot checkpoint the replicas that are being added");
                 Err(self.fail_dir())
@@ -312,18 +290,18 @@ impl<R: Runtime> LocalReplicas<R> {
         let (mut deleted, mut compared) = (Vec::new(), Vec::new());
         for (name, RemovedDir { topic, may_be_needed }) in &self.pending_deletion {
             // The directory now belongs to another topic.
-            if matches!(dir_rename::owner(self.rt.disk(), name).await?, DirOwner::Topic(owner) if owner != *topic)
+            if matches!(dir_rename::owner(&self.dir.disk, name).await?, DirOwner::Topic(owner) if owner != *topic)
             {
                 continue;
             }
             if *may_be_needed { &mut compared } else { &mut deleted }.push(name.clone());
         }
         self.rename_with_reserve(deleted, RenameTo::Deleted).await?;
-        self.dir_deleter.wake();
+        self.dir.deleter.wake();
         if !compared.is_empty() {
             let renamed =
                 self.rename_with_reserve(compared, RenameTo::Removed { wall_ms: self.rt.wall_ms() }).await;
-            self.set_aside.wake();
+            self.dir.set_aside.wake();
             renamed?;
         }
         for (name, RemovedDir { topic, .. }) in std::mem::take(&mut self.pending_deletion) {
@@ -338,8 +316,9 @@ impl<R: Runtime> LocalReplicas<R> {
         target: RenameTo,
     ) -> Result<(), DiskError> {
         loop {
-            match dir_rename::rename_dirs(self.rt.disk(), &self.checkpoints, names.clone(), target).await {
-                Err(error) if self.space.release_for(&error).await => {}
+            match dir_rename::rename_dirs(&self.dir.disk, &self.dir.checkpoints, names.clone(), target).await
+            {
+                Err(error) if self.dir.space.release_for(&error).await => {}
                 renamed => return renamed,
             }
         }
@@ -350,7 +329,7 @@ impl<R: Runtime> LocalReplicas<R> {
     async fn rename_strays(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
         let renamed = async {
             let strays = self.strays(image).await?;
-            dir_rename::rename_dirs(self.rt.disk(), &self.checkpoints, strays, RenameTo::Stray).await?;
+            dir_rename::rename_dirs(&self.dir.disk, &self.dir.checkpoints, strays, RenameTo::Stray).await?;
             if self.pending_deletion.is_empty() { Ok(()) } else { self.delete_removed().await }
         };
         let renamed = renamed.await;
@@ -361,7 +340,7 @@ impl<R: Runtime> LocalReplicas<R> {
     /// for deletion.
     async fn strays(&mut self, image: &ClusterImage) -> Result<Vec<PartitionName>, DiskError> {
         let me = self.settings.node_id;
-        let disk = self.rt.disk();
+        let disk = &self.dir.disk;
         let mut strays = Vec::new();
         for dir in dir_rename::dirs(disk).await? {
             let Some(name) = PartitionName::from_dir(&dir).filter(|name| name.topic != METADATA_TOPIC) else {
@@ -398,7 +377,7 @@ impl<R: Runtime> LocalReplicas<R> {
     }
 
     fn fail_dir(&self) -> ShardStopped {
-        if self.dir_failure.fail(OfflineReason::WriteFailed) {
+        if self.dir.failure.fail(OfflineReason::WriteFailed) {
             self.rt.report(Event::Fenced(OfflineReason::WriteFailed));
         }
         ShardStopped

@@ -107,7 +107,7 @@ impl<R: Runtime> MetadataPublisher<R> {
             tokio::select! { biased;
                 () = rt.sleep_until(retry_at.unwrap_or_default()), if is_pending => {
                     retry_at = None;
-                    if self.local_replicas.dir_failure.has_failed()
+                    if self.local_replicas.dir.failure.has_failed()
                         || self.local_replicas.retry_renames().await.is_err()
                     {
                         return;

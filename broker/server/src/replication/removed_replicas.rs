@@ -10,6 +10,7 @@
 use super::fetcher::Cluster;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::dir_rename::DirOwner;
+use crate::storage::log_dir::LogDir;
 use crate::storage::set_aside::inventory::AsideDir;
 use crate::storage::set_aside::{LostRecords, SetAside};
 use crate::support::node_client::NodeClient;
@@ -53,6 +54,7 @@ type Resolved = Vec<(AsideName, Option<LostRecords>)>;
 
 struct RemovedReplicas<R: Runtime> {
     rt: R,
+    disk: R::Disk,
     cluster: Cluster,
     set_aside: SetAside,
     /// By directory. Size limit: the directories of removed replicas.
@@ -60,9 +62,10 @@ struct RemovedReplicas<R: Runtime> {
 }
 
 /// Starts the task, which runs until the log directory fails.
-pub fn start<R: Runtime>(rt: &R, cluster: Cluster, set_aside: SetAside, dir_failure: LogDirFailure) {
-    let task = RemovedReplicas { rt: rt.clone(), cluster, set_aside, compared: BTreeMap::new() };
-    rt.spawn_detached("removed-replicas", task.run(dir_failure));
+pub fn start<R: Runtime>(rt: &R, cluster: Cluster, dir: &LogDir<R::Disk>) {
+    let (disk, set_aside) = (dir.disk.clone(), dir.set_aside.clone());
+    let task = RemovedReplicas { rt: rt.clone(), disk, cluster, set_aside, compared: BTreeMap::new() };
+    rt.spawn_detached("removed-replicas", task.run(dir.failure.clone()));
 }
 
 impl<R: Runtime> RemovedReplicas<R> {
@@ -132,8 +135,8 @@ impl<R: Runtime> RemovedReplicas<R> {
             return Ok(false);
         }
         let AsideKind::Removed { high_watermark } = dir.name.kind else { return Ok(true) };
-        let log = RemovedLog::list(self.rt.disk(), Path::new(&dir.name.dir())).await?;
-        let Some(last) = log.end(self.rt.disk()).await? else { return Ok(false) };
+        let log = RemovedLog::list(&self.disk, Path::new(&dir.name.dir())).await?;
+        let Some(last) = log.end(&self.disk).await? else { return Ok(false) };
         let (name, comparison) = (dir.name.clone(), RemovedComparison::new(last));
         let compared = Compared { name, key, high_watermark, log, last_epoch: last.epoch, comparison };
         self.compared.insert(dir.name.dir(), compared);
@@ -206,7 +209,7 @@ impl<R: Runtime> RemovedReplicas<R> {
             self.compared.get_mut(dir).expect("the directory was queried");
         let common_end = match comparison.leader_responded(theirs) {
             None => comparison.candidate().end,
-            Some(limit) => match log.end_within(self.rt.disk(), limit).await? {
+            Some(limit) => match log.end_within(&self.disk, limit).await? {
                 None => log.start(),
                 Some(batch) => {
                     comparison.continue_from(batch);

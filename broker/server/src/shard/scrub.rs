@@ -91,11 +91,17 @@ impl<R: Runtime> Shard<R> {
 }
 
 /// Starts the task, unless its rate is 0.
-pub fn start<R: Runtime>(rt: &R, settings: &BrokerSettings, shards: Shards, corruption: CorruptionReporter) {
+pub fn start<R: Runtime>(
+    rt: &R,
+    disk: R::Disk,
+    settings: &BrokerSettings,
+    shards: Shards,
+    corruption: CorruptionReporter,
+) {
     let (rate, interval) =
         (settings.scrub_bytes_per_second(), Duration::from_millis(settings.scrub_interval_ms()));
     if rate > 0 {
-        let scrub = Scrub { rt: rt.clone(), shards, corruption, rate, interval, saved_at: rt.now() };
+        let scrub = Scrub { rt: rt.clone(), disk, shards, corruption, rate, interval, saved_at: rt.now() };
         rt.spawn_detached("scrub", async move {
             scrub.run().await;
         });
@@ -138,6 +144,7 @@ impl Progress {
 /// The task. Its methods return `None` once the shards have stopped.
 struct Scrub<R: Runtime> {
     rt: R,
+    disk: R::Disk,
     shards: Shards,
     corruption: CorruptionReporter,
     /// Bytes per second.
@@ -235,16 +242,16 @@ impl<R: Runtime> Scrub<R> {
     }
 
     async fn load(&self) -> Option<Progress> {
-        let file = self.rt.disk().open(Path::new(FILE), OpenMode::Read).await.ok()?;
+        let file = self.disk.open(Path::new(FILE), OpenMode::Read).await.ok()?;
         Progress::decode(&file.read_at(0, FILE_LEN).await.ok()?)
     }
 
     /// After an error, the next start only repeats some work.
     async fn save(&mut self, progress: Progress) {
         self.saved_at = self.rt.now();
-        let file = match self.rt.disk().open(Path::new(FILE), OpenMode::Write).await {
+        let file = match self.disk.open(Path::new(FILE), OpenMode::Write).await {
             Ok(file) => Ok(file),
-            Err(_) => self.rt.disk().open(Path::new(FILE), OpenMode::CreateNew).await,
+            Err(_) => self.disk.open(Path::new(FILE), OpenMode::CreateNew).await,
         };
         if let Ok(file) = file {
             let _ = file.write_at(0, vec![progress.encode()]).await;

@@ -18,8 +18,9 @@ pub(super) const FILES: u64 = 16;
 const PROBE: u64 = FILES;
 
 /// The reserve files of a log directory.
-pub(super) struct ReserveFiles<R> {
+pub(super) struct ReserveFiles<R: Runtime> {
     rt: R,
+    disk: R::Disk,
     dir_failure: LogDirFailure,
     file_bytes: u64,
     /// The numbers of the files that exist.
@@ -28,14 +29,14 @@ pub(super) struct ReserveFiles<R> {
 
 impl<R: Runtime> ReserveFiles<R> {
     /// A reserve without files.
-    pub fn new(rt: R, dir_failure: LogDirFailure, file_bytes: u64) -> ReserveFiles<R> {
-        ReserveFiles { rt, dir_failure, file_bytes, held: BTreeSet::new() }
+    pub fn new(rt: R, disk: R::Disk, dir_failure: LogDirFailure, file_bytes: u64) -> ReserveFiles<R> {
+        ReserveFiles { rt, disk, dir_failure, file_bytes, held: BTreeSet::new() }
     }
 
     /// Takes over the files of an earlier process, and removes those that have another size.
     pub async fn find(&mut self) {
         for number in 0..=PROBE {
-            let Ok(file) = self.rt.disk().open(&path(number), OpenMode::Write).await else { continue };
+            let Ok(file) = self.disk.open(&path(number), OpenMode::Write).await else { continue };
             if number != PROBE && self.file_bytes > 0 && file.len().await == Ok(self.file_bytes) {
                 // A copy of the directory may have sparse files.
                 file.allocate(self.file_bytes).await;
@@ -80,7 +81,7 @@ impl<R: Runtime> ReserveFiles<R> {
     /// Creates a file that occupies `bytes`. After an error it does not exist.
     async fn create(&self, number: u64, bytes: u64) -> Result<(), DiskError> {
         let created = async {
-            let file = self.rt.disk().open(&path(number), OpenMode::Truncate).await?;
+            let file = self.disk.open(&path(number), OpenMode::Truncate).await?;
             file.allocate(bytes).await;
             if file.len().await? < bytes {
                 // The file system cannot allocate, or it is full.
@@ -98,7 +99,7 @@ impl<R: Runtime> ReserveFiles<R> {
     /// Removes a file durably, because a file system may reuse its blocks only then. If the file cannot be
     /// removed, the write that needs its space reports the state of the disk.
     async fn remove(&self, number: u64) {
-        let disk = self.rt.disk();
+        let disk = &self.disk;
         if !self.dir_failure.has_failed()
             && disk.remove_file(&path(number)).await.is_ok()
             && let Err(error) = disk.sync_dir(Path::new("")).await

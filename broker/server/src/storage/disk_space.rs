@@ -46,10 +46,11 @@ impl DiskSpaceMonitor {
     /// caller must hold the lock of the log directory.
     pub async fn start<R: Runtime>(
         rt: &R,
+        disk: &R::Disk,
         settings: &BrokerSettings,
         dir_failure: &LogDirFailure,
     ) -> DiskSpaceMonitor {
-        let size = rt.disk().size().await.unwrap_or(u64::MAX);
+        let size = disk.size().await.unwrap_or(u64::MAX);
         let limits = Limits::new(size, settings.disk_reserve_bytes(), settings.journal_bytes);
         let state = SpaceState::new(limits);
         let published = Arc::new(Published {
@@ -59,8 +60,15 @@ impl DiskSpaceMonitor {
             history: Locked::new(VecDeque::new()),
             copied: Locked::new([0; 2]),
         });
-        let files = ReserveFiles::new(rt.clone(), dir_failure.clone(), limits.file_bytes());
-        let mut task = Monitor { rt: rt.clone(), limits, state, files, published: published.clone() };
+        let files = ReserveFiles::new(rt.clone(), disk.clone(), dir_failure.clone(), limits.file_bytes());
+        let mut task = Monitor {
+            rt: rt.clone(),
+            disk: disk.clone(),
+            limits,
+            state,
+            files,
+            published: published.clone(),
+        };
         if limits.reserve > 0 || size < u64::MAX {
             task.files.find().await;
             task.measure().await;
@@ -158,6 +166,7 @@ impl DiskSpaceMonitor {
 
 struct Monitor<R: Runtime> {
     rt: R,
+    disk: R::Disk,
     limits: Limits,
     state: SpaceState,
     files: ReserveFiles<R>,
@@ -246,7 +255,7 @@ impl<R: Runtime> Monitor<R> {
     }
 
     async fn measure(&mut self) {
-        let disk = self.rt.disk();
+        let disk = &self.disk;
         // If the free space is unknown, only failed writes count.
         let sample = Sample {
             size: disk.size().await.unwrap_or(u64::MAX),

@@ -66,7 +66,8 @@ impl<D: Disk> LogDir<D> {
             dir_deleter: deleter.clone(),
             fd_permits: fd_permits.clone(),
         };
-        let (set_aside, unopened) = (SetAside::start(rt, settings, for_set_aside), UnopenedLogs::default());
+        let (set_aside, unopened) =
+            (SetAside::start(rt, disk.clone(), settings, for_set_aside), UnopenedLogs::default());
         LogDir { disk, journal, checkpoints, space, failure, stall, deleter, set_aside, unopened, fd_permits }
     }
 }

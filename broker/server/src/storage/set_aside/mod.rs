@@ -95,10 +95,16 @@ enum Message {
 
 impl SetAside {
     /// Starts the task.
-    pub fn start<R: Runtime>(rt: &R, settings: &BrokerSettings, handles: SetAsideHandles) -> SetAside {
+    pub fn start<R: Runtime>(
+        rt: &R,
+        disk: R::Disk,
+        settings: &BrokerSettings,
+        handles: SetAsideHandles,
+    ) -> SetAside {
         let (messages, inbox) = mpsc::unbounded_channel();
         let published = Arc::<Published>::default();
-        let task = SetAsideTask::new(rt.clone(), settings.set_aside_bytes(), handles, published.clone());
+        let task =
+            SetAsideTask::new(rt.clone(), disk, settings.set_aside_bytes(), handles, published.clone());
         rt.spawn_detached("set-aside", task.run(inbox));
         SetAside { messages, published, accepted_losses: AcceptedLosses::new(settings.node_id) }
     }

@@ -23,6 +23,7 @@ const COPIES_MAX: usize = 16;
 
 pub(super) struct SetAsideTask<R: Runtime> {
     rt: R,
+    disk: R::Disk,
     configured_limit: Option<u64>,
     handles: SetAsideHandles,
     published: Arc<Published>,
@@ -36,12 +37,13 @@ pub(super) struct SetAsideTask<R: Runtime> {
 impl<R: Runtime> SetAsideTask<R> {
     pub(super) fn new(
         rt: R,
+        disk: R::Disk,
         configured_limit: Option<u64>,
         handles: SetAsideHandles,
         published: Arc<Published>,
     ) -> SetAsideTask<R> {
         let (inventory, taken, waiting) = Default::default();
-        SetAsideTask { rt, configured_limit, handles, published, inventory, taken, waiting }
+        SetAsideTask { rt, disk, configured_limit, handles, published, inventory, taken, waiting }
     }
 
     pub(super) async fn run(mut self, mut inbox: mpsc::UnboundedReceiver<Message>) {
@@ -119,7 +121,7 @@ impl<R: Runtime> SetAsideTask<R> {
 
     /// Updates the inventory from the disk.
     async fn list(&mut self) -> Result<(), DiskError> {
-        let disk = self.rt.disk();
+        let disk = &self.disk;
         self.taken = dir_rename::dirs(disk).await?;
         self.inventory
             .dirs
@@ -166,7 +168,7 @@ impl<R: Runtime> SetAsideTask<R> {
     /// Renames a directory, unless the operator has removed it. It may use the disk reserve.
     async fn rename(&self, from: &str, to: &str) -> Result<(), DiskError> {
         loop {
-            match self.rt.disk().rename(Path::new(from), Path::new(to)).await {
+            match self.disk.rename(Path::new(from), Path::new(to)).await {
                 Err(error) if error.kind == DiskErrorKind::NotFound => return Ok(()),
                 Err(error) if self.handles.space.release_for(&error).await => {}
                 renamed => return renamed,
@@ -225,7 +227,7 @@ impl<R: Runtime> SetAsideTask<R> {
                     }
                 }
             }
-            self.rt.disk().sync_dir(Path::new("")).await?;
+            self.disk.sync_dir(Path::new("")).await?;
             for (index, request, dir) in kept {
                 self.waiting.remove(&request.records.partition);
                 self.report_kept(&request.records, &dir);
@@ -239,7 +241,7 @@ impl<R: Runtime> SetAsideTask<R> {
         let name =
             AsideName { partition: request.name.clone(), kind: AsideKind::Partial, time_ms: self.now_ms() };
         let name = name.reserve(&mut self.taken);
-        let (disk, permits, dir) = (self.rt.disk().clone(), self.handles.fd_permits.clone(), name.dir());
+        let (disk, permits, dir) = (self.disk.clone(), self.handles.fd_permits.clone(), name.dir());
         let task = self.rt.spawn("copy aside", async move {
             let _permit = permits.open_or_close().await;
             request.suffix.copy(&disk, Path::new(&dir), request.records.partition.topic).await
@@ -268,15 +270,15 @@ impl<R: Runtime> SetAsideTask<R> {
 
     /// Keeps the segments of a removed replica that have records which the leader lacks.
     async fn keep_removed(&mut self, name: &AsideName, records: &LostRecords) -> Result<(), DiskError> {
-        let log = RemovedLog::list(self.rt.disk(), Path::new(&name.dir())).await?;
+        let log = RemovedLog::list(&self.disk, Path::new(&name.dir())).await?;
         let fits = log.bytes_from(records.offsets.start) <= self.inventory.room(self.limit());
         if !fits && (records.committed_to.is_none() || records.is_accepted) {
             self.report_dropped(records, &name.partition.to_string());
             return self.delete(name).await;
         }
-        log.keep_from(self.rt.disk(), records.offsets.start).await?;
+        log.keep_from(&self.disk, records.offsets.start).await?;
         let dir = self.rename_for(name, records).await?;
-        self.rt.disk().sync_dir(Path::new("")).await?;
+        self.disk.sync_dir(Path::new("")).await?;
         self.report_kept(records, &dir);
         self.list().await
     }
