@@ -19,27 +19,32 @@ impl<R: Runtime> Shard<R> {
         }
         partition.update_watchers();
         if partition.needs_tick() {
-            self.needs_tick.insert(key);
+            self.isr_checks.watch(key);
         }
         if let Some(proposal) = step.propose {
             self.others.proposals.propose(key, proposal);
         }
         let mut completed = Vec::new();
-        self.purgatory.advance(key, WatchedOffset::End, partition.log.end().0, &mut completed);
+        self.delayed.purgatory.advance(key, WatchedOffset::End, partition.log.end().0, &mut completed);
         if let Some(Advance { to, .. }) = step.advance {
             self.rt.report(Event::HighWatermark { partition: key, to });
-            self.purgatory.advance(key, WatchedOffset::Committed, to, &mut completed);
+            self.delayed.purgatory.advance(key, WatchedOffset::Committed, to, &mut completed);
             partition.forget_stable_transactions();
         }
-        self.purgatory.advance(key, WatchedOffset::Stable, partition.last_stable_offset(), &mut completed);
-        if self.purgatory.has_waits(WatchedOffset::Local) {
+        self.delayed.purgatory.advance(
+            key,
+            WatchedOffset::Stable,
+            partition.last_stable_offset(),
+            &mut completed,
+        );
+        if self.delayed.purgatory.has_waits(WatchedOffset::Local) {
             let end = self.watched_offset(key, WatchedOffset::Local);
-            self.purgatory.advance(key, WatchedOffset::Local, end, &mut completed);
+            self.delayed.purgatory.advance(key, WatchedOffset::Local, end, &mut completed);
         }
-        if self.deleting_until.is_some()
+        if self.delayed.is_deleting()
             && let Some(start) = self.low_watermark(key)
         {
-            self.purgatory.advance(key, WatchedOffset::Deleted, start, &mut completed);
+            self.delayed.purgatory.advance(key, WatchedOffset::Deleted, start, &mut completed);
         }
         for delayed in completed {
             match delayed {
@@ -63,14 +68,13 @@ impl<R: Runtime> Shard<R> {
 
     pub(crate) fn expire(&mut self, now: Instant) {
         self.tail.expire(now);
-        for (delayed, open) in self.purgatory.expire(now) {
+        for (delayed, open) in self.delayed.expire(now) {
             match delayed {
                 DelayedRequest::Produce(delayed_produce) => self.produce_expired(delayed_produce, open, now),
                 DelayedRequest::Fetch(wake) => wake_fetch(&wake),
                 DelayedRequest::Delete(deleting) => deleting.failed(&open, ErrorCode::RequestTimedOut),
             }
         }
-        self.deleting_until = self.deleting_until.filter(|until| *until > now);
     }
 
     /// Fails the delayed requests of `key`, and wakes the fetches of its consumers.
@@ -81,11 +85,15 @@ impl<R: Runtime> Shard<R> {
         self.produce_requests.fail_partition(key, self.watched_offset(key, Committed), code);
         use WatchedOffset::{Committed, Deleted, Local, Stable};
         let completed =
-            self.purgatory.evict(key, &[Local, Committed, Stable, Deleted], |delayed| match delayed {
-                DelayedRequest::Produce(delayed_produce) => delayed_produce.fail_partition(key, code),
-                DelayedRequest::Fetch(_) => {}
-                DelayedRequest::Delete(deleting) => deleting.fail_partition(key, code),
-            });
+            self.delayed.purgatory.evict(
+                key,
+                &[Local, Committed, Stable, Deleted],
+                |delayed| match delayed {
+                    DelayedRequest::Produce(delayed_produce) => delayed_produce.fail_partition(key, code),
+                    DelayedRequest::Fetch(_) => {}
+                    DelayedRequest::Delete(deleting) => deleting.fail_partition(key, code),
+                },
+            );
         for delayed in completed {
             match delayed {
                 DelayedRequest::Produce(delayed_produce) => delayed_produce.done(),

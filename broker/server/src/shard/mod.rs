@@ -20,6 +20,7 @@
 pub(crate) mod cleanup;
 pub(crate) mod corruption;
 pub(crate) mod delayed_operations;
+mod delayed_requests;
 pub(crate) mod error_codes;
 pub(crate) mod fetch;
 pub(crate) mod flush;
@@ -43,19 +44,18 @@ use crate::storage::log_dir::LogDir;
 use crate::support::deadline_timer::DeadlineTimer;
 use crate::support::file_records::FileRangeLimit;
 use cleanup::compaction::CompactionState;
-use cleanup::delete_records::DelayedDeleteRecords;
 use cleanup::log_start::LogStartAdvancer;
 use cleanup::retention::RetentionChecker;
 use corruption::CorruptionReporter;
-use fetch::messages::Wake;
+use delayed_requests::{DelayedRequest, DelayedRequests};
 use fetch::tail_cache::TailCache;
 use flush::high_watermarks::HighWatermarkSchedule;
 use flush::recovery_points::PendingRecoveryPoints;
 use flush::tasks::IoTasks;
 use messages::Message;
-use model::config::{BrokerSettings, ReplicationSettings};
+use model::config::BrokerSettings;
 use model::time::Duration;
-use model::{BrokerEpoch, BrokerId, Instant, PartitionKey};
+use model::{BrokerId, Instant, PartitionKey};
 use open_files::OpenFiles;
 use operations::append_writes::AppendWrites;
 use operations::log_events::LogEvent;
@@ -63,22 +63,21 @@ use operations::queues::OperationQueues;
 use operations::{OPERATIONS_MAX, Operation};
 use outbox::{AssignmentSender, ProposalSender};
 use partition::Partition;
-use produce::delayed_produce::DelayedProduce;
 use produce::handover::Handovers;
 use produce::pauses::Pauses;
 use produce::producer_expiry::ProducerExpiry;
 use produce::requests::ProduceRequests;
 use protocol::ErrorCode;
-use purgatory::Purgatory;
 use replica::corrupt_logs::CorruptLogs;
 use replica::divergent_records::DivergentCopies;
 use replica::fetch_responses::FetchResponses;
+use replica::isr_checks::IsrChecks;
 use replica::open_queue::OpenQueue;
 use replica::roles::PendingRemovals;
 use runtime::internal::Event;
 use runtime::{Disk, OfflineReason, Runtime};
 use scheduler::Scheduler;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 
@@ -86,12 +85,6 @@ use tokio::sync::mpsc;
 pub const INBOX_MAX: usize = 1024;
 /// Messages that a shard takes from its inbox at once.
 const DRAIN_MAX: usize = 256;
-/// Capacity of a shard's purgatory. A further request completes at once, as if it had timed out.
-const DELAYED_MAX: usize = 100_000;
-/// Minimum purgatory size at which abandoned fetches are purged.
-const SWEEP_MIN: usize = 1024;
-/// Interval between checks for followers that lag or have stalled while joining the ISR.
-const TICK_EVERY: Duration = Duration::from_millis(500);
 
 /// Boxed, because a map allocates up to twice as many slots as it has entries, and a partition takes over a
 /// kilobyte.
@@ -101,15 +94,10 @@ type Partitions<D> = BTreeMap<PartitionKey, Box<Partition<D>>>;
 pub struct Shard<R: Runtime> {
     rt: R,
     me: BrokerId,
-    settings: ReplicationSettings,
-    /// The brokers eligible for an ISR and their epochs, from the latest image.
-    brokers: Arc<BTreeMap<BrokerId, BrokerEpoch>>,
     dir: Arc<LogDir<R::Disk>>,
     partitions: Partitions<R::Disk>,
     tail: TailCache,
-    purgatory: Purgatory<DelayedRequest>,
-    /// Purgatory size at which abandoned fetches are next purged.
-    sweep_at: usize,
+    delayed: DelayedRequests,
     operations: OperationQueues<Operation>,
     produce_requests: ProduceRequests,
     fetch_responses: FetchResponses,
@@ -120,21 +108,16 @@ pub struct Shard<R: Runtime> {
     log_starts: LogStartAdvancer<R>,
     retention: RetentionChecker<R>,
     cleaning: CompactionState<R::Disk>,
-    /// The latest deadline of a delayed DeleteRecords request; `None` if there is none.
-    deleting_until: Option<Instant>,
     open_queue: OpenQueue<R>,
     pending_removals: PendingRemovals,
     /// Logs known to be corrupt, including those that could not be opened.
     corrupt: CorruptLogs,
     divergent: DivergentCopies,
     others: ShardHandles,
-    /// Time of the next check for lagging followers.
-    next_tick: Instant,
-    /// The partitions to check then; all others are idle. Size limit: the shard's partitions.
-    needs_tick: BTreeSet<PartitionKey>,
+    isr_checks: IsrChecks,
     handovers: Handovers,
     producer_expiry: ProducerExpiry,
-    high_watermark_schedule: HighWatermarkSchedule,
+    high_watermarks: HighWatermarkSchedule,
     recovery_points: PendingRecoveryPoints,
     full: DiskFullReporter,
 }
@@ -156,13 +139,6 @@ pub struct ShardHandles {
     pub pauses: Pauses,
 }
 
-/// A request in the shard's purgatory.
-enum DelayedRequest {
-    Produce(DelayedProduce),
-    Fetch(mpsc::Sender<Wake>),
-    Delete(DelayedDeleteRecords),
-}
-
 impl<R: Runtime> Shard<R> {
     /// A shard without partitions.
     pub fn new(
@@ -172,10 +148,9 @@ impl<R: Runtime> Shard<R> {
         dir: Arc<LogDir<R::Disk>>,
         others: ShardHandles,
     ) -> Shard<R> {
-        let next_tick = rt.now() + TICK_EVERY;
         let producer_expiry = ProducerExpiry::new(rt.now(), settings.producers);
         let every = Duration::from_millis(settings.replication.high_watermark_every_ms);
-        let high_watermark_schedule = HighWatermarkSchedule::new(rt.now(), every);
+        let high_watermarks = HighWatermarkSchedule::new(rt.now(), every);
         let recovery_points = PendingRecoveryPoints::new(rt.now(), settings.recovery_point_bytes);
         let retention = RetentionChecker::new(rt.now(), settings, dir.checkpoints.retention_clock());
         let for_scheduler = scheduler::Settings {
@@ -186,12 +161,9 @@ impl<R: Runtime> Shard<R> {
         };
         Shard {
             me: settings.node_id,
-            settings: settings.replication,
-            brokers: Arc::default(),
             partitions: BTreeMap::new(),
             tail,
-            purgatory: Purgatory::new(DELAYED_MAX),
-            sweep_at: SWEEP_MIN,
+            delayed: DelayedRequests::new(),
             operations: OperationQueues::new(),
             produce_requests: ProduceRequests::default(),
             fetch_responses: FetchResponses::default(),
@@ -202,18 +174,16 @@ impl<R: Runtime> Shard<R> {
             log_starts: LogStartAdvancer::new(),
             retention,
             cleaning: CompactionState::new(),
-            deleting_until: None,
             open_queue: OpenQueue::new(),
             pending_removals: PendingRemovals::new(),
             corrupt: CorruptLogs::new(),
             divergent: DivergentCopies::new(),
             full: DiskFullReporter::with_monitor(dir.space.clone()),
             others,
-            next_tick,
-            needs_tick: BTreeSet::new(),
+            isr_checks: IsrChecks::new(settings.replication, rt.now()),
             handovers: Handovers::default(),
             producer_expiry,
-            high_watermark_schedule,
+            high_watermarks,
             recovery_points,
             dir,
             rt,
@@ -295,8 +265,13 @@ impl<R: Runtime> Shard<R> {
         self.start_openings(now);
         self.complete_removals();
         self.expire_producers(now);
-        self.checkpoint_high_watermarks_if_due(now);
-        self.report_recovery_points(now);
+        if now >= self.high_watermarks.due() {
+            self.high_watermarks.report(&mut self.partitions, &self.dir.checkpoints, now);
+        }
+        if self.scheduler.take_checkpoint() {
+            self.recovery_points.make_urgent();
+        }
+        self.recovery_points.report(&self.partitions, &self.dir.checkpoints, now);
     }
 
     /// Runs the operations that need not wait, and starts their I/O. With `writes`, also starts background
@@ -318,12 +293,12 @@ impl<R: Runtime> Shard<R> {
 
     /// The earliest deadline of the shard's timed work.
     fn due(&self) -> Instant {
-        let waiting = [self.purgatory.next_deadline(), self.open_queue.next_try(), self.tick_due()];
+        let isr_check = self.isr_checks.due(self.delayed.purgatory.delayed() > 0);
+        let waiting = [self.delayed.purgatory.next_deadline(), self.open_queue.next_try(), isr_check];
         let kept = [self.tail.due(), self.recovery_points.due(), self.handovers.due()];
         let io = [self.log_starts.due(), self.scheduler.due(), self.append_writes.due()];
         let io = io.into_iter().filter(|_| !self.dir.failure.has_failed());
-        let always =
-            self.producer_expiry.due().min(self.high_watermark_schedule.due()).min(self.retention.due());
+        let always = self.producer_expiry.due().min(self.high_watermarks.due()).min(self.retention.due());
         waiting.into_iter().chain(kept).chain(io).flatten().fold(always, Instant::min)
     }
 
@@ -334,7 +309,7 @@ impl<R: Runtime> Shard<R> {
             Message::DelayFetch(fetch_delay) => self.delay_fetch(fetch_delay),
             Message::ListOffsets(list) => self.list_offsets(list),
             Message::DeleteRecords(delete) => self.delete_records(delete),
-            Message::DescribeProducers(describe) => self.describe_producers(describe),
+            Message::DescribeProducers(describe) => describe.serve(&self.partitions, &self.dir.failure),
             Message::GetLogStats(reply) => {
                 // The caller may have stopped waiting.
                 let _ = reply.send(self.partitions.values().map(|partition| partition.stats()).collect());
@@ -342,7 +317,7 @@ impl<R: Runtime> Shard<R> {
             Message::DescribeReplica(key, reply) => {
                 let _ = reply.send(self.partitions.get(&key).map(|partition| partition.describe_replica()));
             }
-            Message::Scrub(request) => self.scrub(*request),
+            Message::Scrub(request) => request.serve(&self.partitions),
             Message::ListDirtyLogs(reply) => drop(reply.send(self.dirty())),
             Message::Clean { partition, up_to, all_in_sync_at, settings, rate, reply } => {
                 let _ = reply.send(self.clean(partition, up_to, all_in_sync_at, *settings, rate));

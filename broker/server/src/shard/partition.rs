@@ -49,8 +49,6 @@ pub struct Partition<D: Disk> {
     pub(super) checkpointed_watermark: Option<Offset>,
     /// A pending log start offset, which is checkpointed or about to be.
     pub(super) pending_log_start: Option<Offset>,
-    /// Set while the log's file counts as open (`open_files`).
-    pub(super) file_age: Option<u64>,
     /// The mode of the replication state. It stays durable until the write buffer is empty, because the page
     /// cache mode would acknowledge the buffered records.
     pub(super) durability: Durability,
@@ -132,7 +130,6 @@ impl<D: Disk> Partition<D> {
             isr_observed: None,
             checkpointed_watermark: None,
             pending_log_start: None,
-            file_age: None,
             durability: config.durability(),
             missing_prefix,
             end_watchers: Watchers::default(),

@@ -4,7 +4,7 @@
 //! `.tidemark-scrub` has its position, or the end of its last pass. The file is never fsynced: if it is lost
 //! or invalid, a pass starts at the beginning.
 
-use super::Shard;
+use super::Partitions;
 use super::corruption::{CorruptionReporter, is_local_corruption};
 use super::handle::Shards;
 use super::messages::Message;
@@ -64,18 +64,18 @@ pub struct Step {
 
 type Work = Pin<Box<dyn Future<Output = Result<(ScrubPosition, u64), ReadError>> + Send>>;
 
-impl<R: Runtime> Shard<R> {
-    pub(super) fn scrub(&self, request: ScrubRequest) {
-        match request {
+impl ScrubRequest {
+    pub(super) fn serve<D: Disk>(self, partitions: &Partitions<D>) {
+        match self {
             ScrubRequest::List(reply) => {
-                let sealed = self.partitions.values().filter(|partition| partition.log.segments() > 1);
+                let sealed = partitions.values().filter(|partition| partition.log.segments() > 1);
                 drop(
                     reply
                         .send(sealed.map(|partition| (partition.key, partition.log.active_base())).collect()),
                 );
             }
             ScrubRequest::Step { partition, at, until, max_bytes, reply } => {
-                let step = self.partitions.get(&partition).and_then(|partition| {
+                let step = partitions.get(&partition).and_then(|partition| {
                     let mut step = partition.log.scrub(at, until)?;
                     if partition.config.cleanup.compact {
                         step.allow_gap();

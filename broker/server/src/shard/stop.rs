@@ -22,7 +22,7 @@ impl<R: Runtime> Shard<R> {
         pins.cloned().for_each(std::mem::forget);
         self.stop_cleaning().await;
         self.complete_removals();
-        self.checkpoint_high_watermarks();
+        self.high_watermarks.report(&mut self.partitions, &self.dir.checkpoints, self.rt.now());
         unclean += self.corrupt.keys().filter(|key| !self.partitions.contains_key(*key)).count();
         unclean += self.close_logs().await;
         unclean == 0 && !self.dir.failure.has_failed()

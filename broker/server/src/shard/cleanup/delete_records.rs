@@ -3,7 +3,7 @@
 
 use super::messages::{DeletePart, DeleteRecords, Deleted};
 use crate::shard::partition::Partition;
-use crate::shard::purgatory::{Until, Wait, WatchedOffset};
+use crate::shard::purgatory::{Wait, WatchedOffset};
 use crate::shard::{DelayedRequest, Shard};
 use model::{Offset, PartitionKey};
 use protocol::ErrorCode;
@@ -61,14 +61,7 @@ impl<R: Runtime> Shard<R> {
         if waits.is_empty() {
             return self.deleted(deleting);
         }
-        self.deleting_until = self.deleting_until.max(Some(deadline));
-        self.purge_abandoned();
-        let open = waits.clone();
-        if let Err(DelayedRequest::Delete(deleting)) =
-            self.purgatory.delay(DelayedRequest::Delete(deleting), Until::All, waits, deadline)
-        {
-            deleting.failed(&open, ErrorCode::RequestTimedOut);
-        }
+        self.delayed.delay(DelayedRequest::Delete(deleting), waits, deadline);
     }
 
     /// Completes the request with each partition's current low watermark.
@@ -84,7 +77,7 @@ impl<R: Runtime> Shard<R> {
     /// The lowest log start offset of the live replicas, if known.
     pub(crate) fn low_watermark(&self, key: PartitionKey) -> Option<Offset> {
         let leader = self.partitions.get(&key)?.leader().ok()?;
-        leader.low_watermark(|broker| self.brokers.contains_key(&broker))
+        leader.low_watermark(|broker| self.isr_checks.is_eligible(broker, None))
     }
 }
 

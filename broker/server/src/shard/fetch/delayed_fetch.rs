@@ -3,9 +3,8 @@
 use super::messages::{DelayFetch, Fetch, Fetched, Records, Wake};
 use super::offset_messages::{ListOffsets, Listed};
 use super::read::ReadLimits;
-use crate::shard::purgatory::Until;
-use crate::shard::replica::isr;
-use crate::shard::{DELAYED_MAX, DelayedRequest, SWEEP_MIN, Shard};
+use crate::shard::purgatory::Wait;
+use crate::shard::{DelayedRequest, Shard};
 use model::LeaderEpoch;
 use protocol::ErrorCode;
 use replica::Step;
@@ -23,9 +22,9 @@ impl<R: Runtime> Shard<R> {
         let (mut any, mut disk_reads) = (false, 0);
         let mut results = Vec::with_capacity(fetch.parts.len());
         let mut steps = Vec::new();
-        let (now, is_deleting) = (self.rt.now(), self.deleting_until.is_some());
+        let (now, is_deleting) = (self.rt.now(), self.delayed.is_deleting());
         let has_handovers = !self.handovers.is_empty();
-        let heard_since = self.silent_before(now);
+        let heard_since = self.isr_checks.silent_before(now);
         for part in &fetch.parts {
             let limits = ReadLimits {
                 bytes_max: part.bytes_max.min(left),
@@ -39,7 +38,7 @@ impl<R: Runtime> Shard<R> {
                 (None, _) => Err(ErrorCode::NotLeaderOrFollower),
                 (Some(partition), None) => partition.read_for_consumer(part, heard_since, limits),
                 (Some(partition), Some(replica)) => {
-                    let eligible = isr::is_eligible(&self.brokers, replica.id, replica.broker);
+                    let eligible = self.isr_checks.is_eligible(replica.id, replica.broker);
                     let found = partition.read_for_follower(part, replica, eligible, now, limits);
                     found.map(|(found, bytes, step)| {
                         // For most partitions nothing has changed that a request waits for.
@@ -84,11 +83,7 @@ impl<R: Runtime> Shard<R> {
         let DelayFetch { watched, beyond, deadline, wake } = request;
         let waits: Vec<_> = beyond
             .into_iter()
-            .map(|(partition, seen)| crate::shard::purgatory::Wait {
-                partition,
-                watched,
-                threshold: seen.plus(1),
-            })
+            .map(|(partition, seen)| Wait { partition, watched, threshold: seen.plus(1) })
             .collect();
         let moved =
             waits.iter().any(|wait| self.watched_offset(wait.partition, wait.watched) >= wait.threshold);
@@ -96,22 +91,7 @@ impl<R: Runtime> Shard<R> {
             wake_fetch(&wake);
             return;
         }
-        self.purge_abandoned();
-        if let Err(DelayedRequest::Fetch(wake)) =
-            self.purgatory.delay(DelayedRequest::Fetch(wake), Until::Any, waits, deadline)
-        {
-            let _ = wake.try_send(Wake::Respond);
-        }
-    }
-
-    /// Purges abandoned fetches from the purgatory once it has reached the purge threshold.
-    pub(crate) fn purge_abandoned(&mut self) {
-        if self.purgatory.delayed() >= self.sweep_at {
-            self.purgatory
-                .retain(|delayed| !matches!(delayed, DelayedRequest::Fetch(wake) if wake.is_closed()));
-            // Purge again after the size has doubled, which amortizes the cost.
-            self.sweep_at = (2 * self.purgatory.delayed()).clamp(SWEEP_MIN, DELAYED_MAX);
-        }
+        self.delayed.delay(DelayedRequest::Fetch(wake), waits, deadline);
     }
 
     pub(crate) fn list_offsets(&mut self, list: ListOffsets) {

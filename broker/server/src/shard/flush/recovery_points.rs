@@ -7,10 +7,11 @@
 //! `tidemark.recovery.point.bytes`, the points are therefore reported at once and written early. The default
 //! is 64 MiB, which a start recovers in a tenth of a second. The checkpoint task pauses between such writes.
 
-use crate::shard::{Shard, log_offsets};
+use crate::shard::{Partitions, log_offsets};
+use crate::storage::checkpoints::Checkpoints;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
-use runtime::Runtime;
+use runtime::Disk;
 use std::collections::BTreeSet;
 
 /// Minimum interval between reports.
@@ -40,7 +41,7 @@ impl PendingRecoveryPoints {
     }
 
     /// Makes the next report request an early write.
-    fn make_urgent(&mut self) {
+    pub(crate) fn make_urgent(&mut self) {
         self.bytes = self.bytes_max;
     }
 
@@ -66,25 +67,25 @@ impl PendingRecoveryPoints {
         self.next = now + REPORT_INTERVAL;
         std::mem::take(&mut self.logs)
     }
-}
 
-impl<R: Runtime> Shard<R> {
     /// Reports the recovery points that are due.
-    pub(crate) fn report_recovery_points(&mut self, now: Instant) {
-        if self.scheduler.take_checkpoint() {
-            self.recovery_points.make_urgent();
-        }
-        let is_urgent = self.recovery_points.is_urgent(now);
-        for key in self.recovery_points.take(now) {
+    pub(in crate::shard) fn report<D: Disk>(
+        &mut self,
+        partitions: &Partitions<D>,
+        checkpoints: &Checkpoints,
+        now: Instant,
+    ) {
+        let is_urgent = self.is_urgent(now);
+        for key in self.take(now) {
             // The partition may have been removed meanwhile.
-            if let Some(partition) = self.partitions.get(&key)
-                && (partition.log.is_truncating() || !self.dir.checkpoints.record(log_offsets(partition)))
+            if let Some(partition) = partitions.get(&key)
+                && (partition.log.is_truncating() || !checkpoints.record(log_offsets(partition)))
             {
-                self.recovery_points.add(key, 0);
+                self.add(key, 0);
             }
         }
         if is_urgent {
-            self.dir.checkpoints.write_soon();
+            checkpoints.write_soon();
         }
     }
 }

@@ -4,6 +4,7 @@
 //! | file | job |
 //! |---|---|
 //! | `queues` | the order |
+//! | `resources` | the descriptors and the other I/O that an operation may have to wait for |
 //! | `appends` | the steps of an append, for leaders and followers |
 //! | `append_writes` | the running writes of appends |
 //! | `jobs` | the tasks that take a log for a roll, a truncation or other I/O |
@@ -16,6 +17,7 @@ pub(super) mod jobs;
 pub(super) mod log_events;
 pub(super) mod log_slot;
 pub(super) mod queues;
+mod resources;
 
 use super::Shard;
 use super::messages::Message;
@@ -26,7 +28,6 @@ use super::replica::fetch_responses::PartId;
 use super::replica::messages::ReplicatedPart;
 use appends::Append;
 use model::{Offset, PartitionKey};
-use queues::Resource;
 use runtime::Runtime;
 use std::sync::Weak;
 
@@ -78,51 +79,5 @@ impl<R: Runtime> Shard<R> {
     fn resume(&mut self, key: PartitionKey, progress: Progress) {
         self.operations.resume(key, progress);
         self.continue_closing(key);
-    }
-
-    /// Runs the blocked operations whose resource has become free. Returns whether there were any.
-    pub(super) fn run_blocked_operations(&mut self) -> bool {
-        let mut has_run = false;
-        for resource in [Resource::UnusedFiles, Resource::SealedFile, Resource::ActiveFile] {
-            let mut position = 0;
-            while let Some(key) = self.operations.blocked(resource, position) {
-                if self.acquire(key, resource) {
-                    self.operations.unblock(resource, position);
-                    self.run_operations();
-                    has_run = true;
-                } else if resource == Resource::UnusedFiles {
-                    position += 1;
-                } else {
-                    break;
-                }
-            }
-        }
-        has_run
-    }
-
-    /// The first of the resources that the log has to wait for.
-    pub(super) fn lacking(&mut self, key: PartitionKey, resources: &[Resource]) -> Option<Resource> {
-        let is_behind_others = self.operations.blocked(Resource::ActiveFile, 0).is_some()
-            && !self.keeps_file(key)
-            && !self.dir.failure.has_failed();
-        resources.iter().copied().find(|resource| {
-            (*resource == Resource::ActiveFile && is_behind_others) || !self.acquire(key, *resource)
-        })
-    }
-
-    /// After a failure of the log directory, each operation proceeds and fails.
-    fn acquire(&mut self, key: PartitionKey, resource: Resource) -> bool {
-        self.dir.failure.has_failed()
-            || match resource {
-                Resource::ActiveFile => self.reserve_file(key),
-                // On a full disk, a log with a write buffer cannot be fsynced.
-                Resource::SealedFile => self.open_files.may_roll() || self.scheduler.any_lacks_space(),
-                Resource::UnusedFiles => !self.changes_files(key),
-            }
-    }
-
-    /// Whether running I/O changes the log's files, so that it must not be truncated or removed.
-    pub(super) fn changes_files(&self, key: PartitionKey) -> bool {
-        self.scheduler.uses_files(key) || self.log_starts.covers(key) || self.cleaning.swaps(key)
     }
 }

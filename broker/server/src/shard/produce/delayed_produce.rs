@@ -5,7 +5,7 @@
 //! then, and a producer that retries would write them twice.
 
 use crate::shard::messages::{AppendRejection, AppendedBatch, Produced};
-use crate::shard::purgatory::{Until, Wait, WatchedOffset};
+use crate::shard::purgatory::{Wait, WatchedOffset};
 use crate::shard::{DelayedRequest, Shard};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
@@ -32,13 +32,7 @@ pub struct DelayedProduce {
 impl<R: Runtime> Shard<R> {
     /// Delays the response until `waits` are satisfied, or until `deadline`.
     pub(crate) fn delay_produce(&mut self, produce: DelayedProduce, waits: Vec<Wait>, deadline: Instant) {
-        self.purge_abandoned();
-        let open = waits.clone();
-        if let Err(DelayedRequest::Produce(produce)) =
-            self.purgatory.delay(DelayedRequest::Produce(produce), Until::All, waits, deadline)
-        {
-            produce.failed(&open, ErrorCode::RequestTimedOut);
-        }
+        self.delayed.delay(DelayedRequest::Produce(produce), waits, deadline);
     }
 
     /// The waits that delay OUT_OF_ORDER_SEQUENCE_NUMBER until the high watermark reaches the log end. That
@@ -129,7 +123,7 @@ impl DelayedProduce {
     }
 
     /// Fails the parts of the `open` waits with `code`, and sends the response.
-    pub fn failed(mut self, open: &[Wait], code: ErrorCode) {
+    pub(crate) fn failed(mut self, open: &[Wait], code: ErrorCode) {
         open.iter().for_each(|wait| self.fail_partition(wait.partition, code));
         self.done();
     }

@@ -3,11 +3,12 @@
 //! A log may have a hundred thousand producers, and a request may name as many partitions, so the response
 //! size is limited.
 
-use crate::shard::Shard;
+use crate::shard::Partitions;
+use crate::storage::dir_failure::LogDirFailure;
 use log::producers::{Producer, Producers};
 use model::{Offset, PartitionKey, ProducerId, Timestamp};
 use protocol::ErrorCode;
-use runtime::Runtime;
+use runtime::Disk;
 use tokio::sync::oneshot;
 
 /// A request for the active producers of several partitions.
@@ -58,15 +59,15 @@ impl ActiveProducer {
     }
 }
 
-impl<R: Runtime> Shard<R> {
+impl DescribeProducers {
     /// Reports the local producer state, in any role.
-    pub(crate) fn describe_producers(&self, describe: DescribeProducers) {
-        let DescribeProducers { parts, producers_max, reply } = describe;
+    pub(in crate::shard) fn serve<D: Disk>(self, partitions: &Partitions<D>, failure: &LogDirFailure) {
+        let DescribeProducers { parts, producers_max, reply } = self;
         let mut left = producers_max;
         let mut results = Vec::with_capacity(parts.len());
         for (slot, key) in parts {
-            let result = match self.partitions.get(&key) {
-                _ if self.dir.failure.has_failed() => Err(ErrorCode::KafkaStorageError),
+            let result = match partitions.get(&key) {
+                _ if failure.has_failed() => Err(ErrorCode::KafkaStorageError),
                 None => Err(ErrorCode::NotLeaderOrFollower),
                 Some(partition) => active(partition.log.producers(), left),
             };

@@ -111,7 +111,7 @@ impl<R: Runtime> Shard<R> {
 
     /// Completes the acks=1 requests that have waited only for the confirmation, or for a handover to end.
     pub(in crate::shard) fn acknowledge_after_pause(&mut self) {
-        for key in self.purgatory.waited_for(WatchedOffset::Local).collect::<Vec<_>>() {
+        for key in self.delayed.purgatory.waited_for(WatchedOffset::Local).collect::<Vec<_>>() {
             self.offsets_changed(key, replica::Step::default());
         }
     }

@@ -8,6 +8,7 @@ pub(crate) mod fetch_responses;
 pub(crate) mod follower;
 mod follower_append;
 pub(crate) mod isr;
+pub(crate) mod isr_checks;
 pub(crate) mod messages;
 pub(crate) mod missing_prefix;
 pub(crate) mod open_log;

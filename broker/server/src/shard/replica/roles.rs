@@ -21,7 +21,6 @@ use crate::shard::partition::{BrokerEnv, Partition};
 use crate::storage::recovery_report::report_recovery;
 use log::{AppendError, Damage};
 use model::config::TopicConfig;
-use model::time::Duration;
 use model::{Instant, PartitionKey};
 use protocol::ErrorCode;
 use runtime::internal::Event;
@@ -123,7 +122,7 @@ impl<R: Runtime> Shard<R> {
                     return pending.reply(Err(ErrorCode::NotLeaderOrFollower));
                 }
                 self.corrupt.remove(&key);
-                let lag_max = Duration::from_millis(self.settings.lag_ms_max);
+                let lag_max = self.isr_checks.lag_max();
                 let host = BrokerEnv {
                     me: self.me,
                     lag_max,
@@ -139,7 +138,7 @@ impl<R: Runtime> Shard<R> {
                     self.log_starts.sweep(key, partition.log.start(), self.rt.now());
                 }
                 if partition.needs_tick() {
-                    self.needs_tick.insert(key);
+                    self.isr_checks.watch(key);
                 }
                 self.scheduler.add(key);
                 self.scheduler.log_grew(key, partition.bytes_for_snapshot(), self.rt.now());
@@ -261,7 +260,7 @@ impl<R: Runtime> Shard<R> {
             }
         }
         self.divergent.forget(key);
-        self.open_files.remove(key, removed.and_then(|partition| partition.file_age));
+        self.open_files.remove(key);
         self.log_starts.cancel(key);
         self.cleaning.cancel(key);
         self.update_fetcher(key);

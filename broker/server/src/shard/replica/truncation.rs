@@ -141,9 +141,9 @@ impl<R: Runtime> Shard<R> {
         if let Removal::All(_) = truncation.removal {
             follower.started_over(ends);
             self.dir.checkpoints.record(log_offsets(partition));
-            self.checkpoint_high_watermarks();
+            self.high_watermarks.report(&mut self.partitions, &self.dir.checkpoints, self.rt.now());
         } else if follower.truncated(ends).is_some() {
-            self.checkpoint_high_watermarks();
+            self.high_watermarks.report(&mut self.partitions, &self.dir.checkpoints, self.rt.now());
         }
         self.rt.report(Event::Truncated { partition: key, end: ends.log });
         if truncation.removes_records() {
