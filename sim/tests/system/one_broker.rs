@@ -288,6 +288,35 @@ fn partitions_beyond_descriptor_limit_are_written() {
 }
 
 #[test]
+fn busy_partitions_do_not_keep_descriptors_from_others() {
+    run(1, |fixture| async move {
+        let (mut busy, mut other) = (fixture.connect().await, fixture.connect().await);
+        assert_eq!(fixture.create(&mut busy, "large", 400).await, ErrorCode::None);
+        let produce = async |connection: &mut Connection<SimRuntime>, indexes: std::ops::Range<i32>| {
+            let mut batch = BatchBuilder::produced();
+            batch.push(model::Timestamp(fixture.client.wall_ms()), None, Some(b"value"));
+            let topic = Topic { name: "large".to_string(), id: TopicId(Uuid::ZERO) };
+            let mut request = single::produce(&topic, PartitionIndex(0), -1, 30_000, batch.build());
+            let parts = &mut request.topic_data[0].partition_data;
+            *parts = vec![parts[0].clone(); indexes.len()];
+            parts.iter_mut().zip(indexes).for_each(|(part, index)| part.index = index);
+            let response = connection.call(PRODUCE, &request, fixture.soon()).await.unwrap();
+            assert!(response.responses[0].partition_responses.iter().all(|part| part.error_code == 0));
+        };
+        produce(&mut busy, 0..300).await;
+        let keep_busy = async {
+            for _ in 0..100 {
+                produce(&mut busy, 0..300).await;
+            }
+        };
+        tokio::select! { biased;
+            () = keep_busy => panic!("the other partitions got no descriptor"),
+            () = produce(&mut other, 300..400) => {}
+        }
+    });
+}
+
+#[test]
 fn connections_beyond_descriptor_limit_wait() {
     run(1, |fixture| async move {
         let mut first = fixture.connect().await;

@@ -1,11 +1,13 @@
 //! Tests that a roll delays only the appends of its own partition.
 
-use super::retention::{Fixture, PARTITION, PRODUCE, SMALL, run_with};
+use super::retention::{Fixture, LATEST, LIST, PARTITION, PRODUCE, SMALL, run, run_with, topic};
 use ::client::single::{self, Topic};
 use ::runtime::Runtime;
 use model::time::Duration;
 use model::{Timestamp, TopicId, Uuid};
 use protocol::ErrorCode;
+use protocol::messages::alter_partition_reassignments::*;
+use protocol::messages::offset_for_leader_epoch::*;
 use records::batch::BatchBuilder;
 
 const NO_FSYNC: (&str, &str) = ("flush.messages", "9223372036854775807");
@@ -50,4 +52,47 @@ fn roll_whose_fsync_hangs_delays_neither_its_reads_nor_another_partition() {
             assert!(fixture.stored().iter().all(|(_, segments)| *segments == 2), "{:?}", fixture.stored());
         });
     }
+}
+
+/// Leaves the leader with one record and a roll that hangs. Returns its node, which is not the controller.
+async fn hang_roll(fixture: &Fixture) -> usize {
+    let partitions = vec![ReassignablePartition { partition_index: 0, replicas: Some(vec![2, 3]) }];
+    let topics = vec![ReassignableTopic { name: topic().name, partitions }];
+    fixture.call(0, 0, &AlterPartitionReassignmentsRequest { topics, ..Default::default() }).await;
+    fixture.seconds(5).await;
+    assert_eq!(produce(fixture, "t").await, Some(ErrorCode::None));
+    let leader = fixture.leader().await.0;
+    fixture.nodes[leader].disk().adjust(|params| params.hung_sync = true);
+    assert_eq!(produce(fixture, "t").await, None);
+    leader
+}
+
+/// A coordinator reloads its log up to this offset, and would otherwise miss its own last records.
+#[test]
+fn end_of_the_epoch_includes_the_append_that_waits_for_a_roll() {
+    run(1, &[SMALL, NO_FSYNC], |fixture| async move {
+        let leader = hang_roll(&fixture).await;
+        let latest = fixture.call(leader, LIST, &single::list_offsets(&topic(), PARTITION, LATEST)).await;
+        let leader_epoch = single::listed(&latest).unwrap().leader_epoch;
+        let partitions =
+            vec![OffsetForLeaderPartition { partition: 0, current_leader_epoch: -1, leader_epoch }];
+        let topics = vec![OffsetForLeaderTopic { topic: topic().name, partitions }];
+        let request = OffsetForLeaderEpochRequest { replica_id: -1, topics };
+        let (response, ()) = tokio::join!(fixture.call(leader, 4, &request), async {
+            fixture.seconds(1).await;
+            fixture.nodes[leader].disk().adjust(|params| params.hung_sync = false);
+        });
+        assert_eq!(response.topics[0].partitions[0].end_offset, 2);
+    });
+}
+
+#[test]
+fn replaced_leader_resigns_before_its_roll_ends() {
+    run(1, &[SMALL, NO_FSYNC], |fixture| async move {
+        let leader = hang_roll(&fixture).await;
+        fixture.seconds(60).await;
+        assert_ne!(fixture.leader().await.0, leader, "the stalled disk fences the broker");
+        let latest = fixture.call(leader, LIST, &single::list_offsets(&topic(), PARTITION, LATEST)).await;
+        assert_eq!(single::listed(&latest).unwrap().error_code, ErrorCode::NotLeaderOrFollower as i16);
+    });
 }
