@@ -13,7 +13,8 @@ const PAGE: u64 = 4096;
 pub enum Priority {
     /// A request or a topic's config requires it.
     Urgent,
-    /// It frees journal files or descriptors, or stores a snapshot. It yields to other I/O.
+    /// It frees journal files or descriptors, stores a snapshot or lets a follower catch up. It yields to
+    /// other I/O.
     Background,
 }
 

@@ -138,6 +138,13 @@ impl Scheduler {
     pub fn make_durable(&mut self, key: PartitionKey) {
         self.logs.update(key, |state| state.uncovered = Some(Uncovered::New));
     }
+
+    /// Requests that a large append becomes durable although no commit waits for it, as on a follower that
+    /// is catching up.
+    pub fn make_durable_in_background(&mut self, key: PartitionKey, now: Instant) {
+        self.logs.update(key, |state| state.bypass = None);
+        self.sync_in_background(key, now);
+    }
 }
 
 /// The journal and the group commits.
@@ -278,3 +285,7 @@ impl Scheduler {
         [self.syncs.due(&self.logs), self.writes.due(&self.logs), snapshots].into_iter().flatten().min()
     }
 }
+
+#[cfg(test)]
+#[path = "scheduler_test.rs"]
+mod tests;

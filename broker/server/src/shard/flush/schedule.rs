@@ -97,13 +97,16 @@ impl<R: Runtime> Shard<R> {
     }
 
     /// Schedules what a log needs after an append, as its topic's config requires.
-    pub(crate) fn schedule_sync(&mut self, key: PartitionKey, now: Instant) {
+    pub(crate) fn schedule_sync(&mut self, key: PartitionKey, priority: Priority, now: Instant) {
         let partition = &self.partitions[&key];
         self.scheduler.set_usage(key, usage(&partition.log), now);
         self.scheduler.log_grew(key, partition.bytes_for_snapshot(), now);
         let unsynced = partition.log.end().0.0 - partition.log.durable_end().0.0;
         if unsynced.unsigned_abs() >= partition.config.flush_messages {
-            self.scheduler.make_durable(key);
+            match priority {
+                Priority::Urgent => self.scheduler.make_durable(key),
+                Priority::Background => self.scheduler.make_durable_in_background(key, now),
+            }
         } else if partition.config.flush_ms < NO_LIMIT {
             self.scheduler.sync_by(key, now + Duration::from_millis(partition.config.flush_ms));
         }

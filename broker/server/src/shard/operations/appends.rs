@@ -17,6 +17,7 @@ use model::config::Durability;
 use model::{Instant, Offset, PartitionKey, Timestamp};
 use runtime::internal::Event;
 use runtime::{DiskError, Runtime};
+use scheduler::Priority;
 
 /// The batches of one append.
 pub(crate) struct Append {
@@ -33,6 +34,18 @@ pub(crate) enum Source {
     Producers(ProducedAppend),
     /// With the log end before the append.
     Leader(Decision, Offset),
+}
+
+impl Source {
+    /// No commit waits for batches that the leader has committed without this follower. Small ones cost less
+    /// in the journal than in a background fsync.
+    fn priority(&self, batches: &[AppendBatch]) -> Priority {
+        let Source::Leader(decision, _) = self else { return Priority::Urgent };
+        let bytes: usize = batches.iter().map(|batch| batch.header.total_len()).sum();
+        let is_committed =
+            batches.last().is_some_and(|last| last.header.next_offset() <= decision.response.high_watermark);
+        if is_committed && bytes > log::TICKET_BYTES_MAX { Priority::Background } else { Priority::Urgent }
+    }
 }
 
 impl<R: Runtime> Shard<R> {
@@ -117,7 +130,7 @@ impl<R: Runtime> Shard<R> {
     pub(super) fn append_ended(&mut self, append: Append, result: Result<(), AppendError>, now: Instant) {
         let Append { key, batches, source, has_rolled, .. } = append;
         if result.is_ok() {
-            self.schedule_sync(key, now);
+            self.schedule_sync(key, source.priority(&batches), now);
         }
         match source {
             Source::Producers(produced) => self.leader_append_ended(key, &batches, produced, result, now),

@@ -32,7 +32,7 @@ pub(crate) struct Decision {
     pub(super) id: PartId,
     pub(super) key: PartitionKey,
     action: FollowerAction,
-    pub(super) response: LeaderResponse,
+    pub(crate) response: LeaderResponse,
 }
 
 impl<R: Runtime> Shard<R> {

@@ -1,0 +1,45 @@
+//! Tests the priority of an append's fsync. `sim/cores` checks the scheduler's invariants.
+
+use super::*;
+use model::config::BrokerSettings;
+use model::{PartitionIndex, TopicId};
+
+impl Logs for Vec<Priority> {
+    fn begin_journal(&mut self, _: PartitionKey) -> Option<usize> {
+        None
+    }
+
+    fn begin_sync(&mut self, _: PartitionKey, priority: Priority) -> bool {
+        self.push(priority);
+        true
+    }
+
+    fn begin_write(&mut self, _: PartitionKey, _: bool) -> bool {
+        false
+    }
+
+    fn check_free_space(&mut self) {}
+}
+
+#[test]
+fn large_append_yields_unless_a_commit_waits_for_its_log() {
+    let (broker, _) = BrokerSettings::from_pairs([("tidemark.write.buffer.min.rate", "0")]).unwrap();
+    let settings = Settings {
+        shards: 1,
+        journal_file_bytes: 1 << 20,
+        write_buffer: broker.write_buffer(),
+        recovery_point_bytes: 1 << 30,
+    };
+    let (key, now) = (PartitionKey { topic: TopicId::default(), index: PartitionIndex(0) }, Instant(0));
+    for (is_awaited, expected) in [(false, Priority::Background), (true, Priority::Urgent)] {
+        let (mut scheduler, mut begun) = (Scheduler::new(settings, now), Vec::new());
+        scheduler.add(key);
+        assert!(!scheduler.plan_append(key, 1 << 20, 0, now));
+        scheduler.make_durable_in_background(key, now);
+        if is_awaited {
+            scheduler.make_durable(key);
+        }
+        scheduler.start_syncs(JournalStatus::default(), now, &mut begun);
+        assert_eq!(begun, [expected]);
+    }
+}
