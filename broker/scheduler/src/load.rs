@@ -29,6 +29,8 @@ const BYPASS_RATE_MIN: u64 = 64 << 20;
 /// While bandwidth is short, a log bypasses the journal with the first number of waiting bytes, and returns
 /// when its fsyncs have less than the second on average. Smaller ones would use up the device's operations.
 const BANDWIDTH_BYTES: (u64, u64) = (29 << 10, OPERATION_BYTES / 2);
+/// The bytes in a window below which a shard is not the cause of a lack of bandwidth.
+const BULK_BYTES_MIN: u64 = 1 << 20;
 
 /// Why a log bypasses the journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,6 +89,11 @@ impl Load {
         self.rate_min == 0 || self.busy_windows >= BUSY_WINDOWS
     }
 
+    /// A slow device reaches its bandwidth with too few appends to make the shard busy.
+    fn has_bulk(&self) -> bool {
+        self.is_busy() || self.bytes.0.max(self.bytes.1) >= BULK_BYTES_MIN
+    }
+
     /// Whether the shard has had an append in about the last second.
     pub(crate) fn is_active(&self, now: Instant) -> bool {
         self.appends > 0 && now < self.window_end
@@ -94,24 +101,25 @@ impl Load {
 
     /// Whether a log with this many bytes waiting should bypass the journal.
     pub(crate) fn start_bypass(&self, waiting: u64, lacks_bandwidth: bool) -> Option<Bypass> {
-        if !self.is_busy() {
-            None
-        } else if lacks_bandwidth && waiting >= BANDWIDTH_BYTES.0 {
+        if lacks_bandwidth && self.has_bulk() && waiting >= BANDWIDTH_BYTES.0 {
             Some(Bypass::Bandwidth { mean_bytes: waiting.min(OPERATION_BYTES) })
         } else {
-            (waiting > BYPASS_BYTES_MIN && waiting > self.bypass_bytes()).then_some(Bypass::LargeBacklog)
+            (self.is_busy() && waiting > BYPASS_BYTES_MIN && waiting > self.bypass_bytes())
+                .then_some(Bypass::LargeBacklog)
         }
     }
 
     /// The state of such a log after an fsync of this many bytes, unless it should return to the journal.
     pub(crate) fn continue_bypass(&self, bypass: Bypass, synced: u64) -> Option<Bypass> {
         match bypass {
-            _ if !self.is_busy() => None,
-            Bypass::LargeBacklog => (synced >= self.bypass_bytes() / RETURN_FACTOR).then_some(bypass),
+            Bypass::LargeBacklog => {
+                (self.is_busy() && synced >= self.bypass_bytes() / RETURN_FACTOR).then_some(bypass)
+            }
             Bypass::Bandwidth { mean_bytes } => {
                 // The first fsync also covers all that the journal has made durable.
                 let mean_bytes = (mean_bytes * 7 + synced.min(2 * OPERATION_BYTES)) / 8;
-                (mean_bytes >= BANDWIDTH_BYTES.1).then_some(Bypass::Bandwidth { mean_bytes })
+                (self.has_bulk() && mean_bytes >= BANDWIDTH_BYTES.1)
+                    .then_some(Bypass::Bandwidth { mean_bytes })
             }
         }
     }

@@ -32,6 +32,16 @@ fn five_small_batches_bypass_the_journal_of_a_volume_only_if_it_lacks_bandwidth(
 }
 
 #[test]
+fn few_large_batches_bypass_the_journal_of_a_slow_volume_until_they_become_rare() {
+    let mut load = Load::new(200, 2, Instant(0));
+    let now = run(&mut load, Instant(0), 3, 20, 250_000);
+    let bypass = load.start_bypass(250_000, true).unwrap();
+    assert!(!load.is_busy() && load.continue_bypass(bypass, 250_000).is_some());
+    run(&mut load, now, 3, 1, 250_000);
+    assert_eq!(load.continue_bypass(bypass, 250_000), None);
+}
+
+#[test]
 fn only_a_lasting_load_is_busy() {
     let mut load = Load::new(200, 2, Instant(0));
     let now = run(&mut load, Instant(0), 1, 50_000, 100);
