@@ -5,7 +5,7 @@
 
 use model::Instant;
 use scheduler::IoBudget;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::{Notify, Semaphore};
@@ -29,7 +29,6 @@ pub(crate) struct Background {
     turn: Semaphore,
     ended: Notify,
     has_journal: AtomicBool,
-    congested_nanos: AtomicU64,
 }
 
 /// A share of the budget.
@@ -47,14 +46,13 @@ impl Drop for Permit {
 
 impl Background {
     pub(crate) fn new() -> Arc<Background> {
-        let (budget, ended, has_journal, congested_nanos) = Default::default();
+        let (budget, ended, has_journal) = Default::default();
         Arc::new(Background {
             origin: std::time::Instant::now(),
             budget,
             turn: Semaphore::new(1),
             ended,
             has_journal,
-            congested_nanos,
         })
     }
 
@@ -66,12 +64,14 @@ impl Background {
     /// Records a durable write of the journal.
     pub(crate) fn journal_written(&self, bytes: u64, took: Duration) {
         self.has_journal.store(true, Ordering::Relaxed);
-        self.with(|budget, now| {
-            budget.journal_written(bytes, took, now);
-            if budget.is_congested(now) {
-                self.congested_nanos.fetch_add(took.as_nanos() as u64, Ordering::Relaxed);
-            }
-        });
+        self.with(|budget, now| budget.journal_written(bytes, took, now));
+    }
+
+    /// Records fsyncs of the current task, unless no request waits for them.
+    pub(crate) fn committed(&self, took: Duration) {
+        if IN_BACKGROUND.try_with(|()| ()).is_err() {
+            self.with(|budget, now| budget.committed(took, now));
+        }
     }
 
     /// Whether this process has written to the journal. Until then there is nothing to yield to, and the
@@ -95,7 +95,7 @@ impl Background {
     }
 
     pub(crate) fn congested_nanos(&self) -> u64 {
-        self.congested_nanos.load(Ordering::Relaxed)
+        self.with(|budget, _| budget.congested().as_nanos() as u64)
     }
 
     /// Waits until a transfer of `bytes` may start. Cancel-safe.

@@ -14,7 +14,7 @@ use rustix::io::Errno;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 
 /// Maximum dirty page cache of the machine at which `sync_all` runs, in bytes. Writing it takes about 100 ms.
@@ -189,6 +189,7 @@ impl Disk for TokioDisk {
         if self.io.background.must_yield() {
             return Box::pin(writeback::sync_in_background(&self.io, files)).await;
         }
+        let began = Instant::now();
         if files.len() >= SHARED_COMMIT_FILES_MIN {
             files = self
                 .io
@@ -199,7 +200,9 @@ impl Disk for TokioDisk {
                 })
                 .await;
         }
-        self.sync_with(Strategy::for_round(files.len(), dirty_bytes), files, &self.io.sync_threads).await
+        self.sync_with(Strategy::for_round(files.len(), dirty_bytes), files, &self.io.sync_threads).await?;
+        self.io.background.committed(began.elapsed());
+        Ok(())
     }
 
     async fn write_many(&self, writes: Vec<FileWrite<TokioFile>>) -> Vec<Result<(), DiskError>> {

@@ -178,7 +178,8 @@ impl File for TokioFile {
         if self.open.io.background.must_yield() {
             return Box::pin(writeback::sync_in_background(&self.open.io, vec![self.clone()])).await;
         }
-        self.blocking(OpenFile::sync).await
+        let began = Instant::now();
+        self.blocking(OpenFile::sync).await.inspect(|()| self.open.io.background.committed(began.elapsed()))
     }
 
     async fn start_writeback(&self, range: Range<u64>) {

@@ -33,12 +33,14 @@ pub struct IoBudget {
     was_limiting: bool,
     journal_idle_at: Instant,
     stuck_at: Instant,
+    /// The total time of congestion, and the end of its latest part.
+    congested: (Duration, Instant),
 }
 
 impl Default for IoBudget {
     fn default() -> IoBudget {
-        let (device, in_flight, was_limiting, journal_idle_at, stuck_at) = Default::default();
-        IoBudget { device, window: WINDOW.0, in_flight, was_limiting, journal_idle_at, stuck_at }
+        let (device, in_flight, was_limiting, journal_idle_at, stuck_at, congested) = Default::default();
+        IoBudget { device, window: WINDOW.0, in_flight, was_limiting, journal_idle_at, stuck_at, congested }
     }
 }
 
@@ -56,6 +58,22 @@ impl IoBudget {
             self.window += self.window / 64;
         }
         self.window = self.window.clamp(WINDOW.0, WINDOW.1);
+        if self.device.is_congested() {
+            self.count_congestion(took, now);
+        }
+    }
+
+    /// Records fsyncs that did not yield. Large appends wait for those instead of the journal.
+    pub fn committed(&mut self, took: Duration, now: Instant) {
+        if self.device.is_slow_commit(took) {
+            self.count_congestion(took, now);
+        }
+    }
+
+    /// Overlapping waits count once.
+    fn count_congestion(&mut self, took: Duration, now: Instant) {
+        let (total, until) = self.congested;
+        self.congested = (total + took.min(now.since(until)), now.max(until));
     }
 
     /// Whether no request has waited for the journal recently.
@@ -63,9 +81,9 @@ impl IoBudget {
         now >= self.journal_idle_at
     }
 
-    /// Whether the journal's recent writes have waited in the device's queue.
-    pub fn is_congested(&self, now: Instant) -> bool {
-        !self.is_journal_idle(now) && self.device.is_congested()
+    /// The time for which the journal or a group commit has waited in the device's queue.
+    pub fn congested(&self) -> Duration {
+        self.congested.0
     }
 
     /// The cost that may be in flight. Each byte of the journal needs a writeback, so that must not get a

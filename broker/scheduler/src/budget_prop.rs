@@ -52,3 +52,12 @@ fn operation_that_hangs_does_not_block_the_others() {
     let later = budget.due();
     assert!(budget.try_start(1, later) && !budget.try_start(1, later));
 }
+
+#[test]
+fn slow_group_commits_count_as_congestion_without_a_journal_and_only_once() {
+    let (mut budget, ms) = (IoBudget::default(), Duration::from_millis);
+    for (took, ended) in [(4, 100), (300, 1000), (300, 1100)] {
+        budget.committed(ms(took), Instant(0) + ms(ended));
+    }
+    assert_eq!(budget.congested(), ms(400));
+}

@@ -11,6 +11,8 @@ const QUEUE_DELAY_MIN: Duration = Duration::from_millis(1);
 const LARGE_BYTES: u64 = 256 << 10;
 /// The delay of large writes from which bandwidth is short.
 const LARGE_DELAY: Duration = Duration::from_millis(5);
+/// The least time of a group commit that counts as waiting for a limit of the device.
+const SLOW_COMMIT_MIN: Duration = Duration::from_millis(20);
 
 /// The recent writes of a journal.
 #[derive(Clone, Copy, Debug, Default)]
@@ -46,7 +48,12 @@ impl DeviceLoad {
         self.mean_delay > self.queue_delay()
     }
 
-    /// Whether they are large and slow, so that writing each byte twice limits the rate.
+    /// Whether a group commit took far longer than its few writes in series need.
+    pub(crate) fn is_slow_commit(&self, took: Duration) -> bool {
+        took > SLOW_COMMIT_MIN.max(8 * self.unloaded.unwrap_or_default())
+    }
+
+    /// Whether the recent writes are large and slow, so that writing each byte twice limits the rate.
     pub fn lacks_bandwidth(&self) -> bool {
         self.has_large_writes() && self.mean_delay > LARGE_DELAY.max(self.queue_delay())
     }

@@ -57,7 +57,7 @@ pub(super) fn write(text: &mut MetricsWriter, disk: &DiskMetrics) {
     let name = "tidemark_fsync_seconds";
     text.family(name, MetricType::Histogram, "Duration of each fsync of a file or a directory.");
     text.histogram(name, &[], &disk.fsyncs, disk.fsync_nanos);
-    let help = "Time during which the journal's writes were slowed by the disk's queue. A rate near 1 means that the disk is at a limit.";
+    let help = "Time during which the journal's writes or group commits were slowed by the disk's queue. A rate near 1 means that the disk is at a limit.";
     text.single(
         "tidemark_disk_congested_seconds_total",
         MetricType::Counter,

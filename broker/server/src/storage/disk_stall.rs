@@ -12,6 +12,7 @@ use runtime::Runtime;
 use std::pin::pin;
 use std::sync::Arc;
 use sync::Snapshot;
+use tracing::warn;
 
 /// Interval at which an overdue group commit reports the stall.
 pub const REPORT_INTERVAL: Duration = Duration::from_millis(500);
@@ -25,6 +26,11 @@ pub struct DiskStall {
 impl DiskStall {
     /// Reports an overdue fsync.
     pub fn report(&self, now: Instant) {
+        if !self.is_stalled(now) {
+            warn!(
+                "the disk does not respond: a write or an fsync has taken longer than replica.lag.time.max.ms"
+            );
+        }
         self.last_report.publish(Some(now));
     }
 
