@@ -1,12 +1,14 @@
 //! Tests that a roll delays only the appends of its own partition.
 
 use super::retention::{Fixture, LATEST, LIST, PARTITION, PRODUCE, SMALL, run, run_with, topic};
+use crate::net::Latency;
 use ::client::single::{self, Topic};
 use ::runtime::Runtime;
 use model::time::Duration;
 use model::{Timestamp, TopicId, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::*;
+use protocol::messages::elect_leaders::ElectLeadersRequest;
 use protocol::messages::offset_for_leader_epoch::*;
 use records::batch::BatchBuilder;
 
@@ -54,24 +56,28 @@ fn roll_whose_fsync_hangs_delays_neither_its_reads_nor_another_partition() {
     }
 }
 
-/// Leaves the leader with one record and a roll that hangs. Returns its node, which is not the controller.
-async fn hang_roll(fixture: &Fixture) -> usize {
-    let partitions = vec![ReassignablePartition { partition_index: 0, replicas: Some(vec![2, 3]) }];
+async fn reassign(fixture: &Fixture, replicas: [usize; 2]) {
+    let replicas = Some(replicas.map(|node| node as i32 + 1).to_vec());
+    let partitions = vec![ReassignablePartition { partition_index: 0, replicas }];
     let topics = vec![ReassignableTopic { name: topic().name, partitions }];
     fixture.call(0, 0, &AlterPartitionReassignmentsRequest { topics, ..Default::default() }).await;
     fixture.seconds(5).await;
+}
+
+/// Produces a record, after which each one needs a roll. Returns the leader, which is not the controller.
+async fn fill_segment(fixture: &Fixture) -> usize {
+    reassign(fixture, [1, 2]).await;
     assert_eq!(produce(fixture, "t").await, Some(ErrorCode::None));
-    let leader = fixture.leader().await.0;
-    fixture.nodes[leader].disk().adjust(|params| params.hung_sync = true);
-    assert_eq!(produce(fixture, "t").await, None);
-    leader
+    fixture.leader().await.0
 }
 
 /// A coordinator reloads its log up to this offset, and would otherwise miss its own last records.
 #[test]
 fn end_of_the_epoch_includes_the_append_that_waits_for_a_roll() {
     run(1, &[SMALL, NO_FSYNC], |fixture| async move {
-        let leader = hang_roll(&fixture).await;
+        let leader = fill_segment(&fixture).await;
+        fixture.nodes[leader].disk().adjust(|params| params.hung_sync = true);
+        assert_eq!(produce(&fixture, "t").await, None);
         let latest = fixture.call(leader, LIST, &single::list_offsets(&topic(), PARTITION, LATEST)).await;
         let leader_epoch = single::listed(&latest).unwrap().leader_epoch;
         let partitions =
@@ -87,11 +93,18 @@ fn end_of_the_epoch_includes_the_append_that_waits_for_a_roll() {
 }
 
 #[test]
-fn replaced_leader_resigns_before_its_roll_ends() {
+fn replaced_leader_resigns_before_its_queued_rolls_end() {
     run(1, &[SMALL, NO_FSYNC], |fixture| async move {
-        let leader = hang_roll(&fixture).await;
-        fixture.seconds(60).await;
-        assert_ne!(fixture.leader().await.0, leader, "the stalled disk fences the broker");
+        let leader = fill_segment(&fixture).await;
+        reassign(&fixture, [3 - leader, leader]).await;
+        fixture.nodes[leader].disk().adjust(|params| params.sync = Latency::fixed(2_000_000));
+        for _ in 0..30 {
+            assert_eq!(produce(&fixture, "t").await, None);
+        }
+        let elect = ElectLeadersRequest { topic_partitions: None, timeout_ms: 30_000, ..Default::default() };
+        fixture.call(0, 2, &elect).await;
+        fixture.seconds(10).await;
+        assert_ne!(fixture.leader().await.0, leader);
         let latest = fixture.call(leader, LIST, &single::list_offsets(&topic(), PARTITION, LATEST)).await;
         assert_eq!(single::listed(&latest).unwrap().error_code, ErrorCode::NotLeaderOrFollower as i16);
     });
