@@ -6,13 +6,12 @@
 //! succeed for lost data before the task that got the error has failed the log directory.
 //!
 //! The calls overlap, so that the kernel can combine them. Only their results wait for each other.
-#![allow(clippy::disallowed_types, reason = "tasks and blocking threads share the state")]
 
 use crate::DiskError;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard};
 use std::task::{Poll, Waker};
+use sync::Locked;
 
 /// What an fsync makes durable.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,8 +30,14 @@ pub enum FsyncTarget {
 }
 
 /// The running and the failed fsyncs of one process on one disk.
-#[derive(Debug, Default)]
-pub struct FsyncResults(Mutex<State>);
+#[derive(Debug)]
+pub struct FsyncResults(Locked<State>);
+
+impl Default for FsyncResults {
+    fn default() -> FsyncResults {
+        FsyncResults(Locked::new(State::default()))
+    }
+}
 
 #[derive(Debug, Default)]
 struct State {
@@ -52,20 +57,17 @@ pub struct RunningFsync<'a> {
 impl FsyncResults {
     /// Records that a call is about to begin.
     pub fn begin(&self, target: FsyncTarget) -> RunningFsync<'_> {
-        let mut state = self.lock();
-        let key = (target, state.begun);
-        state.begun += 1;
-        state.running.insert(key.clone(), Vec::new());
-        RunningFsync { results: self, key }
+        self.0.with(|state| {
+            let key = (target, state.begun);
+            state.begun += 1;
+            state.running.insert(key.clone(), Vec::new());
+            RunningFsync { results: self, key }
+        })
     }
 
     /// Records that a file was created or emptied, so that it has none of the lost data.
     pub fn emptied(&self, file: &FsyncTarget) {
-        self.lock().failed.remove(file);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().expect("no holder panics")
+        self.0.with(|state| state.failed.remove(file));
     }
 }
 
@@ -73,31 +75,32 @@ impl<'a> RunningFsync<'a> {
     /// Records the kernel's result at once. The future returns the result that the caller may rely on.
     pub fn end(self, result: Result<(), DiskError>) -> impl Future<Output = Result<(), DiskError>> + 'a {
         let (results, (target, number)) = (self.results, self.key.clone());
-        let mut state = results.lock();
-        if let Err(error) = &result {
-            state.failed.entry(target.clone()).or_insert_with(|| error.clone());
-        }
-        // A later call can take this one's error only through a shared descriptor.
-        let below = if matches!(target, FsyncTarget::Directory(_)) { number } else { state.begun };
-        drop(state);
+        let below = results.0.with(|state| {
+            if let Err(error) = &result {
+                state.failed.entry(target.clone()).or_insert_with(|| error.clone());
+            }
+            // A later call can take this one's error only through a shared descriptor.
+            if matches!(target, FsyncTarget::Directory(_)) { number } else { state.begun }
+        });
         drop(self);
         std::future::poll_fn(move |cx| {
             result.clone()?;
-            let mut state = results.lock();
-            if let Some(error) = state.failed.get(&target) {
-                return Poll::Ready(Err(error.clone()));
-            }
-            let mut overlapping = state.running.range_mut((target.clone(), 0)..(target.clone(), below));
-            let Some((_, waiting)) = overlapping.next() else { return Poll::Ready(Ok(())) };
-            waiting.push(cx.waker().clone());
-            Poll::Pending
+            results.0.with(|state| {
+                if let Some(error) = state.failed.get(&target) {
+                    return Poll::Ready(Err(error.clone()));
+                }
+                let mut overlapping = state.running.range_mut((target.clone(), 0)..(target.clone(), below));
+                let Some((_, waiting)) = overlapping.next() else { return Poll::Ready(Ok(())) };
+                waiting.push(cx.waker().clone());
+                Poll::Pending
+            })
         })
     }
 }
 
 impl Drop for RunningFsync<'_> {
     fn drop(&mut self) {
-        let waiting = self.results.lock().running.remove(&self.key);
+        let waiting = self.results.0.with(|state| state.running.remove(&self.key));
         waiting.into_iter().flatten().for_each(Waker::wake);
     }
 }

@@ -36,8 +36,8 @@ impl Layer {
 /// All crates, lowest layer first.
 const LAYERS: &[Layer] = &[
     Layer::pure("tidemark-model", &[]),
-    Layer::shell("tidemark-runtime", &["tidemark-model"]),
     Layer::shell("tidemark-sync", &[]),
+    Layer::shell("tidemark-runtime", &["tidemark-model", "tidemark-sync"]),
     Layer::pure("tidemark-inspection", &[]),
     Layer::pure("tidemark-scheduler", &["tidemark-model"]),
     Layer::pure("tidemark-records", &["tidemark-model"]),
