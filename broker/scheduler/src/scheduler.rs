@@ -129,6 +129,11 @@ impl Scheduler {
         self.logs.get(key).is_some_and(|state| state.bypass.is_none())
     }
 
+    /// Counts an append to a page-cache topic.
+    pub fn count_append(&mut self, bytes: u64, now: Instant) {
+        self.load.appended(bytes, now);
+    }
+
     /// Whether a small append to a durable topic goes to the write buffer.
     pub fn may_buffer(&self, bytes: u64, now: Instant) -> bool {
         self.load.is_busy() && self.writes.has_room(self.logs.buffer_memory() + bytes, now)

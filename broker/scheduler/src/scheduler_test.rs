@@ -21,8 +21,7 @@ impl Logs for Vec<Priority> {
     fn check_free_space(&mut self) {}
 }
 
-#[test]
-fn large_append_yields_unless_a_commit_waits_for_its_log() {
+fn with_log() -> (Scheduler, PartitionKey, Instant) {
     let (broker, _) = BrokerSettings::from_pairs([("tidemark.write.buffer.min.rate", "0")]).unwrap();
     let settings = Settings {
         shards: 1,
@@ -31,9 +30,24 @@ fn large_append_yields_unless_a_commit_waits_for_its_log() {
         recovery_point_bytes: 1 << 30,
     };
     let (key, now) = (PartitionKey { topic: TopicId::default(), index: PartitionIndex(0) }, Instant(0));
+    let mut scheduler = Scheduler::new(settings, now);
+    scheduler.add(key);
+    (scheduler, key, now)
+}
+
+#[test]
+fn sealed_segment_of_a_busy_page_cache_topic_yields() {
+    let ((mut scheduler, key, now), mut begun) = (with_log(), Vec::new());
+    scheduler.sync_in_background(key, now);
+    scheduler.count_append(1 << 20, now);
+    scheduler.start_syncs(JournalStatus::default(), now, &mut begun);
+    assert_eq!(begun, [Priority::Background]);
+}
+
+#[test]
+fn large_append_yields_unless_a_commit_waits_for_its_log() {
     for (is_awaited, expected) in [(false, Priority::Background), (true, Priority::Urgent)] {
-        let (mut scheduler, mut begun) = (Scheduler::new(settings, now), Vec::new());
-        scheduler.add(key);
+        let ((mut scheduler, key, now), mut begun) = (with_log(), Vec::new());
         assert!(!scheduler.plan_append(key, 1 << 20, 0, now));
         scheduler.make_durable_in_background(key, now);
         if is_awaited {

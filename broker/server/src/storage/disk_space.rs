@@ -313,7 +313,7 @@ fn report(before: &SpaceState, after: &SpaceState) {
     }
     match (before.is_short(), after.is_short()) {
         (false, true) if after.disk_state() == DiskState::Full => {
-            warn!("the disk has been full for a second; resigning leaderships until it has space")
+            warn!("the disk has been full for a second; resigning leaderships that other brokers can take")
         }
         (false, true) => {
             warn!("too many files have been open for a second; resigning leaderships until writes succeed")

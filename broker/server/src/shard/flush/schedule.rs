@@ -40,12 +40,13 @@ impl<R: Runtime> Logs for Tickets<'_, R> {
         let partition = scheduled(self.partitions, key);
         let log = partition.log.attached();
         log.prepare_journal(|| self.rt.draw());
+        let frees_descriptor = priority == Priority::Background && !log.has_open_sealed_segment();
         let Some(ticket) = log.begin_sync() else { return false };
         let group = &mut self.work.groups[priority as usize];
         group.keys.push(key);
         group.tickets.push(ticket);
         // No request waits for the fsync of a topic in page-cache mode, unless it frees a descriptor.
-        group.is_awaited |= partition.durability == Durability::Durable || priority == Priority::Background;
+        group.is_awaited |= partition.durability == Durability::Durable || frees_descriptor;
         true
     }
 

@@ -77,11 +77,15 @@ impl<R: Runtime> Shard<R> {
         let partition = self.partitions.get_mut(&key).expect("a removal waits for the append");
         let log = partition.log.attached();
         let bytes: usize = append.batches.iter().map(|batch| batch.header.total_len()).sum();
-        let wants_journal = self.scheduler.plan_append(key, bytes as u64, log.journal_backlog() as u64, now);
+        let is_durable = partition.config.durability() == Durability::Durable;
+        let wants_journal = if is_durable {
+            self.scheduler.plan_append(key, bytes as u64, log.journal_backlog() as u64, now)
+        } else {
+            self.scheduler.count_append(bytes as u64, now);
+            false
+        };
         // A write during the log's fsync would cost that fsync a commit of the file system of its own.
-        let waits_for_fsync = !wants_journal
-            && bytes <= log::TICKET_BYTES_MAX
-            && partition.config.durability() == Durability::Durable;
+        let waits_for_fsync = !wants_journal && bytes <= log::TICKET_BYTES_MAX && is_durable;
         let is_durable_soon = log.choose_journal(bytes, wants_journal) || waits_for_fsync;
         if !(is_durable_soon && self.scheduler.may_buffer(bytes as u64, now)) {
             self.append_writes.push(log.begin_append(&append.batches), append);
@@ -141,11 +145,12 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// A sealed segment is always fsynced.
+    /// A sealed segment is always fsynced. That yields unless an append waits for it, because a page-cache
+    /// topic's whole segment may be dirty.
     pub(crate) fn rolled(&mut self, key: PartitionKey, now: Instant) {
         let partition = &self.partitions[&key];
         self.rt.report(Event::Rolled { partition: key, base: partition.log.active_base() });
-        self.scheduler.sync_now(key);
+        self.scheduler.sync_in_background(key, now);
         self.log_starts.schedule_deletion(partition, now);
     }
 }
