@@ -16,6 +16,14 @@ pub enum Priority {
     /// It frees journal files or descriptors, stores a snapshot or lets a follower catch up. It yields to
     /// other I/O.
     Background,
+    /// It stores sealed segments of page-cache topics. It yields too, and can take a minute, because a whole
+    /// segment may be dirty.
+    Sealed,
+}
+
+impl Priority {
+    /// All kinds, in the order of their numbers.
+    pub const ALL: [Priority; 3] = [Priority::Urgent, Priority::Background, Priority::Sealed];
 }
 
 /// What a log holds until it is written and fsynced.
@@ -51,6 +59,7 @@ pub(crate) enum Queue {
     Declined,
     UrgentSync,
     BackgroundSync,
+    SealedSync,
     Pinning,
     Dirty,
     LargeDirty,
@@ -76,6 +85,8 @@ pub(crate) struct LogState {
     pub(crate) sync_at: Option<Instant>,
     /// Since when it waits for a group commit in the background.
     pub(crate) background_since: Option<Instant>,
+    /// Since when a segment that it has sealed in page-cache mode waits for its fsync.
+    pub(crate) sealed_since: Option<Instant>,
     pub(crate) snapshot: Option<Snapshot>,
     pub(crate) bypass: Option<Bypass>,
     /// The running group commit that covers it.
@@ -148,11 +159,9 @@ impl LogState {
         let can_sync = self.syncing.is_none() && !self.is_detached;
         set(Queue::Declined, self.uncovered == Some(Uncovered::Declined) && can_sync, unordered);
         set(Queue::UrgentSync, can_sync, self.sync_at);
-        set(
-            Queue::BackgroundSync,
-            can_sync && self.uncovered.is_none() && !self.lacks_space,
-            self.background_since,
-        );
+        let can_yield = can_sync && self.uncovered.is_none() && !self.lacks_space;
+        set(Queue::BackgroundSync, can_yield && self.sealed_since.is_none(), self.background_since);
+        set(Queue::SealedSync, can_yield, self.sealed_since);
         let is_pinning = self.usage.pinned_file.is_some() && self.background_since.is_none();
         set(Queue::Pinning, is_pinning, Some(self.pinning_since));
 

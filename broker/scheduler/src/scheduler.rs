@@ -129,11 +129,6 @@ impl Scheduler {
         self.logs.get(key).is_some_and(|state| state.bypass.is_none())
     }
 
-    /// Counts an append to a page-cache topic.
-    pub fn count_append(&mut self, bytes: u64, now: Instant) {
-        self.load.appended(bytes, now);
-    }
-
     /// Whether a small append to a durable topic goes to the write buffer.
     pub fn may_buffer(&self, bytes: u64, now: Instant) -> bool {
         self.load.is_busy() && self.writes.has_room(self.logs.buffer_memory() + bytes, now)
@@ -167,6 +162,11 @@ impl Scheduler {
     /// Requests an fsync that no request waits for.
     pub fn sync_in_background(&mut self, key: PartitionKey, now: Instant) {
         self.logs.update(key, |state| state.background_since = state.background_since.or(Some(now)));
+    }
+
+    /// Requests the fsync of a segment that a page-cache topic has sealed.
+    pub fn sync_sealed(&mut self, key: PartitionKey, now: Instant) {
+        self.logs.update(key, |state| state.sealed_since = state.sealed_since.or(Some(now)));
     }
 
     /// Whether an fsync of the log is running or waits in the background.

@@ -36,12 +36,17 @@ fn with_log() -> (Scheduler, PartitionKey, Instant) {
 }
 
 #[test]
-fn sealed_segment_of_a_busy_page_cache_topic_yields() {
+fn sealed_segment_of_a_busy_page_cache_topic_delays_no_other_fsync() {
     let ((mut scheduler, key, now), mut begun) = (with_log(), Vec::new());
-    scheduler.sync_in_background(key, now);
-    scheduler.count_append(1 << 20, now);
+    scheduler.sync_sealed(key, now);
+    scheduler.plan_append(key, 1 << 20, 0, now);
     scheduler.start_syncs(JournalStatus::default(), now, &mut begun);
-    assert_eq!(begun, [Priority::Background]);
+    let others = [1, 2].map(|index| PartitionKey { index: PartitionIndex(index), ..key });
+    others.into_iter().for_each(|other| scheduler.add(other));
+    scheduler.sync_in_background(others[0], now);
+    scheduler.sync_now(others[1]);
+    scheduler.start_syncs(JournalStatus::default(), now, &mut begun);
+    assert_eq!(begun, [Priority::Sealed, Priority::Background, Priority::Urgent]);
 }
 
 #[test]

@@ -28,6 +28,8 @@ const RELEASE_FILES: u64 = JOURNAL_FILES / 8;
 const OUTSTANDING_BYTES_MAX: usize = 16 << 20;
 /// Maximum logs in a background group commit. One of them may need an urgent fsync next.
 const BACKGROUND_LOGS_MAX: usize = 16;
+/// Maximum logs in a group commit of sealed segments, which keeps its descriptors for long.
+const SEALED_LOGS_MAX: usize = 4;
 
 /// How a log's fsync has ended, unless it has failed the log directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +52,7 @@ pub(crate) struct Syncs {
     outstanding: VecDeque<(usize, Instant)>,
     outstanding_bytes: usize,
     /// Whether a group commit is running, by priority.
-    running: [bool; 2],
+    running: [bool; 3],
     releases: Pace,
 }
 
@@ -66,7 +68,7 @@ impl Syncs {
     }
 
     pub(crate) fn is_idle(&self) -> bool {
-        self.outstanding.is_empty() && self.running == [false; 2]
+        self.outstanding.is_empty() && self.running == [false; 3]
     }
 
     pub(crate) fn journal_request_ended(&mut self) -> (usize, Instant) {
@@ -94,6 +96,12 @@ impl Syncs {
             {
                 self.begin_sync(logs, key, Priority::Urgent, now, work);
             }
+        }
+        let mut room = if self.is_running(Priority::Sealed) { 0 } else { SEALED_LOGS_MAX };
+        while room > 0
+            && let Some((_, key)) = logs.first(Queue::SealedSync)
+        {
+            room -= usize::from(self.begin_sync(logs, key, Priority::Sealed, now, work));
         }
     }
 
@@ -148,7 +156,8 @@ impl Syncs {
         self.running[priority as usize] |= has_begun;
         logs.update(key, |state| {
             assert!(state.syncing.is_none() && !state.is_detached, "{key} cannot be fsynced: {state:?}");
-            (state.uncovered, state.sync_at, state.background_since) = (None, None, None);
+            (state.uncovered, state.sync_at, state.background_since, state.sealed_since) =
+                (None, None, None, None);
             (state.usage.pinned_file, state.dirty_since, state.lacks_space) = (None, now, false);
             state.syncing = has_begun.then_some(priority);
         });

@@ -18,7 +18,6 @@ use std::collections::{BTreeMap, VecDeque};
 const LOGS: i32 = 20;
 const PAGE: u64 = 4096;
 const TICKET_BYTES_MAX: u64 = 256 << 10;
-const PRIORITIES: [Priority; 2] = [Priority::Urgent, Priority::Background];
 
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
@@ -27,6 +26,7 @@ pub(crate) enum Step {
     JournalEnds { is_written: bool, lacks_bandwidth: bool },
     GroupCommitEnds { priority: usize, has_space: bool },
     WritesEnd { has_space: bool },
+    SyncYielding { log: i32, is_sealed: bool },
     ToggleJob(i32),
     ToggleOpen(i32),
     Wait(u64),
@@ -66,7 +66,7 @@ impl Log {
 struct Directory {
     logs: BTreeMap<PartitionKey, Log>,
     journal: VecDeque<Vec<(PartitionKey, Log)>>,
-    groups: [BTreeMap<PartitionKey, Log>; 2],
+    groups: [BTreeMap<PartitionKey, Log>; 3],
     writes: BTreeMap<PartitionKey, (u64, bool)>,
     checks_free_space: bool,
 }
@@ -86,8 +86,13 @@ impl Directory {
             || self.logs.get(&key).is_some_and(|log| log.is_detached)
     }
 
-    fn running(&self) -> [usize; 3] {
-        [self.groups[0].len(), self.groups[1].len(), self.writes.len() + usize::from(self.checks_free_space)]
+    fn running(&self) -> [usize; 4] {
+        [
+            self.groups[0].len(),
+            self.groups[1].len(),
+            self.groups[2].len(),
+            self.writes.len() + usize::from(self.checks_free_space),
+        ]
     }
 }
 
@@ -187,7 +192,7 @@ impl Shard {
     fn end_group_commit(&mut self, priority: usize, has_space: bool) {
         let group = std::mem::take(&mut self.dir.groups[priority]);
         if !group.is_empty() {
-            self.core.group_commit_ended(PRIORITIES[priority]);
+            self.core.group_commit_ended(Priority::ALL[priority]);
         }
         for (key, then) in group {
             if !has_space && then.on_file < then.end {
@@ -275,7 +280,7 @@ impl Shard {
             before.iter().zip(after).all(|(before, after)| [0, after].contains(before)),
             "running I/O got more logs"
         );
-        ensure_eq!(self.core.is_idle(), after == [0; 3] && self.dir.journal.is_empty());
+        ensure_eq!(self.core.is_idle(), after == [0; 4] && self.dir.journal.is_empty());
         for (key, log) in &self.dir.logs {
             let may_wait = log.is_detached || self.dir.is_syncing(*key) || after[0] > 0;
             ensure!(log.awaited <= log.issued || may_wait, "an append of {key} waits for nothing");
@@ -299,8 +304,9 @@ impl Machine for Shard {
         kinds![
             12 => fields!(Step::Append { log: 0..LOGS, bytes: prop_oneof![4 => 1..9000u64, 1 => 1..600_000u64], is_durable: mostly() }),
             2 => fields!(Step::SyncWithin { log: 0..LOGS, ms: 0..2000u64 }),
+            2 => fields!(Step::SyncYielding { log: 0..LOGS, is_sealed: any::<bool>() }),
             8 => fields!(Step::JournalEnds { is_written: mostly(), lacks_bandwidth: any::<bool>() }),
-            8 => fields!(Step::GroupCommitEnds { priority: 0..2usize, has_space: mostly() }),
+            8 => fields!(Step::GroupCommitEnds { priority: 0..3usize, has_space: mostly() }),
             5 => fields!(Step::WritesEnd { has_space: mostly() }),
             2 => (0..LOGS).prop_map(Step::ToggleJob),
             1 => (0..LOGS).prop_map(Step::ToggleOpen),
@@ -333,6 +339,16 @@ impl Machine for Shard {
             }
             Step::GroupCommitEnds { priority, has_space } => self.end_group_commit(priority, has_space),
             Step::WritesEnd { has_space } => self.end_writes(has_space),
+            Step::SyncYielding { log, is_sealed } => {
+                let (key, now) = (self.key(log), self.now);
+                self.change(key, |log, core| {
+                    log.flushed = log.end;
+                    match is_sealed {
+                        true => core.sync_sealed(key, now),
+                        false => core.make_durable_in_background(key, now),
+                    }
+                });
+            }
             Step::ToggleJob(log) => self.toggle_job(self.key(log)),
             Step::ToggleOpen(log) => self.toggle_open(self.key(log)),
             Step::Wait(ms) => self.now = self.now + Duration::from_millis(ms),
@@ -354,7 +370,7 @@ impl Machine for Shard {
         detached.into_iter().for_each(|key| self.toggle_job(key));
         for _ in 0..2000 {
             self.end_journal_request(true);
-            (0..2).for_each(|priority| self.end_group_commit(priority, true));
+            (0..3).for_each(|priority| self.end_group_commit(priority, true));
             self.end_writes(true);
             self.plan()?;
             match self.core.due() {

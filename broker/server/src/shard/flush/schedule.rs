@@ -40,13 +40,12 @@ impl<R: Runtime> Logs for Tickets<'_, R> {
         let partition = scheduled(self.partitions, key);
         let log = partition.log.attached();
         log.prepare_journal(|| self.rt.draw());
-        let frees_descriptor = priority == Priority::Background && !log.has_open_sealed_segment();
         let Some(ticket) = log.begin_sync() else { return false };
         let group = &mut self.work.groups[priority as usize];
         group.keys.push(key);
         group.tickets.push(ticket);
         // No request waits for the fsync of a topic in page-cache mode, unless it frees a descriptor.
-        group.is_awaited |= partition.durability == Durability::Durable || frees_descriptor;
+        group.is_awaited |= partition.durability == Durability::Durable || priority == Priority::Background;
         true
     }
 
@@ -98,15 +97,15 @@ impl<R: Runtime> Shard<R> {
     }
 
     /// Schedules what a log needs after an append, as its topic's config requires.
-    pub(crate) fn schedule_sync(&mut self, key: PartitionKey, priority: Priority, now: Instant) {
+    pub(crate) fn schedule_sync(&mut self, key: PartitionKey, is_catching_up: bool, now: Instant) {
         let partition = &self.partitions[&key];
         self.scheduler.set_usage(key, usage(&partition.log), now);
         self.scheduler.log_grew(key, partition.bytes_for_snapshot(), now);
         let unsynced = partition.log.end().0.0 - partition.log.durable_end().0.0;
         if unsynced.unsigned_abs() >= partition.config.flush_messages {
-            match priority {
-                Priority::Urgent => self.scheduler.make_durable(key),
-                Priority::Background => self.scheduler.make_durable_in_background(key, now),
+            match is_catching_up {
+                false => self.scheduler.make_durable(key),
+                true => self.scheduler.make_durable_in_background(key, now),
             }
         } else if partition.config.flush_ms < NO_LIMIT {
             self.scheduler.sync_by(key, now + Duration::from_millis(partition.config.flush_ms));

@@ -16,7 +16,7 @@ use tokio::sync::mpsc;
 pub(super) struct Work<D: Disk> {
     pub(super) journal: (Vec<PartitionKey>, Vec<JournalTicket>),
     /// By priority.
-    pub(super) groups: [SyncGroup<D>; 2],
+    pub(super) groups: [SyncGroup<D>; 3],
     pub(super) writes: Vec<FileWrite<D::File>>,
     pub(super) write_tickets: Vec<(PartitionKey, WriteTicket)>,
     pub(super) checks_free_space: bool,
@@ -32,7 +32,7 @@ pub(super) struct SyncGroup<D: Disk> {
 
 impl<D: Disk> Work<D> {
     pub(super) fn new() -> Work<D> {
-        let groups = [(); 2].map(|()| SyncGroup { keys: Vec::new(), tickets: Vec::new(), is_awaited: false });
+        let groups = [(); 3].map(|()| SyncGroup { keys: Vec::new(), tickets: Vec::new(), is_awaited: false });
         let (journal, writes, write_tickets) = Default::default();
         Work { journal, groups, writes, write_tickets, checks_free_space: false }
     }
@@ -61,17 +61,17 @@ pub(crate) struct IoTasks<R: Runtime> {
     disk: R::Disk,
     journal: Journal,
     /// One long-lived task for each priority, which keeps its timer between group commits.
-    groups: [mpsc::Sender<SyncGroup<R::Disk>>; 2],
+    groups: [mpsc::Sender<SyncGroup<R::Disk>>; 3],
     /// Size limit: the scheduler limits the bytes of the outstanding tickets.
     journaled: Channel<JournalOutcome>,
-    /// Size limit: two group commits, the background writes, and one job for each partition.
+    /// Size limit: three group commits, the background writes, and one job for each partition.
     outcomes: Channel<Outcome<R::Disk>>,
 }
 
 impl<R: Runtime> IoTasks<R> {
     pub(crate) fn new(rt: &R, dir: &Arc<LogDir<R::Disk>>) -> IoTasks<R> {
         let (journaled, outcomes) = (mpsc::unbounded_channel(), mpsc::unbounded_channel());
-        let groups = [Priority::Urgent, Priority::Background].map(|priority| {
+        let groups = Priority::ALL.map(|priority| {
             let (groups, inbox) = mpsc::channel(1);
             rt.spawn_detached(
                 "syncs",
@@ -137,13 +137,13 @@ async fn run_group_commits<R: Runtime>(
             let descriptors = log::group_commit_descriptors(&tickets);
             let _share = dir
                 .fd_permits
-                .background_share(if priority == Priority::Background { descriptors } else { 0 })
+                .background_share(if priority == Priority::Urgent { 0 } else { descriptors })
                 .await;
             let _permit = dir.fd_permits.group_commit(descriptors).await;
             let commit = Box::pin(log::group_commit(&dir.disk, tickets));
             match priority {
                 Priority::Urgent => commit.await,
-                Priority::Background => dir.disk.in_background(commit).await,
+                Priority::Background | Priority::Sealed => dir.disk.in_background(commit).await,
             }
         };
         let done = if is_awaited { dir.stall.watch(&rt, &mut timer, sync).await } else { sync.await };

@@ -17,7 +17,6 @@ use model::config::Durability;
 use model::{Instant, Offset, PartitionKey, Timestamp};
 use runtime::internal::Event;
 use runtime::{DiskError, Runtime};
-use scheduler::Priority;
 
 /// The batches of one append.
 pub(crate) struct Append {
@@ -39,12 +38,12 @@ pub(crate) enum Source {
 impl Source {
     /// No commit waits for batches that the leader has committed without this follower. Small ones cost less
     /// in the journal than in a background fsync.
-    fn priority(&self, batches: &[AppendBatch]) -> Priority {
-        let Source::Leader(decision, _) = self else { return Priority::Urgent };
+    fn is_catching_up(&self, batches: &[AppendBatch]) -> bool {
+        let Source::Leader(decision, _) = self else { return false };
         let bytes: usize = batches.iter().map(|batch| batch.header.total_len()).sum();
         let is_committed =
             batches.last().is_some_and(|last| last.header.next_offset() <= decision.response.high_watermark);
-        if is_committed && bytes > log::TICKET_BYTES_MAX { Priority::Background } else { Priority::Urgent }
+        is_committed && bytes > log::TICKET_BYTES_MAX
     }
 }
 
@@ -77,15 +76,11 @@ impl<R: Runtime> Shard<R> {
         let partition = self.partitions.get_mut(&key).expect("a removal waits for the append");
         let log = partition.log.attached();
         let bytes: usize = append.batches.iter().map(|batch| batch.header.total_len()).sum();
-        let is_durable = partition.config.durability() == Durability::Durable;
-        let wants_journal = if is_durable {
-            self.scheduler.plan_append(key, bytes as u64, log.journal_backlog() as u64, now)
-        } else {
-            self.scheduler.count_append(bytes as u64, now);
-            false
-        };
+        let wants_journal = self.scheduler.plan_append(key, bytes as u64, log.journal_backlog() as u64, now);
         // A write during the log's fsync would cost that fsync a commit of the file system of its own.
-        let waits_for_fsync = !wants_journal && bytes <= log::TICKET_BYTES_MAX && is_durable;
+        let waits_for_fsync = !wants_journal
+            && bytes <= log::TICKET_BYTES_MAX
+            && partition.config.durability() == Durability::Durable;
         let is_durable_soon = log.choose_journal(bytes, wants_journal) || waits_for_fsync;
         if !(is_durable_soon && self.scheduler.may_buffer(bytes as u64, now)) {
             self.append_writes.push(log.begin_append(&append.batches), append);
@@ -134,7 +129,7 @@ impl<R: Runtime> Shard<R> {
     pub(super) fn append_ended(&mut self, append: Append, result: Result<(), AppendError>, now: Instant) {
         let Append { key, batches, source, has_rolled, .. } = append;
         if result.is_ok() {
-            self.schedule_sync(key, source.priority(&batches), now);
+            self.schedule_sync(key, source.is_catching_up(&batches), now);
         }
         match source {
             Source::Producers(produced) => self.leader_append_ended(key, &batches, produced, result, now),
@@ -145,12 +140,15 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// A sealed segment is always fsynced. That yields unless an append waits for it, because a page-cache
-    /// topic's whole segment may be dirty.
+    /// A sealed segment is always fsynced.
     pub(crate) fn rolled(&mut self, key: PartitionKey, now: Instant) {
         let partition = &self.partitions[&key];
         self.rt.report(Event::Rolled { partition: key, base: partition.log.active_base() });
-        self.scheduler.sync_in_background(key, now);
+        if partition.config.durability() == Durability::Durable {
+            self.scheduler.sync_now(key);
+        } else {
+            self.scheduler.sync_sealed(key, now);
+        }
         self.log_starts.schedule_deletion(partition, now);
     }
 }
