@@ -212,7 +212,7 @@ impl Shard {
     }
 
     fn end_writes(&mut self, has_space: bool) {
-        if self.dir.running()[2] > 0 {
+        if self.dir.running()[3] > 0 {
             let free = if has_space { u64::MAX } else { 0 };
             self.core.writes_ended(std::mem::take(&mut self.dir.checks_free_space).then_some(free));
         }

@@ -148,8 +148,9 @@ impl Fixture {
         Fixture { node, rt, model }
     }
 
+    /// The model describes the kernel, whose fsync succeeds again after a failure.
     async fn open(&self, name: &str) -> SimFile {
-        self.rt.disk().open(&Path::new("d").join(name), OpenMode::Write).await.unwrap()
+        self.rt.disk().open(&Path::new("d").join(name), OpenMode::Write).await.unwrap().in_next_process()
     }
 
     async fn step(&mut self, step: &Step) {
