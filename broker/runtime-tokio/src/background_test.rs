@@ -1,6 +1,7 @@
 //! Tests which calls wait for the budget, and that calls in pieces have the same results.
 
 use crate::tests::directory;
+use crate::writeback::write_back_growing;
 use crate::{Threads, TokioDisk, TokioFile, TokioRuntime};
 use bytes::Bytes;
 use runtime::{Disk, File, OpenMode, Runtime};
@@ -37,6 +38,22 @@ fn only_background_fsyncs_beside_a_journal_wait_for_the_budget() {
 
         drop(first_in_line);
         waiting.await.unwrap();
+    });
+}
+
+#[test]
+fn appends_during_the_writeback_are_not_left_to_the_fsync() {
+    run(|disk| async move {
+        let files = [create(&disk, "sealed").await, create(&disk, "active").await];
+        let content = vec![Bytes::from(vec![7; 3 << 20])];
+        files[0].write_at(0, content.clone()).await.unwrap();
+        let first_in_line = disk.io.background.turn.acquire().await;
+        let mut writeback = Box::pin(write_back_growing(&disk.io, &files));
+        assert!(tokio::time::timeout(Duration::from_millis(1), &mut writeback).await.is_err());
+        files[1].write_at(0, content).await.unwrap();
+        drop(first_in_line);
+        writeback.await;
+        assert!(files.iter().all(|file| file.blocking_calls().dirty_range().is_empty()));
     });
 }
 

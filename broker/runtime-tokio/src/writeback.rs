@@ -6,6 +6,9 @@ use scheduler::OPERATION_BYTES;
 use std::collections::VecDeque;
 use std::ops::Range;
 
+/// The dirty bytes of a file that its background fsync may send to the device outside the budget.
+const UNPACED_BYTES_MAX: u64 = 2 << 20;
+
 /// Writes the ranges back, and waits for that. A file's next fsync reports an error.
 pub(crate) async fn write_back(io: &DirIo, ranges: Vec<(TokioFile, Range<u64>)>) {
     let mut ranges: VecDeque<_> = ranges.into_iter().filter(|(_, range)| !range.is_empty()).collect();
@@ -42,11 +45,20 @@ fn take_piece<F: Clone>(ranges: &mut VecDeque<(F, Range<u64>)>, size: u64) -> (V
     (piece, total)
 }
 
+/// Also writes back what is appended meanwhile. If the appends are faster, that ends when the segment rolls.
+pub(crate) async fn write_back_growing(io: &DirIo, files: &[TokioFile]) {
+    let dirty = || files.iter().map(|file| (file.clone(), file.blocking_calls().dirty_range()));
+    let mut ranges: Vec<_> = dirty().collect();
+    while !ranges.is_empty() {
+        write_back(io, ranges).await;
+        ranges = dirty().filter(|(_, range)| range.end > range.start + UNPACED_BYTES_MAX).collect();
+    }
+}
+
 /// Fsyncs the files within the budget. Their data goes first, so that the fsyncs are small and share the
 /// file system's commit.
 pub(crate) async fn sync_in_background(io: &DirIo, files: Vec<TokioFile>) -> Result<(), runtime::DiskError> {
-    write_back(io, files.iter().map(|file| (file.clone(), file.blocking_calls().dirty_range())).collect())
-        .await;
+    write_back_growing(io, &files).await;
     let mut running = Vec::with_capacity(files.len());
     for file in files {
         let permits = (io.background_threads.clone().acquire_owned().await, io.background.transfer(0).await);
