@@ -1,4 +1,4 @@
-//! Compares Tidemark's defaults with Apache Kafka's, for the README and the first section of the results.
+//! Compares Tidemark's defaults with Apache Kafka's, in long runs on the local disk.
 //!
 //! Each system has one cluster at a time, which the rows share. A row runs in pairs, and the systems take
 //! turns to be first. Each pair is saved at once, so a later command can continue a row.
@@ -82,7 +82,7 @@ fn write(records: &[Record], publishes: bool) -> Outcome {
     let missing: Vec<&str> = rows::ROWS.iter().map(|row| row.name).filter(is_missing).collect();
     if publishes && missing.is_empty() {
         tables::publish(&cargo::root(), records)?;
-        println!("\nUpdated the section {NAME} of {}, and the README.", page::RESULTS);
+        println!("\nUpdated the section {NAME} of {}.", page::RESULTS);
     } else if publishes {
         println!("\nThe manual is updated when these rows are also measured: {}", missing.join(" "));
     }

@@ -4,6 +4,7 @@
 //! the other systems are suspended.
 
 mod background;
+mod publish;
 mod record;
 pub(super) mod rows;
 mod run;
@@ -59,6 +60,9 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
         summary::write(&path, &text)?;
     }
     println!("\n{text}\nThe table is in {}.", path.display());
+    if let Some(disk) = options.volume.published_name().filter(|_| options.publishes_everyday()) {
+        publish::sections(&cargo::root(), disk, &runner.setup(), records)?;
+    }
     if failed.is_empty() { Ok(()) } else { Err(format!("not measured: {}", failed.join(" "))) }
 }
 

@@ -1,7 +1,7 @@
 //! `cargo xtask bench`: compares the release binary's throughput, latency, cost and startup with Apache
 //! Kafka's. The load comes from `tests/bench`. There are four kinds of rows.
 //!
-//! The *comparison* (`comparison.rs`) has the rates and latencies of the README and the manual.
+//! The *comparison* (`comparison.rs`) has the rates and latencies of long runs on the local disk.
 //!
 //! The *everyday* rows (`everyday.rs`) depend on the disk, and can run on a model of a cloud volume.
 //!

@@ -400,6 +400,11 @@ impl Options {
         self.publishes_rows() && !self.no_peer && self.partitions.is_empty() && self.client.is_none()
     }
 
+    /// Whether the everyday rows are fit for the docs.
+    pub(super) fn publishes_everyday(&self) -> bool {
+        self.publishes_comparison() && self.settings.is_empty() && self.baseline.is_none()
+    }
+
     /// Whether the section for scale is rewritten. It loses all earlier results, so the run must be complete.
     pub(super) fn publishes_scale(&self) -> bool {
         let mut published = WORKLOADS.iter().filter(|workload| workload.kind.is_published());

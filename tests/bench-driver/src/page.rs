@@ -49,7 +49,7 @@ pub(super) fn record_summary(root: &Path, summary: &str) -> Outcome {
     update(root, README, |readme| with_generated(readme, SUMMARY, summary))
 }
 
-fn read(root: &Path, name: &str) -> Result<String, String> {
+pub(super) fn read(root: &Path, name: &str) -> Result<String, String> {
     fs::read_to_string(root.join(name)).map_err(|error| format!("{name}: {error}"))
 }
 
@@ -78,4 +78,4 @@ fn with_generated(text: &str, name: &str, generated: &str) -> Result<String, Str
 
 #[cfg(test)]
 #[path = "page_test.rs"]
-pub(super) mod tests;
+mod tests;

@@ -8,7 +8,18 @@ use tempfile::TempDir;
 
 const README: &str = "README.md";
 
-const SECTIONS: [&str; 6] = ["comparison", "scale", "recovery", "registry", "files", "app"];
+const SECTIONS: [&str; 10] = [
+    "volume",
+    "three-volumes",
+    "fast-volume",
+    "local",
+    "comparison",
+    "scale",
+    "recovery",
+    "registry",
+    "files",
+    "app",
+];
 
 fn read(root: &Path, name: &str) -> String {
     fs::read_to_string(root.join(name)).unwrap()

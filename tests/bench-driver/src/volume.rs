@@ -42,6 +42,17 @@ pub(super) struct Model {
 }
 
 impl Model {
+    /// The disk's name in the manual's results, if they have a section for it.
+    pub(super) fn published_name(&self) -> Option<&'static str> {
+        match (&*self.file_system, self.latency_us, self.jitter_us, self.read_ahead_kib, self.iops, self.mibs)
+        {
+            _ if !self.is_selected => Some("local"),
+            ("ext4", 1000, 0, 128, 3000, 125) => Some("volume"),
+            ("ext4", 1000, 0, 128, 12_000, 500) => Some("fast-volume"),
+            _ => None,
+        }
+    }
+
     /// The disk, for the setup line.
     pub(super) fn description(&self) -> String {
         let Model { file_system, latency_us, jitter_us, iops, mibs, read_ahead_kib, .. } = self;

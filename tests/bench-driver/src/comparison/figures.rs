@@ -78,15 +78,6 @@ impl Figure {
     pub(super) fn median(self, record: &Record, system: System) -> Option<f64> {
         Some(self.spread(record, system)?.median)
     }
-
-    /// The figure of a row in the README.
-    pub(super) fn headline(row: &Row) -> Figure {
-        match row.kind {
-            Kind::Rate => Figure::Megabytes,
-            Kind::Cost => Figure::BrokerCost,
-            Kind::Latency => Figure::P99,
-        }
-    }
 }
 
 /// A limit of a row: MB/s for a rate, and the p99 of a durable write in milliseconds for a latency.

@@ -16,8 +16,6 @@ pub(crate) enum Kind {
 pub(crate) struct Row {
     /// The name on the command line and in `docs/results/method.md`.
     pub(crate) name: &'static str,
-    /// The description in the README.
-    pub(crate) title: &'static str,
     pub(crate) kind: Kind,
     pub(crate) nodes: usize,
     pub(crate) partitions: u64,
@@ -55,20 +53,20 @@ const SMALL_RECORDS: Traffic = Traffic { size: 100, linger_ms: Some(100), ..BULK
 const TLS: Traffic = Traffic { tls: true, ..BULK_LIBRDKAFKA };
 const LIVE: Traffic = Traffic { consumers: 1, linger_ms: Some(0), end_to_end: true, ramp_seconds: 2, ..JAVA };
 
-const fn row(name: &'static str, title: &'static str, kind: Kind, partitions: u64, traffic: Traffic) -> Row {
-    Row { name, title, kind, nodes: 1, partitions, traffic }
+const fn row(name: &'static str, kind: Kind, partitions: u64, traffic: Traffic) -> Row {
+    Row { name, kind, nodes: 1, partitions, traffic }
 }
 
 /// All rows, in measurement and report order. The rows on one node come first and share their clusters.
 pub(crate) const ROWS: &[Row] = &[
-    row("rate-java-3", "Java producer, 3 partitions", Kind::Rate, 3, BULK_JAVA),
-    row("rate-java-1000", "Java producer, 1,000 partitions", Kind::Rate, 1000, BULK_JAVA),
-    row("rate-librdkafka-3", "librdkafka, 3 partitions", Kind::Rate, 3, BULK_LIBRDKAFKA),
-    row("rate-librdkafka-1000", "librdkafka, 1,000 partitions", Kind::Rate, 1000, BULK_LIBRDKAFKA),
-    row("rate-100b", "100-byte records in large batches", Kind::Rate, 3, SMALL_RECORDS),
-    row("rate-tls", "librdkafka with TLS", Kind::Rate, 3, TLS),
-    row("cost-100", "41 MB/s to 100 partitions", Kind::Cost, 100, BULK_JAVA),
-    row("latency-3", "5,000 records/s, 3 partitions", Kind::Latency, 3, LIVE),
-    row("latency-1000", "5,000 records/s, 1,000 partitions", Kind::Latency, 1000, LIVE),
-    Row { nodes: 3, ..row("latency-replicated", "5,000 records/s, three nodes", Kind::Latency, 100, LIVE) },
+    row("rate-java-3", Kind::Rate, 3, BULK_JAVA),
+    row("rate-java-1000", Kind::Rate, 1000, BULK_JAVA),
+    row("rate-librdkafka-3", Kind::Rate, 3, BULK_LIBRDKAFKA),
+    row("rate-librdkafka-1000", Kind::Rate, 1000, BULK_LIBRDKAFKA),
+    row("rate-100b", Kind::Rate, 3, SMALL_RECORDS),
+    row("rate-tls", Kind::Rate, 3, TLS),
+    row("cost-100", Kind::Cost, 100, BULK_JAVA),
+    row("latency-3", Kind::Latency, 3, LIVE),
+    row("latency-1000", Kind::Latency, 1000, LIVE),
+    Row { nodes: 3, ..row("latency-replicated", Kind::Latency, 100, LIVE) },
 ];

@@ -1,4 +1,4 @@
-//! Formats the results of the comparison, for the terminal, the page of results and the README.
+//! Formats the results of the comparison, for the terminal and the page of results.
 
 use super::NAME;
 use super::figures::Figure::{self, *};
@@ -161,24 +161,9 @@ fn where_kafka_is_better(records: &[Record]) -> Vec<String> {
     figures.into_iter().filter_map(sentence).collect()
 }
 
-/// The README's table, with one figure of each row.
-fn summary(records: &[Record]) -> String {
-    let head = ["load", "figure"].into_iter().chain(PUBLISHED.map(System::label));
-    let mut table: Vec<Line> = vec![head.map(str::to_string).collect()];
-    for record in records {
-        let figure = Figure::headline(&record.row);
-        let cells = PUBLISHED.map(|system| cell(figure.spread(record, system)));
-        table.push([record.row.title, figure.label()].map(str::to_string).into_iter().chain(cells).collect());
-    }
-    let text = "Records have keys and 1 KiB unless noted, and latency is end to end. A cell has the median and the \
-                range of\ninterleaved runs of `cargo xtask bench comparison`, on cores shared with the client.";
-    format!("{}\n{text}\n\n{}", markdown(&table), setup(records))
-}
-
-/// Replaces the section and the README's table, in the checkout at `root`.
+/// Replaces the section in the checkout at `root`.
 pub(super) fn publish(root: &Path, records: &[Record]) -> Outcome {
-    page::record_section(root, NAME, &section(records, &PUBLISHED))?;
-    page::record_summary(root, &summary(records))
+    page::record_section(root, NAME, &section(records, &PUBLISHED))
 }
 
 #[cfg(test)]

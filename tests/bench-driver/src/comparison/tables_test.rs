@@ -47,7 +47,7 @@ fn run_that_ended_early_or_was_short_of_cpu_is_shown_as_such() {
 }
 
 #[test]
-fn publishing_replaces_the_section_and_the_readme_and_keeps_the_rows_that_kafka_wins() {
+fn publishing_replaces_the_section_and_keeps_the_rows_that_kafka_wins() {
     let mut with_baseline = pair(bulk(3.0, 0.0, 1.0), bulk(6.0, 0.0, 2.0));
     with_baseline["baseline"] = bulk(1.0, 0.0, 1.0);
     let records = [
@@ -56,14 +56,8 @@ fn publishing_replaces_the_section_and_the_readme_and_keeps_the_rows_that_kafka_
     ];
     let root = copy_of_pages();
     publish(root.path(), &records).unwrap();
-    assert_eq!(changed(root.path()), [NAME, "README.md"]);
+    assert_eq!(changed(root.path()), [NAME]);
     let text = generated(root.path(), NAME);
     assert!(text.contains("- Kafka has the higher rate in `rate-100b`.\n"), "{text}");
     assert!(!["baseline", "lower p99", "keyed-java"].iter().any(|word| text.contains(word)), "{text}");
-    let readme = std::fs::read_to_string(root.path().join("README.md")).unwrap();
-    assert!(
-        readme.contains("| MB/s | 100 | 200 |\n") && readme.contains("| p99, ms | 2.00 | 8.00 |\n"),
-        "{readme}"
-    );
-    page::tests::assert_readme_quotes_the_comparison(root.path());
 }

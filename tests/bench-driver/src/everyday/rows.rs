@@ -100,7 +100,8 @@ pub(crate) const ROWS: &[Row] = &[
     ack("ack-1k-3", 1000, 3, 1),
     ack("ack-5k-3", 5000, 3, 1),
     ack("ack-1k-1000", 1000, 1000, 1),
-    Row { seconds: 10, ..ack("ack-5k-1000", 5000, 1000, 1) },
+    // At this rate, the time that librdkafka takes to visit 1,000 partitions would dominate the p99.
+    Row { seconds: 10, library: Library::Java, ..ack("ack-5k-1000", 5000, 1000, 1) },
     ack("ack-1k-3-replicated", 1000, 3, 3),
     ack("ack-5k-3-replicated", 5000, 3, 3),
     ack("ack-1k-1000-replicated", 1000, 1000, 3),

@@ -1,0 +1,76 @@
+//! Writes the everyday rows to the page of results, and derives the README's table from that page.
+
+use super::record::Record;
+use super::rows::{Load, ROWS, Row};
+use super::table;
+use crate::report::{self, Line};
+use crate::workloads::System;
+use crate::{Outcome, page};
+use std::path::Path;
+
+/// A generated part of the page.
+struct Section {
+    name: &'static str,
+    disk: &'static str,
+    has: fn(&Row) -> bool,
+}
+
+const SECTIONS: [Section; 4] = [
+    Section { name: "volume", disk: "volume", has: |row| row.nodes == 1 },
+    Section { name: "three-volumes", disk: "volume", has: |row| row.nodes == 3 },
+    Section { name: "fast-volume", disk: "fast-volume", has: |row| row.load == Load::Sustained },
+    Section { name: "local", disk: "local", has: |row| HEADLINES.iter().any(|it| it.0 == row.name) },
+];
+
+/// The README's lines: a row, its description and one of its figures.
+const HEADLINES: [(&str, &str, &str); 6] = [
+    ("sustained-3", "Java producer, 3 partitions", "MB/s"),
+    ("sustained-100", "Java producer, 100 partitions", "MB/s"),
+    ("serial-sends", "records, one at a time", "per second"),
+    ("serial-transactions", "transactions, one at a time", "per second"),
+    ("ack-1k-3", "1,000 records/s", "p50, ms"),
+    ("beside-catch-up", "1,000 records/s beside a cold read", "p99, ms"),
+];
+
+/// Replaces each section of `disk` whose rows are all in `records`, and the README's table.
+pub(super) fn sections(root: &Path, disk: &str, setup: &str, mut records: Vec<Record>) -> Outcome {
+    records.retain(|record| record.failed.is_empty());
+    for Section { name, has, .. } in SECTIONS.into_iter().filter(|section| section.disk == disk) {
+        let measured = Vec::from_iter(records.extract_if(.., |record| has(&record.row)));
+        if measured.len() == ROWS.iter().filter(|row| has(row)).count() {
+            page::record_section(root, name, &format!("{setup}\n\n{}", table::markdown(&measured)))?;
+            page::record_summary(root, &summary(&page::read(root, page::RESULTS)?)?)?;
+            println!("Updated the section {name} of {}, and the README.", page::RESULTS);
+        }
+    }
+    Ok(())
+}
+
+fn summary(results: &str) -> Result<String, String> {
+    let head = ["load", "figure", "volume: Tidemark", "volume: Kafka", "local: Tidemark", "local: Kafka"];
+    let mut lines = vec![Line::from(head.map(str::to_string))];
+    for (row, title, figure) in HEADLINES {
+        let mut line = vec![title, figure];
+        for disk in ["volume", "local"] {
+            let table = page::split(results, disk)?.1;
+            line.extend(
+                [System::Tidemark, System::Kafka].map(|it| median(table, row, figure, it).unwrap_or("–")),
+            );
+        }
+        lines.push(line.into_iter().map(str::to_string).collect());
+    }
+    Ok(report::markdown(&lines))
+}
+
+/// Finds a figure in a table that names each row only on its first line.
+fn median<'a>(table: &'a str, row: &str, figure: &str, system: System) -> Option<&'a str> {
+    let lines = table.lines().filter_map(|line| line.strip_prefix("| "));
+    let mut lines = lines.map(|line| Vec::from_iter(line.split('|').map(str::trim)));
+    let column = lines.next()?.iter().position(|head| *head == system.label())?;
+    let mut own = lines.skip_while(|cells| cells[0] != row).take_while(|cells| [row, ""].contains(&cells[0]));
+    own.find(|cells| cells[1] == figure)?[column].split(' ').next()
+}
+
+#[cfg(test)]
+#[path = "publish_test.rs"]
+mod tests;
