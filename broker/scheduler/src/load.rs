@@ -2,7 +2,7 @@
 //!
 //! The journal saves fsyncs, and costs a second write. So a log bypasses it once so many of its bytes are
 //! waiting that fsyncs of that size would keep up with the rate. While the device lacks bandwidth, a log
-//! bypasses it as soon as its waiting bytes are worth an operation of their own. A log that changed back and
+//! bypasses it as soon as its waiting bytes are worth an fsync of their own. A log that changed back and
 //! forth would pay for both ways, so it returns only when its fsyncs have become much smaller.
 
 use crate::budget::OPERATION_BYTES;
@@ -27,8 +27,9 @@ const RETURN_FACTOR: u64 = 5;
 /// client with few requests in flight would otherwise be slowed by the longer fsync of a segment.
 const BYPASS_RATE_MIN: u64 = 64 << 20;
 /// While bandwidth is short, a log bypasses the journal with the first number of waiting bytes, and returns
-/// when its fsyncs have less than the second on average. Smaller ones would use up the device's operations.
-const BANDWIDTH_BYTES: (u64, u64) = (29 << 10, OPERATION_BYTES / 2);
+/// when its fsyncs have less than the second on average. Smaller ones would use up the device's operations:
+/// on XFS an fsync takes about two, even in a group commit.
+const BANDWIDTH_BYTES: (u64, u64) = (BYPASS_BYTES_MIN, OPERATION_BYTES);
 /// The bytes in a window below which a shard is not the cause of a lack of bandwidth.
 const BULK_BYTES_MIN: u64 = 1 << 20;
 
@@ -102,7 +103,7 @@ impl Load {
     /// Whether a log with this many bytes waiting should bypass the journal.
     pub(crate) fn start_bypass(&self, waiting: u64, lacks_bandwidth: bool) -> Option<Bypass> {
         if lacks_bandwidth && self.has_bulk() && waiting >= BANDWIDTH_BYTES.0 {
-            Some(Bypass::Bandwidth { mean_bytes: waiting.min(OPERATION_BYTES) })
+            Some(Bypass::Bandwidth { mean_bytes: BANDWIDTH_BYTES.0 })
         } else {
             (self.is_busy() && waiting > BYPASS_BYTES_MIN && waiting > self.bypass_bytes())
                 .then_some(Bypass::LargeBacklog)

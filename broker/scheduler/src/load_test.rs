@@ -26,9 +26,17 @@ fn five_small_batches_bypass_the_journal_of_a_volume_only_if_it_lacks_bandwidth(
     run(&mut load, Instant(0), 3, 1000, 16_384);
     assert_eq!(
         [false, true].map(|lacks| load.start_bypass(5 * 16_384, lacks)),
-        [None, Some(Bypass::Bandwidth { mean_bytes: OPERATION_BYTES })]
+        [None, Some(Bypass::Bandwidth { mean_bytes: BYPASS_BYTES_MIN })]
     );
-    assert_eq!(load.start_bypass(1000, true), None);
+}
+
+#[test]
+fn backlog_that_is_not_worth_two_operations_uses_the_journal() {
+    let mut load = Load::new(200, 1, Instant(0));
+    run(&mut load, Instant(0), 3, 4000, 16_384);
+    assert_eq!(load.start_bypass(2 * 16_384, true), None);
+    let bypass = load.start_bypass(5 * 16_384, true).unwrap();
+    assert_eq!((0..8).try_fold(bypass, |bypass, _| load.continue_bypass(bypass, 2 * 16_384)), None);
 }
 
 #[test]
