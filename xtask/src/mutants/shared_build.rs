@@ -66,8 +66,12 @@ impl SharedBuild {
         loop {
             let files = self.write(&sources, &planted, planted.len())?;
             let Some(errors) = self.compile()? else { return Ok(left_out) };
+            if errors.locations.is_empty() {
+                return Err(format!("the build failed without a compiler error:\n{}", errors.text));
+            }
             let mut causes = errors.causes(&files);
             if causes.is_empty() {
+                eprintln!("{}\nno error points at a mutant; searching for the cause", errors.text.trim_end());
                 causes.insert(self.bisect(&sources, &planted)?);
             }
             for (mutant, _) in causes.iter().filter_map(|number| planted.remove(number)) {
@@ -126,7 +130,10 @@ impl SharedBuild {
         let output = cargo::command(&[])
             .args(&self.arguments)
             .args(["--quiet", "--keep-going", "--message-format", "json"])
-            .current_dir(self.folder.join("tree"))
+            // In the copy, cargo would add the flags of its config file to those of the root's.
+            .current_dir(&self.root)
+            .arg("--manifest-path")
+            .arg(self.folder.join("tree/Cargo.toml"))
             .env("CARGO_TARGET_DIR", self.target())
             .output()
             .map_err(|error| format!("cargo: {error}"))?;

@@ -71,3 +71,11 @@ fn copy_has_one_user_at_a_time() {
     let second = SharedBuild::new(&build.root, &build.folder, &["build"]);
     assert!(second.is_err_and(|error| error.starts_with("another command is using")));
 }
+
+#[test]
+fn failed_build_script_is_reported_without_a_bisection() {
+    let (_folder, build) = project(PROGRAM);
+    std::fs::write(build.root.join("build.rs"), r#"fn main() { panic!("no C compiler") }"#).unwrap();
+    let error = build.build(&[&mutant("triple", "* 2", "* 3")]).unwrap_err();
+    assert!(error.starts_with("the build failed without") && error.contains("no C compiler"), "{error}");
+}
