@@ -233,9 +233,9 @@ impl Broker {
         stopped
     }
 
-    /// The files as a process would read them now.
+    /// The files as a process would read them now, without those of the reserve, which are large and unused.
     pub fn files(&self) -> Files {
-        files(&self.node, |_| true)
+        files(&self.node, |path| !path.starts_with(".tidemark-reserve-"))
     }
 
     /// Schedules a downtime of `down_ms`, or until `start` if `None`.

@@ -171,6 +171,9 @@ impl Run {
         let nodes: Vec<NodeHandle> = ids.iter().map(|id| world.node(&format!("b{id}"))).collect();
         let broker = |(id, node): (&i32, &NodeHandle)| {
             node.set_scheduler(scenario.scheduler);
+            if scenario.settings.disk_mib > 0 {
+                node.disk().set_size(scenario.settings.disk_mib << 20);
+            }
             let spec = node_configs::spec(&scenario, &nodes, *id, node.ip());
             Broker::new(&world, &recorder, node.clone(), spec, main.clone())
         };

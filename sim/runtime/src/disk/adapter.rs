@@ -130,6 +130,14 @@ impl Disk for SimDisk {
             _ => unreachable!("free returns a byte count"),
         }
     }
+
+    async fn size(&self) -> Result<u64, DiskError> {
+        Ok(self.process.shared.lock().machine(self.process.node).disk.size_bytes.unwrap_or(u64::MAX))
+    }
+
+    async fn inodes(&self) -> Result<Option<(u64, u64)>, DiskError> {
+        Ok(self.process.shared.lock().machine(self.process.node).disk.inodes())
+    }
 }
 
 impl SimFile {
@@ -210,9 +218,10 @@ impl File for SimFile {
         if range.start == 0 { self.write_at(0, vec![Bytes::from_static(&[0; 4096])]).await } else { Ok(()) }
     }
 
-    /// Allocates only the start of a large file, because the checkers read every byte of the journal.
+    /// Allocates only the start of a large journal file, because the checkers read all of its bytes.
     async fn allocate(&self, len: u64) {
-        let len = if len < 1 << 20 { len } else { 16 << 10 };
+        let is_journal = self.file.path.extension() == Some("journal".as_ref());
+        let len = if is_journal && len >= 1 << 20 { 16 << 10 } else { len };
         if self.disk.free().await.is_ok_and(|free| free >= len) {
             let _ = self.set_len(len).await;
         }

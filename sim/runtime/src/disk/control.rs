@@ -59,6 +59,12 @@ impl DiskControl {
         self.set_params(params);
     }
 
+    /// Gives the file system a size, which limits its bytes and its inodes.
+    #[doc(hidden)]
+    pub fn set_size(&self, bytes: u64) {
+        self.world.shared.lock().machine_mut(self.node).disk.size_bytes = Some(bytes);
+    }
+
     /// Makes the next matching operation fail, once. If several pending failures match, the oldest is used.
     pub fn fail_next(&self, failure: NextFailure) {
         self.world.shared.lock().machine_mut(self.node).disk.failures.push(failure);

@@ -38,5 +38,8 @@ mod kernel_tests;
 #[path = "disk_prop.rs"]
 mod properties;
 #[cfg(test)]
+#[path = "state_test.rs"]
+mod size_tests;
+#[cfg(test)]
 #[path = "disk_test.rs"]
 mod tests;

@@ -255,8 +255,8 @@ impl State {
                     result = Err(request.error(DiskErrorKind::NoSpace, "no space left on device"));
                 }
                 let dirty_bytes = disk.params.dirty_bytes;
-                let file = disk.tree.file(file.inode);
-                file.write(*offset, parts, max_bytes, dirty_bytes);
+                let file =
+                    disk.tree.resize(file.inode, |it| it.write(*offset, parts, max_bytes, dirty_bytes));
                 file.modified_ms = wall_ms;
                 result
             }
@@ -271,9 +271,7 @@ impl State {
             }
             DiskRequest::SetLen { .. } if fails => Err(request.error(DiskErrorKind::Io, INJECTED)),
             DiskRequest::SetLen { file, len } => {
-                let file = disk.tree.file(file.inode);
-                file.set_len(*len);
-                file.modified_ms = wall_ms;
+                disk.tree.resize(file.inode, |file| file.set_len(*len)).modified_ms = wall_ms;
                 Ok(DiskResponse::Nothing)
             }
             _ if request.op() == DiskOp::Sync => self.disk_fsync(node, &request, fails),
@@ -331,7 +329,7 @@ impl State {
         if request.creates_name(&disk.tree) && disk.is_out_of_names() {
             return Err((DiskErrorKind::NoSpace, "no space left on device"));
         }
-        let tree = &mut disk.tree;
+        let (tight, tree) = (disk.may_lack_space(), &mut disk.tree);
         match request {
             DiskRequest::Open { path, mode } => {
                 let inode = match mode {
@@ -342,10 +340,10 @@ impl State {
                         found => found?,
                     },
                 };
-                let file = tree.file(inode);
                 if *mode == OpenMode::Truncate {
-                    file.set_len(0);
+                    tree.resize(inode, |file| file.set_len(0));
                 }
+                let file = tree.file(inode);
                 if matches!(mode, OpenMode::CreateNew | OpenMode::Truncate) {
                     file.modified_ms = wall_ms;
                 }
@@ -372,7 +370,6 @@ impl State {
                     None => (tree.find_dir(path)?, 0),
                 };
                 if tree.is_dir(inode) {
-                    let tight = disk.params.capacity_bytes > 0;
                     tree.dir_synced(inode, below, tight);
                 }
             }

@@ -18,10 +18,14 @@ use std::task::Waker;
 const NAME_BYTES: u64 = SECTOR_BYTES;
 /// The probability of that failure, in parts per million.
 const CREATE_FAILS_PPM: u32 = 500_000;
+/// A file system has one inode for this many bytes, as ext4 has by default.
+const BYTES_PER_INODE: u64 = 16 << 10;
 
 /// A disk.
 pub(crate) struct DiskState {
     pub(super) params: DiskParams,
+    /// The size that the file system reports. If the capacity is lower, other programs use the difference.
+    pub(super) size_bytes: Option<u64>,
     pub(super) tree: Tree,
     /// Decides how long operations take.
     latencies: Stream,
@@ -58,6 +62,7 @@ impl DiskState {
         let stream = |what: &str| Stream::new(seed, &format!("disk/{name}/{what}"));
         DiskState {
             params,
+            size_bytes: None,
             tree: Tree::new(),
             latencies: stream("latency"),
             faults: stream("fault"),
@@ -83,14 +88,29 @@ impl DiskState {
 
     /// Free bytes; `None` if the capacity is unlimited.
     pub(super) fn free(&self) -> Option<u64> {
-        let capacity = self.params.capacity_bytes;
-        (capacity > 0).then(|| capacity.saturating_sub(self.tree.used_bytes()))
+        let capacity = Some(self.params.capacity_bytes).filter(|bytes| *bytes > 0);
+        Some(capacity.into_iter().chain(self.size_bytes).min()?.saturating_sub(self.tree.used_bytes()))
+    }
+
+    /// The free and the total inodes; `None` if the disk has no size.
+    pub(super) fn inodes(&self) -> Option<(u64, u64)> {
+        let total = self.size_bytes? / BYTES_PER_INODE;
+        let has_none = self.restriction == Some(Restriction::NoInodes);
+        Some((if has_none { 0 } else { total.saturating_sub(self.tree.used_inodes()) }, total))
+    }
+
+    /// Whether it matters how soon the space of a removed file is free.
+    pub(super) fn may_lack_space(&self) -> bool {
+        self.params.capacity_bytes > 0
+            || self.size_bytes.is_some_and(|size| self.tree.used_bytes() > size / 2)
+            || self.inodes().is_some_and(|(free, total)| free < total / 2)
     }
 
     /// Whether creating a name fails for lack of space. This is random on a nearly full disk, because names
     /// share blocks.
     pub(super) fn is_out_of_names(&mut self) -> bool {
-        self.free().is_some_and(|free| free < NAME_BYTES) && self.faults.chance(CREATE_FAILS_PPM)
+        self.inodes().is_some_and(|(free, _)| free == 0)
+            || self.free().is_some_and(|free| free < NAME_BYTES) && self.faults.chance(CREATE_FAILS_PPM)
     }
 
     /// How long an operation takes from now, in nanoseconds. `None` when it completes at once.

@@ -28,6 +28,8 @@ const UNLINKED_MAX: usize = 64;
 pub(super) struct Tree {
     nodes: BTreeMap<Inode, Node>,
     next: Inode,
+    /// The sum of the files' live lengths.
+    used_bytes: u64,
     /// Names unlinked since the last walk.
     unlinked: usize,
     /// Whether the last walk found an unlinked file that was still open.
@@ -47,6 +49,7 @@ impl Tree {
         Tree {
             nodes: BTreeMap::from([root]),
             next: ROOT + 1,
+            used_bytes: 0,
             unlinked: 0,
             has_open_unlinked: false,
             broke_fsync: false,
@@ -58,6 +61,14 @@ impl Tree {
             Some(Node::File(file)) => file,
             _ => panic!("an open file must exist: {inode}"),
         }
+    }
+
+    /// Makes a change that may alter the file's live length.
+    pub(super) fn resize(&mut self, inode: Inode, change: impl FnOnce(&mut FileNode)) -> &mut FileNode {
+        self.used_bytes -= self.file(inode).live.len();
+        change(self.file(inode));
+        self.used_bytes += self.file(inode).live.len();
+        self.file(inode)
     }
 
     pub(super) fn dir(&mut self, inode: Inode) -> &mut DirNode {
@@ -106,6 +117,7 @@ impl Tree {
 
     /// Creates a file with these contents. Its parent directory must exist.
     pub(super) fn load_file(&mut self, path: &Path, image: Image) {
+        self.used_bytes += image.len();
         self.create(path, Node::File(FileNode::from_image(image))).expect("each file is loaded once");
     }
 
@@ -235,6 +247,7 @@ impl Tree {
                 file.evict_failed_writes(rng);
             }
         }
+        self.count_bytes();
     }
 
     /// Discards the page cache of every file and directory, then removes unreachable inodes.
@@ -275,13 +288,23 @@ impl Tree {
             named || is_open(node)
         });
         self.has_open_unlinked = has_open_unlinked;
+        self.count_bytes();
     }
 
     /// Bytes that live files hold, unlinked but open or unsynced ones included.
     pub(super) fn used_bytes(&self) -> u64 {
+        self.used_bytes
+    }
+
+    /// The number of those files and of the directories.
+    pub(super) fn used_inodes(&self) -> u64 {
+        self.nodes.len() as u64
+    }
+
+    fn count_bytes(&mut self) {
         let lens =
             self.nodes.values().map(|node| if let Node::File(file) = node { file.live.len() } else { 0 });
-        lens.sum()
+        self.used_bytes = lens.sum();
     }
 
     /// Handles that processes hold on files, each clone of one counted once.

@@ -10,6 +10,8 @@ use std::ops::RangeInclusive;
 
 pub(super) const NODES_MAX: u64 = 1_000;
 const HOUR_MS: u64 = 3_600_000;
+/// A workload could fill a smaller disk without a fault, and the checkers would lack the cause of its errors.
+const DISK_MIB: RangeInclusive<u64> = 256..=1 << 30;
 
 /// Where the share group starts to read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,6 +56,8 @@ pub struct RunSettings {
     pub conformance: bool,
     /// Whether clients draw the optional fields of their requests.
     pub vary_requests: bool,
+    /// The size of each node's disk. With 0 the size is unknown, and a broker has no reserve by default.
+    pub disk_mib: u64,
 }
 
 pub(super) fn check_range(name: &str, number: u64, range: RangeInclusive<u64>) -> Result<(), String> {
@@ -86,6 +90,9 @@ impl RunSettings {
 
     pub(super) fn validate(&self) -> Result<(), String> {
         check_range("dedicated_controllers", self.dedicated_controllers as u64, 0..=NODES_MAX)?;
+        if self.disk_mib > 0 {
+            check_range("disk_mib", self.disk_mib, DISK_MIB)?;
+        }
         check_range("racks", self.racks.into(), 0..=NODES_MAX)?;
         check_range("quiet_from_ms", self.quiet_from_ms, 0..=HOUR_MS)?;
         check_range("quiet_for_ms", self.quiet_for_ms, 0..=HOUR_MS)
