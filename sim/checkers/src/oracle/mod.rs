@@ -6,6 +6,7 @@ pub mod cleanup;
 mod compaction;
 pub mod data_dir;
 mod journal;
+pub mod leftovers;
 pub mod metadata;
 #[doc(hidden)]
 pub mod producers;

@@ -10,6 +10,7 @@ pub mod external;
 mod extremes;
 mod groups;
 mod heartbeat_groups;
+mod leftovers;
 mod liveness;
 mod lost_link;
 mod node_configs;

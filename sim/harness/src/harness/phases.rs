@@ -65,6 +65,7 @@ const FEATURES: &[Hook] = &[
     // Its commit must be the last request before the power loss.
     |run, phase| Box::pin(transactions::hook(run, phase)),
     |run, phase| Box::pin(audit::hook(run, phase)),
+    |run, phase| Box::pin(leftovers::hook(run, phase)),
     // It compares the committed offsets before the groups change them.
     |run, phase| Box::pin(same_state::hook(run, phase)),
     |run, phase| Box::pin(groups::hook(run, phase)),

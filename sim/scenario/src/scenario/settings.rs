@@ -58,6 +58,8 @@ pub struct RunSettings {
     pub vary_requests: bool,
     /// The size of each node's disk. With 0 the size is unknown, and a broker has no reserve by default.
     pub disk_mib: u64,
+    /// Whether the idle nodes must remove each file that neither the metadata nor a documented rule needs.
+    pub account_for_files: bool,
 }
 
 pub(super) fn check_range(name: &str, number: u64, range: RangeInclusive<u64>) -> Result<(), String> {

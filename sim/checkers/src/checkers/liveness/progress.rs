@@ -21,7 +21,7 @@ const PROGRESS: Rule = Rule::new(
 const PERIODIC_WORK: Rule = Rule::new(
     "periodic_work",
     "Retention and compaction run on every replica, preferred replicas become leaders, and abandoned groups \
-     become empty.",
+     become empty. A node removes each file that neither the metadata nor a documented rule accounts for.",
 );
 
 /// What the harness waits for. Results have a checker name and an invariant for each.
