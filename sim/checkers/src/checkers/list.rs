@@ -47,6 +47,14 @@ impl Checkers {
         self.checkers.is_empty()
     }
 
+    /// Stops the checkers that do not apply to the damage phase.
+    #[doc(hidden)]
+    pub fn begin_damage_phase(&mut self) {
+        for registered in &mut self.checkers {
+            registered.has_stopped = !durability::damage::CHECKERS.contains(&registered.checker.name());
+        }
+    }
+
     /// The checkers of a simulation whose clients write no history, and so may have deleted any record or
     /// topic.
     #[doc(hidden)]
@@ -114,6 +122,7 @@ impl Checkers {
             with_events(durability::corrupt_journal::CorruptJournal::default()),
             with_events(durability::set_aside::SetAside::default()),
             without_events(durability::stored_files::StoredFiles),
+            without_events(durability::damage::Damage),
             without_events(progress::Progress::Recovery),
             without_events(progress::Progress::Majority),
             with_events(isolated_leaders::IsolatedLeaders::default()),

@@ -15,7 +15,7 @@ pub mod admin;
 #[doc(hidden)]
 pub mod audits;
 pub(crate) mod context;
-pub(crate) mod durability;
+pub mod durability;
 #[doc(hidden)]
 pub mod groups;
 mod list;
@@ -285,6 +285,7 @@ struct RegisteredChecker {
     checker: Box<dyn Checker>,
     /// Whether the checker receives broker events, which are most of all observations.
     wants_events: bool,
+    has_stopped: bool,
     /// One for each of its rules.
     counts: Vec<RuleCount>,
 }
@@ -293,7 +294,8 @@ impl RegisteredChecker {
     fn new(checker: Box<dyn Checker>, wants_events: bool) -> RegisteredChecker {
         let (invariant, name) = (checker.invariant(), checker.name());
         let unused = |&rule| RuleCount { invariant, checker: name, rule, count: 0 };
-        RegisteredChecker { counts: checker.rules().iter().map(unused).collect(), checker, wants_events }
+        let counts = checker.rules().iter().map(unused).collect();
+        RegisteredChecker { checker, wants_events, has_stopped: false, counts }
     }
 }
 
@@ -464,8 +466,8 @@ impl Checkers {
             self.context.security.observe(self.context.now(), seen);
         }
         let is_event = matches!(seen, Seen::Event { .. });
-        for RegisteredChecker { checker, wants_events, counts } in &mut self.checkers {
-            if is_event && !*wants_events {
+        for RegisteredChecker { checker, wants_events, has_stopped, counts } in &mut self.checkers {
+            if *has_stopped || is_event && !*wants_events {
                 continue;
             }
             checker.see(seen, &self.context, &mut self.report);

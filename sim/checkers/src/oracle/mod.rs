@@ -3,6 +3,7 @@
 
 #[doc(hidden)]
 pub mod cleanup;
+pub mod committed_records;
 mod compaction;
 pub mod data_dir;
 mod journal;

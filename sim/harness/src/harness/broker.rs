@@ -111,6 +111,10 @@ struct State {
     corrupts_journal: bool,
     /// The last corruption of the journal, unless the file was restored.
     corrupt_journal: Option<Rot>,
+    /// Configs that replace the scenario's.
+    overrides: &'static [(&'static str, &'static str)],
+    /// Whether the operator formats the disk as a replacement, even if the first one was not formatted.
+    formats_replacement: bool,
     stop: Option<watch::Sender<bool>>,
 }
 
@@ -207,6 +211,22 @@ impl Broker {
         self.node.disk().wipe();
         self.lock().wiped = true;
         self.inner.recorder.note(Note::Wiped { broker: self.id });
+    }
+
+    /// Follows the manual's "Replace a lost disk".
+    pub(super) fn replace_disk(&self) {
+        self.lock().formats_replacement = true;
+        self.wipe(RESTART_MS, "replacement");
+    }
+
+    /// Whether a process has exited with an error since the last call.
+    pub(super) fn take_failure(&self) -> bool {
+        std::mem::take(&mut self.lock().needs_operator)
+    }
+
+    /// Replaces configs from the next start on.
+    pub(super) fn override_configs(&self, overrides: &'static [(&'static str, &'static str)]) {
+        self.lock().overrides = overrides;
     }
 
     /// Cuts the power until `start` is called.
@@ -335,7 +355,8 @@ impl Broker {
         };
         let Inner { spec, main, recorder, .. } = &*self.inner;
         let (mut spec, main, broker) = (spec.clone(), main.clone(), self.clone());
-        if wiped && spec.format.is_some() {
+        spec.configs.extend(self.lock().overrides.iter().map(|&(key, value)| (key.into(), value.into())));
+        if wiped && (spec.format.is_some() || self.lock().formats_replacement) {
             spec.format = Some(Format::Replacement);
         }
         self.node.boot(move |runtime| async move {

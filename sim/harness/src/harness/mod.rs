@@ -5,6 +5,7 @@ mod audit;
 mod broker;
 mod chaos;
 mod cluster;
+mod damage;
 pub mod extension;
 pub mod external;
 mod extremes;
@@ -43,6 +44,7 @@ use sim_checkers::checkers::support::conditions::Conditions;
 use sim_checkers::checkers::support::round::Round;
 use sim_checkers::checkers::{Audited, Checkers, Expected, Usage, Violation};
 use sim_checkers::time::NEVER;
+use sim_runtime::disk::Snapshot;
 use sim_runtime::runtime::{Boxed, NodeHandle, SimRuntime, World, WorldParams};
 use sim_runtime::trace::TraceHash;
 use sim_scenario::scenario::{ClientSpec, Fault, Scenario};
@@ -158,6 +160,8 @@ struct Kept {
     rebalancing: Mutex<heartbeat_groups::Rebalancing>,
     /// The voters of a dynamic quorum after its last change.
     final_voters: OnceLock<Vec<i32>>,
+    /// Each node's disk at one moment of the fault phase.
+    backups: Arc<OnceLock<Vec<Snapshot>>>,
 }
 
 impl Run {

@@ -29,6 +29,8 @@ pub(super) enum Phase {
     /// All brokers shut down and start again.
     CleanRestart,
     Shutdown,
+    /// The cluster starts once more, and the harness damages its files.
+    Damage,
 }
 
 pub(super) const PHASES: &[Phase] = &[
@@ -48,6 +50,7 @@ pub(super) const PHASES: &[Phase] = &[
     Phase::ReadBack(Round::CleanRestart),
     Phase::Check(Round::CleanRestart),
     Phase::Shutdown,
+    Phase::Damage,
 ];
 
 /// The hooks, in the order in which they run within a phase.
@@ -69,6 +72,7 @@ const FEATURES: &[Hook] = &[
     // It compares the committed offsets before the groups change them.
     |run, phase| Box::pin(same_state::hook(run, phase)),
     |run, phase| Box::pin(groups::hook(run, phase)),
+    |run, phase| Box::pin(damage::hook(run, phase)),
     |run, phase| Box::pin(extension::hook(run, phase)),
 ];
 

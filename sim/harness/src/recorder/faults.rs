@@ -11,6 +11,13 @@ impl Recorder {
         change(&mut self.lock().checkers.conditions().faults, now);
     }
 
+    /// Stops the checks that do not apply to the damage phase.
+    pub(crate) fn begin_damage_phase(&self) {
+        let mut inner = self.lock();
+        inner.checkers.begin_damage_phase();
+        inner.inspectors.clear();
+    }
+
     /// Reports the latest packet that the network has lost since the last call.
     pub(super) fn report_packet_loss(&self) {
         if let Some(at) = self.world.net().take_last_loss() {

@@ -26,6 +26,7 @@ mod raw_consumer;
 mod raw_producer;
 mod reassigner;
 mod record_deleter;
+pub(crate) mod replica_reader;
 mod session;
 mod stalled_client;
 mod topic_admin;

@@ -10,7 +10,7 @@ const WATCH_MS: u64 = 12_000;
 /// Request timeout, in milliseconds.
 const ELECT_MS: u64 = 5_000;
 /// The ElectLeaders election type for unclean elections.
-const UNCLEAN: i8 = 1;
+pub(super) const UNCLEAN: i8 = 1;
 
 /// Requests unclean elections once all brokers are available, until none is rejected. The read-back checks
 /// the result.

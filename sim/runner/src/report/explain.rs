@@ -32,6 +32,7 @@ const SENTENCES: &[(&str, &str)] = &[
         "set_aside",
         "A replica found that its leader lacks committed records, although nothing permits a loss.",
     ),
+    ("damage", "A damaged file caused a wrong response or was never repaired, although a copy was intact."),
     ("paused_leaders", "A leader that was replaced during its pause acknowledged a record afterwards."),
     ("isolated_leaders", "A broker kept acting as a leader after it was cut off."),
     ("definite_error", "A broker rejected records that it has stored."),

@@ -14,8 +14,8 @@ use std::path::{Path, PathBuf};
 
 /// A handle that controls and inspects one machine's disk.
 pub struct DiskControl {
-    world: World,
-    node: NodeId,
+    pub(super) world: World,
+    pub(super) node: NodeId,
 }
 
 /// The files of a disk at one moment. Cheap: it shares its bytes with the disk.

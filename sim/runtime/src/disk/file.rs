@@ -24,6 +24,8 @@ pub(super) struct FileNode {
     has_writeback_error: bool,
     /// Time of the last write on the machine's wall clock; 0 if the file was never written.
     pub(super) modified_ms: i64,
+    /// The bytes that cannot be read until they are overwritten or truncated.
+    pub(super) unreadable: Option<Range<u64>>,
     /// Cloned by every handle, so its reference count gives the number of open handles.
     pub(super) handles: Arc<()>,
 }
@@ -62,6 +64,7 @@ impl FileNode {
             next: 0,
             has_writeback_error: false,
             modified_ms: 0,
+            unreadable: None,
             handles: Arc::new(()),
         }
     }
@@ -80,6 +83,7 @@ impl FileNode {
             }
         }
         if written > 0 {
+            self.unreadable.take_if(|bad| offset <= bad.start && bad.end <= offset + written);
             self.dirty_bytes += written;
             self.push_change(Change::Write { offset, parts: kept });
             self.write_back(dirty_bytes);
@@ -89,6 +93,7 @@ impl FileNode {
     pub(super) fn set_len(&mut self, len: u64) {
         let before = self.live.len();
         if before != len {
+            self.unreadable.take_if(|bad| len <= bad.start);
             self.live.set_len(len);
             self.push_change(Change::SetLen { before, after: len });
         }

@@ -8,6 +8,7 @@ mod adapter;
 mod call;
 mod control;
 mod crash;
+mod damage;
 mod directory;
 mod file;
 mod image;

@@ -389,6 +389,12 @@ impl State {
     fn disk_fails(&mut self, node: NodeId, request: &DiskRequest) -> bool {
         let disk = &mut self.machine_mut(node).disk;
         match request {
+            DiskRequest::Read { file, offset, len } => {
+                let (bad, end) = (&disk.tree.file(file.inode).unreadable, offset.saturating_add(*len as u64));
+                if bad.as_ref().is_some_and(|bad| bad.start < end && *offset < bad.end) {
+                    return true;
+                }
+            }
             DiskRequest::Writeback { .. } => return disk.faults.chance(disk.params.sync_error_ppm),
             DiskRequest::Sync { files, .. } => {
                 let unreported =

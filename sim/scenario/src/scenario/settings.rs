@@ -34,6 +34,44 @@ pub enum DeadLetters {
     Copies,
 }
 
+/// What the damage phase does to a file or a node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Damage {
+    /// The run has no damage phase.
+    #[default]
+    None,
+    FlipBit,
+    ZeroEnd,
+    Shorten,
+    Delete,
+    /// The reads of one sector fail.
+    BadSector,
+    /// A file returns as it was in the fault phase, even if the broker has removed it since.
+    Restore,
+    /// A node's whole disk returns to an earlier copy.
+    RollBack,
+}
+
+/// The kind of file that the damage phase damages.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DamagedFile {
+    #[default]
+    ClosedSegment,
+    ActiveSegment,
+    /// An offset index or a time index.
+    Index,
+    TransactionIndex,
+    ProducerSnapshot,
+    LeaderEpochs,
+    PartitionMetadata,
+    /// A checkpoint or marker file of the log directory.
+    Checkpoint,
+    /// Any file in the directory of the metadata log.
+    MetadataLog,
+}
+
 /// What the harness and the clients do beyond their defaults.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -60,6 +98,12 @@ pub struct RunSettings {
     pub disk_mib: u64,
     /// Whether the idle nodes must remove each file that neither the metadata nor a documented rule needs.
     pub account_for_files: bool,
+    /// What the damage phase does. It needs a partition with several replicas.
+    pub damage: Damage,
+    /// The kind of file that it damages.
+    pub damaged_file: DamagedFile,
+    /// Whether it also damages the partition's other replicas, each at other offsets.
+    pub damage_all_replicas: bool,
 }
 
 pub(super) fn check_range(name: &str, number: u64, range: RangeInclusive<u64>) -> Result<(), String> {

@@ -90,6 +90,8 @@ pub enum Observation {
     Registry(super::registry::Observed),
     /// The harness has corrupted the journal of a stopped broker. Before that, the log ended at `end`.
     JournalCorrupted { broker: BrokerId, partition: PartitionKey, end: Offset },
+    /// The harness has evaluated a rule of the damage phase.
+    Damage(super::Rule, Result<(), String>),
     /// The harness or an operator has observed the voters of a dynamic quorum.
     Voters(super::quorum::voter_sets::Observed),
     /// This member of a consumer, share or streams group has sent or received something.

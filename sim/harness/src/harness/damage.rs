@@ -1,0 +1,257 @@
+//! The damage phase: damages the files that a run has left, and requires that the cluster loses nothing.
+//!
+//! Every committed record keeps an intact copy. The cluster must heal by itself, or after the steps of
+//! `docs/operate/recovery.md`, which the harness takes.
+
+mod files;
+
+use super::{Broker, Phase, PhaseFailed, PhaseResult, Run};
+use crate::workload::replica_reader::{self, Failure, Logs};
+use files::Target;
+use model::time::Duration;
+use sim_checkers::checkers::Rule;
+use sim_checkers::checkers::audits::Observation;
+use sim_checkers::checkers::durability::damage::{FILES, HEALED, SERVED};
+use sim_checkers::oracle::data_dir;
+use sim_runtime::disk::Snapshot;
+use sim_runtime::random::Stream;
+use sim_scenario::scenario::settings::{Damage, DamagedFile};
+
+/// The scrub runs within the phase, and retention does not, so that no log start may move.
+const CONFIGS: &[(&str, &str)] = &[
+    ("tidemark.scrub.interval.ms", "5000"),
+    ("log.initial.task.delay.ms", "86400000"),
+    ("log.retention.check.interval.ms", "86400000"),
+];
+/// The time for which the operator lets the cluster recover by itself.
+const OPERATOR_DELAY: Duration = Duration::from_secs(30);
+/// The longest downtime of a node, and the longest time between two steps.
+const PAUSE_MS_MAX: u64 = 12_000;
+const FAULT: &str = "damage";
+
+pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
+    let damage = run.scenario.settings.damage;
+    if phase == Phase::BeforeFaults && matches!(damage, Damage::Restore | Damage::RollBack) {
+        let (world, brokers, backups) = (run.world.clone(), run.brokers.clone(), run.kept.backups.clone());
+        let delay = Duration::from_millis(world.stream("backups").between(0, run.scenario.duration_ms));
+        run.world.spawn(async move {
+            world.sleep(delay).await;
+            backups.get_or_init(|| copy_disks(&brokers));
+        });
+    }
+    if phase == Phase::Damage && damage != Damage::None {
+        let stream = run.world.stream("damage");
+        DamagePhase { run, stream, logs: Logs::new(), done: Vec::new() }.play().await?;
+    }
+    Ok(())
+}
+
+fn copy_disks(brokers: &[Broker]) -> Vec<Snapshot> {
+    brokers.iter().map(|broker| broker.node.disk().live()).collect()
+}
+
+struct DamagePhase<'a> {
+    run: &'a Run,
+    stream: Stream,
+    logs: Logs,
+    /// A description of each damage so far.
+    done: Vec<String>,
+}
+
+impl DamagePhase<'_> {
+    async fn play(mut self) -> PhaseResult {
+        let run = self.run;
+        run.world.note("starting the damage phase");
+        run.recorder.begin_damage_phase();
+        for broker in &run.brokers {
+            broker.override_configs(CONFIGS);
+            broker.take_failure();
+            broker.start();
+        }
+        self.wait_until_healed(None).await?;
+        let dir = match run.scenario.settings.damage {
+            Damage::RollBack => self.roll_back().await.map(|()| None)?,
+            _ => self.damage_files().await,
+        };
+        if self.done.is_empty() {
+            run.world.note("the run has left nothing of this kind to damage");
+            return Ok(());
+        }
+        self.wait_until_healed(dir).await?;
+        // A broker may have served the records from memory, or from a file that it had open.
+        run.stop_and_scrub().await?;
+        run.start_brokers();
+        self.wait_until_healed(None).await?;
+        run.stop_and_scrub().await?;
+        run.brokers.iter().try_for_each(|broker| self.check_files(broker))
+    }
+
+    /// Whether the quorum keeps its metadata without the node with this index.
+    fn is_dispensable(&self, node: usize) -> bool {
+        let voters = self.run.voters();
+        voters.len() >= 3 || !voters.contains(&self.run.brokers[node].id)
+    }
+
+    /// Replaces one disk with a copy, while the other nodes are intact and running.
+    async fn roll_back(&mut self) -> PhaseResult {
+        let run = self.run;
+        let nodes = Vec::from_iter((0..run.brokers.len()).filter(|node| self.is_dispensable(*node)));
+        let Some(&node) = self.stream.pick(&nodes) else { return Ok(()) };
+        let broker = &run.brokers[node];
+        let (copy, age) = match run.kept.backups.get().filter(|_| self.stream.below(2) == 0) {
+            Some(backups) => (backups[node].clone(), "the fault phase"),
+            None => (broker.node.disk().live(), "its last process"),
+        };
+        // This appends records that the copy lacks.
+        self.wait_until_healed(None).await?;
+        self.interrupt(broker).await;
+        broker.node.disk().load(&copy);
+        self.note(format!("b{} was rolled back to a copy from {age}", broker.id));
+        Ok(())
+    }
+
+    /// Returns the directory of the damaged partition, if the file belongs to one.
+    async fn damage_files(&mut self) -> Option<String> {
+        let (run, settings) = (self.run, self.run.scenario.settings);
+        let nodes = Vec::from_iter((0..run.brokers.len()).filter(|node| !self.targets(*node).is_empty()));
+        let first = *self.stream.pick(&nodes)?;
+        if self.stream.below(3) > 0 {
+            self.interrupt(&run.brokers[first]).await;
+        }
+        let mut damaged = vec![self.damage_one_of(first, self.targets(first))?];
+        let dir = damaged[0].dir.clone();
+        // The repair of a compacted log needs one replica whose cleaned segments are all intact.
+        if settings.damage_all_replicas && self.logs.get(&dir).is_some_and(|log| !log.is_compacted()) {
+            for node in nodes.into_iter().filter(|node| *node != first) {
+                let mut targets = self.targets(node);
+                targets.retain(|it| it.dir == dir && !damaged.iter().any(|other| it.overlaps(other)));
+                damaged.extend(self.damage_one_of(node, targets));
+            }
+        }
+        // A restart interrupts the repair, or makes the damaged replica the leader. A voter that may have
+        // forgotten a vote needs the others running.
+        let restarts =
+            if settings.damaged_file == DamagedFile::MetadataLog { 0 } else { self.stream.below(3) };
+        for _ in 0..restarts {
+            run.world.sleep(Duration::from_millis(self.pause_ms())).await;
+            let broker = &run.brokers[self.stream.index(run.brokers.len())];
+            self.interrupt(broker).await;
+        }
+        Some(dir).filter(|dir| self.logs.contains_key(dir))
+    }
+
+    /// The files of a node that may be damaged.
+    fn targets(&self, node: usize) -> Vec<Target> {
+        let (run, settings) = (self.run, self.run.scenario.settings);
+        let backup = run.kept.backups.get().map(|backups| &backups[node]);
+        let mut targets = files::list(&run.brokers[node].node.disk().live(), backup, settings.damaged_file);
+        targets.retain(|target| match settings.damaged_file {
+            DamagedFile::Checkpoint => true,
+            // The harness does not replace a voter of a dynamic quorum.
+            DamagedFile::MetadataLog => self.is_dispensable(node) && !run.scenario.has_dynamic_quorum(),
+            _ => self.logs.contains_key(&target.dir),
+        });
+        targets
+    }
+
+    fn damage_one_of(&mut self, node: usize, targets: Vec<Target>) -> Option<Target> {
+        let (broker, target) = (&self.run.brokers[node], files::choose(targets, &mut self.stream)?);
+        let what = target.damage(&broker.node.disk(), self.run.scenario.settings.damage, &mut self.stream);
+        let state = if broker.node.is_up() { "running" } else { "stopped" };
+        self.note(format!("{what} on the {state} b{}", broker.id));
+        Some(target)
+    }
+
+    /// Kills or stops a node, and returns while it is down. It starts again by itself.
+    async fn interrupt(&mut self, broker: &Broker) {
+        let down_ms = self.pause_ms();
+        if self.stream.below(2) == 0 {
+            broker.kill(down_ms, FAULT)
+        } else {
+            broker.stop(down_ms, FAULT)
+        }
+        broker.node.ended().await;
+    }
+
+    fn pause_ms(&mut self) -> u64 {
+        let max = PAUSE_MS_MAX >> self.stream.below(6);
+        self.stream.between(1, max)
+    }
+
+    /// Repeats the check of one partition, or of all, until it passes.
+    async fn wait_until_healed(&mut self, only: Option<String>) -> PhaseResult {
+        let (run, began) = (self.run, self.run.now());
+        loop {
+            let failure = self.check(only.clone()).await.err();
+            let waited = run.now() - began;
+            let why = match failure {
+                None => return self.judge(SERVED, Ok(())).and_then(|()| self.judge(HEALED, Ok(()))),
+                Some(Failure::Wrong(what)) => return self.judge(SERVED, Err(what)),
+                Some(Failure::Unavailable(why)) => why,
+                Some(Failure::NoLeader(topic, index)) => {
+                    let why = format!("{topic}-{index} has no leader");
+                    if waited > OPERATOR_DELAY && !self.done.is_empty() {
+                        run.world.note(format!("{why}; the operator requests an unclean election"));
+                        run.as_client("operator", move |it| {
+                            replica_reader::elect_uncleanly(it, topic, index)
+                        })
+                        .await;
+                    }
+                    why
+                }
+            };
+            if waited > run.limit() {
+                return self.judge(HEALED, Err(format!("{why} for {} s", run.limit().as_secs())));
+            }
+            run.world.sleep(Duration::from_millis(500) + waited / 4).await;
+        }
+    }
+
+    async fn check(&mut self, only: Option<String>) -> Result<(), Failure> {
+        let run = self.run;
+        for broker in &run.brokers {
+            let has_failed = broker.take_failure();
+            if has_failed && run.scenario.settings.damaged_file == DamagedFile::MetadataLog {
+                run.world.note(format!("the operator replaces the disk of b{}", broker.id));
+                broker.replace_disk();
+            }
+            if has_failed || !broker.node.is_up() {
+                return Err(Failure::Unavailable(format!("node {} does not run", broker.id)));
+            }
+        }
+        let mut logs = std::mem::take(&mut self.logs);
+        let checked = run.as_client("replica-reader", |mut client| async move {
+            (replica_reader::check(&mut client, &mut logs, only.as_deref()).await, logs)
+        });
+        let (result, logs) = checked.await;
+        self.logs = logs;
+        result
+    }
+
+    fn check_files(&self, broker: &Broker) -> PhaseResult {
+        let found = data_dir::scrub_at(&broker.files(), broker.node.clock().wall_ms());
+        // A producer snapshot has a checksum, and a broker reads an old one only after a truncation.
+        let damages_snapshots = self.run.scenario.settings.damaged_file == DamagedFile::ProducerSnapshot;
+        let wrong = found.iter().find(|file| !(damages_snapshots && file.path.ends_with(".snapshot")));
+        self.judge(
+            FILES,
+            wrong.map_or(Ok(()), |it| Err(format!("node {}: {}: {}", broker.id, it.path, it.why))),
+        )
+    }
+
+    fn note(&mut self, damage: String) {
+        self.run.world.note(damage.clone());
+        self.done.push(damage);
+    }
+
+    /// Reports the result of a rule. A success counts only after some damage.
+    fn judge(&self, rule: Rule, result: Result<(), String>) -> PhaseResult {
+        let has_failed = result.is_err();
+        if has_failed || !self.done.is_empty() {
+            let cause = if self.done.is_empty() { "no damage".to_owned() } else { self.done.join(" and ") };
+            let result = result.map_err(|what| format!("{what}, after {cause}"));
+            self.run.observe(self.run.now(), Observation::Damage(rule, result));
+        }
+        if has_failed { Err(PhaseFailed) } else { Ok(()) }
+    }
+}

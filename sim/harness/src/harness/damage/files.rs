@@ -1,0 +1,137 @@
+//! Chooses a file of a data directory, and damages it.
+
+use bytes::Bytes;
+use records::batch::{self, HEADER_LEN};
+use sim_checkers::oracle::metadata;
+use sim_runtime::disk::{DiskControl, Snapshot};
+use sim_runtime::random::Stream;
+use sim_scenario::scenario::settings::{Damage, DamagedFile};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+/// A file that can be damaged.
+pub(super) struct Target {
+    /// Empty for a file of the log directory itself.
+    pub(super) dir: String,
+    path: PathBuf,
+    /// Never empty. They are the backup's if the file is to be restored.
+    contents: Bytes,
+    /// The offsets of the segment that the file belongs to, or all offsets.
+    offsets: Range<i64>,
+}
+
+/// The files of one kind, in order. With a backup, those of its files that the disk no longer has unchanged.
+pub(super) fn list(disk: &Snapshot, backup: Option<&Snapshot>, kind: DamagedFile) -> Vec<Target> {
+    let segments =
+        disk.files().filter_map(|(path, _)| split(path)).filter(|(_, name)| name.ends_with(".log"));
+    let segments = Vec::from_iter(segments.filter_map(|(dir, name)| Some((dir, base_offset(name)?))));
+    let source = backup.unwrap_or(disk);
+    let target = |(path, _): (&Path, u64)| {
+        let (dir, name) = split(path)?;
+        let offsets = base_offset(name).map_or(0..i64::MAX, |base| {
+            base..segments.iter().find(|next| next.0 == dir && next.1 > base).map_or(i64::MAX, |next| next.1)
+        });
+        kind_of(dir, name, offsets.end == i64::MAX).filter(|own| *own == kind)?;
+        let contents = source.read(path).filter(|bytes| !bytes.is_empty())?;
+        let is_restorable =
+            || disk.dirs().any(|it| it == Path::new(dir)) && disk.read(path).as_ref() != Some(&contents);
+        (backup.is_none() || is_restorable()).then(|| Target {
+            dir: dir.into(),
+            path: path.into(),
+            contents,
+            offsets,
+        })
+    };
+    source.files().filter_map(target).collect()
+}
+
+/// Chooses a directory, and then its first file, its last one or any.
+pub(super) fn choose(mut targets: Vec<Target>, stream: &mut Stream) -> Option<Target> {
+    let mut dirs = Vec::from_iter(targets.iter().map(|it| it.dir.clone()));
+    dirs.dedup();
+    let dir = stream.pick(&dirs)?;
+    targets.retain(|it| it.dir == *dir);
+    let any = stream.index(targets.len());
+    Some(targets.swap_remove([0, targets.len() - 1, any, any, any][stream.index(5)]))
+}
+
+fn split(path: &Path) -> Option<(&str, &str)> {
+    Some((path.parent()?.to_str()?, path.file_name()?.to_str()?))
+}
+
+fn base_offset(name: &str) -> Option<i64> {
+    name.split_once('.')?.0.parse().ok()
+}
+
+fn kind_of(dir: &str, name: &str, is_last: bool) -> Option<DamagedFile> {
+    if dir.is_empty() {
+        let is_marker = name.starts_with('.') && !name.starts_with(".tidemark-reserve-");
+        return (is_marker || name.ends_with("-checkpoint")).then_some(DamagedFile::Checkpoint);
+    }
+    Some(match name.rsplit('.').next()? {
+        _ if dir.starts_with(metadata::DIR) => DamagedFile::MetadataLog,
+        "log" if is_last => DamagedFile::ActiveSegment,
+        "log" => DamagedFile::ClosedSegment,
+        "index" | "timeindex" => DamagedFile::Index,
+        "txnindex" => DamagedFile::TransactionIndex,
+        "snapshot" => DamagedFile::ProducerSnapshot,
+        "leader-epoch-checkpoint" => DamagedFile::LeaderEpochs,
+        "metadata" => DamagedFile::PartitionMetadata,
+        _ => return None,
+    })
+}
+
+impl Target {
+    pub(super) fn overlaps(&self, other: &Target) -> bool {
+        self.offsets.start < other.offsets.end && other.offsets.start < self.offsets.end
+    }
+
+    /// Damages the file, and returns a description.
+    pub(super) fn damage(&self, disk: &DiskControl, damage: Damage, stream: &mut Stream) -> String {
+        let (at, mut bytes, name) =
+            (self.position(damage, stream), self.contents.to_vec(), self.path.display());
+        let what = match damage {
+            Damage::FlipBit => {
+                bytes[at] ^= 1 << stream.below(8);
+                format!("a bit of byte {at} of {name} was flipped")
+            }
+            Damage::ZeroEnd => {
+                bytes[at..].fill(0);
+                format!("{name} was zeroed from byte {at}")
+            }
+            Damage::Shorten => {
+                bytes.truncate(at);
+                format!("{name} was shortened to {at} bytes")
+            }
+            Damage::Restore => format!("an earlier {name} was restored"),
+            Damage::Delete => {
+                disk.delete(&self.path);
+                return format!("{name} was deleted");
+            }
+            Damage::BadSector => {
+                disk.make_unreadable(&self.path, at as u64);
+                return format!("byte {at} of {name} became unreadable");
+            }
+            Damage::None | Damage::RollBack => unreachable!("{damage:?} does not apply to a file"),
+        };
+        disk.overwrite(&self.path, bytes.into());
+        what
+    }
+
+    /// Half of the positions in a segment are where a batch's checksum helps least: between two batches, or
+    /// for a flipped bit in a header.
+    fn position(&self, damage: Damage, stream: &mut Stream) -> usize {
+        let any = stream.index(self.contents.len());
+        if self.path.extension() != Some("log".as_ref()) || stream.below(2) == 0 {
+            return any;
+        }
+        let mut start = 0;
+        for batch in batch::split(self.contents.clone()).map_while(Result::ok) {
+            if any < start + batch.len() {
+                return start + if damage == Damage::FlipBit { stream.index(HEADER_LEN) } else { 0 };
+            }
+            start += batch.len();
+        }
+        any
+    }
+}
