@@ -76,7 +76,7 @@ impl CommittedRecords {
                 return Err(format!("skips the committed record at offset {offset}"));
             }
             if let Some(old) =
-                last_served.get(&record.key).filter(|old| is_last && served[old].value.is_some())
+                last_served.get(&record.key).filter(|old| is_last && served[*old].value.is_some())
             {
                 return Err(format!("serves the value at offset {old} without its tombstone at {offset}"));
             }

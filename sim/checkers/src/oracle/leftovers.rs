@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 const METADATA_LOG: &str = "__cluster_metadata-0";
 /// The directory at which Kafka refuses to start.
 const KAFKA_GUARD: &str = "tidemark_needs_a_clean_shutdown";
-const ROOT_FILES: [&str; 12] = [
+const ROOT_FILES: [&str; 13] = [
     ".lock",
     ".tidemark-boot",
     ".tidemark-clock",
     ".tidemark-incomplete",
     ".tidemark-registrations",
     ".tidemark-scrub",
+    "adding-replicas-checkpoint",
     "bootstrap.checkpoint",
     "cleaner-offset-checkpoint",
     "log-start-offset-checkpoint",
@@ -20,7 +21,8 @@ const ROOT_FILES: [&str; 12] = [
     "replication-offset-checkpoint",
 ];
 const JOURNAL_EXTENSIONS: [&str; 4] = ["journal", "journal-buffered", "journal-corrupt", "journal-manifest"];
-const LOG_FILES: [&str; 3] = ["leader-epoch-checkpoint", "partition.metadata", "quorum-state"];
+const LOG_FILES: [&str; 4] =
+    ["leader-epoch-checkpoint", "partition.metadata", "quorum-state", "validated-offset-checkpoint"];
 
 /// The paths that a running, idle node should remove. A directory's path ends with `/`. `replicas` has the
 /// directory names of the partitions that the metadata assigns to the node.

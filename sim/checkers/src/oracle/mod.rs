@@ -3,6 +3,7 @@
 
 #[doc(hidden)]
 pub mod cleanup;
+#[doc(hidden)]
 pub mod committed_records;
 mod compaction;
 pub mod data_dir;

@@ -219,7 +219,7 @@ fn decode(data: &PartitionData, from: i64, served: &mut Records) -> Result<i64, 
         let is_aborted = header.is_transactional() && aborting.contains(&header.producer_id.0);
         for read in batch::records(&bytes) {
             let read = read?;
-            if header.is_control() && read.key.as_deref() == Some(&ABORT_KEY) {
+            if header.is_control() && read.key.as_deref() == Some(&ABORT_KEY[..]) {
                 aborting.remove(&header.producer_id.0);
             } else if !header.is_control() && !is_aborted && read.offset.0 >= from {
                 served.insert(read.offset.0, record(read.key.as_deref(), read.value.as_deref()));
