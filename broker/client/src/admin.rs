@@ -41,7 +41,7 @@ pub use configs::{ConfigChange, ConfigEntry, ConfigResource, ConfigSource};
 #[doc(hidden)]
 pub use dead_letters::DEAD_LETTER_TOPIC_CONFIG;
 #[doc(hidden)]
-pub use disks::{DiskState, StorageStatus, copy_headroom};
+pub use disks::{DiskState, RepairState, StorageStatus, copy_headroom};
 pub use group_offsets::{OffsetChange, ResetTarget, TopicSelection};
 pub use groups::{
     ConsumerMember, GroupDescription, GroupEpochs, GroupList, GroupListing, GroupMember, PerGroup,

@@ -10,8 +10,9 @@
 
 use crate::batch_scanner::{BatchScanner, ScanStep};
 use crate::checkpoint::{decode_lines, encode_lines, read_text};
-use crate::read::{LogView, ReadError};
+use crate::read::ReadError;
 use crate::scan::{self, STORED_LIMITS};
+use crate::view::LogView;
 use model::{Offset, Timestamp};
 use records::batch::{Compression, TimestampType};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};

@@ -283,6 +283,14 @@ impl<D: Disk> Log<D> {
             || summary.last.0 - active.base.0 > i64::from(i32::MAX)
     }
 
+    /// Whether an append with the timestamp `now` would roll the active segment for its age.
+    #[doc(hidden)]
+    pub fn is_roll_overdue(&self, now: Timestamp) -> bool {
+        let indexes = &self.active.indexes;
+        let since = indexes.first_timestamp.filter(|it| *it > Timestamp::NONE).or(indexes.first_append);
+        since.is_some_and(|since| now.0.saturating_sub(since.0) > self.config.segment_ms)
+    }
+
     /// The base offset of a new segment. This is the log end, so that a gap between two segments always means
     /// corruption. If the batch is too far ahead for the index's relative offsets, it is the batch's first
     /// offset.

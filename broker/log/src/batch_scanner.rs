@@ -41,6 +41,24 @@ pub enum InvalidBatch {
     TooFar,
 }
 
+impl InvalidBatch {
+    /// Whether corruption of this copy can be the cause. Old message formats and records that a producer sent
+    /// malformed are the same on all replicas.
+    #[doc(hidden)]
+    pub fn is_local_corruption(&self) -> bool {
+        use BatchError::{BytesAfterRecords, Record, UnsupportedMagic};
+        !matches!(
+            self,
+            InvalidBatch::Batch(UnsupportedMagic(0 | 1) | Record { .. } | BytesAfterRecords { .. })
+        )
+    }
+
+    /// The flaw where a file ends although `needed` further bytes belong to the segment.
+    pub(crate) fn missing_bytes(needed: u64) -> InvalidBatch {
+        InvalidBatch::Batch(BatchError::Truncated { needed: needed as usize, have: 0 })
+    }
+}
+
 /// The result of one scan step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ScanStep {
@@ -90,6 +108,11 @@ impl<F: File> BatchScanner<F> {
     /// that the index entry was wrong.
     pub(crate) fn started_at_bad_position(&self) -> bool {
         self.next == self.from && self.from > 0
+    }
+
+    /// Continues at `position`.
+    pub(crate) fn seek(&mut self, position: u64) {
+        self.next = position;
     }
 
     /// Restarts at the beginning of the file.

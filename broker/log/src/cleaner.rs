@@ -31,13 +31,13 @@ pub use crate::deprecated::cleaner::*;
 use crate::read::ReadError;
 use crate::swap::NewSegment;
 use model::Offset;
-use runtime::DiskError;
-use std::sync::Arc;
+use runtime::{DiskError, DiskErrorKind};
+use std::sync::{Arc, Weak};
 
 /// The compaction state of a log.
 pub(crate) struct Compaction<F> {
     /// The offset below which each key has one record. The log start offset applies instead if it is higher.
-    clean_to: Offset,
+    pub(crate) clean_to: Offset,
     /// A token that is held while a cleaning runs, and dropped on truncation. No segment is deleted while it
     /// is held.
     cleaning: Option<Arc<()>>,
@@ -50,6 +50,11 @@ pub(crate) struct Compaction<F> {
 impl<F> Compaction<F> {
     pub(crate) fn new(clean_to: Offset) -> Compaction<F> {
         Compaction { clean_to, cleaning: None, swapping: None, names_token: Arc::new(()) }
+    }
+
+    /// Begins a cleaning or a repair, and returns its token.
+    pub(crate) fn begin(&mut self) -> Weak<()> {
+        Arc::downgrade(self.cleaning.insert(Arc::new(())))
     }
 
     /// A copy that does not keep a cleaning alive.
@@ -90,6 +95,17 @@ pub enum CleanerError {
     /// The disk failed. The caller must take the log directory offline.
     #[error(transparent)]
     Failed(DiskError),
+}
+
+impl CleanerError {
+    /// Classifies a failed write.
+    #[doc(hidden)]
+    pub fn of_write(error: DiskError) -> CleanerError {
+        match error.kind {
+            DiskErrorKind::NoSpace => CleanerError::Full(error),
+            _ => CleanerError::Failed(error),
+        }
+    }
 }
 
 #[cfg(test)]

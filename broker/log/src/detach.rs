@@ -27,6 +27,7 @@ impl<D: Disk> Log<D> {
             },
             buffer: self.buffer.clone(),
             epochs: self.epochs.clone(),
+            list: self.list,
             oldest: self.oldest,
             opened_end: self.opened_end,
             removing: self.removing,

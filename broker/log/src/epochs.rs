@@ -8,6 +8,7 @@
 use crate::checkpoint::{CheckpointError, decode_lines, encode_checked_lines, read_text, replace_or_remove};
 use bytes::Bytes;
 use model::{EpochEnd, EpochStart, LeaderEpoch, Offset};
+use records::batch::BatchHeader;
 use runtime::{Disk, DiskError, DiskErrorKind};
 use std::path::Path;
 
@@ -105,6 +106,12 @@ impl LeaderEpochCache {
     pub(crate) fn at(&self, offset: Offset) -> Option<LeaderEpoch> {
         let after = self.entries.partition_point(|entry| entry.start <= offset);
         after.checked_sub(1).map(|index| self.entries[index].epoch)
+    }
+
+    /// Whether a batch has the epoch of its offsets, as far as both are known.
+    pub(crate) fn agrees_with(&self, header: &BatchHeader) -> bool {
+        header.leader_epoch == LeaderEpoch::UNKNOWN
+            || self.at(header.last_offset()).is_none_or(|epoch| epoch == header.leader_epoch)
     }
 
     /// Content of the checkpoint file.

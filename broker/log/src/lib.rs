@@ -1,6 +1,6 @@
 //! A partition's log on a `Disk`: segments, indexes, recovery, checkpoints and snapshots.
 //!
-//! All files except the journal's use Kafka's formats, byte for byte. Every write relies only on the crash
+//! The files that Kafka also has use its formats, byte for byte. Every write relies only on the crash
 //! contract in `runtime`'s `disk.rs`. Start with [`Log`], which is one partition, and [`Directory`], the data
 //! directory that contains all logs.
 
@@ -16,7 +16,9 @@ mod deprecated;
 mod detach;
 mod dir;
 mod epochs;
+mod evidence;
 mod index;
+mod index_match;
 mod inspect;
 mod join_all;
 mod journal;
@@ -29,6 +31,7 @@ mod offset_index;
 mod open;
 pub mod partition_metadata;
 pub mod producers;
+mod range_repair;
 mod read;
 mod recovery;
 mod recovery_rewrite;
@@ -39,6 +42,7 @@ mod scan;
 mod scrub;
 mod search;
 mod segment;
+mod segment_list;
 mod segment_reader;
 #[doc(hidden)]
 pub mod set_aside;
@@ -51,6 +55,7 @@ mod temp_segment;
 mod time_index;
 mod transaction_index;
 mod truncate;
+mod view;
 mod write_buffer;
 
 pub use aborted::{AbortedTransaction, AbortedTransactions};
@@ -68,6 +73,8 @@ pub use dir::{incomplete::IncompleteReplicas, registrations::Registrations};
 
 pub use batch_scanner::InvalidBatch;
 pub use dir::meta_properties::MetaProperties;
+#[doc(hidden)]
+pub use evidence::{Action, Defect};
 pub use inspect::inspect;
 pub use journal::{
     JournalDone, JournalPin, JournalReplay, JournalTicket, JournalWriter, Replayed, TICKET_BYTES_MAX,
@@ -81,13 +88,17 @@ pub use log::Log;
 pub use log_start::{Removal, Removed};
 pub use names::{PartitionName, RenameReason, is_deleted_dir, stray_dir_partition};
 pub use open::{OpenError, Recovered};
+#[doc(hidden)]
+pub use range_repair::{Copied, RangeRepair, Replicas, Verdict};
 pub use read::{ReadBatches, ReadError, Slice};
 #[doc(hidden)]
 pub use repair::{Damage, ValidPrefix};
 pub use retention::{Retention, RetentionCheck, RetentionResult};
 #[doc(hidden)]
-pub use scrub::{ScrubPosition, ScrubStep};
+pub use scrub::{Evidence, ScrubError, ScrubPosition, ScrubStep};
 pub use search::{TimedOffset, TimestampSearch};
+#[doc(hidden)]
+pub use segment_list::{DamagedSegment, compare::Corrections};
 pub use swap::{Replacement, Swap, Swapped};
 #[doc(hidden)]
 pub use sync::group_commit_descriptors;

@@ -5,7 +5,7 @@
 //!   00000000000000000000.log  .index  .timeindex     sealed: synced, or waiting for the next sync
 //!   00000000000000004711.log                         active: indexes are written out as they fill
 //!   00000000000000004711.snapshot                    producer state below offset 4711
-//!   leader-epoch-checkpoint  partition.metadata
+//!   leader-epoch-checkpoint  partition.metadata  segment-list.deleted
 //! ```
 //!
 //! The invariant is `start <= recovery_point <= durable_end <= end`. A failed fsync, or a write error other
@@ -19,6 +19,7 @@ use crate::producers::Producers;
 use crate::producers::files::ProducerState;
 use crate::retention::OldestSegment;
 use crate::segment::{ActiveSegment, SealedSegment};
+use crate::segment_list::{self, ListState, OldList};
 use crate::sync::Durability;
 use crate::write_buffer::WriteBuffer;
 use crate::{LogConfig, SyncTicket};
@@ -41,6 +42,7 @@ pub struct Log<D: Disk> {
     /// The segments before the active one, in offset order. Slices share the list, so it is replaced and
     /// never modified.
     pub(crate) sealed: Arc<Vec<SealedSegment>>,
+    pub(crate) list: ListState,
     pub(crate) active: ActiveSegment<D>,
     /// The batches at the end of the active segment that its file does not have yet.
     pub(crate) buffer: WriteBuffer,
@@ -49,7 +51,7 @@ pub struct Log<D: Disk> {
     pub(crate) oldest: Option<OldestSegment>,
     /// The log end offset when the log was opened. See `age`.
     pub(crate) opened_end: Offset,
-    /// Whether a segment removal is in progress.
+    /// Whether a segment removal or a write of the segment list is in progress.
     pub(crate) removing: bool,
     /// The compaction state.
     pub(crate) compaction: Compaction<D::File>,
@@ -219,6 +221,11 @@ impl<D: Disk> Log<D> {
         self.sync_now().await?;
         assert_eq!(self.recovery_point(), self.end.0, "the closed log is not fully durable");
         self.mark_closed_indexes().await?;
+        if self.needs_listing()
+            && let Some(planned) = self.begin_list_write(segment_list::ALL)
+        {
+            segment_list::store(&self.disk, &self.dir, &planned.build(), OldList::Incomplete).await?;
+        }
         // A token that a crash restores is harmless, because the segments have all of its entries.
         self.remove_tokens().await?;
         Ok(self.recovery_point())

@@ -16,6 +16,7 @@
 use crate::Log;
 use crate::producers::files;
 use crate::segment::remove_segment;
+use crate::segment_list::{self, OldList, PlannedList};
 use model::Offset;
 use runtime::{Disk, DiskError};
 use std::path::Path;
@@ -30,6 +31,7 @@ pub struct Removal<D: Disk> {
     disk: D,
     /// The base offsets of the segments to delete.
     segments: Vec<Offset>,
+    list: Option<(PlannedList, OldList)>,
     done: Removed,
 }
 
@@ -42,12 +44,20 @@ pub struct Removed {
     first: Offset,
     /// The producer snapshots that are deleted with the segments.
     snapshots: Vec<Offset>,
+    /// Whether the disk had space for the segment list.
+    is_listed: bool,
 }
 
 impl<D: Disk> Removal<D> {
     /// Removes the files. After an error the caller must take the log directory offline.
     pub async fn run(self) -> Result<Removed, DiskError> {
-        let Removal { disk, segments, done } = self;
+        let Removal { disk, segments, list, mut done } = self;
+        if let Some((list, old)) = list {
+            done.is_listed = segment_list::store(&disk, &done.dir, &list.build(), old).await?;
+        }
+        if segments.is_empty() {
+            return Ok(done);
+        }
         // Directory changes can persist in any order, and recovery treats a gap as corruption. So delete each
         // segment only after the earlier deletions and the later segments' entries are durable.
         for base in segments {
@@ -123,8 +133,26 @@ impl<D: Disk> Log<D> {
             dir: self.dir.clone(),
             first,
             snapshots: self.producer_state.obsolete_snapshots(first),
+            is_listed: false,
         };
-        Some(Removal { disk: self.disk.clone(), segments, done })
+        // A start ignores the entries below the checkpointed log start offset.
+        let old = if first <= self.start { OldList::Incomplete } else { OldList::Wrong };
+        let list = self.begin_list_write(first..segment_list::ALL.end).map(|list| (list, old));
+        Some(Removal { disk: self.disk.clone(), segments, list, done })
+    }
+
+    /// Plans a write of the segment list, as a removal of no segment. Returns `None` if none is needed, or
+    /// while other work changes the sealed segments.
+    #[doc(hidden)]
+    pub fn begin_listing(&mut self) -> Option<Removal<D>> {
+        if self.removing || self.is_failed() || self.is_being_cleaned() || !self.needs_listing() {
+            return None;
+        }
+        self.removing = true;
+        let list = self.begin_list_write(segment_list::ALL).map(|list| (list, OldList::Incomplete));
+        let done =
+            Removed { dir: self.dir.clone(), first: Offset::ZERO, snapshots: Vec::new(), is_listed: false };
+        Some(Removal { disk: self.disk.clone(), segments: Vec::new(), list, done })
     }
 
     /// Completes a removal that has run.
@@ -132,6 +160,7 @@ impl<D: Disk> Log<D> {
         assert_eq!(removed.dir, self.dir, "the removal of another log");
         assert!(self.removing, "a removal ended that was not begun");
         self.removing = false;
+        self.list.is_stale |= !removed.is_listed;
         let left = self.sealed.partition_point(|segment| segment.base < removed.first);
         self.sealed = Arc::new(self.sealed[left..].to_vec());
         for at in removed.snapshots {

@@ -58,6 +58,9 @@ pub(crate) enum FileName {
 impl FileName {
     /// Classifies a name.
     pub(crate) fn parse(name: &str) -> FileName {
+        if name == crate::segment_list::FILE {
+            return FileName::Other;
+        }
         if name.ends_with(CLEANED) || name.ends_with(TEMPORARY) || name.ends_with(DELETED) {
             return FileName::Leftover;
         }

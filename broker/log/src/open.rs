@@ -18,9 +18,10 @@ use crate::recovery::FoundFiles;
 use crate::recovery::index_mark::{self, IndexMark};
 use crate::reset::OldFiles;
 use crate::segment::{ActiveSegment, SealedSegment};
+use crate::segment_list::compare::{Comparison, Corrections};
 use crate::sync::Durability;
 use crate::time_index::TimeEntry;
-use crate::{Log, LogConfig, Recovery, corruption, journal, recovery, reset, swap};
+use crate::{Log, LogConfig, Recovery, corruption, journal, recovery, reset, segment_list, swap};
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -84,17 +85,26 @@ pub struct Recovered {
     pub rewritten_bytes: u64,
 }
 
-/// A segment as the directory lists it.
+/// A segment of a log that is being opened.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ListedSegment {
+pub(crate) struct FoundSegment {
     pub(crate) base: Offset,
     pub(crate) size: u64,
     /// The sizes of its index files, if they exist.
     pub(crate) offset_index: Option<u64>,
     pub(crate) time_index: Option<u64>,
+    /// Whether the segment list has it. Recovery then never changes its file.
+    pub(crate) is_listed: bool,
+    /// Whether its file is missing or known to have changed.
+    pub(crate) is_lost: bool,
 }
 
-impl ListedSegment {
+impl FoundSegment {
+    /// A segment without batches or indexes.
+    pub(crate) fn empty(base: Offset) -> FoundSegment {
+        FoundSegment { base, size: 0, offset_index: None, time_index: None, is_listed: false, is_lost: false }
+    }
+
     /// The segment without validation. `None` if an index is missing or has a partial entry.
     pub(crate) fn as_sealed(&self) -> Option<SealedSegment> {
         let entries = |len: Option<u64>, entry_len: usize| {
@@ -106,6 +116,7 @@ impl ListedSegment {
             size: self.size,
             offset_entries: entries(self.offset_index, OffsetEntry::LEN)?,
             time_entries: entries(self.time_index, TimeEntry::LEN)?,
+            ..SealedSegment::default()
         })
     }
 }
@@ -122,6 +133,49 @@ impl<D: Disk> Log<D> {
         recovery: Recovery,
     ) -> Result<(Log<D>, Recovered), OpenError> {
         let entries = list_or_create(&disk, &dir, &recovery).await?;
+        let files = list_files(&disk, &dir, entries).await?;
+        if files.has_list {
+            segment_list::remove(&disk, &dir).await?;
+        }
+        Log::open_files(disk, dir, config, recovery, files, None).await
+    }
+
+    /// As [`Log::open`], for a log that keeps a segment list. It opens even if listed segments are missing or
+    /// have changed: see [`Log::damaged_segments`]. `is_compacted` is the topic's policy.
+    #[doc(hidden)]
+    pub async fn open_listed(
+        disk: D,
+        dir: PathBuf,
+        config: LogConfig,
+        mut recovery: Recovery,
+        is_compacted: bool,
+    ) -> Result<(Log<D>, Recovered, Corrections), OpenError> {
+        let entries = list_or_create(&disk, &dir, &recovery).await?;
+        let mut files = list_files(&disk, &dir, entries).await?;
+        let mut comparison =
+            if files.has_list { Comparison::load(&disk, &dir).await? } else { Comparison::default() };
+        if files.reset_markers.is_empty() {
+            let applied = comparison
+                .apply((&disk, &dir), (&config, is_compacted), &mut files.segments, &mut recovery)
+                .await;
+            if applied.is_err() {
+                remove_temp_files(&disk, &dir).await;
+            }
+            applied?;
+        }
+        let (mut log, found) = Log::open_files(disk, dir, config, recovery, files, Some(&comparison)).await?;
+        let corrections = comparison.finish(&mut log).await?;
+        Ok((log, found, corrections))
+    }
+
+    async fn open_files(
+        disk: D,
+        dir: PathBuf,
+        config: LogConfig,
+        recovery: Recovery,
+        files: DirListing,
+        comparison: Option<&Comparison>,
+    ) -> Result<(Log<D>, Recovered), OpenError> {
         let DirListing {
             mut segments,
             mut snapshots,
@@ -131,7 +185,8 @@ impl<D: Disk> Log<D> {
             is_corrupt,
             journal_tokens,
             index_marks,
-        } = list_files(&disk, &dir, entries).await?;
+            ..
+        } = files;
         let dir: Arc<Path> = dir.into();
         let clean_end = corruption::clean_end(&recovery, is_corrupt);
         // If an earlier start found corruption, never truncate, however the previous process stopped.
@@ -142,7 +197,7 @@ impl<D: Disk> Log<D> {
             let old = OldFiles { segments: &bases, snapshots: &snapshots };
             reset::finish(&disk, &dir, old, at).await?;
             snapshots.clear();
-            segments = vec![ListedSegment { base: at, size: 0, offset_index: None, time_index: None }];
+            segments = vec![FoundSegment::empty(at)];
         }
         // Validate the whole last segment of a log that is known to be corrupt.
         let last = segments.last().filter(|_| !is_corrupt);
@@ -158,6 +213,9 @@ impl<D: Disk> Log<D> {
                 corruption::remove_marker(&disk, &dir).await?;
             }
             let (mut log, found) = open_without_segments(disk, dir, config, recovery).await?;
+            if let Some(comparison) = comparison {
+                comparison.attach(&mut log).await?;
+            }
             log.durability.journal.tokens = journal_tokens;
             return Ok((log, found));
         }
@@ -167,33 +225,34 @@ impl<D: Disk> Log<D> {
         let sealed = &segments[..segments.len() - 1];
         let unindexed =
             sealed.iter().find(|segment| segment.offset_index.is_none()).map(|segment| segment.base);
-        if recovery.clean
+        let (mut log, found) = if recovery.clean
             && let Some(epochs) = epochs.clone()
-            && let Some(mut log) = open_clean(&disk, &dir, &config, &recovery, &segments, epochs).await?
+            && let Some(log) = open_clean(&disk, &dir, &config, &recovery, &segments, epochs).await?
         {
-            log.durability.snapshot.mark = mark;
-            log.load_producers(ProducerFiles { snapshots, transaction_indexes, unindexed }, &recovery)
-                .await?;
-            log.durability.journal.tokens = journal_tokens;
             let found = log.open_result(true, 0, 0);
-            return Ok((log, found));
-        }
-        let (disk_handle, at) = (disk.clone(), dir.clone());
-        let files = FoundFiles { segments, epochs, snapshots: &mut snapshots, mark: &mut mark, clean_end };
-        let recovered = recovery::recover(disk, dir, config, recovery, files).await;
-        let failed = recovered.as_ref().err();
-        if failed.is_some() {
-            remove_temp_files(&disk_handle, &at).await;
-        }
-        match failed {
-            Some(OpenError::Disk(_)) => {}
-            Some(error) if (recovery.killed || recovery.clean) && !is_corrupt => {
-                corruption::write_marker(&disk_handle, &at, error).await?
+            (log, found)
+        } else {
+            let (disk_handle, at) = (disk.clone(), dir.clone());
+            let files =
+                FoundFiles { segments, epochs, snapshots: &mut snapshots, mark: &mut mark, clean_end };
+            let recovered = recovery::recover(disk, dir, config, recovery, files).await;
+            let failed = recovered.as_ref().err();
+            if failed.is_some() {
+                remove_temp_files(&disk_handle, &at).await;
             }
-            None if is_corrupt => corruption::remove_marker(&disk_handle, &at).await?,
-            _ => {}
+            match failed {
+                Some(OpenError::Disk(_)) => {}
+                Some(error) if (recovery.killed || recovery.clean) && !is_corrupt => {
+                    corruption::write_marker(&disk_handle, &at, error).await?
+                }
+                None if is_corrupt => corruption::remove_marker(&disk_handle, &at).await?,
+                _ => {}
+            }
+            recovered?
+        };
+        if let Some(comparison) = comparison {
+            comparison.attach(&mut log).await?;
         }
-        let (mut log, found) = recovered?;
         log.durability.snapshot.mark = mark;
         log.durability.journal.tokens = journal_tokens;
         log.load_producers(ProducerFiles { snapshots, transaction_indexes, unindexed }, &recovery).await?;
@@ -233,7 +292,7 @@ async fn list_or_create<D: Disk>(disk: &D, dir: &Path, recovery: &Recovery) -> R
 /// The leader epochs according to the `stored` checkpoint, or `None` if recovery must rebuild them.
 fn usable_epochs(
     stored: Option<LeaderEpochCache>,
-    segments: &[ListedSegment],
+    segments: &[FoundSegment],
     log_start: Offset,
 ) -> Option<LeaderEpochCache> {
     if segments.iter().all(|segment| segment.size == 0) {
@@ -251,7 +310,7 @@ fn usable_epochs(
 /// The files in a partition's directory.
 struct DirListing {
     /// The segments, in offset order.
-    segments: Vec<ListedSegment>,
+    segments: Vec<FoundSegment>,
     /// The offsets of the producer snapshots.
     snapshots: BTreeSet<Offset>,
     /// Base offsets of the transaction index files.
@@ -260,6 +319,8 @@ struct DirListing {
     reset_markers: Vec<Offset>,
     /// Whether the leader epoch checkpoint exists.
     has_epochs: bool,
+    /// Whether the segment list exists.
+    has_list: bool,
     /// Whether an earlier start left a corruption marker.
     is_corrupt: bool,
     journal_tokens: Vec<u64>,
@@ -275,6 +336,7 @@ async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> R
     if swap::recover(disk, dir, &entries).await? {
         entries = disk.list(dir).await?;
     }
+    let has_list = entries.iter().any(|entry| entry.name == segment_list::FILE);
     for entry in entries {
         let EntryKind::File { len } = entry.kind else { continue };
         match FileName::parse(&entry.name) {
@@ -302,11 +364,11 @@ async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> R
             disk.remove_file(&segment_file(dir, *base, suffix)).await?;
         }
     }
-    let listed = logs.into_iter().map(|(base, size)| ListedSegment {
-        base,
+    let listed = logs.into_iter().map(|(base, size)| FoundSegment {
         size,
         offset_index: offset_indexes.remove(&base),
         time_index: time_indexes.remove(&base),
+        ..FoundSegment::empty(base)
     });
     Ok(DirListing {
         segments: listed.collect(),
@@ -314,6 +376,7 @@ async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> R
         transaction_indexes,
         reset_markers,
         has_epochs,
+        has_list,
         is_corrupt,
         journal_tokens,
         index_marks,
@@ -383,6 +446,7 @@ pub(crate) fn without_records<D: Disk>(
         opened_end: start,
         removing,
         buffer: Default::default(),
+        list: Default::default(),
         compaction,
         producer_state: account,
         durability,
@@ -395,10 +459,10 @@ async fn open_clean<D: Disk>(
     dir: &Arc<Path>,
     config: &LogConfig,
     recovery: &Recovery,
-    segments: &[ListedSegment],
+    segments: &[FoundSegment],
     epochs: LeaderEpochCache,
 ) -> Result<Option<Log<D>>, OpenError> {
-    let sealed: Option<Vec<SealedSegment>> = segments.iter().map(ListedSegment::as_sealed).collect();
+    let sealed: Option<Vec<SealedSegment>> = segments.iter().map(FoundSegment::as_sealed).collect();
     let Some(mut sealed) = sealed else { return Ok(None) };
     let last = sealed.pop().expect("a segment at least");
     let Some((active, end)) = ActiveSegment::load(disk, dir, last, config).await? else { return Ok(None) };
@@ -428,6 +492,7 @@ async fn open_clean<D: Disk>(
         opened_end: end,
         removing: false,
         buffer: Default::default(),
+        list: Default::default(),
         compaction: Compaction::new(recovery.clean_to(start, end)),
         producer_state: ProducerState::default(),
         durability,

@@ -1,26 +1,23 @@
 //! Reads batches. The log plans a slice without I/O, and the caller reads it outside the log's task.
 //!
 //! The log is not locked meanwhile, so segments may be sealed, truncated, deleted or replaced. A slice keeps
-//! a snapshot of the segment list and validates each header. It returns whole batches in order, or an error.
+//! a snapshot of the segments and validates each header. It returns whole batches in order, or an error.
 //!
 //! No checksum covers a batch's base offset, and a corrupt one looks like a gap that compaction has left. So
 //! a batch after a gap is returned only if it also ends at or before the next batch.
 
 use crate::Log;
 use crate::batch_scanner::InvalidBatch;
-use crate::index::{self, IndexEntry};
+use crate::evidence::Defect;
 use crate::names::{self, segment_file};
-use crate::offset_index::{OffsetEntry, SearchStart};
-use crate::segment::SealedSegment;
+use crate::offset_index::SearchStart;
 use crate::segment_reader::SegmentReader;
-use crate::swap::NewSegment;
-use crate::write_buffer::Pieces;
+use crate::view::LogView;
 use bytes::Bytes;
 use model::Offset;
 use records::batch::{BatchError, BatchHeader, HEADER_LEN};
-use runtime::{Disk, DiskError, DiskErrorKind, File, FileRange, OpenMode};
-use std::path::{Path, PathBuf};
-use std::sync::{Arc, Weak};
+use runtime::{Disk, DiskError, DiskErrorKind, File, FileRange};
+use std::path::PathBuf;
 
 /// Extra bytes to read for the scan from an index entry to the first batch. At the default index interval
 /// this covers the scan, give or take a batch.
@@ -71,6 +68,21 @@ pub enum ReadError {
     },
 }
 
+impl ReadError {
+    /// The defect that this failure suggests, unless the log has changed during the read.
+    #[doc(hidden)]
+    pub fn defect(&self) -> Option<Defect> {
+        match self {
+            ReadError::Gone | ReadError::Disk(DiskError { kind: DiskErrorKind::NotFound, .. }) => {
+                Some(Defect::Missing)
+            }
+            ReadError::Disk(DiskError { kind: DiskErrorKind::Unreadable, .. }) => Some(Defect::InvalidBatch),
+            ReadError::Corrupt { flaw, .. } => flaw.is_local_corruption().then_some(Defect::InvalidBatch),
+            ReadError::Disk(_) | ReadError::Replaced => None,
+        }
+    }
+}
+
 impl From<DiskError> for ReadError {
     fn from(error: DiskError) -> ReadError {
         match error.kind {
@@ -78,22 +90,6 @@ impl From<DiskError> for ReadError {
             _ => ReadError::Disk(error),
         }
     }
-}
-
-/// A snapshot of a log's segment list, for readers outside its task.
-pub(crate) struct LogView<D: Disk> {
-    pub(crate) disk: D,
-    pub(crate) dir: Arc<Path>,
-    pub(crate) sealed: Arc<Vec<SealedSegment>>,
-    pub(crate) active_base: Offset,
-    pub(crate) active_size: u64,
-    active_file: Option<D::File>,
-    /// The end of the active segment, if its file does not have it yet.
-    pub(crate) buffered: Option<Pieces>,
-    /// New segments whose files are still being renamed.
-    swapping: Option<Arc<Vec<NewSegment<D::File>>>>,
-    /// A token that expires when a swap gives a segment's name to another file.
-    names_token: Weak<()>,
 }
 
 impl<D: Disk> Log<D> {
@@ -112,20 +108,6 @@ impl<D: Disk> Log<D> {
             max_bytes,
             at_least_one,
             prefers_range: false,
-        }
-    }
-
-    pub(crate) fn view(&self) -> LogView<D> {
-        LogView {
-            disk: self.disk.clone(),
-            dir: self.dir.clone(),
-            sealed: self.sealed.clone(),
-            active_base: self.active.base,
-            active_size: self.active.size,
-            active_file: self.active.file.clone(),
-            buffered: self.buffer.pieces().cloned(),
-            swapping: self.compaction.swapping.clone(),
-            names_token: Arc::downgrade(&self.compaction.names_token),
         }
     }
 }
@@ -275,7 +257,7 @@ impl<D: Disk> Slice<D> {
                     if window.advance(all).await? {
                         continue;
                     }
-                    return Ok(Some(SegmentRead::Batches(NO_BATCHES)));
+                    return self.ends_early(&window, range).map(|it| Some(SegmentRead::Batches(it)));
                 }
                 Err(error) => return Err(corrupt(&window, InvalidBatch::Batch(error))),
             };
@@ -311,7 +293,7 @@ impl<D: Disk> Slice<D> {
         mut window: Window<'_, SegmentReader<D::File>>,
         first: Run,
         range: SegmentBounds,
-    ) -> Result<ReadBatches, DiskError> {
+    ) -> Result<ReadBatches, ReadError> {
         let wanted = first.len <= self.max_bytes || self.at_least_one;
         if !wanted || first.to > self.below {
             return Ok(NO_BATCHES);
@@ -327,8 +309,25 @@ impl<D: Disk> Slice<D> {
             window.advance(len).await?;
         }
         let bytes = window.rest();
+        if bytes.len() < first.len {
+            return self.ends_early(&window, range);
+        }
         let (len, _) = self.confirmed(&window, self.take(&bytes, range.next_base), range).await?;
         Ok(ReadBatches::Bytes(bytes.slice(..len)))
+    }
+
+    /// The result if the file ends within the first batch. The owner of a log with a segment list discards
+    /// the reads that a truncation has overtaken, so any other such read has found corruption.
+    fn ends_early(
+        &self,
+        window: &Window<'_, SegmentReader<D::File>>,
+        range: SegmentBounds,
+    ) -> Result<ReadBatches, ReadError> {
+        if !self.view.is_listed {
+            return Ok(NO_BATCHES);
+        }
+        let (path, position) = (segment_file(&self.view.dir, range.base, names::LOG), window.position());
+        Err(ReadError::Corrupt { path, position, flaw: InvalidBatch::missing_bytes(range.size - position) })
     }
 
     /// The defect, if `run` at the window's position ends after the start of what follows it.
@@ -412,94 +411,6 @@ impl<D: Disk> Slice<D> {
             run.push(&header);
         }
         run
-    }
-}
-
-impl<D: Disk> LogView<D> {
-    /// The sealed segments, starting with the one that may contain `from`, each with the next segment's base
-    /// offset. A segment ends at that offset. Its file may still hold later batches that recovery moved, if a
-    /// crash undid the truncation (see `rewrite`).
-    pub(crate) fn sealed_from(&self, from: Offset) -> impl Iterator<Item = (SealedSegment, Offset)> + '_ {
-        let after = match from >= self.active_base {
-            true => self.sealed.len(),
-            false => self.sealed.partition_point(|segment| segment.base <= from).saturating_sub(1),
-        };
-        let segments = &self.sealed[after..];
-        let next_bases = segments.iter().skip(1).map(|next| next.base).chain([self.active_base]);
-        segments.iter().copied().zip(next_bases)
-    }
-
-    /// Returns `opened`, unless a swap has reused segment names since the view was created. A swap does not
-    /// affect a file that is already open.
-    fn unless_replaced<T>(&self, opened: Result<T, DiskError>) -> Result<T, ReadError> {
-        if self.names_token.strong_count() == 0 { Err(ReadError::Replaced) } else { Ok(opened?) }
-    }
-
-    /// The active segment. Its file is opened if the log had closed it.
-    pub(crate) async fn active_segment(&self) -> Result<SegmentReader<D::File>, ReadError> {
-        let file = match &self.active_file {
-            Some(file) => file.clone(),
-            None => self.open(self.active_base).await?,
-        };
-        Ok(SegmentReader::new(file, self.buffered.clone()))
-    }
-
-    /// Opens the file of a sealed segment.
-    pub(crate) async fn open(&self, base: Offset) -> Result<D::File, ReadError> {
-        match self.swapping(base) {
-            Some(swapping) => Ok(swapping.log.clone()),
-            None => self.unless_replaced(self.open_by_name(base).await),
-        }
-    }
-
-    /// Opens the file of a sealed segment. The caller must ensure that no swap replaces it.
-    pub(crate) async fn open_by_name(&self, base: Offset) -> Result<D::File, DiskError> {
-        self.disk.open(&segment_file(&self.dir, base, names::LOG), OpenMode::Read).await
-    }
-
-    /// Opens an index of a segment; `None` when it is missing.
-    pub(crate) async fn index<E: IndexEntry>(&self, base: Offset) -> Result<Option<D::File>, ReadError> {
-        match self.swapping(base) {
-            Some(swapping) => Ok(Some(swapping.index::<E>().clone())),
-            None => self.unless_replaced(index::open::<D, E>(&self.disk, &self.dir, base).await),
-        }
-    }
-
-    /// The last of the first `entries` entries of an index.
-    pub(crate) async fn last<E: IndexEntry>(
-        &self,
-        base: Offset,
-        entries: u32,
-    ) -> Result<Option<E>, ReadError> {
-        match entries {
-            0 => Ok(None),
-            _ => Ok(index::last_of(self.index::<E>(base).await?, base, entries).await?),
-        }
-    }
-
-    fn swapping(&self, base: Offset) -> Option<&NewSegment<D::File>> {
-        self.swapping
-            .iter()
-            .flat_map(|swapping| swapping.iter())
-            .find(|swapping| swapping.segment.base == base)
-    }
-
-    /// The index entry from which to scan for an offset. `None` means the start of the segment.
-    pub(crate) async fn find(
-        &self,
-        base: Offset,
-        start: SearchStart,
-        offset: Offset,
-    ) -> Result<Option<OffsetEntry>, ReadError> {
-        match start {
-            SearchStart::At(entry) => Ok(Some(entry)),
-            SearchStart::Beginning => Ok(None),
-            SearchStart::InFile(entries) => {
-                let below = |entry: &OffsetEntry| entry.offset <= offset;
-                let file = if entries > 0 { self.index::<OffsetEntry>(base).await? } else { None };
-                Ok(index::partition_of(file, base, entries, below).await?.1)
-            }
-        }
     }
 }
 

@@ -28,10 +28,11 @@ use crate::batch_scanner::{BatchScanner, InvalidBatch, OrderValidator, ScanStep,
 use crate::checkpoint::non_retriable;
 use crate::cleaner::Compaction;
 use crate::epochs::{self, LeaderEpochCache};
+use crate::evidence::{Action, Defect, Place, action};
 use crate::index::{IndexEntry, encode_all, last_on_file};
 use crate::names::{self, segment_file};
 use crate::offset_index::OffsetEntry;
-use crate::open::{ListedSegment, without_records};
+use crate::open::{FoundSegment, without_records};
 use crate::producers::files::ProducerState;
 use crate::recovery_rewrite::SegmentRewrite;
 use crate::reset::OldFiles;
@@ -76,14 +77,14 @@ impl<F: File> ValidatedSegment<F> {
 
 /// A segment that recovery keeps.
 struct RecoveredSegment {
-    listed: ListedSegment,
+    listed: FoundSegment,
     size: u64,
     indexes: Indexes,
 }
 
 /// The files of a log that needs recovery.
 pub(crate) struct FoundFiles<'a> {
-    pub(crate) segments: Vec<ListedSegment>,
+    pub(crate) segments: Vec<FoundSegment>,
     /// The leader epoch checkpoint, if it is usable.
     pub(crate) epochs: Option<LeaderEpochCache>,
     /// The producer snapshots. Recovery removes those that it deletes.
@@ -147,7 +148,7 @@ pub(crate) async fn recover<D: Disk>(
         return Ok((log, found));
     }
     let last = kept.pop().expect("a segment at least");
-    let unvalidated = segments[..first].iter().filter_map(ListedSegment::as_sealed);
+    let unvalidated = segments[..first].iter().filter_map(FoundSegment::as_sealed);
     let is_unchanged = recovery.settled
         && (truncated, rewritten, dropped.len()) == (0, 0, 0)
         && kept.is_empty()
@@ -162,6 +163,7 @@ pub(crate) async fn recover<D: Disk>(
     let active = open_active(&disk, &dir, last, is_unchanged).await?;
     let log = Log {
         buffer: Default::default(),
+        list: Default::default(),
         disk,
         dir,
         config,
@@ -210,7 +212,7 @@ async fn open_active<D: Disk>(
     last: RecoveredSegment,
     is_unchanged: bool,
 ) -> Result<ActiveSegment<D>, OpenError> {
-    let RecoveredSegment { listed: ListedSegment { base, offset_index, time_index, .. }, size, indexes } =
+    let RecoveredSegment { listed: FoundSegment { base, offset_index, time_index, .. }, size, indexes } =
         last;
     let file = disk.open(&segment_file(dir, base, names::LOG), OpenMode::Write).await?;
     if !is_unchanged {
@@ -277,12 +279,13 @@ impl<'a, D: Disk> Repair<'a, D> {
     /// Seals all of `segments` but the last. They are below the recovery point, so their batches are trusted.
     async fn seal_below_recovery_point(
         &mut self,
-        segments: &[ListedSegment],
+        segments: &[FoundSegment],
     ) -> Result<Vec<SealedSegment>, OpenError> {
         let Repair { disk, dir, config, .. } = *self;
         let mut sealed = Vec::new();
         for (segment, next) in segments.iter().zip(&segments[1..]) {
             let indexed = match segment.as_sealed() {
+                Some(sealed) if segment.is_listed => Some(sealed),
                 Some(sealed) => truncate_moved_batches(disk, dir, sealed, next.base).await?,
                 None => None,
             };
@@ -298,19 +301,20 @@ impl<'a, D: Disk> Repair<'a, D> {
     /// log end offset, and the segments after the gap.
     async fn validate_and_repair<'s>(
         &mut self,
-        segments: &'s [ListedSegment],
+        segments: &'s [FoundSegment],
         from: ScanStart,
         (recovery, clean_end): (&Recovery, Option<Offset>),
         epochs: &mut LeaderEpochCache,
-    ) -> Result<(Offset, &'s [ListedSegment]), OpenError> {
+    ) -> Result<(Offset, &'s [FoundSegment]), OpenError> {
         let Repair { disk, dir, config, .. } = *self;
-        let Recovery { recovery_point, clean_to, killed, .. } = *recovery;
+        let Recovery { recovery_point, clean_to, .. } = *recovery;
         let (mut end, mut from) = (segments[0].base, Some(from));
         for (index, segment) in segments.iter().enumerate() {
             // Apache Kafka's cleaner leaves gaps between segments.
             if is_unexpected_gap(end, segment.base) && segment.base > recovery_point.max(clean_to) {
-                if killed {
-                    return Err(OpenError::Lost { end, reached: segment.base });
+                if action(Defect::Gap, Place::of(end, recovery)) != Action::Truncate {
+                    let reached = if recovery.killed { segment.base } else { recovery_point };
+                    return Err(OpenError::Lost { end, reached });
                 }
                 return Ok((end, &segments[index..]));
             }
@@ -332,15 +336,19 @@ impl<'a, D: Disk> Repair<'a, D> {
                 && next.is_none_or(|next| end < next)
             {
                 let (path, position) = (segment_file(dir, segment.base, names::LOG), validated.valid);
-                if end < recovery_point {
-                    return Err(OpenError::Damaged { path, position, flaw: defect });
+                let place = Place::of(end, recovery);
+                let is_partial = place == Place::AfterKill
+                    && next.is_none()
+                    && corruption::is_partial_write(disk, &path, position, defect).await?;
+                match action(if is_partial { Defect::PartialWrite } else { Defect::InvalidBatch }, place) {
+                    Action::Truncate => {}
+                    Action::ReplaceSuffix => return Err(OpenError::Changed { path, position, flaw: defect }),
+                    _ => return Err(OpenError::Damaged { path, position, flaw: defect }),
                 }
-                if killed
-                    && (next.is_some()
-                        || !corruption::is_partial_write(disk, &path, position, defect).await?)
-                {
-                    return Err(OpenError::Changed { path, position, flaw: defect });
-                }
+            }
+            if segment.is_listed && validated.valid < segment.size {
+                let (path, position) = (segment_file(dir, segment.base, names::LOG), validated.valid);
+                return Err(OpenError::Damaged { path, position, flaw: InvalidBatch::TooFar });
             }
             let size = validated.valid;
             let (indexes, rewritten) = validated.keep_valid().await?;
@@ -352,7 +360,7 @@ impl<'a, D: Disk> Repair<'a, D> {
     }
 
     /// Finishes the staged indexes, and then removes `segments`, the last one first.
-    async fn remove_segments(&mut self, segments: &[ListedSegment]) -> Result<(), OpenError> {
+    async fn remove_segments(&mut self, segments: &[FoundSegment]) -> Result<(), OpenError> {
         self.staged.finish().await?;
         for segment in segments.iter().rev() {
             remove_segment(self.disk, self.dir, segment.base).await?;
@@ -368,12 +376,20 @@ async fn validate_segment<D: Disk>(
     disk: &D,
     dir: &Path,
     config: &LogConfig,
-    (segment, from): (&ListedSegment, ScanStart),
+    (segment, from): (&FoundSegment, ScanStart),
     (recovery_point, clean_end): (Offset, Option<Offset>),
     next_base: Option<Offset>,
     epochs: &mut LeaderEpochCache,
 ) -> Result<ValidatedSegment<D::File>, OpenError> {
-    let file = disk.open(&segment_file(dir, segment.base, names::LOG), OpenMode::Write).await?;
+    let path = segment_file(dir, segment.base, names::LOG);
+    if segment.is_lost {
+        return Err(OpenError::Damaged {
+            path,
+            position: 0,
+            flaw: InvalidBatch::missing_bytes(segment.size),
+        });
+    }
+    let file = disk.open(&path, OpenMode::Write).await?;
     let mut scanner = BatchScanner::new(file.clone(), from.position, segment.size);
     let mut order = OrderValidator::new(segment.base);
     let mut validated = ValidatedSegment {
@@ -415,6 +431,8 @@ async fn validate_segment<D: Disk>(
                 }
             }
         }
+        // Only the scrub approves batches that an earlier process has written.
+        validated.indexes.digest = None;
         validated.valid = scanner.position();
         validated.indexes.add_batch(&at.header, at.position, config);
         validated.end = at.header.next_offset();
@@ -433,7 +451,7 @@ async fn truncate_moved_batches<D: Disk>(
     sealed: SealedSegment,
     next_base: Offset,
 ) -> Result<Option<SealedSegment>, OpenError> {
-    let SealedSegment { base, size, offset_entries, time_entries } = sealed;
+    let SealedSegment { base, size, offset_entries, time_entries, .. } = sealed;
     let last = last_on_file::<D, OffsetEntry>(disk, dir, base, offset_entries).await?;
     let last_time = last_on_file::<D, TimeEntry>(disk, dir, base, time_entries).await?;
     if last.is_some_and(|last| last.offset >= next_base)
@@ -466,7 +484,7 @@ async fn rebuild_indexes<D: Disk>(
     disk: &D,
     dir: &Path,
     config: &LogConfig,
-    segment: &ListedSegment,
+    segment: &FoundSegment,
     next_base: Offset,
     staged: &mut StagedFiles<'_, D>,
 ) -> Result<SealedSegment, OpenError> {
@@ -487,7 +505,7 @@ async fn rebuild_indexes<D: Disk>(
 }
 
 /// Completes the indexes of a sealed segment and stages their files in `staged`.
-async fn store_indexes<D: Disk>(
+pub(crate) async fn store_indexes<D: Disk>(
     disk: &D,
     dir: &Path,
     base: Offset,
@@ -501,5 +519,5 @@ async fn store_indexes<D: Disk>(
         .await?;
     recovery_rewrite::replace_index(disk, dir, base, encode_all(base, times), names::TIME_INDEX, staged)
         .await?;
-    Ok(SealedSegment { base, size, offset_entries: offsets.len() as u32, time_entries: times.len() as u32 })
+    Ok(indexes.describe(base, size))
 }

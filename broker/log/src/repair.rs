@@ -12,7 +12,9 @@ use crate::append::GAP_MIN;
 use crate::batch_scanner::{BatchScanner, InvalidBatch, OrderValidator, ScanStep, skips_clean_end};
 use crate::checkpoint::non_retriable;
 use crate::epochs::{self, LeaderEpochCache};
+use crate::evidence::{Action, Place, action};
 use crate::names::{self, FileName, segment_file};
+use crate::segment_list::{self, OldList};
 use crate::{Log, OpenError, Recovery, corruption, journal, partition_metadata};
 use bytes::Bytes;
 use model::{EpochEnd, LeaderEpoch, Offset};
@@ -132,9 +134,20 @@ impl ValidPrefix {
     ) -> Result<ValidPrefix, DiskError> {
         let listing = disk.list(dir).await?;
         let clean_end = corruption::clean_end(recovery, listing.iter().any(|it| it.name == corruption::FILE));
-        let segments = segments(&listing);
+        let mut segments = segments(&listing);
         let total = segments.iter().map(|(_, size)| size).sum();
-        let start = segments.first().map_or(recovery.log_start, |(base, _)| recovery.log_start.max(*base));
+        let mut list = segment_list::load(disk, dir).await?.unwrap_or_default();
+        let defects = list.compare(&segments, recovery.log_start);
+        let first = segments.iter().map(|it| it.0).chain(list.entries.first().map(|it| it.base)).min();
+        let start = first.map_or(recovery.log_start, |base| recovery.log_start.max(base));
+        // Earlier segments are repaired when the log is open again.
+        let from = match damage {
+            Damage::Segment(at) => list.covering(at).map_or(at, |entry| entry.base),
+            _ => Offset::ZERO,
+        };
+        let lost =
+            defects.range(from..).find(|(_, it)| action(**it, Place::Fsynced) == Action::ReplaceSegment);
+        segments.retain(|(base, _)| lost.is_none_or(|(lost, _)| base < lost));
         let epochs = LeaderEpochCache::default();
         let damage = match damage {
             Damage::Segment(at) => {
@@ -236,8 +249,18 @@ impl ValidPrefix {
     /// Durably moves everything after the prefix to `*.corrupt` files, and removes the files that describe
     /// it.
     pub async fn set_rest_aside<D: Disk>(&self, disk: &D, dir: &Path) -> Result<(), DiskError> {
+        self.move_rest(disk, dir).await?;
+        // The list changes last, because it may be the only evidence of the damage.
+        if let Some(mut list) = segment_list::load(disk, dir).await?.filter(|list| !list.is_empty()) {
+            list.entries.retain(|entry| self.last.is_some_and(|(last, _)| entry.end <= last));
+            segment_list::store(disk, dir, &list, OldList::Wrong).await?;
+        }
+        Ok(())
+    }
+
+    async fn move_rest<D: Disk>(&self, disk: &D, dir: &Path) -> Result<(), DiskError> {
         let listing = disk.list(dir).await?;
-        let mut names = AsideNames { dir, taken: listing.iter().map(|entry| entry.name.clone()).collect() };
+        let mut names = AsideNames::new(dir, &listing);
         for entry in listing.iter().filter(|entry| self.is_outdated(&entry.name)) {
             disk.remove_file(&dir.join(&entry.name)).await?;
         }
@@ -383,13 +406,17 @@ pub(crate) fn segments(listing: &[Entry]) -> Vec<(Offset, u64)> {
 }
 
 /// Chooses names that replace no file of an earlier repair.
-struct AsideNames<'a> {
+pub(crate) struct AsideNames<'a> {
     dir: &'a Path,
     taken: BTreeSet<String>,
 }
 
-impl AsideNames<'_> {
-    fn next(&mut self, name: &str) -> PathBuf {
+impl<'a> AsideNames<'a> {
+    pub(crate) fn new(dir: &'a Path, listing: &[Entry]) -> AsideNames<'a> {
+        AsideNames { dir, taken: listing.iter().map(|entry| entry.name.clone()).collect() }
+    }
+
+    pub(crate) fn next(&mut self, name: &str) -> PathBuf {
         let numbered = (2..).map(|number| format!("{name}.{number}.corrupt"));
         let mut candidates = [format!("{name}.corrupt")].into_iter().chain(numbered);
         self.dir.join(candidates.find(|it| self.taken.insert(it.clone())).expect("more numbers than files"))

@@ -45,6 +45,7 @@ impl<D: Disk> Log<D> {
         self.durability.snapshot.discard();
         self.leave_journal().await?;
         self.remove_index_mark().await?;
+        self.shorten_list(Offset::ZERO).await?;
         self.compaction.truncated(at);
         let bases: Vec<Offset> =
             self.sealed.iter().map(|segment| segment.base).chain([self.active.base]).collect();

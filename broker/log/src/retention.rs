@@ -9,11 +9,13 @@
 use crate::Log;
 use crate::age::{latest_record, validated_from};
 use crate::batch_scanner::{BatchScanner, ScanStep};
+use crate::evidence::{Action, Defect};
 use crate::names::{self, segment_file};
 use crate::offset_index::SearchStart;
-use crate::read::{LogView, ReadError};
+use crate::read::ReadError;
 use crate::segment::SealedSegment;
 use crate::time_index::TimeEntry;
+use crate::view::LogView;
 use model::{Offset, Timestamp};
 use runtime::{Disk, File};
 
@@ -115,6 +117,12 @@ impl<D: Disk> Log<D> {
 impl<D: Disk> RetentionCheck<D> {
     /// Runs the check. After a read error the caller must delete nothing.
     pub async fn read(self) -> Result<RetentionResult, ReadError> {
+        self.read_reporting(|_| {}).await
+    }
+
+    /// As [`RetentionCheck::read`]. Calls `report` with the base offset of each segment that seems corrupt.
+    #[doc(hidden)]
+    pub async fn read_reporting(self, report: impl Fn(Offset)) -> Result<RetentionResult, ReadError> {
         let RetentionCheck { ref view, retention, now, committed, start, end, latest, opened_end } = self;
         let kept: Vec<(SealedSegment, Offset)> = view.sealed_from(start).collect();
         // Buffered batches take no space yet, and a kill may lose them.
@@ -133,8 +141,14 @@ impl<D: Disk> RetentionCheck<D> {
                     return Ok(RetentionResult { from, oldest: None });
                 }
                 let latest = match self.verified_latest(segment, validated).await {
-                    // Other replicas may have the missing file, so it expires only with a later segment.
-                    Err(ReadError::Gone) => continue,
+                    Err(error) if error.defect().is_some() => {
+                        report(segment.base);
+                        match self.last_write(segment, error).await? {
+                            Some(written) => written,
+                            // Other replicas may have the missing file, so it expires only with a later segment.
+                            None => continue,
+                        }
+                    }
                     latest => latest?,
                 };
                 if !retention.is_too_old(latest, now) {
@@ -169,6 +183,22 @@ impl<D: Disk> RetentionCheck<D> {
         Ok(RetentionResult { from, oldest: None })
     }
 
+    /// The time of the last write to a segment whose timestamps are unreadable. `None` if its file is missing,
+    /// or may be an older one.
+    async fn last_write(
+        &self,
+        segment: SealedSegment,
+        error: ReadError,
+    ) -> Result<Option<Timestamp>, ReadError> {
+        match segment.action() {
+            Some(Action::ReplaceSegment) => Ok(None),
+            Some(_) => Ok(Some(Timestamp(self.view.open(segment.base).await?.modified().await?))),
+            None if error.defect() == Some(Defect::Missing) => Ok(None),
+            // The error may be transient, until an inspection has confirmed it.
+            None => Err(error),
+        }
+    }
+
     /// The latest timestamp of a sealed segment. One that makes the segment expire is verified.
     async fn verified_latest(
         &self,
@@ -197,7 +227,7 @@ impl<D: Disk> RetentionCheck<D> {
 impl<D: Disk> LogView<D> {
     /// The latest timestamp of a sealed segment.
     pub(crate) async fn latest_of(&self, segment: SealedSegment) -> Result<Timestamp, ReadError> {
-        let SealedSegment { base, size, offset_entries, time_entries } = segment;
+        let SealedSegment { base, size, offset_entries, time_entries, .. } = segment;
         let last = self.last::<TimeEntry>(base, time_entries).await?;
         let file = self.open(base).await?;
         let Some(last) = last else { return Ok(Timestamp(file.modified().await?)) };

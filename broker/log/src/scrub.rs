@@ -1,17 +1,27 @@
-//! Verifies the batches of sealed segments in small steps. The log plans a step without I/O, and the caller
-//! runs it outside the log's task.
+//! Verifies sealed segments in small steps: their batches, their indexes, and their entries in the segment
+//! list. The log plans a step without I/O, and the caller runs it outside the log's task.
 //!
 //! The log is not locked meanwhile, so a step can fail because its segment was deleted, truncated or
 //! replaced. A defect therefore counts only if a second pass over the same segment finds it again.
 
 use crate::append::GAP_MIN;
-use crate::batch_scanner::{InvalidBatch, OrderValidator, parse_stored};
+use crate::batch_scanner::{InvalidBatch, LocatedBatch, OrderValidator, parse_stored};
+use crate::epochs::LeaderEpochCache;
+use crate::evidence::Defect;
+use crate::index::IndexEntry;
+use crate::index_match::IndexMatch;
 use crate::names::{self, segment_file};
-use crate::read::LogView;
+use crate::offset_index::OffsetEntry;
+use crate::segment::SealedSegment;
+use crate::segment_list::format::Digest;
+use crate::time_index::TimeEntry;
+use crate::view::LogView;
 use crate::{Log, ReadError};
 use model::Offset;
 use records::batch::{BatchError, CRC_COVERS_FROM, HEADER_LEN, crc32c, crc32c_append};
-use runtime::{Disk, File};
+use runtime::{Disk, DiskError, DiskErrorKind, File};
+use std::fmt::Display;
+use std::sync::Arc;
 
 /// A position in a log's sealed segments.
 #[derive(Clone, Copy, Debug, Default)]
@@ -24,43 +34,103 @@ pub struct ScrubPosition {
     pub byte: u64,
     /// The state after the previous batch, if that is known.
     order: Option<OrderValidator>,
+    /// The summary of the previous batch's segment up to there, unless the scrub has resumed within it.
+    pub(crate) summary: Option<Summary>,
+}
+
+/// What the steps have seen of a segment since its first batch.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Summary {
+    base: Offset,
+    /// The number of the log's truncations before the first step.
+    truncations: u64,
+    pub(crate) digest: Digest,
+    indexes: IndexMatch,
+    /// The first batch whose leader epoch differs from the checkpoint.
+    pub(crate) other_epoch: Option<Offset>,
 }
 
 impl ScrubPosition {
     /// The position of a batch.
     pub fn new(base: Offset, size: u64, byte: u64) -> ScrubPosition {
-        ScrubPosition { base, size, byte, order: None }
+        ScrubPosition { base, size, byte, order: None, summary: None }
     }
+}
+
+/// A defect that a step has found.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{cause}")]
+pub struct Evidence {
+    /// Its kind.
+    pub defect: Defect,
+    /// The first offset that it may affect.
+    pub offset: Offset,
+    /// The file, and a description.
+    pub cause: String,
+}
+
+/// Why a step has failed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ScrubError {
+    /// The segment has a defect, unless the log has changed meanwhile.
+    #[error(transparent)]
+    Found(Evidence),
+    /// The failure says nothing against this copy of the segment.
+    #[error(transparent)]
+    Other(ReadError),
 }
 
 /// A planned step. Holds no data.
 pub struct ScrubStep<D: Disk> {
-    view: LogView<D>,
+    pub(crate) view: LogView<D>,
+    pub(crate) segment: SealedSegment,
+    pub(crate) next_base: Offset,
+    pub(crate) epochs: LeaderEpochCache,
     from: ScrubPosition,
-    next_base: Offset,
     /// Whether Apache Kafka's cleaner may have left a gap before the next segment.
-    may_end_early: bool,
+    pub(crate) may_end_early: bool,
+    /// Whether the batches' leader epochs may differ from the checkpoint.
+    pub(crate) may_differ_in_epochs: bool,
 }
 
 impl<D: Disk> Log<D> {
     /// Plans the step at `at`. `None` if no further fsynced, sealed segment starts below `until`.
     #[doc(hidden)]
     pub fn scrub(&self, at: ScrubPosition, until: Offset) -> Option<ScrubStep<D>> {
-        let view = self.view();
+        let view = self.view().with_damaged_segments();
         let (segment, next_base) = view.sealed_from(at.base).find(|(segment, next_base)| {
             let is_next = segment.base > at.base
                 || (segment.base == at.base && (at.byte == 0 || segment.size == at.size));
             is_next && *next_base > self.start
         })?;
-        let is_begun = segment.base == at.base && at.byte > 0;
-        let from = if is_begun { at } else { ScrubPosition::new(segment.base, segment.size, 0) };
-        let may_end_early = next_base <= self.clean_to();
-        (segment.base < until && next_base <= self.recovery_point()).then_some(ScrubStep {
+        let SealedSegment { base, size, .. } = segment;
+        let summary =
+            Some(Summary { base, truncations: self.durability.truncations(), ..Summary::default() });
+        let is_begun = base == at.base && at.byte > 0;
+        (base < until && next_base <= self.recovery_point()).then(|| ScrubStep {
             view,
-            from,
+            segment,
             next_base,
-            may_end_early,
+            epochs: self.epochs.clone(),
+            from: if is_begun { at } else { ScrubPosition { summary, ..ScrubPosition::new(base, size, 0) } },
+            may_end_early: next_base <= self.clean_to(),
+            may_differ_in_epochs: self.list.epochs_differ,
         })
+    }
+
+    /// If a step has finished a segment and returned `at`, adopts the checksum that it has computed. The log
+    /// knows none for a segment that another process has begun.
+    #[doc(hidden)]
+    pub fn record_scrubbed(&mut self, at: ScrubPosition) {
+        if let Some(Summary { base, truncations, digest, .. }) = at.summary
+            && base < at.base
+            && truncations == self.durability.truncations()
+            && let Ok(index) = self.sealed.binary_search_by_key(&base, |segment| segment.base)
+            && self.sealed[index].digest.is_none()
+        {
+            Arc::make_mut(&mut self.sealed)[index].digest = Some(digest);
+            self.list.is_stale = true;
+        }
     }
 }
 
@@ -76,30 +146,68 @@ impl<D: Disk> ScrubStep<D> {
     }
 
     /// Verifies about `max_bytes`, and at least one batch. Returns the next position and the bytes verified.
-    pub async fn run(self, max_bytes: usize) -> Result<(ScrubPosition, u64), ReadError> {
-        let ScrubPosition { base, size, byte: start, order } = self.from;
-        let corrupt = |position, flaw| ReadError::Corrupt {
-            path: segment_file(&self.view.dir, base, names::LOG),
-            position,
-            flaw,
-        };
-        let (file, step) = (self.view.open(base).await?, max_bytes.max(HEADER_LEN) as u64);
+    pub async fn run(self, max_bytes: usize) -> Result<(ScrubPosition, u64), ScrubError> {
+        let mut at = self.from;
+        self.advance(&mut at, max_bytes).await?;
+        Ok((if self.is_at_end(&at) { self.finish(at)? } else { at }, at.byte - self.from.byte))
+    }
+
+    /// Recovery may have moved the batches from `next_base` on to the next segment.
+    pub(crate) fn is_at_end(&self, at: &ScrubPosition) -> bool {
+        at.byte >= at.size || self.offset(at) >= self.next_base
+    }
+
+    fn offset(&self, at: &ScrubPosition) -> Offset {
+        at.order.map_or(at.base, |order| order.expected)
+    }
+
+    /// Verifies the next batches, and returns them.
+    pub(crate) async fn advance(
+        &self,
+        at: &mut ScrubPosition,
+        max_bytes: usize,
+    ) -> Result<Vec<LocatedBatch>, ScrubError> {
+        let file = self.view.open(at.base).await.map_err(|error| self.classify(error, at))?;
+        let len = file.len().await.map_err(|error| self.classify(error.into(), at))?;
+        if len != at.size {
+            let cause = format!("the file has {len} bytes instead of {}", at.size);
+            return Err(self.found(Defect::OtherContent, at.base, cause));
+        }
+        let batches = self.read(&file, at, max_bytes).await.map_err(|error| self.classify(error, at))?;
+        drop(file);
+        if let Some(summary) = &mut at.summary {
+            self.summarize(summary, &batches).await.map_err(ScrubError::Other)?;
+        }
+        Ok(batches)
+    }
+
+    async fn read(
+        &self,
+        file: &D::File,
+        at: &mut ScrubPosition,
+        max_bytes: usize,
+    ) -> Result<Vec<LocatedBatch>, ReadError> {
+        let (ScrubPosition { base, size, byte: start, .. }, step) = (*at, max_bytes.max(HEADER_LEN) as u64);
         let chunk = file.read_once(start, size.saturating_sub(start).min(step) as usize).await?;
-        let (mut position, mut order) = (start, order.unwrap_or(OrderValidator::new(base)));
-        // Recovery may have moved the batches from `next_base` on to the next segment.
-        while position < size && order.expected < self.next_base {
+        let mut batches = Vec::new();
+        while !self.is_at_end(at) {
+            let position = at.byte;
+            let corrupt = |flaw| ReadError::Corrupt {
+                path: segment_file(&self.view.dir, base, names::LOG),
+                position,
+                flaw,
+            };
             let rest = chunk.get((position - start) as usize..).unwrap_or_default();
             let header = parse_stored(rest);
             if position > start
                 && (rest.len() < HEADER_LEN || header.is_ok_and(|it| it.total_len() > rest.len()))
             {
-                let next = ScrubPosition { byte: position, order: Some(order), ..self.from };
-                return Ok((next, position - start));
+                break;
             }
-            let header = header.map_err(|error| corrupt(position, InvalidBatch::Batch(error)))?;
+            let header = header.map_err(|error| corrupt(InvalidBatch::Batch(error)))?;
             let (needed, have) = (header.total_len(), (size - position) as usize);
             if needed > have {
-                return Err(corrupt(position, InvalidBatch::Batch(BatchError::Truncated { needed, have })));
+                return Err(corrupt(InvalidBatch::Batch(BatchError::Truncated { needed, have })));
             }
             let (end, mut computed) =
                 (position + needed as u64, crc32c(&rest[CRC_COVERS_FROM..needed.min(rest.len())]));
@@ -108,25 +216,92 @@ impl<D: Disk> ScrubStep<D> {
             }
             if computed != header.crc {
                 let mismatch = BatchError::CrcMismatch { stored: header.crc, computed };
-                return Err(corrupt(position, InvalidBatch::Batch(mismatch)));
+                return Err(corrupt(InvalidBatch::Batch(mismatch)));
             }
-            order.admit(&header, position).map_err(|flaw| corrupt(position, flaw))?;
-            position = end;
+            if header.next_offset() > self.next_base {
+                return Err(corrupt(InvalidBatch::Offset {
+                    found: self.next_base,
+                    expected: header.next_offset(),
+                }));
+            }
+            at.order.get_or_insert(OrderValidator::new(base)).admit(&header, position).map_err(corrupt)?;
+            at.byte = end;
+            batches.push(LocatedBatch { header, position });
         }
-        let missing = self.next_base.0 - order.expected.0;
-        if missing < 0 {
-            return Err(corrupt(
-                position,
-                InvalidBatch::Offset { found: self.next_base, expected: order.expected },
-            ));
+        Ok(batches)
+    }
+
+    async fn summarize(&self, summary: &mut Summary, batches: &[LocatedBatch]) -> Result<(), ReadError> {
+        let (first, SealedSegment { offset_entries, time_entries, .. }) = (summary.indexes, self.segment);
+        let offsets = self.entries::<OffsetEntry>(first.offsets, batches.len(), offset_entries).await?;
+        let times = self.entries::<TimeEntry>(first.times, batches.len(), time_entries).await?;
+        for LocatedBatch { header, position } in batches {
+            summary.digest.add(header);
+            let offset = offsets.get(summary.indexes.offsets - first.offsets).copied();
+            let time = times.get(summary.indexes.times - first.times).copied();
+            summary.indexes.add(header, *position, (offset, time));
+            if !self.epochs.agrees_with(header) {
+                summary.other_epoch.get_or_insert(header.base_offset);
+            }
         }
-        if (1..GAP_MIN).contains(&missing) && !self.may_end_early {
-            return Err(corrupt(
-                position,
-                InvalidBatch::Batch(BatchError::Truncated { needed: HEADER_LEN, have: 0 }),
-            ));
+        Ok(())
+    }
+
+    /// Up to `count` entries from `first` on, of an index that has `all`. None if it is missing or unreadable.
+    async fn entries<E: IndexEntry>(
+        &self,
+        first: usize,
+        count: usize,
+        all: u32,
+    ) -> Result<Vec<E>, ReadError> {
+        let (base, count) = (self.segment.base, count.min((all as usize).saturating_sub(first)));
+        let file = if count > 0 { self.view.index::<E>(base).await? } else { None };
+        let Some(file) = file else { return Ok(Vec::new()) };
+        match file.read_at((first * E::LEN) as u64, count * E::LEN).await {
+            Err(DiskError { kind: DiskErrorKind::Unreadable, .. }) => Ok(Vec::new()),
+            bytes => Ok(bytes?.chunks_exact(E::LEN).map(|entry| E::decode(base, entry)).collect()),
         }
-        Ok((ScrubPosition::new(self.next_base, 0, 0), position - start))
+    }
+
+    /// Checks the segment as a whole, after its last batch. Returns the start of the next one.
+    pub(crate) fn finish(&self, at: ScrubPosition) -> Result<ScrubPosition, ScrubError> {
+        let (SealedSegment { base, digest, offset_entries, time_entries, .. }, end) =
+            (self.segment, self.offset(&at));
+        if digest.is_none() && !self.may_end_early && (1..GAP_MIN).contains(&(self.next_base.0 - end.0)) {
+            let cause = format!("the batches end at offset {end} instead of {}", self.next_base);
+            return Err(self.found(Defect::Gap, end, cause));
+        }
+        if let Some(Summary { digest: computed, indexes, other_epoch, .. }) = at.summary {
+            if digest.is_some_and(|listed| listed != computed) {
+                let cause = "the checksum of the batch headers differs from the segment list";
+                return Err(self.found(Defect::OtherContent, base, cause));
+            }
+            if let Some(offset) = other_epoch.filter(|_| digest.is_none() && !self.may_differ_in_epochs) {
+                let cause = format!("the leader epoch at offset {offset} differs from the checkpoint");
+                return Err(self.found(Defect::OtherEpoch, offset, cause));
+            }
+            let all = (offset_entries as usize, time_entries as usize);
+            if (indexes.offsets, indexes.times) != all || indexes.lacks_highest {
+                let cause = "an index is missing or unreadable, or does not match the batches";
+                return Err(self.found(Defect::InvalidIndex, base, cause));
+            }
+        }
+        Ok(ScrubPosition { summary: at.summary, ..ScrubPosition::new(self.next_base, 0, 0) })
+    }
+
+    fn found(&self, defect: Defect, offset: Offset, cause: impl Display) -> ScrubError {
+        let path = segment_file(&self.view.dir, self.segment.base, names::LOG);
+        ScrubError::Found(Evidence { defect, offset, cause: format!("{}: {cause}", path.display()) })
+    }
+
+    fn classify(&self, error: ReadError, at: &ScrubPosition) -> ScrubError {
+        match error.defect() {
+            Some(Defect::Missing) => self.found(Defect::Missing, at.base, "the file is missing"),
+            Some(defect) => {
+                ScrubError::Found(Evidence { defect, offset: self.offset(at), cause: error.to_string() })
+            }
+            None => ScrubError::Other(error),
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::ScrubPosition;
 use crate::transactions_fixture::{Step, append};
-use crate::{Log, LogConfig, ReadError, Recovery};
+use crate::{Log, LogConfig, Recovery, ScrubError};
 use memory_disk::{MemoryDisk, finish};
 use model::Offset;
 
@@ -18,7 +18,7 @@ fn written() -> (MemoryDisk, Log<MemoryDisk>) {
 }
 
 /// The bytes that a pass from `at` on verifies.
-fn scrub(log: &Log<MemoryDisk>, mut at: ScrubPosition, step_bytes: usize) -> Result<u64, ReadError> {
+fn scrub(log: &Log<MemoryDisk>, mut at: ScrubPosition, step_bytes: usize) -> Result<u64, ScrubError> {
     let mut total = 0;
     while let Some(step) = log.scrub(at, log.active_base()) {
         let (next, bytes) = finish(step.run(step_bytes))?;
@@ -47,12 +47,11 @@ fn a_pass_continues_at_a_position_unless_the_segment_has_changed() {
 fn a_changed_byte_is_found() {
     let (disk, log) = written();
     let intact = disk.content(SECOND).unwrap();
-    // The leader epoch is outside the checksum, and a segment's last batch may have any higher one.
-    for at in (0..intact.len()).filter(|at| !(12..16).contains(&(at % (intact.len() / 3)))) {
+    for at in 0..intact.len() {
         let mut changed = intact.clone();
         changed[at] ^= 4;
         disk.put(SECOND, &changed);
         let error = scrub(&log, ScrubPosition::default(), 100 + at).unwrap_err();
-        assert!(matches!(&error, ReadError::Corrupt { path, .. } if path.ends_with(SECOND)), "{at}: {error}");
+        assert!(matches!(&error, ScrubError::Found(it) if it.cause.contains(SECOND)), "{at}: {error}");
     }
 }

@@ -8,9 +8,10 @@
 use crate::batch_scanner::{BatchScanner, InvalidBatch, ScanStep};
 use crate::names::{self, segment_file};
 use crate::offset_index::SearchStart;
-use crate::read::{LogView, ReadError};
+use crate::read::ReadError;
 use crate::scan::{self, STORED_LIMITS};
 use crate::time_index::TimeEntry;
+use crate::view::LogView;
 use crate::{Log, index};
 use model::{LeaderEpoch, Offset, Timestamp};
 use records::batch::{BatchError, BatchHeader, Compression};

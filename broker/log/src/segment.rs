@@ -3,9 +3,11 @@
 
 use crate::LogConfig;
 use crate::batch_scanner::{BatchScanner, OrderValidator, ScanStep};
+use crate::evidence::{Action, Defect, Place, action};
 use crate::index::{Index, last_on_file};
 use crate::names::{self, segment_file};
 use crate::offset_index::OffsetEntry;
+use crate::segment_list::format::Digest;
 use crate::time_index::TimeEntry;
 use model::{Offset, Timestamp};
 use records::batch::{BatchHeader, HEADER_LEN};
@@ -13,7 +15,7 @@ use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::path::Path;
 
 /// A segment that is no longer appended to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SealedSegment {
     /// Its base offset.
     pub(crate) base: Offset,
@@ -23,6 +25,17 @@ pub(crate) struct SealedSegment {
     pub(crate) offset_entries: u32,
     /// Number of time index entries. The last one holds the segment's max timestamp.
     pub(crate) time_entries: u32,
+    /// The digest of its batches, if one process has written or verified all of them.
+    pub(crate) digest: Option<Digest>,
+    /// Its known defect. Its file may then be missing, or have another size.
+    pub(crate) defect: Option<Defect>,
+}
+
+impl SealedSegment {
+    /// What follows from its defect.
+    pub(crate) fn action(&self) -> Option<Action> {
+        self.defect.map(|defect| action(defect, Place::Fsynced))
+    }
 }
 
 /// The indexing state of a segment that an append or recovery is writing.
@@ -39,6 +52,8 @@ pub(crate) struct Indexes {
     /// The wall clock at this process's first append to the segment. Its age counts from here where batches
     /// have no timestamps.
     pub(crate) first_append: Option<Timestamp>,
+    /// The digest of the batches, unless the indexes have continued from their files.
+    pub(crate) digest: Option<Digest>,
 }
 
 impl Indexes {
@@ -50,12 +65,20 @@ impl Indexes {
     /// Indexes that continue with the batch of their last offset entry.
     pub(crate) fn on_file(offsets: Index<OffsetEntry>, times: Index<TimeEntry>) -> Indexes {
         let highest = times.last();
-        Indexes { offsets, times, since_entry: 0, highest, first_timestamp: None, first_append: None }
+        let digest = offsets.last().is_none().then(Digest::default);
+        Indexes { offsets, times, since_entry: 0, highest, first_timestamp: None, first_append: None, digest }
+    }
+
+    /// Describes the segment, once all entries are in the index files.
+    pub(crate) fn describe(&self, base: Offset, size: u64) -> SealedSegment {
+        let (offset_entries, time_entries) = (self.offsets.entries(), self.times.entries());
+        SealedSegment { base, size, offset_entries, time_entries, digest: self.digest, defect: None }
     }
 
     /// Indexes the batch at `position`. As in Kafka, it gets an entry if more than the index interval was
     /// written since the last entry.
     pub(crate) fn add_batch(&mut self, header: &BatchHeader, position: u64, config: &LogConfig) {
+        self.digest.iter_mut().for_each(|digest| digest.add(header));
         self.first_timestamp.get_or_insert(header.max_timestamp);
         self.update_max_timestamp(header);
         if self.since_entry > u64::from(config.index_interval_bytes) && !self.is_full(config) {
@@ -158,10 +181,9 @@ impl<D: Disk> ActiveSegment<D> {
     /// Describes the segment, counting only the index entries that are in the files.
     pub(crate) fn on_file(&self) -> SealedSegment {
         SealedSegment {
-            base: self.base,
-            size: self.size,
             offset_entries: self.indexes.offsets.persisted(),
             time_entries: self.indexes.times.persisted(),
+            ..self.indexes.describe(self.base, self.size)
         }
     }
 
@@ -173,7 +195,7 @@ impl<D: Disk> ActiveSegment<D> {
         sealed: SealedSegment,
         config: &LogConfig,
     ) -> Result<Option<(ActiveSegment<D>, Offset)>, DiskError> {
-        let SealedSegment { base, size, offset_entries, time_entries } = sealed;
+        let SealedSegment { base, size, offset_entries, time_entries, .. } = sealed;
         let file = disk.open(&segment_file(dir, base, names::LOG), OpenMode::Write).await?;
         let last_offset = last_on_file::<D, OffsetEntry>(disk, dir, base, offset_entries).await?;
         let last_time = last_on_file::<D, TimeEntry>(disk, dir, base, time_entries).await?;
@@ -217,6 +239,8 @@ impl<D: Disk> ActiveSegment<D> {
         if scanner.position() != size || beyond {
             return Ok(None);
         }
+        // A header may have changed while the log was closed, and a digest would approve that.
+        indexes.digest.take_if(|_| size > 0);
         let active = ActiveSegment { base, size, torn: false, truncated: false, file: Some(file), indexes };
         Ok(Some((active, order.expected)))
     }

@@ -2,8 +2,9 @@
 //!
 //! ```text
 //! begin_swap         -> Swap       readers use the open files of the new segments
-//! run: .cleaned -> .swap           durable, last segment first; renaming the first one commits the swap
-//!      remove the old segments     durable
+//! run: write the next segment list durable
+//!      .cleaned -> .swap           durable, last segment first; renaming the first one commits the swap
+//!      remove the old segments     durable, with the rename of the next segment list
 //!      .swap -> final names        durable
 //! finish_swap
 //! ```
@@ -12,15 +13,17 @@
 //! run meanwhile. A read that was planned earlier could open either version of a file, so it returns an error
 //! and the caller plans it again.
 
-use crate::Log;
 use crate::batch_scanner::{BatchScanner, ScanStep};
+use crate::checkpoint::replace;
 use crate::cleaner::TransactionChanges;
 use crate::index::IndexEntry;
 use crate::names::{self, segment_file};
 use crate::open::OpenError;
 use crate::producers::files;
 use crate::segment::{SealedSegment, remove_files, remove_segment};
+use crate::segment_list::{self, PlannedList};
 use crate::temp_segment::temp_path;
+use crate::{AbortedTransactions, Log};
 use model::Offset;
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
 use std::future::ready;
@@ -34,9 +37,26 @@ pub struct Replacement<D: Disk> {
     /// The new segments, which cover the same offset range. Their content is fsynced, but their directory
     /// entries are not.
     pub(crate) new: Vec<NewSegment<D::File>>,
+    pub(crate) origin: Origin,
     pub(crate) transactions: TransactionChanges,
     /// The token of the cleaning that wrote them.
     pub(crate) alive: Weak<()>,
+}
+
+/// Where the new segments come from.
+pub(crate) enum Origin {
+    Compaction,
+    /// Only the indexes are new.
+    Indexes,
+    /// A repair has restored one segment. If it `is_clipped`, it lacks batches below the log start offset.
+    Segment {
+        aborted: AbortedTransactions,
+        is_clipped: bool,
+    },
+    /// A repair has copied them from a replica that may be compacted more or less than this one.
+    Prefix {
+        aborted: AbortedTransactions,
+    },
 }
 
 /// A new segment, and its files.
@@ -65,6 +85,8 @@ pub struct Swap<D: Disk> {
     /// The producer snapshots in which a transaction may be open whose marker the swap removes. A replay from
     /// such a snapshot would never end that transaction.
     stale_snapshots: Vec<Offset>,
+    origin: Origin,
+    list: Option<PlannedList>,
     done: Swapped,
 }
 
@@ -75,6 +97,8 @@ pub struct Swapped {
     dir: Arc<Path>,
     /// The producer snapshots that are stale, or at base offsets that no longer exist.
     snapshots: Vec<Offset>,
+    /// Whether the segment list has the new segments.
+    is_listed: bool,
 }
 
 impl<D: Disk> Swap<D> {
@@ -89,7 +113,20 @@ impl<D: Disk> Swap<D> {
         self,
         mut free_space: impl FnMut(DiskError) -> F,
     ) -> Result<Swapped, DiskError> {
-        let Swap { disk, old, new, stale_snapshots, done } = self;
+        let Swap { disk, old, new, stale_snapshots, origin, list, mut done } = self;
+        if let Origin::Indexes = origin {
+            for suffix in [names::OFFSET_INDEX, names::TIME_INDEX] {
+                let (from, to) =
+                    (temp_path(&done.dir, new[0], suffix), segment_file(&done.dir, new[0], suffix));
+                rename(&disk, &from, &to, &mut free_space).await?;
+            }
+            return disk.sync_dir(&done.dir).await.map(|()| done);
+        }
+        if let Some(list) = list {
+            // Only the list tells the next start that the transaction indexes describe the old segments.
+            let is_required = matches!(origin, Origin::Prefix { .. });
+            done.is_listed = write_next_list(&disk, &done.dir, &list, is_required, &mut free_space).await?;
+        }
         for at in stale_snapshots {
             files::remove(&disk, &done.dir, at).await?;
         }
@@ -104,7 +141,7 @@ impl<D: Disk> Swap<D> {
             }
             disk.sync_dir(&done.dir).await?;
         }
-        complete(&disk, &done.dir, &old, &new, free_space).await?;
+        complete(&disk, &done.dir, (&old, &new), done.is_listed, free_space).await?;
         for at in &done.snapshots {
             files::remove(&disk, &done.dir, *at).await?;
         }
@@ -117,17 +154,30 @@ impl<D: Disk> Log<D> {
     /// wrote them was cancelled. Until [`Log::finish_swap`], only appends, rolls and syncs may modify the
     /// log.
     pub fn begin_swap(&mut self, replacement: Replacement<D>) -> Option<Swap<D>> {
-        let Replacement { old, new, transactions, alive } = replacement;
+        let Replacement { old, new, origin, mut transactions, alive } = replacement;
         assert!(self.compaction.swapping.is_none(), "two swaps at once");
         if self.is_failed() || !self.is_cleaned_by(&alive) {
             return None;
         }
         let at = self.sealed.partition_point(|segment| segment.base < old[0].base);
-        assert_eq!(
-            self.sealed.get(at..at + old.len()),
-            Some(&old[..]),
-            "the segments changed during the cleaning"
-        );
+        let file = |segment: &SealedSegment| (segment.base, segment.size);
+        let current = self.sealed[at..].iter().take(old.len());
+        assert!(current.map(file).eq(old.iter().map(file)), "the segments changed during the cleaning");
+        let end = self.sealed.get(at + old.len()).map_or(self.active.base, |next| next.base);
+        let index = &mut self.producer_state.transactions;
+        match &origin {
+            Origin::Compaction | Origin::Indexes => {}
+            Origin::Segment { aborted, is_clipped } => {
+                index.add_rebuilt(aborted);
+                transactions.last_removed_marker = is_clipped.then_some(self.start);
+            }
+            Origin::Prefix { aborted } => {
+                index.discard(Offset::ZERO..end);
+                index.add_rebuilt(aborted);
+                transactions.last_removed_marker = Some(end.plus(-1));
+                self.compaction.clean_to = Offset::ZERO;
+            }
+        }
         let old: Vec<Offset> = old.iter().map(|segment| segment.base).collect();
         let mut sealed = self.sealed.to_vec();
         sealed.splice(at..at + old.len(), new.iter().map(|new| new.segment));
@@ -139,16 +189,18 @@ impl<D: Disk> Log<D> {
         let stale_snapshots = self.producer_state.snapshots.iter().filter(is_stale).copied().collect();
         let is_obsolete = |at: &&Offset| is_stale(at) || (old.contains(at) && !bases.contains(at));
         let snapshots = self.producer_state.snapshots.iter().filter(is_obsolete).copied().collect();
-        let done = Swapped { dir: self.dir.clone(), snapshots };
+        let done = Swapped { dir: self.dir.clone(), snapshots, is_listed: false };
+        let list = self.begin_list_write(segment_list::ALL);
         self.oldest = None;
         self.assert_invariants();
-        Some(Swap { disk: self.disk.clone(), old, new: bases, stale_snapshots, done })
+        Some(Swap { disk: self.disk.clone(), old, new: bases, stale_snapshots, origin, list, done })
     }
 
     /// Completes a swap that has run.
     pub fn finish_swap(&mut self, swapped: Swapped) {
         assert_eq!(swapped.dir, self.dir, "the swap of another log");
         assert!(self.compaction.swapping.take().is_some(), "a swap ended that was not begun");
+        self.list.is_stale |= !swapped.is_listed;
         for at in swapped.snapshots {
             self.producer_state.snapshots.remove(&at);
         }
@@ -192,7 +244,8 @@ pub(crate) async fn recover<D: Disk>(disk: &D, dir: &Path, entries: &[Entry]) ->
     let old: Vec<Offset> =
         logs.filter(|base| new.iter().any(|(from, to)| (*from..*to).contains(base))).collect();
     let new: Vec<Offset> = new.into_iter().map(|(base, _)| base).collect();
-    complete(disk, dir, &old, &new, |_| ready(false)).await?;
+    let has_list = !new.is_empty() && entries.iter().any(|entry| entry.name == segment_list::NEXT_FILE);
+    complete(disk, dir, (&old, &new), has_list, |_| ready(false)).await?;
     Ok(true)
 }
 
@@ -211,12 +264,32 @@ async fn end_of<D: Disk>(disk: &D, dir: &Path, base: Offset, size: u64) -> Resul
     }
 }
 
+/// Durably writes the list that applies after the swap. If the disk has no space for it, removes the current
+/// list instead and returns false.
+async fn write_next_list<D: Disk, F: Future<Output = bool>>(
+    disk: &D,
+    dir: &Path,
+    list: &PlannedList,
+    is_required: bool,
+    free_space: &mut impl FnMut(DiskError) -> F,
+) -> Result<bool, DiskError> {
+    loop {
+        match replace(disk, dir, segment_list::NEXT_FILE, list.build().encode()).await {
+            Err(error) if error.kind == DiskErrorKind::NoSpace && !is_required => {
+                return segment_list::remove(disk, dir).await.map(|()| false);
+            }
+            Err(error) if error.kind == DiskErrorKind::NoSpace && free_space(error.clone()).await => {}
+            written => return written.map(|()| true),
+        }
+    }
+}
+
 /// Replaces the old segments with committed new ones.
 async fn complete<D: Disk, F: Future<Output = bool>>(
     disk: &D,
     dir: &Path,
-    old: &[Offset],
-    new: &[Offset],
+    (old, new): (&[Offset], &[Offset]),
+    has_list: bool,
     mut free_space: impl FnMut(DiskError) -> F,
 ) -> Result<(), DiskError> {
     for base in old {
@@ -225,6 +298,10 @@ async fn complete<D: Disk, F: Future<Output = bool>>(
             true => remove_files(disk, dir, *base, &[names::OFFSET_INDEX, names::TIME_INDEX]).await?,
             false => remove_segment(disk, dir, *base).await?,
         }
+    }
+    if has_list {
+        rename(disk, &dir.join(segment_list::NEXT_FILE), &dir.join(segment_list::FILE), &mut free_space)
+            .await?;
     }
     // A crash must not restore an old file next to a new one.
     disk.sync_dir(dir).await?;

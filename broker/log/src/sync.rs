@@ -95,6 +95,10 @@ impl<D: Disk> Durability<D> {
         self.synced
     }
 
+    pub(crate) fn truncations(&self) -> u64 {
+        self.truncations
+    }
+
     /// Records that the journal has made the log durable up to `end`.
     pub(crate) fn journaled(&mut self, end: DurableEnd) {
         self.end = end;

@@ -5,7 +5,8 @@
 //! its producers. So an abort needs no write other than its marker.
 //!
 //! A segment without aborts has no file, but a log with markers always has at least one, which may be empty.
-//! If there is none, or one is malformed, opening the log rebuilds them from the batches.
+//! If there is none, if one is malformed, or if they differ from the checksums in the segment list, opening
+//! the log rebuilds them from the batches.
 
 use crate::Log;
 use crate::aborted::{AbortedTransaction, AbortedTransactions};
@@ -60,7 +61,7 @@ impl TransactionIndex {
     pub(crate) async fn load<D: Disk>(disk: &D, dir: &Path, bases: &[Offset]) -> Result<Self, DiskError> {
         let mut index = TransactionIndex::default();
         for base in bases {
-            let entries = decode(&read(disk, dir, *base).await?);
+            let entries = read(disk, dir, *base).await?;
             index.files.insert(*base, entries.as_ref().map(|entries| Summary::of(entries.iter())));
             for entry in entries.unwrap_or_default() {
                 index.aborted.insert(entry);
@@ -94,6 +95,12 @@ impl TransactionIndex {
             }
             self.unsaved_removals.extend(markers);
         }
+    }
+
+    /// Removes the entries of these markers, because they may be wrong. The next save writes every file.
+    pub(crate) fn discard(&mut self, markers: Range<Offset>) {
+        self.remove_compacted(self.entries(&markers).map(|entry| entry.marker).collect());
+        self.files.values_mut().flatten().for_each(|summary| summary.has_removed = true);
     }
 
     /// Brings the files up to date, durably, for segments at `bases` (ascending, not empty). With
@@ -173,7 +180,7 @@ impl TransactionIndex {
             let Some(summary) = summary.as_mut().filter(|summary| summary.markers.end > end) else {
                 continue;
             };
-            let entries = decode(&read(disk, dir, *base).await?);
+            let entries = read(disk, dir, *base).await?;
             let mut kept = entries.clone().unwrap_or_default();
             kept.retain(|entry| entry.marker < end);
             if entries.is_none() {
@@ -236,9 +243,20 @@ fn file_name(base: Offset) -> String {
     format!("{:020}{}", base.0, names::TRANSACTION_INDEX)
 }
 
-async fn read<D: Disk>(disk: &D, dir: &Path, base: Offset) -> Result<Bytes, DiskError> {
-    let file = disk.open(&segment_file(dir, base, names::TRANSACTION_INDEX), OpenMode::Read).await?;
-    file.read_at(0, file.len().await? as usize).await
+/// The entries of a file, or `None` if it is missing, unreadable or malformed.
+async fn read<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    base: Offset,
+) -> Result<Option<Vec<AbortedTransaction>>, DiskError> {
+    let content = async {
+        let file = disk.open(&segment_file(dir, base, names::TRANSACTION_INDEX), OpenMode::Read).await?;
+        file.read_at(0, file.len().await? as usize).await
+    };
+    match content.await {
+        Err(DiskError { kind: DiskErrorKind::NotFound | DiskErrorKind::Unreadable, .. }) => Ok(None),
+        content => Ok(decode(&content?)),
+    }
 }
 
 /// The entries of a file, or `None` if it is malformed. A crash of Apache Kafka can leave a partial entry, or

@@ -116,6 +116,7 @@ impl<D: Disk> Log<D> {
             self.empty_buffer().await?;
             self.durability.snapshot.discard();
             self.leave_journal().await?;
+            self.shorten_list(to).await?;
             match self.truncate_files(to).await {
                 Ok(end) => self.end = LogEnd(end),
                 Err(error) => {
@@ -217,7 +218,7 @@ impl<D: Disk> Log<D> {
         };
         file.set_len(size).await?;
         file.sync().await?;
-        let cut = SealedSegment { base, size, offset_entries, time_entries };
+        let cut = SealedSegment { size, offset_entries, time_entries, ..segment };
         let loaded = ActiveSegment::load(&self.disk, &self.dir, cut, &self.config).await?;
         let Some((active, end)) = loaded else {
             return Err(TruncateError::Corrupt { path, position: size, flaw: None });

@@ -1,7 +1,8 @@
-//! Finds the disks that are full and the replicas that have no open log, from DescribeLogDirs.
+//! Finds the disks that are full and the replicas whose logs are corrupt or not open, from DescribeLogDirs.
 
 use super::{Admin, LogDir, LogDirsByBroker, TopicDescription, TopicPartition};
 use model::time::Duration;
+use protocol::messages::describe_corrupt_logs::{DescribeCorruptLogsRequest, obstacle};
 use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -64,6 +65,48 @@ pub struct StorageStatus {
     pub directories: LogDirsByBroker,
     /// The brokers that have a replica of a partition and have not opened its log.
     pub not_open: BTreeMap<TopicPartition, Vec<i32>>,
+    /// The open logs that are known to be corrupt, by partition and broker.
+    pub corrupt: BTreeMap<(TopicPartition, i32), RepairState>,
+}
+
+/// The state of the repair of an open log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum RepairState {
+    /// It needs no operator.
+    Running,
+    /// The disk has no space for the new files.
+    NoSpace,
+    /// No running replica has a usable copy.
+    NoCopy,
+    /// The partition has no other replica.
+    OnlyReplica,
+}
+
+impl RepairState {
+    /// Its name in JSON.
+    pub fn name(self) -> &'static str {
+        match self {
+            RepairState::Running => "running",
+            RepairState::NoSpace => "no_space",
+            RepairState::NoCopy => "no_copy",
+            RepairState::OnlyReplica => "only_replica",
+        }
+    }
+
+    /// A description, with the operator's next step.
+    pub fn advice(self) -> &'static str {
+        match self {
+            RepairState::Running => "the broker is repairing it",
+            RepairState::NoSpace => "the repair waits for disk space; free some on that broker",
+            RepairState::NoCopy => {
+                "no running replica has a usable copy; start all replicas, or run `tidemark log salvage`"
+            }
+            RepairState::OnlyReplica => {
+                "it is the only replica; stop the node and run `tidemark log salvage`"
+            }
+        }
+    }
 }
 
 impl StorageStatus {
@@ -76,9 +119,11 @@ impl StorageStatus {
         })
     }
 
-    /// Whether no disk is full and all logs are open.
+    /// Whether no disk is full and all logs are open and intact.
     pub fn is_healthy(&self) -> bool {
-        self.not_open.is_empty() && self.disks().all(|(_, state, _)| state != DiskState::Full)
+        self.not_open.is_empty()
+            && self.corrupt.is_empty()
+            && self.disks().all(|(_, state, _)| state != DiskState::Full)
     }
 }
 
@@ -104,6 +149,20 @@ impl<R: Runtime> Admin<R> {
         let mut status = StorageStatus::default();
         for (partition, broker) in not_open {
             status.not_open.entry(partition).or_default().push(broker);
+        }
+        // A broker that does not respond to DescribeLogDirs already has an error in `live`.
+        let brokers = Vec::from_iter(live.iter().filter(|(_, it)| it.is_ok()).map(|(broker, _)| *broker));
+        let requests = brokers.iter().map(|it| (*it, DescribeCorruptLogsRequest::default())).collect();
+        for (broker, response) in brokers.into_iter().zip(self.call_brokers(requests).await) {
+            for log in response.into_iter().flat_map(|it| it.corrupt_logs) {
+                let state = match log.obstacle {
+                    obstacle::NO_SPACE => RepairState::NoSpace,
+                    obstacle::NO_COPY => RepairState::NoCopy,
+                    obstacle::ONLY_REPLICA => RepairState::OnlyReplica,
+                    _ => RepairState::Running,
+                };
+                status.corrupt.insert((TopicPartition::new(&log.topic, log.partition_index), broker), state);
+            }
         }
         status.directories = self.fenced_log_dirs(None, fenced_timeout).await;
         status.directories.extend(live);

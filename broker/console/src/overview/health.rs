@@ -17,6 +17,7 @@ pub(super) struct Health {
     pub low_disks: Vec<i32>,
     /// The brokers that have not opened the logs of all their replicas.
     pub with_logs_not_open: Vec<i32>,
+    pub with_corrupt_logs: Vec<i32>,
 }
 
 impl Health {
@@ -36,6 +37,7 @@ impl Health {
                 at.leader.zip(not_open).is_some_and(|(leader, not_open)| not_open.contains(&leader))
             })
         });
+        let has_corrupt_log = |id: &i32| storage.corrupt.keys().any(|(_, broker)| broker == id);
         let has_log_not_open = |id: &i32| storage.not_open.values().any(|brokers| brokers.contains(id));
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
         Health {
@@ -55,6 +57,7 @@ impl Health {
             full_disks: disks(DiskState::Full),
             low_disks: disks(DiskState::Low),
             with_logs_not_open: brokers.iter().map(|broker| broker.id).filter(has_log_not_open).collect(),
+            with_corrupt_logs: brokers.iter().map(|broker| broker.id).filter(has_corrupt_log).collect(),
         }
     }
 
@@ -65,6 +68,7 @@ impl Health {
         } else if !self.offline_brokers.is_empty()
             || self.under_replicated > 0
             || !self.with_logs_not_open.is_empty()
+            || !self.with_corrupt_logs.is_empty()
         {
             ("Degraded", "warn")
         } else {

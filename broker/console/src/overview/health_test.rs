@@ -50,6 +50,7 @@ fn full_disk_or_log_that_is_not_open_is_not_healthy() {
         let storage = StorageStatus {
             directories: [(1, Ok(vec![disk]))].into(),
             not_open: [(TopicPartition::new("a", 0), not_open.to_vec())].into(),
+            ..StorageStatus::default()
         };
         Health::of(&[broker(1, false), broker(2, false)], &[topic("a", &[1, 2])], &storage, true).summary().0
     };

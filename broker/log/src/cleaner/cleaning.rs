@@ -18,8 +18,10 @@ use super::transactions::{TransactionChanges, Transactions};
 use super::{CleanerError, DedupeBuffer};
 use crate::batch_scanner::{BatchScanner, InvalidBatch, OrderValidator, ScanStep};
 use crate::names::{self, segment_file};
-use crate::read::{LogView, ReadError};
-use crate::swap::Replacement;
+use crate::read::ReadError;
+use crate::segment_list::format::Digest;
+use crate::swap::{Origin, Replacement};
+use crate::view::LogView;
 use crate::{AbortedTransactions, LogConfig};
 use bytes::Bytes;
 use model::{Offset, Timestamp};
@@ -190,10 +192,10 @@ impl<D: Disk> Cleaning<D> {
                 changed |= removed.take().is_some();
                 let before = target.written;
                 match filter.filter_batch(&header, &batch).map_err(|error| batches.corrupt(error))? {
-                    Retained::Whole => target.push(&header, &batch).await.map_err(write_error)?,
+                    Retained::Whole => target.push(&header, &batch).await.map_err(CleanerError::of_write)?,
                     Retained::Part(part) => {
                         changed = true;
-                        target.push_rebuilt(&part).await.map_err(write_error)?;
+                        target.push_rebuilt(&part).await.map_err(CleanerError::of_write)?;
                     }
                     Retained::Nothing => removed = Some(header),
                 }
@@ -205,7 +207,7 @@ impl<D: Disk> Cleaning<D> {
             // Keep an empty batch so that the segment ends at the next one's base offset. Recovery would
             // treat a gap as lost data.
             changed |= header.record_count > 0;
-            target.push_rebuilt(&emptied(&header)).await.map_err(write_error)?;
+            target.push_rebuilt(&emptied(&header)).await.map_err(CleanerError::of_write)?;
         }
         Ok(changed)
     }
@@ -216,9 +218,10 @@ impl<D: Disk> Cleaning<D> {
         transactions: TransactionChanges,
         host: &mut impl Host<D>,
     ) -> Result<bool, CleanerError> {
-        let new = target.finish().await.map_err(write_error)?;
+        let new = target.finish().await.map_err(CleanerError::of_write)?;
         let old = target.group.iter().map(|(segment, _)| *segment).collect();
-        host.replace(Replacement { old, new, transactions, alive: self.alive.clone() }).await?;
+        let (origin, alive) = (Origin::Compaction, self.alive.clone());
+        host.replace(Replacement { old, new, origin, transactions, alive }).await?;
         Ok(true)
     }
 
@@ -236,13 +239,6 @@ fn check_cancelled(should_continue: bool) -> Result<(), CleanerError> {
     if should_continue { Ok(()) } else { Err(CleanerError::Over) }
 }
 
-fn write_error(error: DiskError) -> CleanerError {
-    match error.kind {
-        DiskErrorKind::NoSpace => CleanerError::Full(error),
-        _ => CleanerError::Failed(error),
-    }
-}
-
 /// Reads and validates the batches of a segment.
 struct SegmentReader<'a, D: Disk> {
     cleaning: &'a Cleaning<D>,
@@ -252,13 +248,15 @@ struct SegmentReader<'a, D: Disk> {
     order: OrderValidator,
     /// The position of the latest batch.
     position: u64,
+    /// The digest of the batches so far, and that of the whole segment if it is known.
+    digests: (Digest, Option<Digest>),
 }
 
 impl<'a, D: Disk> SegmentReader<'a, D> {
     async fn open(cleaning: &'a Cleaning<D>, (segment, next_base): Source) -> Result<Self, CleanerError> {
         let base = segment.base;
-        let file =
-            cleaning.view.open_by_name(base).await.map_err(|error| cleaning.read_error(error.into()))?;
+        let opened = cleaning.view.open_by_name(base).await;
+        let file = opened.map_err(|error| cleaning.read_error(cleaning.view.open_error(error)))?;
         let scanner = BatchScanner::new(file, 0, segment.size);
         Ok(SegmentReader {
             cleaning,
@@ -267,6 +265,7 @@ impl<'a, D: Disk> SegmentReader<'a, D> {
             scanner,
             order: OrderValidator::new(base),
             position: 0,
+            digests: (Digest::default(), segment.digest),
         })
     }
 
@@ -277,15 +276,26 @@ impl<'a, D: Disk> SegmentReader<'a, D> {
         let failed = |error: DiskError| self.cleaning.read_error(error.into());
         self.position = self.scanner.position();
         let at = match self.scanner.next().await.map_err(failed)? {
-            ScanStep::Batch(at) if at.header.base_offset >= self.next_base => return Ok(None),
+            ScanStep::Batch(at) if at.header.base_offset >= self.next_base => return self.end(),
             ScanStep::Batch(at) => at,
-            ScanStep::End => return Ok(None),
+            ScanStep::End => return self.end(),
             ScanStep::InvalidBatch(defect) => return Err(self.invalid_batch(defect)),
         };
         self.order.admit(&at.header, at.position).map_err(|defect| self.invalid_batch(defect))?;
         let batch =
             self.scanner.read_verified(&at).await.map_err(failed)?.map_err(|error| self.corrupt(error))?;
+        self.digests.0.add(&at.header);
         Ok(Some((at.header, batch)))
+    }
+
+    /// Checks the digest, because the new segment's digest would approve whatever is copied.
+    fn end<T>(&self) -> Result<Option<T>, CleanerError> {
+        match self.digests {
+            (computed, Some(listed)) if computed != listed => {
+                Err(self.corrupt(BatchError::CrcMismatch { stored: listed.crc, computed: computed.crc }))
+            }
+            _ => Ok(None),
+        }
     }
 
     /// The error for a corrupt latest batch.

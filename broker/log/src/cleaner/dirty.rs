@@ -8,8 +8,9 @@
 use super::Cleaning;
 use super::filter::LastBatches;
 use crate::Log;
-use crate::read::{LogView, ReadError};
+use crate::read::ReadError;
 use crate::segment::SealedSegment;
+use crate::view::LogView;
 use model::{Offset, Timestamp};
 use records::batch::{BatchHeader, HEADER_LEN};
 use runtime::{Disk, File};
@@ -76,11 +77,11 @@ impl<D: Disk> Log<D> {
         if self.removing || self.is_being_cleaned() || self.is_failed() || !is_end || up_to <= from {
             return None;
         }
-        if self.last_stable_offset(self.end.0) < up_to {
+        if self.last_stable_offset(self.end.0) < up_to || self.damaged_segments().next().is_some() {
             return None;
         }
-        let alive = Arc::new(());
-        let cleaning = Cleaning {
+        let alive = self.compaction.begin();
+        Some(Cleaning {
             keeps_tombstones: false,
             view: self.view(),
             config: self.config.clone(),
@@ -91,10 +92,8 @@ impl<D: Disk> Log<D> {
             aborted: self.aborted_transactions(),
             aborted_in_files: self.producer_state.transactions.unsaved_removals.clone(),
             has_deleted_segments: self.has_deletable_segments(),
-            alive: Arc::downgrade(&alive),
-        };
-        self.compaction.cleaning = Some(alive);
-        Some(cleaning)
+            alive,
+        })
     }
 
     /// Ends a cleaning. `to` is the new first dirty offset, or `None` if the cleaning did not finish.

@@ -6,7 +6,7 @@ use memory_disk::{MemoryDisk, finish};
 use model::Timestamp;
 
 /// A `Host` that swaps segments immediately, and repeats a rename that found no space.
-struct ImmediateHost<'a>(&'a mut Log<MemoryDisk>);
+pub(crate) struct ImmediateHost<'a>(pub(crate) &'a mut Log<MemoryDisk>);
 
 impl Host<MemoryDisk> for ImmediateHost<'_> {
     async fn moved(&mut self, _: u64) -> bool {

@@ -6,7 +6,10 @@ use super::*;
 fn sources(sizes: &[u64]) -> Vec<Source> {
     let segment = |(index, size): (usize, &u64)| {
         let base = Offset(index as i64 * 100);
-        (SealedSegment { base, size: *size, offset_entries: 2, time_entries: 1 }, base.plus(100))
+        (
+            SealedSegment { base, size: *size, offset_entries: 2, time_entries: 1, ..Default::default() },
+            base.plus(100),
+        )
     };
     sizes.iter().enumerate().map(segment).collect()
 }

@@ -2,17 +2,14 @@
 //! make batches grow.
 
 use super::groups::Source;
-use crate::checkpoint::non_retriable;
-use crate::index::{IndexEntry, encode_all};
-use crate::read::LogView;
-use crate::segment::{SealedSegment, remove_files};
+use crate::LogConfig;
 use crate::swap::NewSegment;
-use crate::temp_segment::{TempSegment, temp_path};
-use crate::{LogConfig, names};
+use crate::temp_segment::{self, TempSegment};
+use crate::view::LogView;
 use bytes::Bytes;
 use model::Offset;
 use records::batch::BatchHeader;
-use runtime::{Disk, DiskError, File, OpenMode};
+use runtime::{Disk, DiskError};
 
 /// The new segments for one group.
 pub(super) struct GroupWriter<'a, D: Disk> {
@@ -67,45 +64,16 @@ impl<'a, D: Disk> GroupWriter<'a, D> {
     pub(super) async fn finish(&mut self) -> Result<Vec<NewSegment<D::File>>, DiskError> {
         let mut new_segments = Vec::with_capacity(self.segments.len());
         for segment in &mut self.segments {
-            segment.flush().await?;
-            segment.indexes.complete();
-            let (base, size) = (segment.base, segment.size());
-            let (offsets, times) = (segment.indexes.offsets.tail(), segment.indexes.times.tail());
-            let sealed = SealedSegment {
-                base,
-                size,
-                offset_entries: offsets.len() as u32,
-                time_entries: times.len() as u32,
-            };
-            let offsets = write_index(self.view, base, offsets).await?;
-            let times = write_index(self.view, base, times).await?;
-            let files = vec![segment.file.clone(), offsets.clone(), times.clone()];
-            self.view.disk.sync_many(files).await.map_err(non_retriable)?;
-            new_segments.push(NewSegment { segment: sealed, log: segment.file.clone(), offsets, times });
+            new_segments.push(segment.finish(self.view).await?);
         }
         Ok(new_segments)
     }
 
     /// Removes the files that were written.
     pub(super) async fn discard(self) -> Result<(), DiskError> {
-        let suffixes = [names::LOG, names::OFFSET_INDEX, names::TIME_INDEX];
-        let suffixes = suffixes.map(|suffix| format!("{suffix}{}", names::CLEANED));
-        let suffixes: Vec<&str> = suffixes.iter().map(String::as_str).collect();
         for segment in self.segments {
-            remove_files(&self.view.disk, &self.view.dir, segment.base, &suffixes).await?;
+            temp_segment::discard(self.view, segment.base).await?;
         }
         Ok(())
     }
-}
-
-async fn write_index<D: Disk, E: IndexEntry>(
-    view: &LogView<D>,
-    base: Offset,
-    entries: &[E],
-) -> Result<D::File, DiskError> {
-    let file = view.disk.open(&temp_path(&view.dir, base, E::SUFFIX), OpenMode::Truncate).await?;
-    if !entries.is_empty() {
-        file.write_at(0, vec![encode_all(base, entries)]).await?;
-    }
-    Ok(file)
 }

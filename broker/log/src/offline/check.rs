@@ -11,7 +11,9 @@ use super::metadata::{self, METADATA_TOPIC};
 use super::transactions::{Evidence, Hole, MarkerRepair, Transactions};
 use super::walk::{Batch, CorruptRange, Item, Surroundings, Walk};
 use crate::append::GAP_MIN;
+use crate::evidence::{Action, Defect, Place, action};
 use crate::names::{self, FileName, segment_file};
+use crate::segment_list::format::{Digest, SegmentList};
 use crate::{PartitionName, Recovery, corruption, epochs, journal, partition_metadata};
 use model::Offset;
 use records::batch::{BatchHeader, split};
@@ -138,7 +140,8 @@ pub(super) struct Checker<'a, D: Disk> {
     name: Option<PartitionName>,
     pub(super) listing: Vec<Entry>,
     pub(super) bases: Vec<Offset>,
-    recovery: Recovery,
+    pub(super) list: SegmentList,
+    pub(super) recovery: Recovery,
     around: Surroundings,
     transactions: Transactions,
     /// Whether the next start truncates the log at `check.end`.
@@ -183,6 +186,7 @@ impl<'a, D: Disk> Checker<'a, D> {
             name,
             listing,
             bases,
+            list: SegmentList::default(),
             recovery,
             around,
             transactions,
@@ -210,6 +214,8 @@ impl<'a, D: Disk> Checker<'a, D> {
                 Severity::Repairable,
                 "a compaction was interrupted, so missing segments are not detected",
             );
+        } else {
+            self.load_list().await?;
         }
         if self.has_file(|name| name.ends_with(files::KEPT)) {
             self.remark(Severity::Note, "an earlier repair or salvage has kept *.corrupt files");
@@ -252,7 +258,7 @@ impl<'a, D: Disk> Checker<'a, D> {
         if checkpointed >= start || self.check.plan.has_swap || self.around.is_contiguous {
             return;
         }
-        if self.has_index_in(checkpointed..start) {
+        if self.has_index_in(checkpointed..start) || self.lacks_listed(&(checkpointed..start)) {
             let finding = Finding::corrupt(&self.check.dir, "the first segment is missing");
             self.check.findings.push(finding.losing(checkpointed, Some(start)));
             self.check.plan.lost.push(checkpointed..start);
@@ -265,10 +271,10 @@ impl<'a, D: Disk> Checker<'a, D> {
 
     /// Checks the offsets between the last segment and the one at `base`. Returns whether the log goes on.
     fn check_gap(&mut self, base: Offset) -> bool {
-        let (end, Recovery { clean, killed, recovery_point, log_start, clean_to, .. }) =
-            (self.check.end, self.recovery);
+        let (end, Recovery { log_start, clean_to, .. }) = (self.check.end, self.recovery);
         // Apache Kafka's cleaner leaves gaps between segments.
-        let is_compacted = || base <= clean_to && !self.has_index_in(end..base);
+        let is_compacted =
+            || base <= clean_to && !self.has_index_in(end..base) && !self.lacks_listed(&(end..base));
         if base <= end.max(log_start)
             || base.0 - end.0 >= GAP_MIN
             || is_compacted()
@@ -276,7 +282,7 @@ impl<'a, D: Disk> Checker<'a, D> {
         {
             return true;
         }
-        self.is_torn = !clean && !killed && end >= recovery_point;
+        self.is_torn = self.is_truncated(Defect::Gap);
         let path = segment_file(&self.check.dir, base, names::LOG);
         let finding = match self.is_torn {
             true => {
@@ -327,7 +333,7 @@ impl<'a, D: Disk> Checker<'a, D> {
         let is_fsynced = |next| next <= self.recovery.recovery_point || !self.data.is_data_dir;
         let has_indexes = is_listed && (self.recovery.clean || next_base.is_some_and(is_fsynced));
         let mut indexes = if has_indexes { Some(IndexCheck::open(disk, &dir, base).await?) } else { None };
-        let (mut is_corrupt, mut size) = (false, 0);
+        let (mut is_corrupt, mut size, mut digest) = (false, 0, Digest::default());
         (self.check.segments, self.check.end) = (self.check.segments + 1, base);
         while !self.is_torn
             && let Some(item) = walk.next().await?
@@ -344,6 +350,7 @@ impl<'a, D: Disk> Checker<'a, D> {
                         is_corrupt = true;
                     }
                     indexes.iter_mut().for_each(|indexes| indexes.add(&batch));
+                    digest.add(&batch.header);
                     self.add_batch(&batch);
                 }
                 Item::Corrupt(range) => {
@@ -360,7 +367,10 @@ impl<'a, D: Disk> Checker<'a, D> {
         if is_corrupt {
             let (end, from_journal) = (self.check.end, Vec::new());
             self.check.plan.rewrites.push(Rewrite { base, end, exists: true, size, around, from_journal });
-        } else if let Some(indexes) = indexes.filter(|_| !self.is_torn && size > 0) {
+            return Ok(());
+        }
+        self.check_entry(path, base, size, digest);
+        if let Some(indexes) = indexes.filter(|_| !self.is_torn && size > 0) {
             for finding in indexes.finish() {
                 self.check
                     .plan
@@ -381,10 +391,17 @@ impl<'a, D: Disk> Checker<'a, D> {
         self.check.bytes += batch.bytes.len() as u64;
     }
 
+    /// Whether a crash explains a defect after the batches so far.
+    fn is_truncated(&self, defect: Defect) -> bool {
+        let place =
+            if self.recovery.clean { Place::Fsynced } else { Place::of(self.check.end, &self.recovery) };
+        action(defect, place) == Action::Truncate
+    }
+
     /// Whether recovery would truncate the log at these invalid bytes. Adds the finding if so.
     fn is_torn_write(&mut self, path: &Path, bytes: Range<u64>, cause: &str, is_last_write: bool) -> bool {
-        let Recovery { clean, killed, recovery_point, .. } = self.recovery;
-        self.is_torn = self.check.end >= recovery_point && !clean && (!killed || is_last_write);
+        self.is_torn =
+            self.is_truncated(if is_last_write { Defect::PartialWrite } else { Defect::InvalidBatch });
         if self.is_torn {
             let message = format!("torn write ({cause}); the log is truncated at offset {}", self.check.end);
             self.check.findings.push(Finding::new(Severity::Repairable, path, message).at(bytes));

@@ -19,6 +19,7 @@ mod data_dir;
 mod files;
 mod finding;
 mod index_check;
+mod list_check;
 mod metadata;
 mod resume;
 mod salvage;

@@ -18,15 +18,15 @@ use crate::dir::{boot_id, clean_shutdown, incomplete};
 use crate::epochs::LeaderEpochCache;
 use crate::names::{self, FileName, segment_file};
 use crate::segment::remove_files;
+use crate::temp_segment::empty_batch;
 use crate::{JournalReplay, Log, LogConfig, OpenError, PartitionName, Recovery, RenameReason};
 use crate::{partition_metadata, swap};
 use bytes::Bytes;
-use model::{LeaderEpoch, Offset, ProducerId, Timestamp, Uuid};
-use records::batch::{Attributes, BatchHeader};
+use model::{LeaderEpoch, Offset, Timestamp, Uuid};
+use records::batch::BatchHeader;
 use records::control::TransactionMarker;
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 /// A salvage has failed. It can be repeated.
@@ -321,24 +321,6 @@ impl<F: File> SegmentWriter<'_, F> {
         }
         Ok(())
     }
-}
-
-fn empty_batch(offsets: Range<Offset>, leader_epoch: LeaderEpoch, max_timestamp: Timestamp) -> Vec<u8> {
-    let header = BatchHeader {
-        base_offset: offsets.start,
-        length: 0,
-        leader_epoch,
-        crc: 0,
-        attributes: Attributes::default(),
-        last_offset_delta: i32::try_from(offsets.end.0 - offsets.start.0 - 1).expect("within one segment"),
-        base_timestamp: Timestamp::NONE,
-        max_timestamp,
-        producer_id: ProducerId(-1),
-        producer_epoch: -1,
-        base_sequence: -1,
-        record_count: 0,
-    };
-    header.emptied().to_bytes().to_vec()
 }
 
 fn marker_batch(repair: &MarkerRepair, at: Offset, epoch: LeaderEpoch, timestamp: Timestamp) -> Vec<u8> {

@@ -163,7 +163,7 @@ pub(crate) async fn remove<D: Disk>(disk: &D, dir: &Path, at: Offset) -> Result<
 }
 
 /// Reads a snapshot. Returns `None` if it is corrupt, unreadable or missing.
-pub(super) async fn read<D: Disk>(disk: &D, dir: &Path, at: Offset) -> Result<Option<Producers>, DiskError> {
+pub(crate) async fn read<D: Disk>(disk: &D, dir: &Path, at: Offset) -> Result<Option<Producers>, DiskError> {
     let path = segment_file(dir, at, names::PRODUCERS);
     match crate::checkpoint::read_whole(disk, &path).await {
         Ok(bytes) => Ok(bytes.and_then(|bytes| decode(&bytes, at))),

@@ -7,6 +7,7 @@
 use super::files::{self, ProducerState};
 use super::{Marker, Producers};
 use crate::batch_scanner::{BatchScanner, InvalidBatch, ScanStep};
+use crate::evidence::Action;
 use crate::names::{self, segment_file};
 use crate::offset_index::{OffsetEntry, SearchStart};
 use crate::recovery::snapshot::SNAPSHOTS_MAX;
@@ -105,7 +106,7 @@ impl<D: Disk> Log<D> {
     }
 
     /// Finds the aborted transactions from `from` on in the batches, and stores them.
-    async fn rebuild_aborted(&mut self, from: Offset) -> Result<(), ReplayError> {
+    pub(crate) async fn rebuild_aborted(&mut self, from: Offset) -> Result<(), ReplayError> {
         let found = self.rescan(from, UnstableHistory::starting_at(self.end.0)).await?;
         self.producer_state.transactions.add_rebuilt(&found.transactions.aborted);
         match self.save_aborted().await {
@@ -202,6 +203,10 @@ impl<D: Disk> Log<D> {
         end: Offset,
     ) -> Result<(), ReplayError> {
         let path = segment_file(&self.dir, base, names::LOG);
+        let index = self.sealed.binary_search_by_key(&base, |segment| segment.base);
+        if index.is_ok_and(|index| self.sealed[index].action() == Some(Action::ReplaceSegment)) {
+            return Err(ReplayError::Corrupt { path, position: 0, flaw: InvalidBatch::missing_bytes(size) });
+        }
         let file = match self.active.file.clone().filter(|_| base == self.active.base) {
             Some(file) => file,
             None => self.disk.open(&path, OpenMode::Read).await?,

@@ -14,7 +14,7 @@
 use crate::index::IndexEntry;
 use crate::names::{self, segment_file};
 use crate::offset_index::OffsetEntry;
-use crate::open::ListedSegment;
+use crate::open::FoundSegment;
 use crate::segment::SealedSegment;
 use crate::time_index::TimeEntry;
 use model::Offset;
@@ -56,7 +56,7 @@ impl IndexMark {
     }
 
     /// Whether the index files of `segment` have the marked entries.
-    fn fits(&self, segment: &ListedSegment) -> bool {
+    fn fits(&self, segment: &FoundSegment) -> bool {
         let has = |len: Option<u64>, entries: u32, entry_len: usize| {
             len.unwrap_or(0) >= u64::from(entries) * entry_len as u64
         };
@@ -118,7 +118,7 @@ pub(crate) async fn select<D: Disk>(
     disk: &D,
     dir: &Path,
     marks: Vec<IndexMark>,
-    last: Option<&ListedSegment>,
+    last: Option<&FoundSegment>,
 ) -> Result<Option<IndexMark>, DiskError> {
     let selected = marks.iter().copied().find(|mark| last.is_some_and(|last| mark.fits(last)));
     for mark in marks.into_iter().filter(|mark| Some(*mark) != selected) {

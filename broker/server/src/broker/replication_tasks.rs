@@ -8,7 +8,7 @@ use crate::cluster::producer_id_manager::{self, ProducerIdReceiver};
 use crate::context::Context;
 use crate::network::listeners;
 use crate::replication::fetcher::Cluster;
-use crate::replication::{alter_partition, fetcher, removed_replicas, replica_repair};
+use crate::replication::{alter_partition, fetcher, removed_replicas, replica_repair, segment_repair};
 use crate::shard::cleanup::log_cleaner;
 use crate::shard::scrub;
 use model::BrokerEpoch;
@@ -53,10 +53,11 @@ impl<R: Runtime> Startup<R> {
     ) {
         let Startup { rt, settings, security, storage, metadata } = self;
         let (me, shards) = (settings.node_id, &storage.shards);
-        let [for_isr, for_ids, for_repair] = ["alterations", "producer-ids", "damage"].map(|purpose| {
-            let client_id = format!("broker-{me}-{purpose}");
-            ControllerChannel::new(rt.clone(), me, metadata.handle.clone(), &metadata.members, client_id)
-        });
+        let [for_isr, for_ids, for_repair, for_handovers] =
+            ["alterations", "producer-ids", "damage", "repair"].map(|purpose| {
+                let client_id = format!("broker-{me}-{purpose}");
+                ControllerChannel::new(rt.clone(), me, metadata.handle.clone(), &metadata.members, client_id)
+            });
         let (handle, proposals) = (metadata.handle.clone(), from_shards.proposals);
         alter_partition::start(rt, me, epoch.clone(), for_isr, handle, shards.clone(), proposals);
         producer_id_manager::start(rt, me, epoch.clone(), for_ids, id_requests);
@@ -80,6 +81,7 @@ impl<R: Runtime> Startup<R> {
         };
         let failure = storage.dir.failure.clone();
         removed_replicas::start(rt, cluster.clone(), &storage.dir);
+        segment_repair::start(rt, cluster.clone(), shards.clone(), for_handovers, storage.corruption.clone());
         replica_repair::start(
             rt,
             cluster.clone(),

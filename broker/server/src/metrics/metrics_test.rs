@@ -18,6 +18,7 @@ fn log(image: &ClusterImage, topic: &str, index: i32, high_watermark: i64) -> (P
     (
         partition,
         LogStats {
+            repair: None,
             partition,
             bytes: 700,
             start,

@@ -1,4 +1,4 @@
-//! Metrics for the scrub of closed segments.
+//! Metrics for the scrub and the repair of closed segments.
 
 use super::prometheus::{MetricType, MetricsWriter};
 use crate::shard::scrub::ScrubStats;
@@ -12,6 +12,16 @@ pub(super) fn write(text: &mut MetricsWriter, stats: &ScrubStats) {
             &stats.corrupt_segments,
         ),
         ("tidemark_scrub_passes_total", "Completed passes of the scrub.", &stats.passes),
+        (
+            "tidemark_segment_repairs_total",
+            "Repairs of segments or their indexes in open logs.",
+            &stats.repairs,
+        ),
+        (
+            "tidemark_segment_repair_bytes_total",
+            "Bytes that those repairs have copied from other replicas.",
+            &stats.fetched_bytes,
+        ),
     ];
     for (name, help, counter) in counters {
         text.single(name, MetricType::Counter, help, counter.get());

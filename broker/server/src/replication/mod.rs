@@ -2,6 +2,8 @@
 
 pub(crate) mod alter_partition;
 pub(crate) mod fetcher;
+mod peer_reads;
 pub(crate) mod removed_replicas;
 pub(crate) mod replica_repair;
+pub(crate) mod segment_repair;
 pub(crate) mod suspect_leaders;

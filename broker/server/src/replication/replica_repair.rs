@@ -1,5 +1,5 @@
-//! Repair of corrupt replicas: logs with an unreadable sector, a corrupt batch, or a missing start or end.
-//! The replica keeps its valid prefix, sets the rest aside, and fetches it from the leader again.
+//! Repair of corrupt logs that cannot be opened, or that `segment_repair` cannot repair. The replica keeps its
+//! valid prefix, sets the rest aside, and fetches it from the leader again.
 //!
 //! ```text
 //! the shards' corrupt logs ─▶ AssignReplicasToDirs(LOST) ─┬─ a complete replica leads ─▶ repair
@@ -18,9 +18,9 @@
 //! * A late or duplicate request may remove a healthy replica from the ISR. It rejoins, and its log is
 //!   untouched.
 //!
-//! An open log is readable except at the corruption, and commits wait for it. It is not reported while the
-//! ISR would fall below `min.insync.replicas` without it, unless it leads and keeps a running follower from
-//! catching up. If more than eight logs are unreadable, the disk is failing and the process exits.
+//! An open log is readable except at the corruption, and commits wait for it. If the ISR would fall below
+//! `min.insync.replicas` without it, it waits for the replicas outside the ISR, unless it leads and keeps one
+//! from catching up. If more than eight logs are unreadable, the disk is failing and the process exits.
 
 use super::fetcher::Cluster;
 use crate::cluster::controller_channel::ControllerChannel;
@@ -152,7 +152,7 @@ impl<R: Runtime> ReplicaRepairer<R> {
         let mut usable = self.space.usable_bytes().saturating_sub(self.reserved.values().sum());
         let (mut reported, mut repairable) = (Vec::new(), BTreeMap::new());
         for CorruptLogStatus { partition: key, is_open, refetched_bytes, .. } in logs {
-            let bytes = refetched_bytes.unwrap_or(0);
+            let (bytes, mut must_resign) = (refetched_bytes.unwrap_or(0), false);
             let obstacle = match image.partition(key) {
                 Some(partition) if is_open && partition.replicas.len() == 1 => {
                     Some("it is the only replica. Stop the node and run `tidemark log salvage`")
@@ -160,7 +160,10 @@ impl<R: Runtime> ReplicaRepairer<R> {
                 _ if is_open && !self.is_dispensable(&image, key) && !self.blocks_follower(&image, key) => {
                     Some("the ISR would be too small without it")
                 }
-                _ if bytes > usable => Some("the disk has no space to fetch its records again"),
+                partition if bytes > usable => {
+                    must_resign = partition.is_some_and(|it| it.leader == Some(me));
+                    Some("the disk has no space to fetch its records again")
+                }
                 _ => {
                     usable -= bytes;
                     repairable.insert(key, (is_open, bytes));
@@ -172,7 +175,7 @@ impl<R: Runtime> ReplicaRepairer<R> {
                 warn!(topic, partition = %key.index, "postponing the repair of a corrupt log: {reason}");
             }
             // A closed log must leave the ISR in any case.
-            reported.extend((!is_open || obstacle.is_none()).then_some(key));
+            reported.extend((!is_open || must_resign || obstacle.is_none()).then_some(key));
         }
         for keys in reported.chunks(REQUEST_PARTITIONS_MAX) {
             for key in self.report_lost(keys).await {
@@ -203,7 +206,7 @@ impl<R: Runtime> ReplicaRepairer<R> {
         is_lagging && now.since(*self.lagging_since.entry(key).or_insert(now)) >= CATCH_UP_TIME
     }
 
-    /// Whether the ISR meets `min.insync.replicas` without this broker.
+    /// Whether the ISR meets `min.insync.replicas` without this broker, or waiting would not help it.
     fn is_dispensable(&self, image: &ClusterImage, key: PartitionKey) -> bool {
         let (Some(topic), Some(partition)) = (image.topic(key.topic), image.partition(key)) else {
             return false;
@@ -211,7 +214,11 @@ impl<R: Runtime> ReplicaRepairer<R> {
         let settings = &self.cluster.settings;
         let config = image.topic_config(&topic.name, settings.node_id, &settings.given);
         let others = partition.isr.iter().filter(|id| **id != settings.node_id).count();
-        others >= (config.min_insync_replicas as usize).min(partition.min_isr_cap())
+        others
+            >= (config.min_insync_replicas as usize)
+                .min(partition.min_isr_cap())
+                .min(partition.replicas.len() - 1)
+            || !partition.isr.contains(&settings.node_id)
     }
 
     /// Reports replicas to the controller. Returns those whose partition has a complete leader.

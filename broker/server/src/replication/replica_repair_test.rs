@@ -1,18 +1,19 @@
 //! Tests of which read errors count as local corruption.
 
-use crate::shard::corruption::damage_of;
+use crate::shard::corruption::suspected_segment;
 use log::{InvalidBatch, ReadError};
 use model::Offset;
 use records::batch::BatchError;
 use runtime::{DiskError, DiskErrorKind};
-use std::path::PathBuf;
+
+const SEGMENT: &str = "t-0/00000000000000000007.log";
 
 fn corrupt(flaw: InvalidBatch) -> ReadError {
-    ReadError::Corrupt { path: PathBuf::new(), position: 0, flaw }
+    ReadError::Corrupt { path: SEGMENT.into(), position: 0, flaw }
 }
 
 fn failed(kind: DiskErrorKind) -> ReadError {
-    ReadError::Disk(DiskError { kind, op: "read", path: PathBuf::new(), detail: String::new() })
+    ReadError::Disk(DiskError { kind, op: "read", path: SEGMENT.into(), detail: String::new() })
 }
 
 #[test]
@@ -21,11 +22,13 @@ fn errors_common_to_all_replicas_are_not_local_corruption() {
     let misplaced = InvalidBatch::Offset { found: Offset(1), expected: Offset(2) };
     let overwritten = InvalidBatch::Batch(BatchError::UnsupportedMagic(77));
     let unreadable = failed(DiskErrorKind::Unreadable);
-    for corruption in [corrupt(torn), corrupt(misplaced), corrupt(overwritten), unreadable] {
-        assert!(damage_of(&corruption).is_some(), "{corruption}");
+    for corruption in
+        [corrupt(torn), corrupt(misplaced), corrupt(overwritten), unreadable, failed(DiskErrorKind::NotFound)]
+    {
+        assert!(suspected_segment(&corruption).is_some(), "{corruption}");
     }
     let old = corrupt(InvalidBatch::Batch(BatchError::UnsupportedMagic(1)));
-    for other in [old, failed(DiskErrorKind::NoSpace), ReadError::Gone, ReadError::Replaced] {
-        assert!(damage_of(&other).is_none(), "{other}");
+    for other in [old, failed(DiskErrorKind::NoSpace), failed(DiskErrorKind::Io), ReadError::Replaced] {
+        assert!(suspected_segment(&other).is_none(), "{other}");
     }
 }

@@ -1,11 +1,11 @@
 //! Reports of corrupt logs, from the tasks that find them to the task that repairs replicas
-//! (`replication::replica_repair`).
+//! (`replication::replica_repair`), which passes them to the shards.
 
-use log::{Damage, InvalidBatch, ReadError};
+use log::{Damage, ReadError};
 use model::{Offset, PartitionKey};
-use records::batch::BatchError;
-use runtime::DiskErrorKind;
-use tokio::sync::mpsc;
+use runtime::DiskError;
+use std::sync::Arc;
+use tokio::sync::{Notify, mpsc};
 
 /// Capacity of the report queue. A dropped report is repeated by the next read of the same data.
 const REPORTS_MAX: usize = 1024;
@@ -14,6 +14,7 @@ const REPORTS_MAX: usize = 1024;
 #[derive(Clone, Debug)]
 pub struct CorruptionReporter {
     reports: mpsc::Sender<CorruptionReport>,
+    suspected: Arc<Notify>,
 }
 
 /// Receiver of corruption reports, held until the task starts.
@@ -21,8 +22,8 @@ pub struct CorruptionReceiver {
     pub(crate) reports: mpsc::Receiver<CorruptionReport>,
 }
 
-/// Corruption in an open log, or `None` if a shard has recorded some itself.
-pub(crate) type CorruptionReport = Option<(PartitionKey, Damage)>;
+/// An offset in a segment that seems corrupt, or `None` if a shard has recorded corruption itself.
+pub(crate) type CorruptionReport = Option<(PartitionKey, Offset)>;
 
 /// A corrupt log, as its shard lists it.
 #[derive(Clone, Copy, Debug)]
@@ -40,47 +41,40 @@ impl CorruptionReporter {
     /// Creates the channel.
     pub fn new() -> (CorruptionReporter, CorruptionReceiver) {
         let (sender, receiver) = mpsc::channel(REPORTS_MAX);
-        (CorruptionReporter { reports: sender }, CorruptionReceiver { reports: receiver })
-    }
-
-    /// Reports corruption in an open log.
-    pub fn report(&self, partition: PartitionKey, damage: Damage) {
-        let _ = self.reports.try_send(Some((partition, damage)));
+        (
+            CorruptionReporter { reports: sender, suspected: Arc::default() },
+            CorruptionReceiver { reports: receiver },
+        )
     }
 
     /// Reports corruption in the segment of an open log that has `offset`.
     pub fn report_at(&self, partition: PartitionKey, offset: Offset) {
-        self.report(partition, Damage::Segment(offset));
+        let _ = self.reports.try_send(Some((partition, offset)));
     }
 
     /// Makes the repair task list the shards' corrupt logs. A full queue has the same effect.
     pub fn wake(&self) {
         let _ = self.reports.try_send(None);
     }
-}
 
-/// Whether local corruption can have caused `flaw`. Old message formats and records that a producer sent
-/// malformed are the same on all replicas.
-pub fn is_local_corruption(flaw: &InvalidBatch) -> bool {
-    match flaw {
-        InvalidBatch::Batch(
-            BatchError::UnsupportedMagic(0 | 1)
-            | BatchError::Record { .. }
-            | BatchError::BytesAfterRecords { .. },
-        ) => false,
-        InvalidBatch::Batch(_)
-        | InvalidBatch::Offset { .. }
-        | InvalidBatch::Epoch { .. }
-        | InvalidBatch::TooFar => true,
+    /// Makes `replication::segment_repair` list the shards' repairs.
+    pub fn wake_segment_repair(&self) {
+        self.suspected.notify_one();
+    }
+
+    /// Waits for that call. Cancel-safe.
+    pub async fn segments_suspected(&self) {
+        self.suspected.notified().await;
     }
 }
 
-/// The damage, if a read failed because of corrupt data or a disk error.
-pub fn damage_of(error: &ReadError) -> Option<Damage> {
-    match error {
-        ReadError::Corrupt { path, flaw, .. } => is_local_corruption(flaw).then(|| Damage::in_file(path)),
-        ReadError::Disk(error) => matches!(error.kind, DiskErrorKind::Unreadable | DiskErrorKind::Io)
-            .then(|| Damage::in_file(&error.path)),
-        ReadError::Gone | ReadError::Replaced => None,
+/// The base offset of the segment, if a defect of its files may have made a read fail.
+pub fn suspected_segment(error: &ReadError) -> Option<Offset> {
+    let (ReadError::Corrupt { path, .. } | ReadError::Disk(DiskError { path, .. })) = error else {
+        return None;
+    };
+    match Damage::in_file(path) {
+        Damage::Segment(base) => error.defect().map(|_| base),
+        _ => None,
     }
 }

@@ -15,6 +15,10 @@ pub fn read(partition: PartitionKey, error: &ReadError) -> ErrorCode {
         ReadError::Gone => ErrorCode::OffsetOutOfRange,
         // Compaction replaced the segment after the read was planned. A retry will succeed.
         ReadError::Replaced => ErrorCode::NotLeaderOrFollower,
+        // The retry shows whether the log start offset has passed the segment, or the file is lost.
+        ReadError::Disk(error) if error.kind == runtime::DiskErrorKind::NotFound => {
+            ErrorCode::NotLeaderOrFollower
+        }
         ReadError::Disk(error) => {
             warn!(%partition, %error, "log read failed");
             ErrorCode::KafkaStorageError

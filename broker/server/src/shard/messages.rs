@@ -72,13 +72,17 @@ pub enum Message {
     CheckCorrupt(PartitionKey, oneshot::Sender<bool>),
     /// List the corrupt logs.
     ListCorrupt {
-        /// Corruption in open logs, to record first.
-        found: Vec<(PartitionKey, log::Damage)>,
+        /// Offsets in segments that seem corrupt, to record first.
+        found: Vec<(PartitionKey, Offset)>,
         /// Channel for the result.
         reply: oneshot::Sender<Vec<super::corruption::CorruptLogStatus>>,
     },
     /// Repair a corrupt log whose partition has a complete leader.
     Repair(PartitionKey),
+    /// List the open logs whose segments need an inspection or a repair.
+    ListRepairs(oneshot::Sender<Vec<super::repair::PendingRepair>>),
+    /// Begin the next step for one of those segments.
+    BeginRepairStep(Box<super::repair::steps::BeginStep>),
     /// Apply the controller's response to an ISR change.
     IsrChangeResult(IsrChangeResult),
     /// Prepare planned changes of leader.
@@ -102,6 +106,7 @@ impl Message {
     pub(super) fn ordered_partition(&self) -> Option<PartitionKey> {
         match self {
             Message::AssignReplica(assignment) => Some(assignment.partition),
+            Message::BeginRepairStep(begin) => Some(begin.partition),
             Message::RemoveReplica(RemoveReplica { partition, .. })
             | Message::Configure(partition, _)
             | Message::Clean { partition, .. } => Some(*partition),
@@ -136,6 +141,8 @@ pub struct LogStats {
     pub last_stable: Offset,
     /// The number of transactions without a marker.
     pub open_transactions: usize,
+    /// Set if the log is known to be corrupt.
+    pub repair: Option<super::repair::RepairStatus>,
     /// Its topic's counters.
     pub traffic: Arc<TopicStats>,
 }

@@ -32,6 +32,7 @@ pub(crate) mod outbox;
 mod partition;
 pub(crate) mod produce;
 pub(crate) mod purgatory;
+pub(crate) mod repair;
 pub(crate) mod replica;
 pub(crate) mod scrub;
 mod stop;
@@ -112,6 +113,7 @@ pub struct Shard<R: Runtime> {
     pending_removals: PendingRemovals,
     /// Logs known to be corrupt, including those that could not be opened.
     corrupt: CorruptLogs,
+    repairs: repair::Repairs,
     divergent: DivergentCopies,
     others: ShardHandles,
     isr_checks: IsrChecks,
@@ -177,6 +179,7 @@ impl<R: Runtime> Shard<R> {
             open_queue: OpenQueue::new(),
             pending_removals: PendingRemovals::new(),
             corrupt: CorruptLogs::new(),
+            repairs: repair::Repairs::new(),
             divergent: DivergentCopies::new(),
             full: DiskFullReporter::with_monitor(dir.space.clone()),
             others,
@@ -312,12 +315,13 @@ impl<R: Runtime> Shard<R> {
             Message::DescribeProducers(describe) => describe.serve(&self.partitions, &self.dir.failure),
             Message::GetLogStats(reply) => {
                 // The caller may have stopped waiting.
-                let _ = reply.send(self.partitions.values().map(|partition| partition.stats()).collect());
+                let _ = reply
+                    .send(self.partitions.values().map(|it| it.stats(self.repair_status(it.key))).collect());
             }
             Message::DescribeReplica(key, reply) => {
                 let _ = reply.send(self.partitions.get(&key).map(|partition| partition.describe_replica()));
             }
-            Message::Scrub(request) => request.serve(&self.partitions),
+            Message::Scrub(request) => request.serve(&mut self.partitions),
             Message::ListDirtyLogs(reply) => drop(reply.send(self.dirty())),
             Message::Clean { partition, up_to, all_in_sync_at, settings, rate, reply } => {
                 let _ = reply.send(self.clean(partition, up_to, all_in_sync_at, *settings, rate));
@@ -325,9 +329,11 @@ impl<R: Runtime> Shard<R> {
             Message::AssignReplica(assignment) => self.assign_replica(*assignment),
             Message::CheckCorrupt(key, reply) => drop(reply.send(self.is_open_and_corrupt(key))),
             Message::ListCorrupt { found, reply } => {
-                found.into_iter().for_each(|(key, damage)| self.found_corruption(key, damage));
+                found.into_iter().for_each(|(key, offset)| self.suspect_segment(key, offset));
                 let _ = reply.send(self.list_corrupt());
             }
+            Message::ListRepairs(reply) => drop(reply.send(self.list_repairs())),
+            Message::BeginRepairStep(begin) => self.begin_repair_step(*begin),
             Message::Repair(key) => self.repair_as_follower(key),
             Message::IsrChangeResult(altered) => self.handle_alter_partition_result(&altered),
             Message::BeginHandovers(begin) => self.begin_handovers(begin),

@@ -5,15 +5,15 @@
 //! or invalid, a pass starts at the beginning.
 
 use super::Partitions;
-use super::corruption::{CorruptionReporter, is_local_corruption};
+use super::corruption::CorruptionReporter;
 use super::handle::Shards;
 use super::messages::Message;
 use bytes::Bytes;
-use log::{ReadError, ScrubPosition};
+use log::{ScrubError, ScrubPosition};
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionIndex, PartitionKey, TopicId};
-use runtime::{Disk, DiskErrorKind, File, OpenMode, Runtime};
+use runtime::{Disk, File, OpenMode, Runtime};
 use std::path::Path;
 use std::pin::Pin;
 use sync::Counter;
@@ -34,12 +34,14 @@ const STEP_BYTES_MAX: u64 = 1 << 20;
 /// The passes over a segment after which failures at differing positions no longer delay the scrub.
 const ATTEMPTS_MAX: usize = 3;
 
-/// The scrub's metrics.
+/// The metrics of the scrub and of the repairs of segments.
 #[derive(Default)]
 pub struct ScrubStats {
     pub bytes: Counter,
     pub corrupt_segments: Counter,
     pub passes: Counter,
+    pub repairs: Counter,
+    pub fetched_bytes: Counter,
 }
 
 /// A message of the scrub to a shard.
@@ -62,10 +64,10 @@ pub struct Step {
     work: Work,
 }
 
-type Work = Pin<Box<dyn Future<Output = Result<(ScrubPosition, u64), ReadError>> + Send>>;
+type Work = Pin<Box<dyn Future<Output = Result<(ScrubPosition, u64), ScrubError>> + Send>>;
 
 impl ScrubRequest {
-    pub(super) fn serve<D: Disk>(self, partitions: &Partitions<D>) {
+    pub(super) fn serve<D: Disk>(self, partitions: &mut Partitions<D>) {
         match self {
             ScrubRequest::List(reply) => {
                 let sealed = partitions.values().filter(|partition| partition.log.segments() > 1);
@@ -75,7 +77,8 @@ impl ScrubRequest {
                 );
             }
             ScrubRequest::Step { partition, at, until, max_bytes, reply } => {
-                let step = partitions.get(&partition).and_then(|partition| {
+                let step = partitions.get_mut(&partition).and_then(|partition| {
+                    partition.log.attached().record_scrubbed(at);
                     let mut step = partition.log.scrub(at, until)?;
                     if partition.config.cleanup.compact {
                         step.allow_gap();
@@ -201,7 +204,7 @@ impl<R: Runtime> Scrub<R> {
 
     async fn scrub_log(&mut self, key: PartitionKey, mut at: ScrubPosition, until: Offset) -> Option<()> {
         // The failures in the current segment, each with the segment's base offset and size.
-        let mut failures: Vec<((Offset, u64), ReadError)> = Vec::new();
+        let mut failures: Vec<((Offset, u64), ScrubError)> = Vec::new();
         loop {
             let (reply, response) = oneshot::channel();
             let max_bytes = (self.rate / 4).clamp(STEP_BYTES_MIN, STEP_BYTES_MAX) as usize;
@@ -212,7 +215,7 @@ impl<R: Runtime> Scrub<R> {
             let segment = (from.base, from.size);
             failures.retain(|(failed, _)| *failed == segment);
             let repeated = match &failures[..] {
-                [.., (_, before), (_, last)] if before == last && is_corruption(last) => Some(last),
+                [.., (_, before), (_, last @ ScrubError::Found(_))] if before == last => Some(last),
                 _ => None,
             };
             if let Some(error) = repeated {
@@ -256,15 +259,5 @@ impl<R: Runtime> Scrub<R> {
         if let Ok(file) = file {
             let _ = file.write_at(0, vec![progress.encode()]).await;
         }
-    }
-}
-
-/// Whether this failure is corruption, given that the log still lists the segment.
-fn is_corruption(error: &ReadError) -> bool {
-    match error {
-        ReadError::Corrupt { flaw, .. } => is_local_corruption(flaw),
-        ReadError::Disk(error) => error.kind == DiskErrorKind::Unreadable,
-        ReadError::Gone => true,
-        ReadError::Replaced => false,
     }
 }

@@ -69,6 +69,7 @@ enum CheckpointMessage {
     WriteSoon,
     HighWatermarks(Vec<(PartitionName, Offset)>),
     Cleaned(PartitionName, Offset),
+    ForgetCleaned { name: PartitionName, reply: oneshot::Sender<Result<(), DiskError>> },
     Closed(LogOffsets),
     Durably { update: DurableUpdate, reply: oneshot::Sender<Result<(), DiskError>> },
     Starts { offsets: Vec<(PartitionName, Offset)>, reply: oneshot::Sender<Result<(), DiskError>> },
@@ -209,6 +210,11 @@ impl Checkpoints {
         let _ = self.sender.try_send(CheckpointMessage::Cleaned(name, to));
     }
 
+    /// Durably removes a log's cleaner offset, so that all of the log counts as dirty.
+    pub async fn forget_cleaned(&self, name: PartitionName) -> Result<(), DiskError> {
+        self.await_write(|reply| CheckpointMessage::ForgetCleaned { name, reply }).await
+    }
+
     /// Prepares a truncation to `to`: durably records the log's offsets, removes its cleaner offset and
     /// lowers its high watermark. After an error, which includes a failed log directory, the caller must not
     /// truncate.
@@ -223,8 +229,15 @@ impl Checkpoints {
     }
 
     async fn durably(&self, update: DurableUpdate) -> Result<(), DiskError> {
+        self.await_write(|reply| CheckpointMessage::Durably { update, reply }).await
+    }
+
+    async fn await_write(
+        &self,
+        message: impl FnOnce(oneshot::Sender<Result<(), DiskError>>) -> CheckpointMessage,
+    ) -> Result<(), DiskError> {
         let (reply, response) = oneshot::channel();
-        if self.sender.send(CheckpointMessage::Durably { update, reply }).await.is_err() {
+        if self.sender.send(message(reply)).await.is_err() {
             return Ok(());
         }
         // No reply means that the broker is stopping and writes nothing more.

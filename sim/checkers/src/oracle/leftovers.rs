@@ -21,8 +21,13 @@ const ROOT_FILES: [&str; 13] = [
     "replication-offset-checkpoint",
 ];
 const JOURNAL_EXTENSIONS: [&str; 4] = ["journal", "journal-buffered", "journal-corrupt", "journal-manifest"];
-const LOG_FILES: [&str; 4] =
-    ["leader-epoch-checkpoint", "partition.metadata", "quorum-state", "validated-offset-checkpoint"];
+const LOG_FILES: [&str; 5] = [
+    "leader-epoch-checkpoint",
+    "partition.metadata",
+    "quorum-state",
+    "segment-list.deleted",
+    "validated-offset-checkpoint",
+];
 
 /// The paths that a running, idle node should remove. A directory's path ends with `/`. `replicas` has the
 /// directory names of the partitions that the metadata assigns to the node.

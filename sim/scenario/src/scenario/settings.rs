@@ -66,6 +66,7 @@ pub enum DamagedFile {
     ProducerSnapshot,
     LeaderEpochs,
     PartitionMetadata,
+    SegmentList,
     /// A checkpoint or marker file of the log directory.
     Checkpoint,
     /// Any file in the directory of the metadata log.

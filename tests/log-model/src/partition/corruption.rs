@@ -1,7 +1,7 @@
 //! Corrupts a batch. Reads, the scrubber and recovery must report it, and a repair must keep all other data.
 
 use super::*;
-use log::{Damage, OpenError, ReadError, Recovery, ScrubPosition, ValidPrefix};
+use log::{Damage, OpenError, ReadError, Recovery, ScrubError, ScrubPosition, ValidPrefix};
 
 /// The bytes of a batch's length, and the start of those after the leader epoch. Nothing verifies the others.
 const LENGTH: Range<usize> = 8..12;
@@ -15,7 +15,7 @@ impl Partition {
     }
 
     /// Returns the number of verified bytes.
-    fn run_scrubber(&self, max_bytes: usize) -> Result<u64, ReadError> {
+    fn run_scrubber(&self, max_bytes: usize) -> Result<u64, ScrubError> {
         let (mut at, mut total) = (ScrubPosition::default(), 0);
         while let Some(step) = self.log.scrub(at, self.expected.end)
             && total <= self.log.size_bytes()
@@ -84,7 +84,7 @@ impl Partition {
             LENGTH.chain(VERIFIED_FROM..corrupt.bytes.len()).cycle().nth(flip.byte).unwrap_or_default();
         let (disk, dir) = (&self.env.disk, self.log.dir());
         disk.flip(&path, position + byte, flip.bits);
-        let is_found = matches!(self.run_scrubber(flip.byte * 5), Err(ReadError::Corrupt { .. }));
+        let is_found = matches!(self.run_scrubber(flip.byte * 5), Err(ScrubError::Found(_)));
         ensure_eq!(
             is_found,
             at < self.log.active_base(),

@@ -92,12 +92,15 @@ fn to_json(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mo
         let is_known = matches!(lags.get(name), Some(TotalLag::Exact(_)));
         json!({"group": name, "state": state, "members": members, "lag": lag, "lag_known": is_known})
     };
+    let corrupt = storage.corrupt.iter().map(|((log, broker), state)| {
+ json!({"topic": log.topic, "partition": log.partition, "broker": broker, "repair": state.name()})
+});
     json!({
         "cluster_id": status.cluster_id, "healthy": status.is_healthy() && storage.is_healthy(),
         "controller": status.controller, "moving_partitions": moving,
         "lagging_controllers": status.behind, "topics": status.topics.len(), "partitions": partitions().count(),
         "brokers": status.brokers.iter().map(broker).collect::<Value>(),
-        "unhealthy_partitions": unhealthy.collect::<Value>(),
+        "unhealthy_partitions": unhealthy.collect::<Value>(), "corrupt_logs": corrupt.collect::<Value>(),
         "groups": status.groups.iter().map(group).collect::<Value>(),
     })
 }
@@ -177,6 +180,14 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mov
     if unhealthy.iter().any(|(name, at)| at.leader.is_none() && !not_open(storage, name, at).is_empty()) {
         CORRUPT_LOG_ADVICE.map(str::to_owned).into_iter().for_each(&mut line);
     }
+    for ((log, broker), state) in storage.corrupt.iter().take(LINES_MAX) {
+        line(format!("{}-{} is corrupt on broker {broker}: {}", log.topic, log.partition, state.advice()));
+        let found = partitions().find(|(name, at)| **name == log.topic && at.index == log.partition);
+        if let Some(leader) = found.and_then(|(_, at)| at.leader).filter(|leader| leader != broker) {
+            line(format!("  broker {leader} leads the partition meanwhile"));
+        }
+    }
+    overflow_line(storage.corrupt.len()).into_iter().for_each(&mut line);
     moving_line(moving).into_iter().for_each(&mut line);
     line(String::new());
     let mut table = Table::new(["GROUP", "STATE", "MEMBERS", "LAG"]);

@@ -6,15 +6,18 @@
 //!   on, the response has the disk's total and usable bytes (KIP-827), or -1 if they are unknown. The
 //!   usable bytes exclude the reserve, and are 0 while the disk is full.
 //! * A log's offset lag is the distance from its end to the high watermark that this broker knows.
+//! * The response to an empty topic list also has the corrupt logs, in a tagged field.
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use crate::shard::messages::LogStats;
+use crate::shard::repair::plan::Obstacle;
 use controller::ClusterImage;
 use model::PartitionIndex;
+use protocol::messages::describe_corrupt_logs::{CorruptLog, DescribeCorruptLogsResponse, obstacle};
 use protocol::messages::describe_log_dirs::{
-    DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse,
-    DescribeLogDirsResult, DescribeLogDirsTopic,
+    DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResult,
+    DescribeLogDirsTopic,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -36,8 +39,24 @@ pub(crate) async fn apply(
         usable_bytes: i64::try_from(context.space.state().usable_bytes(free)).unwrap_or(-1),
         ..DescribeLogDirsResult::default()
     };
-    let response = DescribeLogDirsResponse { results: vec![directory], ..DescribeLogDirsResponse::default() };
+    let mut response = DescribeCorruptLogsResponse { results: vec![directory], ..Default::default() };
+    // Some clients reject tagged fields, so they must not get one for an ordinary request.
+    if request.topics.is_some() && named.is_empty() {
+        let image = context.image();
+        response.corrupt_logs = measured.iter().filter_map(|log| corrupt_log(&image, log)).collect();
+    }
     Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
+}
+
+fn corrupt_log(image: &ClusterImage, log: &LogStats) -> Option<CorruptLog> {
+    let obstacle = match log.repair?.obstacle {
+        None => obstacle::NONE,
+        Some(Obstacle::NoSpace) => obstacle::NO_SPACE,
+        Some(Obstacle::NoCopy) => obstacle::NO_COPY,
+        Some(Obstacle::OnlyReplica) => obstacle::ONLY_REPLICA,
+    };
+    let topic = image.topic(log.partition.topic)?.name.to_string();
+    Some(CorruptLog { topic, partition_index: log.partition.index.0, obstacle })
 }
 
 /// The absolute path of a directory, which does not depend on where a tool runs.

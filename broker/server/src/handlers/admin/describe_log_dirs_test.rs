@@ -13,6 +13,7 @@ fn described(requested: Option<&[(&str, &[i32])]>) -> LogSummaries {
         let partition = image.topic_named(name).unwrap().key(PartitionIndex(index));
         let (start, end, high_watermark) = (Offset(0), LogEnd(Offset(0)), Offset(lag as i64));
         LogStats {
+            repair: None,
             partition,
             bytes,
             start,

@@ -14,6 +14,7 @@
 use super::io_throttler::{IoRateLimit, IoThrottler};
 use super::messages::{CleaningWork, DirtyLog};
 use crate::shard::Shard;
+use crate::shard::repair::steps::StepEnd;
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_space::DiskSpaceMonitor;
 use log::cleaner::{Cleaned, CleanerError, CleanerParams, CleanerThresholds, DedupeBuffer, Host, Skipped};
@@ -39,11 +40,13 @@ pub(crate) enum CompactionRequest<D: Disk> {
     Swapped(Swapped),
     /// The job has ended.
     Finished(Result<Cleaned, CleanerError>),
+    /// A step of a repair, which runs in the place of a compaction, has ended.
+    RepairEnded(Box<StepEnd>),
 }
 
 /// The shard's running compactions.
 pub(crate) struct CompactionState<D: Disk> {
-    /// Size limit: `log.cleaner.threads`.
+    /// Size limit: `log.cleaner.threads`, and the two steps of repairs.
     running: BTreeMap<PartitionKey, RunningCompaction>,
     sender: mpsc::Sender<(PartitionKey, CompactionRequest<D>)>,
     receiver: mpsc::Receiver<(PartitionKey, CompactionRequest<D>)>,
@@ -84,7 +87,7 @@ impl<D: Disk> CompactionState<D> {
         self.receiver.recv().await.expect("self has a sender")
     }
 
-    /// Cancels the compaction of `partition`, which is being removed.
+    /// Cancels the compaction of `partition`, which is being removed or needs a repair.
     pub(crate) fn cancel(&self, partition: PartitionKey) {
         if let Some(running) = self.running.get(&partition) {
             let _ = running.cancelled.set(());
@@ -100,7 +103,7 @@ impl<R: Runtime> Shard<R> {
         for (key, partition) in
             self.partitions.iter().filter(|(_, partition)| partition.config.cleanup.compact)
         {
-            if partition.log.is_truncating() || self.cleaning.covers(*key) {
+            if partition.log.is_truncating() || self.cleaning.covers(*key) || self.repairs.contains_key(key) {
                 continue;
             }
             let when = when(&partition.config);
@@ -148,18 +151,29 @@ impl<R: Runtime> Shard<R> {
             memory: DedupeBuffer { bytes: settings.memory_bytes, load: settings.memory_load },
             secret: self.rt.draw(),
         };
-        let cancelled = Arc::new(SetOnce::new());
-        let throttler = IoThrottler::new(self.rt.clone(), rate, cancelled.clone());
-        let (dir_failure, shard) = (self.dir.failure.clone(), self.cleaning.sender.clone());
-        let space = self.dir.space.clone();
-        let mut host = CompactionHost { partition: key, throttler, dir_failure, space, shard };
-        self.cleaning.running.insert(key, RunningCompaction { swapping: false, cancelled });
+        let mut host = self.begin_compaction_job(key, rate);
         let disk = self.dir.disk.clone();
         Some(Box::pin(async move {
             let cleaned = disk.in_background(Box::pin(cleaning.run(options, &mut host))).await;
             host.send(CompactionRequest::Finished(cleaned.clone())).await;
             cleaned
         }))
+    }
+
+    /// Records that a job has begun to work on the log's sealed segments.
+    pub(crate) fn begin_compaction_job(&mut self, key: PartitionKey, rate: IoRateLimit) -> CompactionHost<R> {
+        let cancelled = Arc::new(SetOnce::new());
+        let throttler = IoThrottler::new(self.rt.clone(), rate, cancelled.clone());
+        let (dir_failure, shard) = (self.dir.failure.clone(), self.cleaning.sender.clone());
+        self.cleaning.running.insert(key, RunningCompaction { swapping: false, cancelled });
+        CompactionHost {
+            partition: key,
+            throttler,
+            bytes: 0,
+            dir_failure,
+            space: self.dir.space.clone(),
+            shard,
+        }
     }
 
     /// Handles a request from the compaction job of a partition.
@@ -184,6 +198,10 @@ impl<R: Runtime> Shard<R> {
                     partition.log.attached().finish_swap(swapped);
                 }
             }
+            CompactionRequest::RepairEnded(end) => {
+                self.cleaning.running.remove(&key);
+                self.repair_step_ended(key, *end);
+            }
             CompactionRequest::Finished(cleaned) => {
                 self.cleaning.running.remove(&key);
                 if let Err(CleanerError::Failed(error)) = &cleaned {
@@ -198,9 +216,10 @@ impl<R: Runtime> Shard<R> {
     }
 
     /// Finishes a compaction. `to` is the offset up to which the log is clean; `None` if the job failed.
-    fn finish_compaction(&mut self, key: PartitionKey, to: Option<Offset>) {
+    pub(crate) fn finish_compaction(&mut self, key: PartitionKey, to: Option<Offset>) {
         let partition = self.partitions.get_mut(&key).expect("checked by the caller");
         partition.log.attached().end_cleaning(to);
+        self.log_starts.schedule_listing(partition, self.rt.now());
         if to.is_some() {
             // This is lower than `to` if the log was truncated meanwhile.
             let to = partition.log.clean_to();
@@ -243,16 +262,27 @@ fn signed(ms: u64) -> i64 {
 }
 
 /// The services that a compaction job gets from the broker.
-struct CompactionHost<R: Runtime> {
+pub(crate) struct CompactionHost<R: Runtime> {
     partition: PartitionKey,
     throttler: IoThrottler<R>,
+    bytes: u64,
     dir_failure: LogDirFailure,
     space: DiskSpaceMonitor,
     shard: mpsc::Sender<(PartitionKey, CompactionRequest<R::Disk>)>,
 }
 
 impl<R: Runtime> CompactionHost<R> {
-    async fn send(&self, request: CompactionRequest<R::Disk>) {
+    /// The bytes that the job has read or written.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Set when the job is cancelled.
+    pub(crate) fn cancelled(&self) -> Arc<SetOnce<()>> {
+        self.throttler.cancelled.clone()
+    }
+
+    pub(crate) async fn send(&self, request: CompactionRequest<R::Disk>) {
         // A stopped shard has closed its logs and needs no more requests.
         let _ = self.shard.send((self.partition, request)).await;
     }
@@ -260,6 +290,7 @@ impl<R: Runtime> CompactionHost<R> {
 
 impl<R: Runtime> Host<R::Disk> for CompactionHost<R> {
     async fn moved(&mut self, bytes: u64) -> bool {
+        self.bytes += bytes;
         self.throttler.throttle(bytes).await;
         !self.throttler.cancelled.initialized() && !self.dir_failure.has_failed()
     }

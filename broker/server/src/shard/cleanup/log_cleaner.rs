@@ -3,8 +3,8 @@
 //!
 //! It collects the dirty logs from the shards, and runs each compaction job that a shard returns in a task of
 //! its own. With nothing to do, it sleeps for `log.cleaner.backoff.ms`. The algorithm is in `log::cleaner`,
-//! and the shard's part is in `compaction`. A corrupt log is reported once and skipped until the next start,
-//! or until it is replicated again (`corruption`).
+//! and the shard's part is in `compaction`. A corrupt log is reported, and skipped until it is repaired.
+//! A log that no replica could read is skipped until the next start.
 
 use super::io_throttler::IoRateLimit;
 use super::messages::DirtyLog;
@@ -181,7 +181,8 @@ impl<R: Runtime> Cleaner<R> {
                 Ok(Due::Later(until)) => drop(self.waiting.insert(partition, (up_to, when, until))),
                 // The next scan checks the log again.
                 Err(ReadError::Replaced | ReadError::Gone) => {}
-                Err(ReadError::Disk(error)) if error.kind == DiskErrorKind::NoSpace => {}
+                Err(ReadError::Disk(error))
+                    if matches!(error.kind, DiskErrorKind::NoSpace | DiskErrorKind::NotFound) => {}
                 Err(error) => self.read_failed(partition, up_to, when, error),
             }
         }
@@ -236,17 +237,17 @@ impl<R: Runtime> Cleaner<R> {
         }
     }
 
-    /// Skips a log: for a while after an I/O error that may be temporary, and otherwise for good.
+    /// Skips a log: for a while after an error that may pass or be repaired, and otherwise for good.
     fn read_failed(&mut self, key: PartitionKey, up_to: Offset, when: CleanerThresholds, error: ReadError) {
-        if matches!(error, ReadError::Disk(_)) {
+        if matches!(error, ReadError::Disk(_)) || error.defect().is_some() {
             warn!(partition = %key, %error, "cannot read a log; its compaction will be retried");
             self.waiting.insert(key, (up_to, when, Timestamp(self.rt.wall_ms() + READ_ERROR_BACKOFF_MS)));
         } else {
             warn!(partition = %key, %error, "cannot read a log; it will no longer be compacted");
             self.unreadable.insert(key);
         }
-        if let Some(damage) = corruption::damage_of(&error) {
-            self.corruption.report(key, damage);
+        if let Some(base) = corruption::suspected_segment(&error) {
+            self.corruption.report_at(key, base);
         }
     }
 }

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! Fetches in progress keep reading while the files exist. While a job covers a log, the log may be appended
-//! to and fsynced, but not truncated or closed.
+//! to and fsynced, but not truncated or closed. The same jobs add sealed segments to the segment lists.
 
 use crate::shard::Shard;
 use crate::shard::operations::log_events::LogEvent;
@@ -28,6 +28,8 @@ use tracing::{debug, error, warn};
 const REMOVED_AT_ONCE_MAX: usize = 8;
 /// Delay of a deletion that is due while a job has the log.
 const DETACHED_BACKOFF: Duration = Duration::from_millis(10);
+/// Delay of the write of a segment list, so that a log that rolls often writes it rarely.
+const LISTING_DELAY: Duration = Duration::from_secs(1);
 /// Backoff after the disk was full.
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
@@ -40,6 +42,8 @@ pub(crate) struct LogStartAdvancer<R: Runtime> {
     /// Segments to delete: by due time and log, the offset below which they lie. Size limit: the number of
     /// segments.
     garbage: BTreeMap<(Instant, PartitionKey), Offset>,
+    /// The logs that have an entry in `garbage` for their segment lists. Size limit: those entries.
+    unlisted: BTreeSet<PartitionKey>,
     /// The running job, if any.
     job: Option<R::Task<LogStartOutcome>>,
     /// The logs that the running job covers.
@@ -60,6 +64,7 @@ impl<R: Runtime> LogStartAdvancer<R> {
             requested: BTreeMap::new(),
             backoff_until: None,
             garbage: BTreeMap::new(),
+            unlisted: BTreeSet::new(),
             job: None,
             covered: BTreeSet::new(),
         }
@@ -83,6 +88,13 @@ impl<R: Runtime> LogStartAdvancer<R> {
         if partition.log.has_deletable_segments() {
             let delay = Duration::from_millis(partition.config.file_delete_delay_ms);
             self.garbage.insert((now + delay, partition.key), partition.log.first_needed());
+        }
+    }
+
+    /// Schedules the write of a log's segment list, if it needs one.
+    pub(crate) fn schedule_listing(&mut self, partition: &Partition<R::Disk>, now: Instant) {
+        if partition.log.needs_listing() && self.unlisted.insert(partition.key) {
+            self.garbage.entry((now + LISTING_DELAY, partition.key)).or_insert(Offset::ZERO);
         }
     }
 
@@ -182,8 +194,15 @@ impl<R: Runtime> Shard<R> {
     /// Schedules the deletion of segments below a log start offset that no pending deletion covers. Such a
     /// segment was still active when the start passed it, or its deletion was due during a compaction.
     pub(crate) fn schedule_leftover_segments(&mut self, now: Instant) {
-        let scheduled: BTreeSet<PartitionKey> = self.log_starts.garbage.keys().map(|(_, key)| *key).collect();
+        let scheduled: BTreeSet<PartitionKey> = self
+            .log_starts
+            .garbage
+            .iter()
+            .filter(|(_, below)| below.0 > 0)
+            .map(|((_, key), _)| *key)
+            .collect();
         for (key, partition) in &self.partitions {
+            self.log_starts.schedule_listing(partition, now);
             if !scheduled.contains(key) && !self.log_starts.covers(*key) {
                 self.log_starts.schedule_deletion(partition, now);
             }
@@ -231,6 +250,8 @@ impl<R: Runtime> Shard<R> {
     /// full.
     fn remove_garbage(&mut self, now: Instant) {
         let now = if self.dir.space.must_free_space() { Instant(u64::MAX) } else { now };
+        // A list needs space, and the next retention check schedules it again.
+        let may_list = !self.dir.space.rejects_records();
         let mut due: BTreeMap<PartitionKey, Offset> = BTreeMap::new();
         while due.len() < REMOVED_AT_ONCE_MAX
             && let Some(entry) = self.log_starts.garbage.first_entry()
@@ -242,6 +263,7 @@ impl<R: Runtime> Shard<R> {
         }
         let (mut logs, mut removals) = (Vec::new(), Vec::new());
         for (key, below) in due {
+            self.log_starts.unlisted.remove(&key);
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
             let Some(log) = partition.log.get_mut() else {
                 self.log_starts.garbage.insert((self.rt.now() + DETACHED_BACKOFF, key), below);
@@ -249,7 +271,9 @@ impl<R: Runtime> Shard<R> {
             };
             // The log may have been reset since.
             let below = below.min(log.start());
-            if let Some(removal) = log.begin_removal(below) {
+            if let Some(removal) =
+                log.begin_removal(below).or_else(|| may_list.then(|| log.begin_listing())?)
+            {
                 logs.push((key, below));
                 removals.push(removal);
             }
@@ -308,7 +332,7 @@ impl<R: Runtime> Shard<R> {
     ) {
         let Some(partition) = self.partitions.get_mut(&key) else { return };
         partition.log.attached().finish_removal(removed);
-        if partition.log.has_deletable_segments() {
+        if partition.log.has_deletable_segments() && partition.log.segment_bases().nth(1) <= Some(below) {
             self.log_starts.garbage.insert((now, key), below);
         }
         self.start_moved(key);

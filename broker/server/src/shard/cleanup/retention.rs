@@ -182,6 +182,10 @@ impl<R: Runtime> Shard<R> {
                 self.queue_roll(key, end, partition.read_token());
                 continue;
             }
+            // Only sealed segments are compacted, and no append can roll this one now.
+            if is_disk_full && partition.config.cleanup.compact && partition.log.is_roll_overdue(wall) {
+                self.operations.push(key, Operation::SealAll);
+            }
             let Some(retention) = partition.retention() else { continue };
             if retention.bytes.is_some() && self.cleaning.covers(key) {
                 self.retention.deferred.insert(key);
@@ -194,10 +198,12 @@ impl<R: Runtime> Shard<R> {
         if checks.is_empty() {
             return;
         }
+        let corruption = self.others.corruption.clone();
         self.retention.task = Some(self.rt.spawn("retention", async move {
             let mut found = Vec::with_capacity(checks.len());
             for (key, open, check) in checks {
-                found.push(CheckedLog { key, open, result: check.read().await });
+                let result = check.read_reporting(|base| corruption.report_at(key, base)).await;
+                found.push(CheckedLog { key, open, result });
             }
             found
         }));
@@ -266,19 +272,40 @@ impl<R: Runtime> Shard<R> {
         now: Instant,
     ) {
         self.retention.expired.remove(&key);
-        if self.partitions[&key].log.active_base() == to {
+        self.roll_ended(key, self.partitions[&key].log.active_base() == to, result, now);
+        self.delete_sealed_below(key, to);
+    }
+
+    /// Rolls a log without an append, and stores its aborted transactions.
+    pub(crate) fn seal_all(&mut self, key: PartitionKey) -> Progress {
+        if self.dir.failure.has_failed() || !self.partitions.contains_key(&key) {
+            return Progress::Done;
+        }
+        match self.lacking(key, &[Resource::SealedFile, Resource::ActiveFile]) {
+            Some(resource) => Progress::Blocked(resource, Operation::SealAll),
+            None => self.start_job(key, Job::SealAll),
+        }
+    }
+
+    /// Applies the result of a roll without an append. If the disk is full, its cause requests it again.
+    pub(crate) fn roll_ended(
+        &mut self,
+        key: PartitionKey,
+        has_rolled: bool,
+        result: Result<(), AppendError>,
+        now: Instant,
+    ) {
+        if has_rolled {
             self.rolled(key, now);
         }
         match result {
             Ok(()) => {}
-            // The next check retries.
             Err(AppendError::NoSpace(error)) => self.dir.space.optional_write_failed(&error),
             Err(error) => {
                 error!(partition = %key, %error, "cannot roll a segment");
-                return self.fail_dir(OfflineReason::WriteFailed);
+                self.fail_dir(OfflineReason::WriteFailed);
             }
         }
-        self.delete_sealed_below(key, to);
     }
 
     fn delete_sealed_below(&mut self, key: PartitionKey, to: Offset) {

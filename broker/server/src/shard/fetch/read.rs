@@ -8,10 +8,11 @@ use super::watchers::Watcher;
 use crate::shard::corruption::CorruptionReporter;
 use crate::shard::messages::LogStats;
 use crate::shard::partition::Partition;
+use crate::shard::repair::RepairStatus;
 use crate::shard::{corruption, error_codes};
 use crate::support::file_records::FileRecords;
-use log::{Damage, ReadBatches, ReadError, TimedOffset};
-use model::{Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
+use log::{ReadBatches, ReadError, TimedOffset};
+use model::{EpochStart, Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use records::batch::{BatchHeader, check_crc};
 use replica::{Fetched, Fit, Step};
@@ -21,6 +22,9 @@ use tracing::error;
 
 /// An offset that no log reaches.
 const NEVER: Offset = Offset(i64::MAX - 1);
+
+/// The leader epochs that one read from disk is compared with. It returns no batch of a later one.
+const EPOCHS_MAX: usize = 64;
 
 /// The size limits of a read, and the cache that may serve it.
 #[derive(Clone, Copy)]
@@ -37,7 +41,7 @@ pub struct ReadLimits<'a> {
 
 impl<D: Disk> Partition<D> {
     /// The log's size and offsets.
-    pub fn stats(&self) -> LogStats {
+    pub fn stats(&self, repair: Option<RepairStatus>) -> LogStats {
         LogStats {
             partition: self.key,
             bytes: self.log.size_bytes(),
@@ -46,6 +50,7 @@ impl<D: Disk> Partition<D> {
             high_watermark: self.high_watermark(),
             last_stable: self.last_stable_offset(),
             open_transactions: self.log.producers().open_transactions(),
+            repair,
             traffic: self.traffic.clone(),
         }
     }
@@ -238,8 +243,11 @@ impl<D: Disk> Partition<D> {
         if !may_read_disk {
             return (found, 0);
         }
-        let slice = self.log.slice(from, below, bytes_max, at_least_one);
         let validator = self.validator();
+        // No checksum covers a batch's epoch, and a follower would copy a wrong one.
+        let all = if validator.has_others { self.log.epochs_from(from) } else { &[] };
+        let epochs = all[..all.len().min(EPOCHS_MAX + 1)].to_vec();
+        let slice = self.log.slice(from, below, bytes_max, at_least_one);
         let is_local = matches!(
             part.served_by,
             ServingReplicas::LocalCoordinator | ServingReplicas::LocalSharePartition
@@ -252,8 +260,9 @@ impl<D: Disk> Partition<D> {
             None => !validator.has_others && !is_local,
         };
         let file_ranges = may_send_file.then(|| self.host.file_ranges.clone());
+        let must_verify = is_local || self.log.must_verify(from);
         let read = Box::pin(async move {
-            let verifies = follower_read.map_or(validator.has_others, PlannedRead::begin);
+            let verifies = follower_read.map_or(validator.has_others, PlannedRead::begin) || must_verify;
             let permit = file_ranges.filter(|_| !verifies).and_then(|limit| limit.try_acquire());
             let read = match slice.read_batches(permit.is_some()).await {
                 Err(ReadError::Replaced) => return validator.read(Ok(Records::Replaced)),
@@ -261,9 +270,8 @@ impl<D: Disk> Partition<D> {
             };
             Ok(match validator.read(read)? {
                 ReadBatches::Bytes(batches) => {
-                    let to =
-                        validator.last_of(&batches, verifies)?.map_or(from, |header| header.next_offset());
-                    Records::from_bytes(batches, to)
+                    let (len, to) = validator.valid_prefix(&batches, from, verifies, &epochs)?;
+                    Records::from_bytes(batches.slice(..len), to)
                 }
                 ReadBatches::Range(range, to) => {
                     let _permit = permit.expect("a range is returned only on request");
@@ -350,32 +358,50 @@ impl ReadValidator {
         }
         read.map_err(|error| {
             let code = error_codes::read(self.key, &error);
-            corruption::damage_of(&error).map_or(code, |damage| self.report_corruption(damage, code))
+            corruption::suspected_segment(&error).map_or(code, |base| self.report_corruption(base, code))
         })
     }
 
-    /// The header of the last of consecutive whole batches. With `verifies`, every checksum is verified, so
-    /// that the client can read an intact copy on another replica. Otherwise the check is left to the client.
-    fn last_of(&self, batches: &[u8], verifies: bool) -> Result<Option<BatchHeader>, ErrorCode> {
-        let mut rest = batches;
-        let mut last = None;
-        while let Ok(header) = BatchHeader::parse(rest)
-            && let Some((batch, behind)) = rest.split_at_checked(header.total_len())
+    /// The length and the end offset of the batches before the first corrupt one. With `verifies`, every
+    /// checksum is verified, so that the client can read an intact copy later. Otherwise that check is left to
+    /// the client.
+    fn valid_prefix(
+        &self,
+        batches: &[u8],
+        from: Offset,
+        verifies: bool,
+        epochs: &[EpochStart],
+    ) -> Result<(usize, Offset), ErrorCode> {
+        let (mut len, mut to) = (0, from);
+        while let Ok(header) = BatchHeader::parse(&batches[len..])
+            && let Some(batch) = batches.get(len..len + header.total_len())
         {
-            if verifies && let Err(error) = check_crc(batch) {
-                error!(partition = %self.key, offset = %header.base_offset, %error, "the log is corrupt");
-                return Err(
-                    self.report_corruption(Damage::Segment(header.base_offset), ErrorCode::CorruptMessage)
-                );
+            let begun = &epochs[..epochs.partition_point(|it| it.start <= header.last_offset())];
+            if begun.len() > EPOCHS_MAX && len > 0 {
+                break;
             }
-            (rest, last) = (behind, Some(header));
+            let listed = begun
+                .last()
+                .filter(|_| begun.len() <= EPOCHS_MAX && header.leader_epoch != LeaderEpoch::UNKNOWN);
+            let flaw = match listed.filter(|it| it.epoch != header.leader_epoch) {
+                Some(it) => Some(format!("leader epoch {} instead of {}", header.leader_epoch, it.epoch)),
+                None => verifies.then(|| check_crc(batch).err()).flatten().map(|error| error.to_string()),
+            };
+            match flaw {
+                Some(error) if len == 0 => {
+                    error!(partition = %self.key, offset = %header.base_offset, error, "the log is corrupt");
+                    return Err(self.report_corruption(header.base_offset, ErrorCode::CorruptMessage));
+                }
+                Some(_) => break,
+                None => (len, to) = (len + batch.len(), header.next_offset()),
+            }
         }
-        Ok(last)
+        Ok((len, to))
     }
 
     /// Reports corruption, and returns the client's error: a retriable one if other replicas exist.
-    fn report_corruption(&self, damage: Damage, code: ErrorCode) -> ErrorCode {
-        self.corruption.report(self.key, damage);
-        if self.has_others { ErrorCode::KafkaStorageError } else { code }
+    fn report_corruption(&self, offset: Offset, code: ErrorCode) -> ErrorCode {
+        self.corruption.report_at(self.key, offset);
+        if self.has_others && code == ErrorCode::CorruptMessage { ErrorCode::KafkaStorageError } else { code }
     }
 }

@@ -63,6 +63,7 @@ impl<R: Runtime> Shard<R> {
         let Some(partition) = self.partitions.get_mut(&key) else { return };
         let before = partition.sync_progress();
         let end = partition.log.attached().finish_sync(done);
+        self.log_starts.schedule_listing(partition, now);
         match no_space {
             Some(error) => self.buffer_has_no_space(key, &error, now),
             None => self.recovery_points.add(key, bytes),

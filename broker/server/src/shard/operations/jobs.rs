@@ -25,6 +25,7 @@ pub(crate) enum Job {
     PrepareSnapshot(Offset),
     /// Roll a log whose records have expired up to this offset.
     RollExpired(Offset),
+    SealAll,
     Truncate(Truncation),
     /// Find the batches that a follower has to set aside.
     FindSuffix(LostRecords),
@@ -37,6 +38,8 @@ pub(crate) enum JobResult {
     AppendPrepared(Append, Result<(), AppendError>),
     SnapshotPrepared(Result<(), AppendError>),
     ExpiredRolled(Offset, Result<(), AppendError>),
+    /// With whether the log has rolled.
+    AllSealed(bool, Result<(), AppendError>),
     Truncated(Truncation, Result<(), TruncationError>),
     SuffixFound(LostRecords, Result<LogSuffix, AppendError>),
     BufferWritten(RemoveReplica, Result<(), AppendError>),
@@ -52,7 +55,7 @@ pub(crate) struct JobDone<D: Disk> {
 impl<R: Runtime> Shard<R> {
     /// Gives the log to a task. The partition's operation continues in [`Shard::job_done`].
     pub(crate) fn start_job(&mut self, key: PartitionKey, job: Job) -> Progress {
-        if matches!(job, Job::PrepareAppend(_, Preparation::Roll) | Job::RollExpired(_)) {
+        if matches!(job, Job::PrepareAppend(_, Preparation::Roll) | Job::RollExpired(_) | Job::SealAll) {
             self.open_files.roll_began(key);
         }
         let is_truncating = matches!(&job, Job::Truncate(truncation) if truncation.removes_records());
@@ -86,6 +89,7 @@ impl<R: Runtime> Shard<R> {
             JobResult::Truncated(truncation, result) => progress = self.truncation_ended(truncation, result),
             JobResult::SnapshotPrepared(result) => self.snapshot_prepared(key, result, now),
             JobResult::ExpiredRolled(to, result) => self.expired_rolled(key, to, result, now),
+            JobResult::AllSealed(has_rolled, result) => self.roll_ended(key, has_rolled, result, now),
             JobResult::SuffixFound(records, result) => self.suffix_found(records, result, now),
             JobResult::BufferWritten(removal, result) => self.remove_written_replica(removal, result, now),
         }
@@ -112,6 +116,11 @@ impl Job {
             ),
             Job::RollExpired(to) => {
                 JobResult::ExpiredRolled(to, steps.run(Length::Long, log.roll()).await.flatten())
+            }
+            Job::SealAll => {
+                let segment = log.active_base();
+                let result = steps.run(Length::Long, log.seal_all()).await.flatten();
+                JobResult::AllSealed(log.active_base() != segment, result)
             }
             Job::Truncate(truncation) => {
                 let result = Box::pin(truncation.run(log, steps)).await;

@@ -43,6 +43,8 @@ pub(crate) enum Operation {
     Verify(Box<PendingVerification>),
     Drain(Box<PendingDrain>),
     PrepareSnapshot,
+    /// Roll a log without an append.
+    SealAll,
     /// Roll a log whose records have expired up to this offset, unless it was truncated since.
     RollExpired(Offset, Weak<()>),
     /// A message that concerns only this partition.
@@ -66,6 +68,7 @@ impl<R: Runtime> Shard<R> {
             Operation::Replicate(id, part) => return self.apply_part(id, part),
             Operation::Append(append) => return self.begin_append(*append),
             Operation::PrepareSnapshot => return self.prepare_snapshot(key),
+            Operation::SealAll => return self.seal_all(key),
             Operation::RollExpired(to, open) => return self.roll_expired(key, to, open),
             Operation::Message(Message::RemoveReplica(removal)) => return self.begin_removal(removal),
             Operation::Message(message) => self.serve(message),

@@ -1,7 +1,7 @@
 //! A shard's corrupt logs, from the first report to the repair (`replication::replica_repair`).
 //!
 //! ```text
-//! found by a read ─▶ Open ─ marked as lost ─▶ Searching ─▶ Closed ─┬─ a complete replica leads ─▶ Repairing
+//! found when open ─▶ Open ─ marked as lost ─▶ Searching ─▶ Closed ─┬─ a complete replica leads ─▶ Repairing
 //! found while opening, after any retries of a read ──────▶ Closed  └─ this replica is elected ──▶ Repairing
 //! ```
 //!
@@ -66,24 +66,25 @@ impl CorruptLog {
 }
 
 impl<R: Runtime> Shard<R> {
-    /// Records corruption in an open log.
-    pub(crate) fn found_corruption(&mut self, key: PartitionKey, damage: Damage) {
-        if self.partitions.contains_key(&key) {
-            self.corrupt
-                .entry(key)
-                .or_insert(CorruptLog { stage: Stage::Open(damage), ..CorruptLog::default() });
-        }
+    /// Records whether an open log has to be replicated again from the segment at `from` on.
+    pub(crate) fn set_corrupt_suffix(&mut self, key: PartitionKey, from: Option<Offset>) {
+        self.set_damage(key, from.map(Damage::Segment), |damage| matches!(damage, Damage::Segment(_)));
     }
 
     /// Records whether the leader has records before the start of this log.
     pub(crate) fn set_lacks_start(&mut self, key: PartitionKey, lacks_start: bool) {
-        if lacks_start && !self.corrupt.contains_key(&key) {
-            self.found_corruption(key, Damage::Start);
-            self.others.corruption.wake();
-        } else if !lacks_start
-            && self.corrupt.get(&key).is_some_and(|it| matches!(it.stage, Stage::Open(Damage::Start)))
-        {
-            self.corrupt.remove(&key);
+        self.set_damage(key, lacks_start.then_some(Damage::Start), |damage| damage == Damage::Start);
+    }
+
+    /// Records the damage of an open log that has none yet, or removes damage of the same kind.
+    fn set_damage(&mut self, key: PartitionKey, damage: Option<Damage>, is_same_kind: fn(Damage) -> bool) {
+        match (damage, self.corrupt.get(&key).map(|log| &log.stage)) {
+            (Some(damage), None) => {
+                self.corrupt.insert(key, CorruptLog { stage: Stage::Open(damage), ..CorruptLog::default() });
+                self.others.corruption.wake();
+            }
+            (None, Some(Stage::Open(known))) if is_same_kind(*known) => drop(self.corrupt.remove(&key)),
+            _ => {}
         }
     }
 

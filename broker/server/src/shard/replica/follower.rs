@@ -76,6 +76,15 @@ impl<R: Runtime> Shard<R> {
             FollowerAction::StartOver(at) | FollowerAction::AppendFrom(at) => Some(Removal::All(at)),
             FollowerAction::Append | FollowerAction::Nothing => None,
         };
+        let truncated = if let Some(Removal::RecordsFrom(to)) = removal { Some(to) } else { None };
+        if divergent
+            .map(|records| records.from)
+            .or(truncated)
+            .is_some_and(|to| self.blocks_truncation(key, to))
+        {
+            self.fetch_responses.record(id, FetchContinuation::Again);
+            return Progress::Done;
+        }
         if removal.is_some()
             && let Some(resource) = self.lacking(key, &[Resource::UnusedFiles, Resource::ActiveFile])
         {

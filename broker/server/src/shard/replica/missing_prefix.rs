@@ -1,5 +1,6 @@
 //! Detection of a missing log prefix. A log that begins after its checkpointed start offset may have lost
-//! segments, until a leader's log is seen to begin no earlier.
+//! segments, until a leader's log is seen to begin no earlier. This covers the segments that no segment list
+//! had yet.
 //!
 //! As the leader, such a replica would make all others delete those records too. The log start offset is
 //! normally checkpointed before segments are deleted, but not on a full disk or by Apache Kafka. In those

@@ -3,18 +3,17 @@
 
 use super::corrupt_logs::{CorruptLog, Stage};
 use super::missing_prefix::MissingPrefix;
-use crate::shard::corruption;
 use crate::storage::checkpoints::{CheckpointedState, Checkpoints, LogOffsets};
 use crate::storage::dir_rename;
 use crate::storage::dir_rename::{DirOwner, RenameTo};
 use log::{
-    CheckpointError, Damage, Log, LogConfig, OpenError, PartitionName, Recovered, Recovery, Replayed,
-    RestoreError, ValidPrefix, partition_metadata,
+    CheckpointError, Corrections, Damage, Log, LogConfig, OpenError, PartitionName, Recovered, Recovery,
+    Replayed, RestoreError, ValidPrefix, partition_metadata,
 };
 use model::config::TopicConfig;
 use model::{Instant, Offset, PartitionKey};
 use runtime::{Disk, DiskError, DiskErrorKind};
-use tracing::{debug, warn};
+use tracing::{debug, info, warn};
 
 /// An open log, all of it durable.
 pub struct OpenedLog<D: Disk> {
@@ -75,7 +74,7 @@ impl From<OpenError> for Failure {
     fn from(error: OpenError) -> Failure {
         match error {
             OpenError::Disk(error) => error.into(),
-            OpenError::Damaged { ref flaw, .. } if !corruption::is_local_corruption(flaw) => {
+            OpenError::Damaged { ref flaw, .. } if !flaw.is_local_corruption() => {
                 Failure::Other(OpenLogError::Failed(error.to_string()))
             }
             _ => Failure::Corrupt(error.to_string(), Damage::of(&error)),
@@ -147,7 +146,10 @@ async fn try_open<D: Disk>(
             .record_truncation(LogOffsets { name: name.clone(), recovery_point, log_start }, prefix.end())
             .await?;
     }
-    let (mut log, recovered) = Log::open(disk.clone(), name.dir(), log_config(config), recovery).await?;
+    let (mut log, recovered, corrections) =
+        Log::open_listed(disk.clone(), name.dir(), log_config(config), recovery, config.cleanup.compact)
+            .await?;
+    report_corrections(name, corrections);
     let restored = match repaired {
         Some(_) => Ok(log.replay_and_leave_journal(&journal).await?),
         None => log.restore_from_journal(&journal, recovery.killed).await,
@@ -179,6 +181,21 @@ async fn try_open<D: Disk>(
     }
     let lost_start = MissingPrefix::suspect(recovery.log_start, log.start()).filter(|_| !recovery.clean);
     Ok(OpenedLog { log, recovered, high_watermark, lost_start })
+}
+
+fn report_corrections(
+    dir: &PartitionName,
+    Corrections { has_dropped_list, set_aside, aborted_from }: Corrections,
+) {
+    if has_dropped_list {
+        warn!(%dir, "the segment list is corrupt; building it again from the segments");
+    }
+    for path in set_aside {
+        warn!(%dir, kept = %path.display(), "set aside a segment whose offsets another one covers");
+    }
+    if let Some(from) = aborted_from {
+        info!(%dir, %from, "rebuilt transaction indexes that differed from the segment list");
+    }
 }
 
 /// Whether the directory already has this topic's ID. Renames a directory of another topic.

@@ -142,7 +142,9 @@ impl<R: Runtime> Shard<R> {
                 }
                 self.scheduler.add(key);
                 self.scheduler.log_grew(key, partition.bytes_for_snapshot(), self.rt.now());
+                self.log_starts.schedule_listing(&partition, self.rt.now());
                 self.partitions.insert(key, Box::new(partition));
+                self.plan_repairs(key);
                 self.dir.unopened.remove(key);
                 self.observe_role(key, &pending.role);
                 self.update_fetcher(key);
@@ -260,6 +262,7 @@ impl<R: Runtime> Shard<R> {
             }
         }
         self.divergent.forget(key);
+        self.repairs.remove(&key);
         self.open_files.remove(key);
         self.log_starts.cancel(key);
         self.cleaning.cancel(key);

@@ -148,6 +148,7 @@ impl<R: Runtime> Shard<R> {
         self.rt.report(Event::Truncated { partition: key, end: ends.log });
         if truncation.removes_records() {
             self.divergent.forget(key);
+            self.restart_repair(key);
             self.rt.report(Event::Synced { partition: key, end: ends.durable });
         }
     }

@@ -161,6 +161,10 @@ impl<R: Runtime> CheckpointTask<R> {
                 self.table.cleaned.insert(name, to);
                 (self.table.cleaned_changed, self.changed) = (true, true);
             }
+            CheckpointMessage::ForgetCleaned { name, reply } => {
+                self.table.remove_cleaned(&name);
+                self.waiting.push(reply);
+            }
             CheckpointMessage::Lifecycle { fact, reply } => {
                 self.write_fact(fact).await;
                 let _ = reply.send(());

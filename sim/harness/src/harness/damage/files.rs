@@ -76,6 +76,7 @@ fn kind_of(dir: &str, name: &str, is_last: bool) -> Option<DamagedFile> {
         "txnindex" => DamagedFile::TransactionIndex,
         "snapshot" => DamagedFile::ProducerSnapshot,
         "leader-epoch-checkpoint" => DamagedFile::LeaderEpochs,
+        "deleted" if name.starts_with("segment-list") => DamagedFile::SegmentList,
         "metadata" => DamagedFile::PartitionMetadata,
         _ => return None,
     })

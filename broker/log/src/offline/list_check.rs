@@ -1,0 +1,59 @@
+//! Compares a log's segments with its segment list.
+
+use super::check::Checker;
+use super::finding::{Finding, Severity};
+use crate::evidence::{Action, Place, action};
+use crate::names::{self, segment_file};
+use crate::segment_list::format::Digest;
+use crate::{repair, segment_list};
+use model::Offset;
+use runtime::{Disk, DiskError};
+use std::ops::Range;
+use std::path::Path;
+
+impl<D: Disk> Checker<'_, D> {
+    /// Reads the list, and leaves out the segments that a start sets aside.
+    pub(super) async fn load_list(&mut self) -> Result<(), DiskError> {
+        let dir = &self.check.dir;
+        let Some(mut list) = segment_list::load(&self.data.disk, dir).await? else {
+            let message = "malformed or unreadable; it is rebuilt from the segments";
+            self.check.findings.push(Finding::new(
+                Severity::Repairable,
+                dir.join(segment_list::FILE),
+                message,
+            ));
+            return Ok(());
+        };
+        for (base, defect) in list.compare(&repair::segments(&self.listing), self.recovery.log_start) {
+            if action(defect, Place::Fsynced) == Action::SetAside {
+                let path = segment_file(dir, base, names::LOG);
+                let message = "another segment has replaced this one; it is renamed to *.corrupt";
+                self.check.findings.push(Finding::new(Severity::Repairable, &path, message));
+                self.check.plan.set_aside.push(path);
+                self.bases.retain(|other| *other != base);
+            }
+        }
+        self.recovery.recovery_point = self.recovery.recovery_point.max(list.end().unwrap_or_default());
+        self.list = list;
+        Ok(())
+    }
+
+    /// Whether a listed segment that has some of these offsets is missing, or has another size.
+    pub(super) fn lacks_listed(&self, offsets: &Range<Offset>) -> bool {
+        let files = repair::segments(&self.listing);
+        let mut within =
+            self.list.entries.iter().filter(|it| it.base < offsets.end && offsets.start < it.end);
+        within.any(|entry| !files.contains(&(entry.base, entry.size)))
+    }
+
+    /// Compares a segment whose batches are all valid with its entry.
+    pub(super) fn check_entry(&mut self, path: &Path, base: Offset, size: u64, digest: Digest) {
+        let Some(entry) = self.list.covering(base) else { return };
+        // The check of the gap reports a file that is too short, with the lost offsets.
+        let is_short = size < entry.size && self.check.end < entry.end;
+        if !is_short && (entry.size != size || entry.digest.is_some_and(|listed| listed != digest)) {
+            let message = "the batches are valid, but are not the ones in the segment list";
+            self.check.findings.push(Finding::corrupt(path, message));
+        }
+    }
+}

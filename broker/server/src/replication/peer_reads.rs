@@ -1,0 +1,112 @@
+//! Reads a partition's committed batches from its other replicas.
+//!
+//! The requests are a consumer's, because only those are served by followers and by replicas outside the ISR.
+//! Apache Kafka's brokers serve them too. The broker's principal needs Read on the topic.
+
+use super::fetcher::Cluster;
+use crate::support::node_client::NodeClient;
+use bytes::Bytes;
+use controller::ClusterImage;
+use log::Replicas;
+use model::time::Duration;
+use model::{LeaderEpoch, Offset, PartitionKey};
+use protocol::ErrorCode;
+use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use runtime::Runtime;
+use std::ops::RangeInclusive;
+use std::pin::Pin;
+use std::sync::Arc;
+use tokio::sync::SetOnce;
+use tracing::debug;
+
+/// The versions of Fetch that have topic IDs.
+const VERSIONS: RangeInclusive<i16> = 13..=17;
+/// Timeout of one request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The size limits of the first and of the later requests. Most repairs need only one batch.
+const FETCH_BYTES: (i32, i32) = (16 << 10, 1 << 20);
+
+/// The other replicas of one partition whose brokers are running.
+pub(super) struct PeerReads<R: Runtime> {
+    rt: R,
+    key: PartitionKey,
+    /// The leader epoch in which the ISR was read. A replica in another epoch rejects the requests.
+    epoch: LeaderEpoch,
+    /// Each with whether it is in the ISR. Those come first.
+    links: Vec<(NodeClient<R>, bool)>,
+    max_bytes: i32,
+    /// Set if a replica denies a request.
+    pub(super) denied: Arc<SetOnce<()>>,
+}
+
+impl<R: Runtime> PeerReads<R> {
+    pub(super) fn new(
+        rt: &R,
+        cluster: &Cluster,
+        image: &ClusterImage,
+        key: PartitionKey,
+    ) -> Option<PeerReads<R>> {
+        let (settings, partition) = (&cluster.settings, image.partition(key)?);
+        let others = partition.replicas.iter().filter(|id| **id != settings.node_id);
+        let mut links = Vec::from_iter(others.filter_map(|id| {
+            let endpoint =
+                image.broker(*id).filter(|it| !it.fenced)?.endpoint(&settings.inter_broker_listener)?;
+            let client_id = format!("broker-{}-repair", settings.node_id);
+            let link = NodeClient::for_broker(rt.clone(), &cluster.security, endpoint.clone(), client_id);
+            Some((link, partition.isr.contains(id)))
+        }));
+        links.sort_by_key(|(_, is_in_sync)| !is_in_sync);
+        let (epoch, max_bytes) = (partition.leader_epoch, FETCH_BYTES.0);
+        Some(PeerReads { rt: rt.clone(), key, epoch, links, max_bytes, denied: Arc::default() })
+    }
+
+    /// Leaves out the replicas that are not in the ISR.
+    pub(super) fn keep_in_sync(&mut self) {
+        self.links.retain(|(_, is_in_sync)| *is_in_sync);
+    }
+
+    async fn request(&mut self, replica: usize, from: Offset) -> Option<Bytes> {
+        let partition = FetchPartition {
+            partition: self.key.index.0,
+            current_leader_epoch: self.epoch.0,
+            fetch_offset: from.0,
+            partition_max_bytes: self.max_bytes,
+            ..FetchPartition::default()
+        };
+        self.max_bytes = (2 * self.max_bytes).min(FETCH_BYTES.1);
+        let topic =
+            FetchTopic { topic_id: self.key.topic.0, partitions: vec![partition], ..FetchTopic::default() };
+        let (request, link) =
+            (FetchRequest { topics: vec![topic], ..FetchRequest::default() }, &mut self.links[replica].0);
+        loop {
+            let called = link.call(VERSIONS, link.deadline(REQUEST_TIMEOUT), |_| Some(request.clone())).await;
+            let (_, response) =
+                called.inspect_err(|error| debug!(?error, "a fetch for a repair failed")).ok()?;
+            let throttle = Duration::from_millis(response.throttle_time_ms.try_into().unwrap_or(0));
+            self.rt.sleep_until(self.rt.now() + throttle).await;
+            match response.responses.into_iter().flat_map(|topic| topic.partitions).next() {
+                // A broker responds to a consumer over its quota without any partition.
+                None if !throttle.is_zero() => {}
+                Some(data) if data.error_code == ErrorCode::TopicAuthorizationFailed as i16 => {
+                    let _ = self.denied.set(());
+                    return None;
+                }
+                data => return data.filter(|it| it.error_code == 0).map(|it| it.records.into_bytes()),
+            }
+        }
+    }
+}
+
+impl<R: Runtime> Replicas for PeerReads<R> {
+    fn count(&self) -> usize {
+        self.links.len()
+    }
+
+    fn is_in_sync(&self, replica: usize) -> bool {
+        self.links[replica].1
+    }
+
+    fn fetch(&mut self, replica: usize, from: Offset) -> Pin<Box<dyn Future<Output = Bytes> + Send + '_>> {
+        Box::pin(async move { self.request(replica, from).await.unwrap_or_default() })
+    }
+}
