@@ -130,6 +130,15 @@ pub async fn read_whole<D: Disk>(disk: &D, path: &Path) -> Result<Option<Bytes>,
     Ok(Some(file.read_at(0, len as usize).await?))
 }
 
+/// As [`read_whole`], for a file that the broker can do without. Returns `None` also if it is too large or
+/// unreadable.
+pub(crate) async fn read_optional<D: Disk>(disk: &D, path: &Path) -> Result<Option<Bytes>, DiskError> {
+    match read_whole(disk, path).await {
+        Err(CheckpointError::Disk(error)) if error.kind != DiskErrorKind::Unreadable => Err(error),
+        read => Ok(read.unwrap_or(None)),
+    }
+}
+
 /// Reads a whole small file as UTF-8. Returns `None` if it does not exist.
 pub async fn read_text<D: Disk>(disk: &D, path: &Path) -> Result<Option<String>, CheckpointError> {
     let Some(bytes) = read_whole(disk, path).await? else { return Ok(None) };

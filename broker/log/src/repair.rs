@@ -15,9 +15,9 @@ use crate::epochs::{self, LeaderEpochCache};
 use crate::evidence::{Action, Place, action};
 use crate::names::{self, FileName, segment_file};
 use crate::segment_list::{self, OldList};
-use crate::{Log, OpenError, Recovery, corruption, journal, partition_metadata};
+use crate::{Log, OpenError, PartitionName, Recovery, RenameReason, corruption, journal, partition_metadata};
 use bytes::Bytes;
-use model::{EpochEnd, LeaderEpoch, Offset};
+use model::{EpochEnd, LeaderEpoch, Offset, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -132,7 +132,8 @@ impl ValidPrefix {
         damage: Damage,
         recovery: &Recovery,
     ) -> Result<ValidPrefix, DiskError> {
-        let listing = disk.list(dir).await?;
+        let (listing, damage) =
+            list_readable(disk, dir).await?.map_or((Vec::new(), Damage::Whole), |it| (it, damage));
         let clean_end = corruption::clean_end(recovery, listing.iter().any(|it| it.name == corruption::FILE));
         let mut segments = segments(&listing);
         let total = segments.iter().map(|(_, size)| size).sum();
@@ -249,6 +250,9 @@ impl ValidPrefix {
     /// Durably moves everything after the prefix to `*.corrupt` files, and removes the files that describe
     /// it.
     pub async fn set_rest_aside<D: Disk>(&self, disk: &D, dir: &Path) -> Result<(), DiskError> {
+        if self.damage == Damage::Whole && list_readable(disk, dir).await?.is_none() {
+            return set_dir_aside(disk, dir).await;
+        }
         self.move_rest(disk, dir).await?;
         // The list changes last, because it may be the only evidence of the damage.
         if let Some(mut list) = segment_list::load(disk, dir).await?.filter(|list| !list.is_empty()) {
@@ -259,7 +263,11 @@ impl ValidPrefix {
     }
 
     async fn move_rest<D: Disk>(&self, disk: &D, dir: &Path) -> Result<(), DiskError> {
-        let listing = disk.list(dir).await?;
+        let listing = match disk.list(dir).await {
+            // An earlier attempt has set the whole directory aside.
+            Err(error) if error.kind == DiskErrorKind::NotFound && self.last.is_none() => return Ok(()),
+            listing => listing?,
+        };
         let mut names = AsideNames::new(dir, &listing);
         for entry in listing.iter().filter(|entry| self.is_outdated(&entry.name)) {
             disk.remove_file(&dir.join(&entry.name)).await?;
@@ -394,6 +402,27 @@ impl Search {
             self.previous = self.last.replace(end);
         }
     }
+}
+
+/// Lists a directory. `None` if the directory itself is corrupt.
+async fn list_readable<D: Disk>(disk: &D, dir: &Path) -> Result<Option<Vec<Entry>>, DiskError> {
+    // ext4 leaves a corrupt block out of a listing, and fails only the lookup of a name.
+    let looked_up = disk.open(&dir.join(partition_metadata::FILE), OpenMode::Read).await.err();
+    match (disk.list(dir).await, looked_up) {
+        (Err(error), _) | (_, Some(error)) if error.kind == DiskErrorKind::Unreadable => Ok(None),
+        (Err(error), _) if error.kind == DiskErrorKind::NotFound => Ok(Some(Vec::new())),
+        (listing, _) => listing.map(Some),
+    }
+}
+
+/// Durably renames a corrupt directory to `-stray`.
+async fn set_dir_aside<D: Disk>(disk: &D, dir: &Path) -> Result<(), DiskError> {
+    let name = dir.to_str().and_then(PartitionName::from_dir).expect("a partition's directory");
+    let taken = disk.list(Path::new("")).await?;
+    let mut names = (0u128..).map(|it| name.renamed_dir(Uuid(it.to_be_bytes()), RenameReason::Damaged));
+    let free = names.find(|name| taken.iter().all(|entry| Path::new(&entry.name) != name));
+    disk.rename(dir, &free.expect("more numbers than directories")).await?;
+    disk.sync_dir(Path::new("")).await.map_err(non_retriable)
 }
 
 /// The base offsets and sizes of the segments, in order.

@@ -1,7 +1,7 @@
 //! The data directory: directory operations and locks, all relative to one open directory descriptor.
 
 use crate::dir_io::DirIo;
-use crate::errno::{disk_error, uninterrupted};
+use crate::errno::{disk_error, read_error, uninterrupted};
 use crate::file::TokioFile;
 use crate::platform::{FileSystem, Platform};
 use crate::sync_strategy::{Strategy, dirty_bytes, sync_file_system, sync_in_parallel, write_back_all};
@@ -118,10 +118,12 @@ impl Disk for TokioDisk {
             tokio::task::coop::consume_budget().await;
             cached = open_cached(self.io.platform, self.root.as_fd(), path, flags);
         }
-        let (fd, target) = match cached {
-            Some(opened) => opened.map_err(|errno| disk_error("open", path, errno))?,
-            None => self.blocking("open", path, move |root, path| open_file(root, path, flags)).await?,
+        let opened = match cached {
+            Some(opened) => opened,
+            None => self.blocking("open", path, move |root, path| Ok(open_file(root, path, flags))).await?,
         };
+        let error = if mode == OpenMode::Read { read_error } else { disk_error };
+        let (fd, target) = opened.map_err(|errno| error("open", path, errno))?;
         if matches!(mode, OpenMode::CreateNew | OpenMode::Truncate) {
             self.io.fsync_results.emptied(&target);
         }
@@ -144,7 +146,8 @@ impl Disk for TokioDisk {
     }
 
     async fn list(&self, path: &Path) -> Result<Vec<Entry>, DiskError> {
-        self.blocking("list", path, list_dir).await
+        let listed = self.blocking("list", path, |root, path| Ok(list_dir(root, path))).await?;
+        listed.map_err(|errno| read_error("list", path, errno))
     }
 
     async fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
@@ -229,7 +232,7 @@ impl Disk for TokioDisk {
     async fn free(&self) -> Result<u64, DiskError> {
         self.blocking("free", Path::new(""), |root, _| {
             let stat = rustix::fs::fstatvfs(root)?;
-            Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
+            Ok(bytes_of(&stat, stat.f_bavail))
         })
         .await
     }
@@ -237,9 +240,14 @@ impl Disk for TokioDisk {
     async fn size(&self) -> Result<u64, DiskError> {
         self.blocking("size", Path::new(""), |root, _| {
             let stat = rustix::fs::fstatvfs(root)?;
-            Ok(stat.f_blocks.saturating_mul(stat.f_frsize))
+            Ok(bytes_of(&stat, stat.f_blocks))
         })
         .await
+    }
+
+    async fn release_preallocated(&self) -> bool {
+        let (platform, root) = (self.io.platform, self.root.clone());
+        self.io.writes.run(move || platform.release_preallocated(root.as_fd())).await
     }
 
     async fn inodes(&self) -> Result<Option<(u64, u64)>, DiskError> {
@@ -249,6 +257,11 @@ impl Disk for TokioDisk {
         })
         .await
     }
+}
+
+/// The size of `blocks`. A file system that does not know its size reports 0 blocks.
+fn bytes_of(stat: &rustix::fs::StatVfs, blocks: u64) -> u64 {
+    if stat.f_blocks == 0 { u64::MAX } else { blocks.saturating_mul(stat.f_frsize) }
 }
 
 /// Copies `path`, and asserts that it is inside the data directory. An empty path is the directory itself.

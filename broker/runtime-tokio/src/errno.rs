@@ -23,13 +23,17 @@ pub(crate) fn sync_error(path: &Path, errno: Errno) -> DiskError {
     }
 }
 
-/// The error for a failed read of `path`. A device error on a read concerns the stored data, so it is
-/// `Unreadable`.
-pub(crate) fn read_error(path: &Path, errno: Errno) -> DiskError {
-    match disk_error("read", path, errno) {
-        error if error.kind == DiskErrorKind::Io => DiskError { kind: DiskErrorKind::Unreadable, ..error },
-        error => error,
-    }
+/// The error for an operation that only reads `path`. It is `Unreadable` if the device or the file system
+/// reports damage, and not for a lack of memory or permission, or a failure of the network.
+pub(crate) fn read_error(op: &'static str, path: &Path, errno: Errno) -> DiskError {
+    let is_damage = match errno {
+        Errno::IO | Errno::BADMSG | Errno::ILSEQ | Errno::NODATA => true,
+        #[cfg(target_os = "linux")]
+        Errno::UCLEAN => true,
+        _ => false,
+    };
+    let error = disk_error(op, path, errno);
+    if is_damage { DiskError { kind: DiskErrorKind::Unreadable, ..error } } else { error }
 }
 
 fn kind(errno: Errno) -> DiskErrorKind {

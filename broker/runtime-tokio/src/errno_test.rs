@@ -17,7 +17,7 @@ fn no_space_during_sync_is_an_io_error() {
 fn device_error_during_read_is_unreadable() {
     let path = Path::new("t-0/00000000000000000000.log");
     for errno in [Errno::IO, Errno::BADMSG] {
-        assert_eq!(read_error(path, errno).kind, DiskErrorKind::Unreadable);
+        assert_eq!(read_error("read", path, errno).kind, DiskErrorKind::Unreadable);
         assert_eq!(disk_error("write", path, errno).kind, DiskErrorKind::Io);
     }
 }
@@ -31,5 +31,12 @@ fn lack_of_descriptors_is_retriable_and_not_called_a_full_disk() {
     }
     for errno in [Errno::NOSPC, Errno::DQUOT] {
         assert_eq!(error(errno).shortage(), "the disk is full");
+    }
+}
+
+#[test]
+fn other_read_errors_are_no_sign_of_damage() {
+    for errno in [Errno::NOMEM, Errno::STALE, Errno::TIMEDOUT, Errno::ACCESS] {
+        assert_eq!(read_error("read", Path::new("t-0"), errno).kind, DiskErrorKind::Io);
     }
 }

@@ -405,7 +405,7 @@ impl OpenFile {
                 Ok(read) => got += read,
                 // The data is not in the page cache, or the platform or file system lacks such reads.
                 Err(Errno::AGAIN | Errno::OPNOTSUPP) => return Ok(CachedRead::Partial(buffer, got)),
-                Err(errno) => return Err(read_error(&self.path, errno)),
+                Err(errno) => return Err(read_error("read", &self.path, errno)),
             }
         }
         Ok(CachedRead::Complete(buffer.freeze(got)))
@@ -416,7 +416,7 @@ impl OpenFile {
         while got < buffer.as_ref().len() {
             let at = offset + got as u64;
             let read = uninterrupted(|| rustix::io::pread(self.fd(), &mut buffer.as_mut()[got..], at))
-                .map_err(|errno| read_error(&self.path, errno))?;
+                .map_err(|errno| read_error("read", &self.path, errno))?;
             if read == 0 {
                 break;
             }

@@ -102,6 +102,13 @@ pub trait Disk: Clone + Send + Sync + 'static {
         std::future::ready(Ok(u64::MAX))
     }
 
+    /// Makes an almost full file system free the blocks that it has reserved for growing files. Returns
+    /// whether [`Disk::free`] may have changed.
+    #[doc(hidden)]
+    fn release_preallocated(&self) -> impl Future<Output = bool> + Send {
+        std::future::ready(false)
+    }
+
     /// The free and the total number of inodes, or `None` if the file system has no such limit.
     #[doc(hidden)]
     fn inodes(&self) -> impl Future<Output = Result<Option<(u64, u64)>, DiskError>> + Send {

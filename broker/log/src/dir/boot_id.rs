@@ -13,7 +13,7 @@
 //! A failed fsync may drop written data from the page cache, so the broker then removes the file. A failed
 //! file system cannot do that, so the runtime's boot ID also changes when the file system is mounted again.
 
-use crate::checkpoint::{CheckpointError, read_whole};
+use crate::checkpoint::{CheckpointError, read_optional};
 use bytes::Bytes;
 use model::{BrokerEpoch, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
@@ -37,9 +37,9 @@ pub(crate) struct BootFile {
     pub(crate) recovered: bool,
 }
 
-/// Reads the file. Returns `None` if it is missing or malformed.
+/// Reads the file. Returns `None` if it is missing, malformed or unreadable.
 pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Option<BootFile>, CheckpointError> {
-    Ok(read_whole(disk, Path::new(FILE)).await?.and_then(|content| decode(&content)))
+    Ok(read_optional(disk, Path::new(FILE)).await?.and_then(|content| decode(&content)))
 }
 
 /// Replaces the file. On an error the old file remains.

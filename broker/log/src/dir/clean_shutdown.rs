@@ -11,7 +11,7 @@
 
 use super::registrations;
 use crate::JournalReplay;
-use crate::checkpoint::{CheckpointError, read_whole, replace};
+use crate::checkpoint::{CheckpointError, read_optional, replace};
 use bytes::Bytes;
 use model::BrokerEpoch;
 use runtime::{Disk, DiskError, DiskErrorKind};
@@ -29,7 +29,7 @@ pub struct CleanShutdown {
 
 /// Reads the file if it exists.
 pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Option<CleanShutdown>, CheckpointError> {
-    let found = read_whole(disk, Path::new(FILE)).await?;
+    let found = read_optional(disk, Path::new(FILE)).await?;
     Ok(found.map(|content| CleanShutdown { broker_epoch: decode(&content) }))
 }
 

@@ -4,7 +4,7 @@
 //! The file has the lines `version=1` and `ms=TIME`. While a [`ClockJump`] is unconfirmed, it has
 //! `version=2`, and also `jump.ms` and `wait.ms`.
 
-use crate::checkpoint::{CheckpointError, read_text, replace};
+use crate::checkpoint::{read_optional, replace};
 use bytes::Bytes;
 use model::Timestamp;
 use runtime::{Disk, DiskError};
@@ -27,11 +27,7 @@ pub(crate) type ClockFile = (Timestamp, Option<ClockJump>);
 
 /// Reads the file. Returns `None` if it is missing or malformed.
 pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Option<ClockFile>, DiskError> {
-    match read_text(disk, Path::new(FILE)).await {
-        Ok(text) => Ok(text.and_then(|text| decode(&text))),
-        Err(CheckpointError::Disk(error)) => Err(error),
-        Err(CheckpointError::Malformed { .. }) => Ok(None),
-    }
+    Ok(read_optional(disk, Path::new(FILE)).await?.and_then(|bytes| decode(str::from_utf8(&bytes).ok()?)))
 }
 
 /// Replaces the file, durably.

@@ -442,7 +442,15 @@ async fn read_or_empty<D: Disk>(
 ) -> Result<OffsetCheckpoint, DiskError> {
     match read_offsets(disk, Path::new(name)).await {
         Ok(offsets) => Ok(offsets),
-        Err(CheckpointError::Disk(error)) => Err(error),
+        // Without the log start offsets deleted records would return, and without the recovery points a start
+        // could take corruption for a torn write. The error may be transient, so an operator decides.
+        Err(CheckpointError::Disk(error))
+            if error.kind == DiskErrorKind::Unreadable && [RECOVERY_POINTS, LOG_STARTS].contains(&name) =>
+        {
+            let detail = format!("{}; if the file stays unreadable, remove it and start again", error.detail);
+            Err(DiskError { detail, ..error })
+        }
+        Err(CheckpointError::Disk(error)) if error.kind != DiskErrorKind::Unreadable => Err(error),
         Err(malformed) => {
             corrupt_checkpoints.push(malformed);
             Ok(OffsetCheckpoint::new())

@@ -1,15 +1,14 @@
 //! Classifies the files of a data directory by name, and decodes those that have no batches.
 
 use crate::aborted::AbortedTransaction;
-use crate::checkpoint::{CheckpointError, read_whole};
+use crate::checkpoint::read_optional;
 use crate::index::IndexEntry;
 use crate::names;
 use crate::offset_index::OffsetEntry;
 use crate::producers::{self, Producers};
 use crate::time_index::TimeEntry;
-use bytes::Bytes;
 use model::{Offset, Timestamp};
-use runtime::{Disk, DiskError, DiskErrorKind};
+use runtime::{Disk, DiskError};
 use std::path::Path;
 
 /// The suffix of a corrupt file that is kept for the operator.
@@ -63,21 +62,13 @@ pub(super) fn segment_base(path: &Path) -> Option<Offset> {
     names::first_offset(name(path)).filter(|_| FileKind::of(path) != Some(FileKind::MetadataSnapshot))
 }
 
-/// The content of a small file. `None` if it is missing, too large or unreadable.
-async fn content<D: Disk>(disk: &D, path: &Path) -> Result<Option<Bytes>, DiskError> {
-    match read_whole(disk, path).await {
-        Err(CheckpointError::Disk(error)) if error.kind != DiskErrorKind::Unreadable => Err(error),
-        read => Ok(read.unwrap_or(None)),
-    }
-}
-
 /// The entries of an index, and whether the file ends with a whole entry.
 pub(super) async fn index_entries<D: Disk, E: IndexEntry>(
     disk: &D,
     path: &Path,
 ) -> Result<Option<(Vec<E>, bool)>, DiskError> {
     let base = segment_base(path).unwrap_or(Offset::ZERO);
-    Ok(content(disk, path).await?.map(|bytes| {
+    Ok(read_optional(disk, path).await?.map(|bytes| {
         (bytes.chunks_exact(E::LEN).map(|entry| E::decode(base, entry)).collect(), bytes.len() % E::LEN == 0)
     }))
 }
@@ -102,11 +93,11 @@ pub async fn transaction_index<D: Disk>(
     disk: &D,
     path: &Path,
 ) -> Result<Option<Vec<AbortedTransaction>>, DiskError> {
-    Ok(content(disk, path).await?.and_then(|bytes| crate::transaction_index::decode(&bytes)))
+    Ok(read_optional(disk, path).await?.and_then(|bytes| crate::transaction_index::decode(&bytes)))
 }
 
 /// The producers in a snapshot. `None` if it is corrupt or unreadable.
 pub async fn producer_snapshot<D: Disk>(disk: &D, path: &Path) -> Result<Option<Producers>, DiskError> {
     let end = segment_base(path).unwrap_or(Offset::ZERO);
-    Ok(content(disk, path).await?.and_then(|bytes| producers::decode_snapshot(&bytes, end)))
+    Ok(read_optional(disk, path).await?.and_then(|bytes| producers::decode_snapshot(&bytes, end)))
 }

@@ -2,17 +2,25 @@
 
 use crate::errno::uninterrupted;
 use rustix::fd::{AsFd, BorrowedFd};
-use rustix::fs::{AtFlags, StatxFlags, major, minor};
+use rustix::fs::{AtFlags, FallocateFlags, Mode, OFlags, StatxFlags, major, minor};
 use std::path::{Path, PathBuf};
 
 // File system magic numbers from `statfs(2)`.
 const EXT4: u64 = 0xef53;
 const XFS: u64 = 0x5846_5342;
 const BTRFS: u64 = 0x9123_683e;
+const BCACHEFS: u64 = 0xca45_1a4e;
+const F2FS: u64 = 0xf2f5_2010;
+const OVERLAYFS: u64 = 0x794c_7630;
+const TMPFS: u64 = 0x0102_1994;
+const ZFS: u64 = 0x2fc1_2fc1;
 const NFS: u64 = 0x6969;
 const SMB: u64 = 0x517b;
 const SMB2: u64 = 0xfe53_4d42;
 const CIFS: u64 = 0xff53_4d42;
+
+/// The most that XFS allocates in one transaction, in blocks.
+const XFS_EXTENT_BLOCKS: u64 = (1 << 21) - 1;
 
 /// From `statx(2)`. rustix lacks it.
 const STATX_MNT_ID_UNIQUE: u32 = 0x4000;
@@ -88,8 +96,28 @@ pub(crate) fn is_local(root: &impl AsFd) -> bool {
     kind(root).is_some_and(|kind| [EXT4, XFS, BTRFS].contains(&kind))
 }
 
+/// Whether any call may wait for another machine or process. An unknown file system may.
+pub(crate) fn is_remote(root: &impl AsFd) -> bool {
+    kind(root).is_none_or(|kind| ![EXT4, XFS, BTRFS, BCACHEFS, F2FS, OVERLAYFS, TMPFS, ZFS].contains(&kind))
+}
+
+/// XFS reserves blocks beyond the end of growing files, and counts them as used. The call that frees them needs
+/// privileges, but since Linux 5.12 an allocation that fails frees them too. One transaction takes all of its
+/// blocks or none, so the failing allocation takes no space from other writers.
+pub(crate) fn release_preallocated(root: BorrowedFd<'_>) -> bool {
+    let Ok(stat) = rustix::fs::fstatvfs(root) else { return false };
+    if kind(&root) != Some(XFS) || stat.f_bfree > XFS_EXTENT_BLOCKS / 2 {
+        return false;
+    }
+    let unnamed =
+        rustix::fs::openat(root, ".", OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC, Mode::WUSR);
+    let Ok(file) = unnamed else { return false };
+    let _ = rustix::fs::fallocate(file, FallocateFlags::KEEP_SIZE, 0, XFS_EXTENT_BLOCKS * stat.f_frsize);
+    true
+}
+
 /// Whether the file is on a network file system, whose server manages the locks.
-pub(crate) fn is_remote(file: &impl AsFd) -> bool {
+pub(crate) fn has_server_locks(file: &impl AsFd) -> bool {
     kind(file).is_some_and(|kind| [NFS, SMB, SMB2, CIFS].contains(&kind))
 }
 

@@ -39,7 +39,7 @@ impl Platform for Linux {
     }
 
     fn lock(&self, file: BorrowedFd<'_>) -> Result<()> {
-        if !file_system::is_remote(&file) {
+        if !file_system::has_server_locks(&file) {
             uninterrupted(|| rustix::fs::flock(file, FlockOperation::NonBlockingLockExclusive))?;
         }
         match uninterrupted(|| rustix::fs::fcntl_lock(file, FlockOperation::NonBlockingLockExclusive)) {
@@ -108,6 +108,10 @@ impl Platform for Linux {
             Err(Errno::NOSYS) => Ok(()),
             waited => waited,
         }
+    }
+
+    fn release_preallocated(&self, root: BorrowedFd<'_>) -> bool {
+        file_system::release_preallocated(root)
     }
 
     fn disable_readahead(&self, file: BorrowedFd<'_>) {

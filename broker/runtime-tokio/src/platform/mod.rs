@@ -28,7 +28,7 @@ pub(crate) const NATIVE: &dyn Platform = &portable::Portable;
 pub(crate) struct FileSystem {
     /// Whether it is on a local device and handled entirely by the kernel.
     pub(crate) is_local: bool,
-    /// Whether it is on another machine.
+    /// Whether any call may wait for another machine or process.
     pub(crate) is_remote: bool,
     /// Whether [`Platform::syncfs`] is supported.
     pub(crate) has_syncfs: bool,
@@ -98,4 +98,9 @@ pub(crate) trait Platform: Debug + Sync + std::panic::RefUnwindSafe {
 
     /// Advises the kernel to remove bytes from the page cache.
     fn evict(&self, _file: BorrowedFd<'_>, _offset: u64, _len: NonZeroU64) {}
+
+    /// See [`runtime::Disk::release_preallocated`].
+    fn release_preallocated(&self, _root: BorrowedFd<'_>) -> bool {
+        false
+    }
 }

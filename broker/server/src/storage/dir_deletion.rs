@@ -99,7 +99,13 @@ async fn remove<D: Disk>(disk: &D, dir: &Path) -> Result<(), DiskError> {
     for entry in disk.list(dir).await? {
         ignore_not_found(disk.remove_file(&dir.join(entry.name)).await)?;
     }
-    ignore_not_found(disk.remove_dir(dir).await)
+    match disk.remove_dir(dir).await {
+        // An operator may have moved the directory to another disk, and left a symbolic link.
+        Err(error) if error.kind == DiskErrorKind::WrongKind => {
+            disk.remove_file(dir).await.map_err(|_| error)
+        }
+        removed => ignore_not_found(removed),
+    }
 }
 
 fn ignore_not_found(removed: Result<(), DiskError>) -> Result<(), DiskError> {

@@ -257,12 +257,17 @@ impl<R: Runtime> Monitor<R> {
     async fn measure(&mut self) {
         let disk = &self.disk;
         // If the free space is unknown, only failed writes count.
-        let sample = Sample {
+        let mut sample = Sample {
             size: disk.size().await.unwrap_or(u64::MAX),
             free: disk.free().await.unwrap_or(u64::MAX),
             inodes: disk.inodes().await.unwrap_or(None),
             files: self.files.count(),
         };
+        let mut after = self.state;
+        after.measured(self.rt.now(), sample);
+        if after.rejects_records() && disk.release_preallocated().await {
+            sample.free = disk.free().await.unwrap_or(sample.free);
+        }
         self.state.measured(self.rt.now(), sample);
     }
 

@@ -52,6 +52,7 @@ impl From<DiskError> for OpenLogError {
         match error.kind {
             DiskErrorKind::NoSpace => OpenLogError::NoSpace(error),
             DiskErrorKind::Unreadable => OpenLogError::Unreadable(error),
+            DiskErrorKind::Io if error.op == "read" => OpenLogError::Unreadable(error),
             _ => OpenLogError::Failed(error.to_string()),
         }
     }
@@ -112,6 +113,9 @@ pub async fn open<D: Disk>(
         Err(Failure::Other(OpenLogError::Unreadable(error)))
             if corrupt.retries_until.is_some_and(|at| at <= now) =>
         {
+            if error.kind != DiskErrorKind::Unreadable {
+                return Err(OpenLogError::Failed(error.to_string()));
+            }
             (error.to_string(), Damage::in_file(&error.path))
         }
         Err(Failure::Other(error)) => return Err(error),
