@@ -55,8 +55,9 @@ fn is_root_file(name: &str) -> bool {
 
 fn is_log_file(paths: &BTreeSet<String>, dir: &str, name: &str) -> bool {
     match name.split_once('.') {
-        Some((_, "log" | "snapshot" | "journal-token")) => true,
-        Some((base, "index" | "timeindex" | "txnindex")) => paths.contains(&format!("{dir}/{base}.log")),
+        // The transaction index of a merged or deleted segment stays until the next roll.
+        Some((_, "log" | "snapshot" | "journal-token" | "txnindex")) => true,
+        Some((base, "index" | "timeindex")) => paths.contains(&format!("{dir}/{base}.log")),
         Some((_, "checkpoint")) => dir == METADATA_LOG,
         // The operator removes the first kind. The second records how much of an index is fsynced.
         _ if name.ends_with(".corrupt") || name.ends_with(".indexed.deleted") => true,

@@ -12,7 +12,7 @@ use model::time::Duration;
 use sim_checkers::checkers::Rule;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::durability::damage::{FILES, HEALED, SERVED};
-use sim_checkers::oracle::data_dir;
+use sim_checkers::oracle::{data_dir, metadata};
 use sim_runtime::disk::Snapshot;
 use sim_runtime::random::Stream;
 use sim_scenario::scenario::settings::{Damage, DamagedFile};
@@ -25,6 +25,8 @@ const CONFIGS: &[(&str, &str)] = &[
 ];
 /// The time for which the operator lets the cluster recover by itself.
 const OPERATOR_DELAY: Duration = Duration::from_secs(30);
+/// The time for a pass of the scrub and its repairs.
+const SCRUB_TIME: Duration = Duration::from_secs(30);
 /// The longest downtime of a node, and the longest time between two steps.
 const PAUSE_MS_MAX: u64 = 12_000;
 const FAULT: &str = "damage";
@@ -83,7 +85,13 @@ impl DamagePhase<'_> {
         run.start_brokers();
         self.wait_until_healed(None).await?;
         run.stop_and_scrub().await?;
-        run.brokers.iter().try_for_each(|broker| self.check_files(broker))
+        if run.brokers.iter().any(|broker| self.check_files(broker).is_err()) {
+            // Only the scrub finds damage that no read has needed.
+            run.start_brokers();
+            run.world.sleep(SCRUB_TIME).await;
+            run.stop_and_scrub().await?;
+        }
+        run.brokers.iter().try_for_each(|broker| self.judge(FILES, self.check_files(broker)))
     }
 
     /// Whether the quorum keeps its metadata without the node with this index.
@@ -228,15 +236,16 @@ impl DamagePhase<'_> {
         result
     }
 
-    fn check_files(&self, broker: &Broker) -> PhaseResult {
+    fn check_files(&self, broker: &Broker) -> Result<(), String> {
         let found = data_dir::scrub_at(&broker.files(), broker.node.clock().wall_ms());
-        // A producer snapshot has a checksum, and a broker reads an old one only after a truncation.
-        let damages_snapshots = self.run.scenario.settings.damaged_file == DamagedFile::ProducerSnapshot;
-        let wrong = found.iter().find(|file| !(damages_snapshots && file.path.ends_with(".snapshot")));
-        self.judge(
-            FILES,
-            wrong.map_or(Ok(()), |it| Err(format!("node {}: {}: {}", broker.id, it.path, it.why))),
-        )
+        // The manual lists the files that the scrub skips.
+        let is_skipped = |path: &str| match self.run.scenario.settings.damaged_file {
+            DamagedFile::ProducerSnapshot => path.ends_with(".snapshot"),
+            DamagedFile::MetadataLog => path.starts_with(metadata::DIR),
+            _ => false,
+        };
+        let wrong = found.iter().find(|file| !is_skipped(&file.path));
+        wrong.map_or(Ok(()), |it| Err(format!("node {}: {}: {}", broker.id, it.path, it.why)))
     }
 
     fn note(&mut self, damage: String) {

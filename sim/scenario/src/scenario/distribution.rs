@@ -16,7 +16,7 @@ use super::old_keys::{self, OldKeys};
 use super::quiet_period::QuietPeriod;
 use super::schedulers::Schedulers;
 use super::security::SecurityDistribution;
-use super::settings::{RunSettings, check_range};
+use super::settings::{SettingsDistribution, check_range};
 use super::stalls::Stalls;
 use super::transactions::TransactionsDistribution;
 use super::{BrokerParams, Scenario, TopicSpec, Topology};
@@ -64,7 +64,7 @@ pub struct Distribution {
     #[serde(default)]
     administrators: BTreeMap<AdminTask, u64>,
     #[serde(default)]
-    settings: RunSettings,
+    settings: SettingsDistribution,
     stalls: Option<Stalls>,
     quiet: Option<QuietPeriod>,
     transactions: Option<TransactionsDistribution>,
@@ -212,7 +212,10 @@ impl Distribution {
             fault.validate().map_err(|why| format!("fault {n}: {why}"))?;
         }
         distribution.scheduler.iter().try_for_each(Schedulers::validate)?;
-        OldKeys::take(&mut distribution.brokers.configs.clone(), distribution.settings)?;
+        OldKeys::take(
+            &mut distribution.brokers.configs.clone(),
+            distribution.settings.sample(&mut Stream::new(0, "settings"))?,
+        )?;
         Ok(distribution)
     }
 
@@ -237,7 +240,7 @@ impl Distribution {
         let stream = |part: &str| Stream::new(seed, &format!("scenario/{key}/{part}"));
         let count = self.brokers.count.sample(&mut stream("brokers")).max(1);
         let mut configs = self.brokers.configs(&stream);
-        let old_keys = OldKeys::take(&mut configs, self.settings)?;
+        let old_keys = OldKeys::take(&mut configs, self.settings.sample(&mut stream("settings"))?)?;
         let controllers = old_keys.settings.dedicated_controllers;
         let voters = self.brokers.voters.or((controllers > 0).then_some(controllers));
         let brokers: Vec<i32> = (1..=count as i32 + controllers as i32).collect();

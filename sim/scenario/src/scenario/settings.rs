@@ -6,7 +6,9 @@
 use super::Scenario;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use sim_runtime::random::Stream;
 use std::ops::RangeInclusive;
+use toml::{Table, Value};
 
 pub(super) const NODES_MAX: u64 = 1_000;
 const HOUR_MS: u64 = 3_600_000;
@@ -71,6 +73,37 @@ pub enum DamagedFile {
     Checkpoint,
     /// Any file in the directory of the metadata log.
     MetadataLog,
+}
+
+/// The `settings` of a scenario file. A value may be a list of choices, or `[low, high]`.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(try_from = "Table")]
+pub(super) struct SettingsDistribution(Table);
+
+impl TryFrom<Table> for SettingsDistribution {
+    type Error = String;
+
+    /// Checks every choice, so that no mistake waits for the seed that draws it.
+    fn try_from(table: Table) -> Result<SettingsDistribution, String> {
+        for (key, value) in &table {
+            for choice in value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice) {
+                parse(Table::from_iter([(key.clone(), choice.clone())]))?;
+            }
+        }
+        Ok(SettingsDistribution(table))
+    }
+}
+
+impl SettingsDistribution {
+    pub(super) fn sample(&self, stream: &mut Stream) -> Result<RunSettings, String> {
+        let mut table = self.0.clone();
+        super::swarm::sample_lists(&mut table, stream, Value::Integer)?;
+        parse(table)
+    }
+}
+
+fn parse(table: Table) -> Result<RunSettings, String> {
+    RunSettings::deserialize(table).map_err(|error| error.to_string())
 }
 
 /// What the harness and the clients do beyond their defaults.

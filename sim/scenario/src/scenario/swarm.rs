@@ -181,7 +181,11 @@ fn sample_configs(table: &mut Table, stream: &mut Stream) -> Result<(), String> 
 }
 
 /// Replaces each list by a sample: log-uniform for `[low, high]`, otherwise one item.
-fn sample_lists(table: &mut Table, stream: &mut Stream, number: fn(i64) -> Value) -> Result<(), String> {
+pub(super) fn sample_lists(
+    table: &mut Table,
+    stream: &mut Stream,
+    number: fn(i64) -> Value,
+) -> Result<(), String> {
     for (key, value) in table {
         let Value::Array(items) = value else { continue };
         *value = match items[..] {

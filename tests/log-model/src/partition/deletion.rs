@@ -145,6 +145,8 @@ impl Partition {
         if let Some((removal, first)) = removal.zip(first) {
             self.tasks.removal = Some(Box::pin(removal.run()));
             self.expected.unfinished.removal = first;
+        } else if let Some(listing) = self.log.begin_listing() {
+            self.tasks.removal = Some(Box::pin(listing.run()));
         }
         Ok(())
     }

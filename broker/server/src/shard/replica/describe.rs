@@ -10,7 +10,7 @@ const EPOCHS_MAX: usize = 20;
 impl<D: Disk> Partition<D> {
     /// The replica's role, offsets and size.
     pub(crate) fn describe_replica(&self) -> ReplicaLog {
-        let (stats, epochs) = (self.stats(), self.log.epochs());
+        let (stats, epochs) = (self.stats(None), self.log.epochs());
         let latest = epochs[epochs.len().saturating_sub(EPOCHS_MAX)..].iter();
         ReplicaLog {
             is_leader: self.leader().is_ok(),

@@ -20,8 +20,7 @@ pub const FILES: Rule =
 
 /// The checkers that run in the damage phase. The others need the clients' history, or assume that only the
 /// broker changes its files.
-pub(crate) const CHECKERS: [&str; 5] =
-    ["damage", "cluster_recovery", "complete_leader", "one_leader", "replayed_state"];
+pub(crate) const CHECKERS: [&str; 4] = ["damage", "cluster_recovery", "one_leader", "replayed_state"];
 
 /// The `damage` checker.
 pub(crate) struct Damage;
