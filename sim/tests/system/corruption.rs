@@ -1,5 +1,5 @@
 //! Tests a log that is corrupt on one replica and intact on the others: which broker serves it, and that it
-//! is repaired from its valid prefix.
+//! is repaired. `segment_repair` has further tests of open logs.
 
 use crate::disk::{DiskOp, NextFailure, SimFile};
 use crate::retention::{Fixture, SMALL, run};
@@ -65,6 +65,10 @@ impl Fixture {
         self.segments(node)[0].to_string_lossy().into_owned()
     }
 
+    fn last_segment(&self, node: usize) -> String {
+        self.segments(node).pop().unwrap().to_string_lossy().into_owned()
+    }
+
     /// Makes reads fail on a node for paths that contain this string.
     fn fail_reads(&self, node: usize, path_contains: &str) {
         (0..TRIES).for_each(|_| self.nodes[node].disk().fail_next(unreadable(path_contains)));
@@ -92,11 +96,14 @@ impl Fixture {
         self.nodes[node].ended().await;
     }
 
-    /// Cuts a node's power and removes its first segment.
+    /// Cuts a node's power and removes its first segment, as if the segment list did not have that yet.
     async fn lose_first_segment(&self, node: usize) {
         self.nodes[node].power_loss();
         let first = self.segments(node).remove(0);
-        self.nodes[node].boot(|runtime| async move { runtime.disk().remove_file(&first).await.unwrap() });
+        self.nodes[node].boot(|runtime| async move {
+            runtime.disk().remove_file(&first).await.unwrap();
+            let _ = runtime.disk().remove_file("t-0/segment-list.deleted".as_ref()).await;
+        });
         self.nodes[node].ended().await;
     }
 
@@ -107,7 +114,7 @@ impl Fixture {
         paths.filter(|path| path.ends_with(".corrupt")).collect()
     }
 
-    fn has_set_aside(&self, node: usize) -> bool {
+    pub(super) fn has_set_aside(&self, node: usize) -> bool {
         !self.set_aside(node).is_empty()
     }
 
@@ -150,7 +157,7 @@ async fn invert_last(file: SimFile) -> Result<(), DiskError> {
 }
 
 #[test]
-fn leader_with_a_read_error_resigns_and_keeps_the_records_that_it_can_verify() {
+fn leader_with_a_transient_read_error_keeps_leading() {
     run(60, CONFIGS, |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(30, 1).await;
@@ -158,7 +165,7 @@ fn leader_with_a_read_error_resigns_and_keeps_the_records_that_it_can_verify() {
         let (leader, _) = fixture.leader().await;
         assert_eq!(fixture.fetch_unreadable(leader).await, ErrorCode::KafkaStorageError);
         fixture.wait_whole().await;
-        assert_ne!(fixture.leader().await.0, leader);
+        assert_eq!(fixture.leader().await.0, leader);
         assert!(!(0..3).any(|node| fixture.has_set_aside(node)));
         fixture.produce(1, 1).await;
     });
@@ -172,8 +179,7 @@ fn leader_finds_corruption_when_a_follower_fetches_the_same_batches_again() {
         let second_batch = (fixture.segments(leader).remove(0), 120_000..130_000);
         fixture.nodes[leader].disk().rot(&[second_batch]).expect("the segment has those bytes");
         fixture.boot(stopped);
-        fixture.wait_repaired(leader).await;
-        assert_eq!((0..3).filter(|node| fixture.has_set_aside(*node)).count(), 1);
+        fixture.wait_whole().await;
         for node in 0..3 {
             assert_eq!(fixture.fetch_at(node, 101).await, ErrorCode::None, "node {node}");
         }
@@ -181,33 +187,13 @@ fn leader_finds_corruption_when_a_follower_fetches_the_same_batches_again() {
 }
 
 #[test]
-fn corrupt_log_is_kept_while_too_few_other_replicas_are_in_sync() {
-    run(61, CONFIGS, |fixture| async move {
-        fixture.in_sync(3).await;
-        fixture.produce(30, 1).await;
-        fixture.seconds(COLD_AFTER).await;
-        let (leader, _) = fixture.leader().await;
-        let stopped = if leader == 2 { 1 } else { 2 };
-        fixture.nodes[stopped].kill();
-        fixture.in_sync(2).await;
-        assert_eq!(fixture.fetch_unreadable(leader).await, ErrorCode::KafkaStorageError);
-        fixture.seconds(RETRY_AFTER).await;
-        assert_eq!((fixture.leader().await, fixture.has_set_aside(leader)), ((leader, 2), false));
-        fixture.boot(stopped);
-        fixture.in_sync(3).await;
-        fixture.wait_whole().await;
-        assert_ne!(fixture.leader().await.0, leader);
-    });
-}
-
-#[test]
-fn corrupt_leader_resigns_if_a_follower_cannot_reach_the_isr_without_its_records() {
+fn corrupt_leader_is_repaired_if_a_follower_cannot_reach_the_isr_without_its_records() {
     run(58, CONFIGS, |fixture| async move {
         let (leader, stopped) = fixture.produce_without_one_follower().await;
         let batch = (fixture.segments(leader).remove(1), 50_000..60_000);
         fixture.nodes[leader].disk().rot(&[batch]).expect("the segment has those bytes");
         fixture.boot(stopped);
-        fixture.wait_repaired(leader).await;
+        fixture.wait_whole().await;
         assert_eq!(fixture.fetch_at(stopped, 1).await, ErrorCode::None);
     });
 }
@@ -226,7 +212,7 @@ fn follower_that_starts_with_zeros_in_place_of_a_batch_is_repaired() {
 }
 
 #[test]
-fn follower_with_corrupt_record_re_replicates() {
+fn follower_with_corrupt_record_is_repaired() {
     run(62, CONFIGS, |fixture| async move {
         let follower = fixture.kill_follower_after_checkpoint().await;
         let first = fixture.segments(follower).remove(0);
@@ -237,9 +223,11 @@ fn follower_with_corrupt_record_re_replicates() {
         fixture.in_sync(3).await;
         // The last of the five records in the first segment.
         assert_eq!(fixture.fetch_at(follower, 4).await, ErrorCode::KafkaStorageError);
-        fixture.wait_repaired(follower).await;
-        assert_eq!(fixture.fetch_at(follower, 4).await, ErrorCode::None);
-        assert_eq!(fixture.set_aside(follower)[0], "t-0/00000000000000000004.log.corrupt");
+        fixture.wait_whole().await;
+        assert_eq!(
+            (fixture.fetch_at(follower, 4).await, fixture.has_set_aside(follower)),
+            (ErrorCode::None, false)
+        );
     });
 }
 
@@ -308,8 +296,8 @@ fn killed_leader_with_corrupt_record_does_not_lead_with_truncated_log() {
         fixture.produce(30, 1).await;
         let (leader, _) = fixture.leader().await;
         (0..3).for_each(|node| fixture.nodes[node].kill());
-        let first = fixture.segments(leader).remove(0);
-        fixture.modify_file(leader, first, invert_last).await;
+        let last = fixture.segments(leader).pop().unwrap();
+        fixture.modify_file(leader, last, invert_last).await;
         (0..3).for_each(|node| fixture.boot(node));
         fixture.wait_repaired(leader).await;
         assert_eq!(fixture.fetch_at(fixture.leader().await.0, 29).await, ErrorCode::None);
@@ -342,8 +330,8 @@ fn broker_starts_with_one_unreadable_log() {
         fixture.produce(30, 1).await;
         let follower = if fixture.leader().await.0 == 2 { 1 } else { 2 };
         fixture.nodes[follower].kill();
-        let first = fixture.first_segment(follower);
-        fixture.fail_reads(follower, &first);
+        let last = fixture.last_segment(follower);
+        fixture.fail_reads(follower, &last);
         fixture.boot(follower);
         for _ in 0..60 {
             if fixture.has_set_aside(follower) {
@@ -352,7 +340,7 @@ fn broker_starts_with_one_unreadable_log() {
             fixture.seconds(1).await;
         }
         // The new replica has a segment with the same name.
-        fixture.restore_reads(follower, &first);
+        fixture.restore_reads(follower, &last);
         fixture.wait_repaired(follower).await;
     });
 }
@@ -364,7 +352,7 @@ fn log_is_kept_after_transient_read_error() {
         fixture.produce(30, 1).await;
         let follower = if fixture.leader().await.0 == 2 { 1 } else { 2 };
         fixture.nodes[follower].kill();
-        fixture.nodes[follower].disk().fail_next(unreadable(&fixture.first_segment(follower)));
+        fixture.nodes[follower].disk().fail_next(unreadable(&fixture.last_segment(follower)));
         fixture.boot(follower);
         fixture.in_sync(3).await;
         fixture.seconds(RETRY_AFTER).await;

@@ -46,6 +46,7 @@ mod retention;
 mod rollbacks;
 mod rolls;
 mod scrub;
+mod segment_repair;
 mod sequence_gaps;
 mod set_aside;
 mod share_added_partitions;

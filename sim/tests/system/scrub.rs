@@ -43,6 +43,8 @@ fn scrub_continues_across_restarts_and_starts_the_repair() {
         run_briefly().await;
         let segments = fixture.files_with_suffix(node, ".log");
         let path = segments[segments.len() - 3].clone();
+        let content = || fixture.nodes[node].disk().live().read(&segments[segments.len() - 3]);
+        let intact = content();
         fixture.nodes[node].boot(move |runtime| async move {
             let file = runtime.disk().open(&path, OpenMode::Write).await.unwrap();
             file.write_at(500, vec![Bytes::from_static(b"changed")]).await.unwrap();
@@ -50,7 +52,7 @@ fn scrub_continues_across_restarts_and_starts_the_repair() {
         });
         fixture.nodes[node].ended().await;
         let mut runs = 0;
-        while fixture.files_with_suffix(node, ".corrupt").is_empty() {
+        while content() != intact {
             assert!(runs < 12, "the scrub has not reached the corrupt segment");
             run_briefly().await;
             runs += 1;
@@ -58,8 +60,6 @@ fn scrub_continues_across_restarts_and_starts_the_repair() {
         assert!(runs > 1, "the scrub has exceeded its rate");
         fixture.boot(node);
         fixture.in_sync(3).await;
-        let kept = fixture.files_with_suffix(node, ".corrupt");
-        assert!(!kept.contains(&segments[0].with_extension("log.corrupt")), "the valid prefix was not kept");
     });
 }
 

@@ -1,0 +1,171 @@
+//! Tests the repair of damaged segments in open logs, on three brokers.
+
+use crate::retention::{Fixture, SMALL, run, run_with};
+use bytes::Bytes;
+use protocol::ErrorCode;
+use protocol::messages::describe_corrupt_logs::{DescribeCorruptLogsRequest, obstacle};
+use std::path::PathBuf;
+
+/// acks=all fails if any replica leaves the ISR.
+const ALL_IN_SYNC: &[(&str, &str)] = &[SMALL, ("min.insync.replicas", "3")];
+const TWO_IN_SYNC: &[(&str, &str)] = &[SMALL, ("min.insync.replicas", "2")];
+/// A segment has five batches.
+const BATCHES: i64 = 28;
+/// Positions in the first batch of a segment.
+const EPOCH: usize = 13;
+const VALUE: usize = 500;
+
+fn segment(base: i64) -> PathBuf {
+    format!("t-0/{base:020}.log").into()
+}
+
+impl Fixture {
+    /// Produces batches, and waits until they have left the tail cache. Returns the leader.
+    async fn produce_old(&self, batches: i64) -> usize {
+        self.in_sync(3).await;
+        self.produce(batches as usize, 1).await;
+        self.seconds(35).await;
+        self.leader().await.0
+    }
+
+    fn segment_content(&self, node: usize, base: i64) -> Option<Bytes> {
+        self.nodes[node].disk().live().read(&segment(base))
+    }
+
+    fn flip_bit(&self, node: usize, base: i64, position: usize) {
+        let mut content = self.segment_content(node, base).unwrap().to_vec();
+        content[position] ^= 1;
+        self.nodes[node].disk().overwrite(&segment(base), content.into());
+    }
+
+    /// Reads each offset as a consumer that retries, and produces with acks=all while it waits.
+    async fn read_each(&self, node: usize) {
+        let deadline = self.soon();
+        for offset in 0..BATCHES {
+            while let Some(code) = Some(self.fetch_at(node, offset).await).filter(|it| *it != ErrorCode::None)
+            {
+                assert!(
+                    matches!(code, ErrorCode::KafkaStorageError | ErrorCode::NotLeaderOrFollower),
+                    "{code:?}"
+                );
+                assert!(::runtime::Runtime::now(&self.client) < deadline, "offset {offset} is not repaired");
+                self.produce(1, 1).await;
+                self.world.sleep(model::time::Duration::from_millis(50)).await;
+            }
+        }
+    }
+
+    /// What a node reports to `tidemark status`.
+    async fn obstacles(&self, node: usize) -> Vec<i8> {
+        let response = self.call(node, 4, &DescribeCorruptLogsRequest::default()).await;
+        response.corrupt_logs.iter().map(|log| log.obstacle).collect()
+    }
+}
+
+#[test]
+fn a_running_leader_repairs_any_damage_of_a_segment_and_keeps_leading() {
+    run(90, ALL_IN_SYNC, |fixture| async move {
+        let leader = fixture.produce_old(BATCHES).await;
+        let (disk, bases) = (fixture.nodes[leader].disk(), [0, 5, 10, 15, 20]);
+        let before = bases.map(|base| fixture.segment_content(leader, base));
+        disk.delete(&segment(0));
+        disk.overwrite(&segment(5), before[1].as_ref().unwrap().slice(..VALUE));
+        disk.make_unreadable(&segment(10), VALUE as u64);
+        fixture.flip_bit(leader, 15, EPOCH);
+        fixture.flip_bit(leader, 20, VALUE);
+        fixture.read_each(leader).await;
+        assert_eq!(bases.map(|base| fixture.segment_content(leader, base)), before);
+        assert_eq!((fixture.leader().await, fixture.obstacles(leader).await), ((leader, 3), vec![]));
+    });
+}
+
+#[test]
+fn replicas_that_are_all_damaged_repair_each_other() {
+    // In three closed segments, and in three batches of the active one.
+    for places in [[(0, VALUE), (10, VALUE), (20, VALUE)], [(25, VALUE), (25, 1500), (25, 2500)]] {
+        run(91, ALL_IN_SYNC, move |fixture| async move {
+            let leader = fixture.produce_old(BATCHES).await;
+            for (node, (base, position)) in places.into_iter().enumerate() {
+                fixture.flip_bit(node, base, position);
+            }
+            for node in 0..3 {
+                fixture.read_each(node).await;
+                assert!(!fixture.has_set_aside(node));
+            }
+            assert_eq!(fixture.leader().await, (leader, 3));
+        });
+    }
+}
+
+#[test]
+fn the_repair_of_the_oldest_of_a_hundred_segments_needs_no_other_one() {
+    run(92, ALL_IN_SYNC, |fixture| async move {
+        let leader = fixture.produce_old(500).await;
+        fixture.flip_bit(leader, 0, VALUE);
+        for node in (0..3).filter(|node| *node != leader) {
+            (1..99).for_each(|later| fixture.nodes[node].disk().make_unreadable(&segment(5 * later), 0));
+        }
+        fixture.read_each(leader).await;
+        assert_eq!(fixture.leader().await, (leader, 3));
+    });
+}
+
+#[test]
+fn segments_that_are_missing_after_a_clean_stop_are_fetched_without_a_read() {
+    run(93, TWO_IN_SYNC, |fixture| async move {
+        fixture.produce_old(BATCHES).await;
+        fixture.nodes[1].kill();
+        fixture.boot_for(1, Some(10));
+        fixture.nodes[1].ended().await;
+        let before = [0, 15].map(|base| fixture.segment_content(1, base));
+        [0, 15].into_iter().for_each(|base| fixture.nodes[1].disk().delete(&segment(base)));
+        fixture.boot(1);
+        fixture.wait_whole().await;
+        assert_eq!([0, 15].map(|base| fixture.segment_content(1, base)), before);
+    });
+}
+
+#[test]
+fn a_leader_without_space_for_the_repair_hands_the_partition_over() {
+    let settings = &[("tidemark.journal.bytes", "0"), ("tidemark.disk.reserve.bytes", "65536")];
+    run_with(94, settings, &[("min.insync.replicas", "2")], |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(4, 500).await;
+        let leader = fixture.produce_old(0).await;
+        let disk = fixture.nodes[leader].disk();
+        disk.set_size(disk.used_bytes() + (1 << 20));
+        fixture.flip_bit(leader, 0, VALUE);
+        for _ in 0..20 {
+            assert_eq!(fixture.fetch_at(leader, 0).await, ErrorCode::KafkaStorageError);
+            fixture.seconds(1).await;
+        }
+        let (next, in_sync) = fixture.leader().await;
+        assert_eq!((fixture.fetch_at(next, 0).await, in_sync), (ErrorCode::None, 3));
+        assert_eq!(fixture.obstacles(leader).await, [obstacle::NO_SPACE]);
+        disk.set_size(1 << 30);
+        fixture.read_each(leader).await;
+    });
+}
+
+#[test]
+fn without_any_copy_the_replicas_keep_their_other_records_and_their_leader() {
+    run(95, ALL_IN_SYNC, |fixture| async move {
+        let leader = fixture.produce_old(BATCHES).await;
+        (0..3).for_each(|node| fixture.flip_bit(node, 5, VALUE));
+        for _ in 0..30 {
+            assert_eq!(fixture.fetch_at(leader, 5).await, ErrorCode::KafkaStorageError);
+            assert_eq!(fixture.fetch_at(leader, 6).await, ErrorCode::None);
+            fixture.seconds(1).await;
+        }
+        assert_eq!(
+            (fixture.leader().await, fixture.obstacles(leader).await),
+            ((leader, 3), vec![obstacle::NO_COPY])
+        );
+        // An operator restores one copy.
+        fixture.flip_bit((leader + 1) % 3, 5, VALUE);
+        fixture.seconds(15).await;
+        for node in 0..3 {
+            assert_eq!(fixture.fetch_at(node, 5).await, ErrorCode::None);
+        }
+    });
+}
