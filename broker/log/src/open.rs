@@ -176,23 +176,14 @@ impl<D: Disk> Log<D> {
         files: DirListing,
         comparison: Option<&Comparison>,
     ) -> Result<(Log<D>, Recovered), OpenError> {
-        let DirListing {
-            mut segments,
-            mut snapshots,
-            transaction_indexes,
-            reset_markers,
-            has_epochs,
-            is_corrupt,
-            journal_tokens,
-            index_marks,
-            ..
-        } = files;
+        let DirListing { has_epochs, is_corrupt, journal_tokens, transaction_indexes, .. } = files;
+        let (mut segments, mut snapshots) = (files.segments, files.snapshots);
         let dir: Arc<Path> = dir.into();
         let clean_end = corruption::clean_end(&recovery, is_corrupt);
         // If an earlier start found corruption, never truncate, however the previous process stopped.
         let recovery =
             if is_corrupt { Recovery { clean: false, killed: true, ..recovery } } else { recovery };
-        for at in reset_markers {
+        for at in files.reset_markers {
             let bases: Vec<Offset> = segments.iter().map(|segment| segment.base).collect();
             let old = OldFiles { segments: &bases, snapshots: &snapshots };
             reset::finish(&disk, &dir, old, at).await?;
@@ -201,7 +192,7 @@ impl<D: Disk> Log<D> {
         }
         // Validate the whole last segment of a log that is known to be corrupt.
         let last = segments.last().filter(|_| !is_corrupt);
-        let mut mark = index_mark::select(&disk, &dir, index_marks, last).await?;
+        let mut mark = index_mark::select(&disk, &dir, files.index_marks, last).await?;
         if segments.is_empty() {
             for snapshot in snapshots {
                 files::remove(&disk, &dir, snapshot).await?;
@@ -232,23 +223,9 @@ impl<D: Disk> Log<D> {
             let found = log.open_result(true, 0, 0);
             (log, found)
         } else {
-            let (disk_handle, at) = (disk.clone(), dir.clone());
             let files =
                 FoundFiles { segments, epochs, snapshots: &mut snapshots, mark: &mut mark, clean_end };
-            let recovered = recovery::recover(disk, dir, config, recovery, files).await;
-            let failed = recovered.as_ref().err();
-            if failed.is_some() {
-                remove_temp_files(&disk_handle, &at).await;
-            }
-            match failed {
-                Some(OpenError::Disk(_)) => {}
-                Some(error) if (recovery.killed || recovery.clean) && !is_corrupt => {
-                    corruption::write_marker(&disk_handle, &at, error).await?
-                }
-                None if is_corrupt => corruption::remove_marker(&disk_handle, &at).await?,
-                _ => {}
-            }
-            recovered?
+            recover_or_mark(disk, dir, config, (recovery, is_corrupt), files).await?
         };
         if let Some(comparison) = comparison {
             comparison.attach(&mut log).await?;
@@ -270,6 +247,30 @@ impl<D: Disk> Log<D> {
             rewritten_bytes,
         }
     }
+}
+
+/// Recovers a log, and writes or removes its corruption marker.
+async fn recover_or_mark<D: Disk>(
+    disk: D,
+    dir: Arc<Path>,
+    config: LogConfig,
+    (recovery, is_corrupt): (Recovery, bool),
+    files: FoundFiles<'_>,
+) -> Result<(Log<D>, Recovered), OpenError> {
+    let recovered = recovery::recover(disk.clone(), dir.clone(), config, recovery, files).await;
+    let failed = recovered.as_ref().err();
+    if failed.is_some() {
+        remove_temp_files(&disk, &dir).await;
+    }
+    match failed {
+        Some(OpenError::Disk(_)) => {}
+        Some(error) if (recovery.killed || recovery.clean) && !is_corrupt => {
+            corruption::write_marker(&disk, &dir, error).await?
+        }
+        None if is_corrupt => corruption::remove_marker(&disk, &dir).await?,
+        _ => {}
+    }
+    recovered
 }
 
 /// Lists `dir`, and creates it if it is missing. On return its entry in its parent is durable.

@@ -173,7 +173,11 @@ impl ValidPrefix {
             let mut search =
                 Search { epochs: stored.clone().unwrap_or_default(), last: None, previous: None, clean_end };
             search.epochs.truncate_from_end(segments[first].0);
-            search.verify(disk, dir, &segments[first..], recovery).await?;
+            search
+                .verify(disk, dir, &segments[first..], |next| {
+                    next <= recovery.clean_to || list.explains_gap(next)
+                })
+                .await?;
             let Some(BatchEnd { segment, position, offset }) = search.last else { continue };
             if offset <= start {
                 break;
@@ -342,7 +346,7 @@ impl Search {
         disk: &D,
         dir: &Path,
         segments: &[(Offset, u64)],
-        recovery: &Recovery,
+        is_compacted_to: impl Fn(Offset) -> bool,
     ) -> Result<(), DiskError> {
         for (index, segment) in segments.iter().enumerate() {
             let next = segments.get(index + 1).map(|(base, _)| *base);
@@ -353,7 +357,7 @@ impl Search {
             let end = self.last.map_or(segment.0, |last| last.offset.max(segment.0));
             // Apache Kafka's cleaner leaves gaps between segments, and so does a gap too wide for an index.
             let continues = |next: Offset| {
-                next == end || (is_valid && (next <= recovery.clean_to || next.0 - end.0 >= GAP_MIN))
+                next == end || (is_valid && (is_compacted_to(next) || next.0 - end.0 >= GAP_MIN))
             };
             if !next.is_some_and(continues) {
                 break;

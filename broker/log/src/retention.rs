@@ -145,7 +145,8 @@ impl<D: Disk> RetentionCheck<D> {
                         report(segment.base);
                         match self.last_write(segment, error).await? {
                             Some(written) => written,
-                            // Other replicas may have the missing file, so it expires only with a later segment.
+                            // Other replicas may have the missing file, so it expires only with a later
+                            // segment.
                             None => continue,
                         }
                     }
@@ -183,8 +184,8 @@ impl<D: Disk> RetentionCheck<D> {
         Ok(RetentionResult { from, oldest: None })
     }
 
-    /// The time of the last write to a segment whose timestamps are unreadable. `None` if its file is missing,
-    /// or may be an older one.
+    /// The time of the last write to a segment whose timestamps are unreadable. `None` if its file is
+    /// missing, or may be an older one.
     async fn last_write(
         &self,
         segment: SealedSegment,

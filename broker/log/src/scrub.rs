@@ -247,7 +247,8 @@ impl<D: Disk> ScrubStep<D> {
         Ok(())
     }
 
-    /// Up to `count` entries from `first` on, of an index that has `all`. None if it is missing or unreadable.
+    /// Up to `count` entries from `first` on, of an index that has `all`. None if it is missing or
+    /// unreadable.
     async fn entries<E: IndexEntry>(
         &self,
         first: usize,

@@ -110,7 +110,7 @@ impl<D: Disk> Log<D> {
         let from = high_watermark.clamp(self.start, self.end.0);
         if from < self.producer_state.unstable.known_from && self.producers().has_markers() {
             self.producer_state.unstable =
-                self.rescan(from, UnstableHistory::starting_at(from)).await?.unstable;
+                self.rescan(from..self.end.0, UnstableHistory::starting_at(from)).await?.unstable;
         }
         self.forget_unstable(from);
         Ok(())

@@ -81,6 +81,8 @@ pub enum RepairState {
     NoCopy,
     /// The partition has no other replica.
     OnlyReplica,
+    /// Reads keep failing with an error that is no sign of damage.
+    NoAccess,
 }
 
 impl RepairState {
@@ -91,6 +93,7 @@ impl RepairState {
             RepairState::NoSpace => "no_space",
             RepairState::NoCopy => "no_copy",
             RepairState::OnlyReplica => "only_replica",
+            RepairState::NoAccess => "no_access",
         }
     }
 
@@ -98,6 +101,7 @@ impl RepairState {
     pub fn advice(self) -> &'static str {
         match self {
             RepairState::Running => "the broker is repairing it",
+            RepairState::NoAccess => "reads keep failing; check the permissions of the files, and the mount",
             RepairState::NoSpace => "the repair waits for disk space; free some on that broker",
             RepairState::NoCopy => {
                 "no running replica has a usable copy; start all replicas, or run `tidemark log salvage`"
@@ -158,6 +162,7 @@ impl<R: Runtime> Admin<R> {
                 let state = match log.obstacle {
                     obstacle::NO_SPACE => RepairState::NoSpace,
                     obstacle::NO_COPY => RepairState::NoCopy,
+                    obstacle::NO_ACCESS => RepairState::NoAccess,
                     obstacle::ONLY_REPLICA => RepairState::OnlyReplica,
                     _ => RepairState::Running,
                 };

@@ -273,8 +273,11 @@ impl<'a, D: Disk> Checker<'a, D> {
     fn check_gap(&mut self, base: Offset) -> bool {
         let (end, Recovery { log_start, clean_to, .. }) = (self.check.end, self.recovery);
         // Apache Kafka's cleaner leaves gaps between segments.
-        let is_compacted =
-            || base <= clean_to && !self.has_index_in(end..base) && !self.lacks_listed(&(end..base));
+        let is_compacted = || {
+            (base <= clean_to || self.list.explains_gap(base))
+                && !self.has_index_in(end..base)
+                && !self.lacks_listed(&(end..base))
+        };
         if base <= end.max(log_start)
             || base.0 - end.0 >= GAP_MIN
             || is_compacted()

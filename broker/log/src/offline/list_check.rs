@@ -4,10 +4,12 @@ use super::check::Checker;
 use super::finding::{Finding, Severity};
 use crate::evidence::{Action, Place, action};
 use crate::names::{self, segment_file};
+use crate::open::FoundSegment;
+use crate::segment_list::compare::check_unlisted;
 use crate::segment_list::format::Digest;
 use crate::{repair, segment_list};
 use model::Offset;
-use runtime::{Disk, DiskError};
+use runtime::{Disk, DiskError, EntryKind};
 use std::ops::Range;
 use std::path::Path;
 
@@ -24,7 +26,16 @@ impl<D: Disk> Checker<'_, D> {
             ));
             return Ok(());
         };
-        for (base, defect) in list.compare(&repair::segments(&self.listing), self.recovery.log_start) {
+        let files = repair::segments(&self.listing);
+        let mut defects = list.compare(&files, self.recovery.log_start);
+        let found = files.iter().map(|&(base, size)| {
+            let [offset_index, time_index] =
+                [names::OFFSET_INDEX, names::TIME_INDEX].map(|it| self.len(base, it));
+            let is_listed = list.covering(base).is_some();
+            (base, FoundSegment { base, size, offset_index, time_index, is_listed, is_lost: false })
+        });
+        check_unlisted(&mut defects, &self.data.disk, dir, &found.collect(), &self.recovery, true).await?;
+        for (base, defect) in defects {
             if action(defect, Place::Fsynced) == Action::SetAside {
                 let path = segment_file(dir, base, names::LOG);
                 let message = "another segment has replaced this one; it is renamed to *.corrupt";
@@ -38,12 +49,18 @@ impl<D: Disk> Checker<'_, D> {
         Ok(())
     }
 
+    /// The size of a segment's file with this suffix.
+    fn len(&self, base: Offset, suffix: &str) -> Option<u64> {
+        let name = format!("{:020}{suffix}", base.0);
+        let entry = &self.listing[self.listing.binary_search_by(|entry| entry.name.cmp(&name)).ok()?];
+        if let EntryKind::File { len } = entry.kind { Some(len) } else { None }
+    }
+
     /// Whether a listed segment that has some of these offsets is missing, or has another size.
     pub(super) fn lacks_listed(&self, offsets: &Range<Offset>) -> bool {
-        let files = repair::segments(&self.listing);
         let mut within =
             self.list.entries.iter().filter(|it| it.base < offsets.end && offsets.start < it.end);
-        within.any(|entry| !files.contains(&(entry.base, entry.size)))
+        within.any(|entry| self.len(entry.base, names::LOG) != Some(entry.size))
     }
 
     /// Compares a segment whose batches are all valid with its entry.
@@ -52,7 +69,8 @@ impl<D: Disk> Checker<'_, D> {
         // The check of the gap reports a file that is too short, with the lost offsets.
         let is_short = size < entry.size && self.check.end < entry.end;
         if !is_short && (entry.size != size || entry.digest.is_some_and(|listed| listed != digest)) {
-            let message = "the batches are valid, but are not the ones in the segment list";
+            let message = "the batches are valid, but are not the ones in the segment list; a salvage \
+                           keeps them, which can bring back deleted keys";
             self.check.findings.push(Finding::corrupt(path, message));
         }
     }

@@ -18,6 +18,7 @@ use model::Offset;
 use records::batch::{BatchHeader, HEADER_LEN};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::path::PathBuf;
 
 /// Why the producer state could not be rebuilt.
@@ -88,7 +89,7 @@ impl<D: Disk> Log<D> {
         self.replay_producers(from).await?;
         self.restore_snapshot_state();
         match incomplete_from {
-            Some(at) => self.rebuild_aborted(at).await,
+            Some(at) => self.rebuild_aborted(std::iter::once(at..self.end.0)).await,
             None => Ok(()),
         }
     }
@@ -105,10 +106,15 @@ impl<D: Disk> Log<D> {
         unsynced.into_iter().chain(unindexed).min()
     }
 
-    /// Finds the aborted transactions from `from` on in the batches, and stores them.
-    pub(crate) async fn rebuild_aborted(&mut self, from: Offset) -> Result<(), ReplayError> {
-        let found = self.rescan(from, UnstableHistory::starting_at(self.end.0)).await?;
-        self.producer_state.transactions.add_rebuilt(&found.transactions.aborted);
+    /// Finds the transactions that markers in these ranges abort, and stores them.
+    pub(crate) async fn rebuild_aborted(
+        &mut self,
+        ranges: impl IntoIterator<Item = Range<Offset>>,
+    ) -> Result<(), ReplayError> {
+        for markers in ranges {
+            let found = self.rescan(markers, UnstableHistory::starting_at(self.end.0)).await?;
+            self.producer_state.transactions.add_rebuilt(&found.transactions.aborted);
+        }
         match self.save_aborted().await {
             // The next roll saves them, or the next start rebuilds them again.
             Err(error) if error.kind == DiskErrorKind::NoSpace => Ok(()),
@@ -130,16 +136,16 @@ impl<D: Disk> Log<D> {
         self.replay_producers(from.unwrap_or(Offset::ZERO)).await
     }
 
-    /// Replays the batches from the last snapshot at or below `from` into a new state, which has the history
-    /// of the markers from there on.
+    /// Replays the batches from the last snapshot at or below `offsets` to their end into a new state, which
+    /// has the history of the markers from there on.
     pub(crate) async fn rescan(
         &self,
-        from: Offset,
+        offsets: Range<Offset>,
         unstable: UnstableHistory,
     ) -> Result<ProducerState, ReplayError> {
-        let (table, at) = self.snapshot_at_or_below(from).await?;
+        let (table, at) = self.snapshot_at_or_below(offsets.start).await?;
         let mut state = ProducerState { table, unstable, ..ProducerState::default() };
-        self.replay(&mut state, at).await?;
+        self.replay(&mut state, at, offsets.end).await?;
         Ok(state)
     }
 
@@ -154,13 +160,13 @@ impl<D: Disk> Log<D> {
 
     async fn replay_producers(&mut self, from: Offset) -> Result<(), ReplayError> {
         let mut state = std::mem::take(&mut self.producer_state);
-        let replayed = self.replay(&mut state, from).await;
+        let replayed = self.replay(&mut state, from, self.end.0).await;
         self.producer_state = state;
         replayed
     }
 
-    /// Applies the batches from `from` on to `state`, which describes the batches below `from`.
-    async fn replay(&self, state: &mut ProducerState, from: Offset) -> Result<(), ReplayError> {
+    /// Applies the batches between `from` and `to` to `state`, which describes the batches below `from`.
+    async fn replay(&self, state: &mut ProducerState, from: Offset, to: Offset) -> Result<(), ReplayError> {
         if from < self.first_base() {
             // The deleted batches after the snapshot may have had the markers. A transaction that is still
             // open starts again at its next batch.
@@ -169,8 +175,8 @@ impl<D: Disk> Log<D> {
         let sealed = self.sealed.iter().map(|segment| (segment.base, segment.size));
         let segments: Vec<(Offset, u64)> = sealed.chain([(self.active.base, self.active.size)]).collect();
         let ends = segments.iter().skip(1).map(|(base, _)| *base).chain([self.end.0]);
-        for (segment, end) in segments.iter().zip(ends).filter(|(_, end)| *end > from) {
-            self.replay_segment(state, *segment, from, end).await?;
+        for (segment, end) in segments.iter().zip(ends).filter(|((base, _), end)| *end > from && *base < to) {
+            self.replay_segment(state, *segment, from, end.min(to)).await?;
         }
         Ok(())
     }

@@ -10,6 +10,7 @@ use super::output::Output;
 use super::{Copied, RangeRepair, Replicas, valid_batches};
 use crate::batch_scanner::{BatchScanner, ScanStep};
 use crate::cleaner::{CleanerError, Host};
+use crate::evidence::Action;
 use crate::producers::files;
 use crate::swap::Origin;
 use bytes::Bytes;
@@ -81,7 +82,7 @@ impl<D: Disk> RangeRepair<D> {
                 is_clipped: false,
             };
             let copied = copy.run(replicas, host).await;
-            let aborted = if copy.is_identical() { Default::default() } else { copy.output.aborted() };
+            let aborted = copy.output.aborted();
             let has_old_batches = copy.has_old_batches();
             match copy
                 .output
@@ -160,20 +161,22 @@ impl<D: Disk> SegmentCopy<'_, D> {
         let from = end.max(repair.start);
         while self.fetched.pop_front_if(|(header, _)| header.last_offset() < from).is_some() {}
         let (first, count) = (self.replica, replicas.count());
-        let (mut order, mut failure) = ((first..count).chain(0..first), Copied::Unavailable(from));
+        let (mut order, mut differs, mut lacks_response) = ((first..count).chain(0..first), false, false);
         loop {
             if let Some(batch) = self.fetched.pop_front_if(|(header, _)| continues(header)) {
                 self.fetched_bytes += batch.1.len() as u64;
                 return Ok(batch);
             }
             // A replica outside the ISR may have diverged.
-            if !self.fetched.is_empty() && replicas.is_in_sync(self.replica) {
-                failure = Copied::Differs;
-            }
+            differs |= !self.fetched.is_empty() && replicas.is_in_sync(self.replica);
             let Some(replica) = order.next() else { break };
             (self.replica, self.fetched) =
                 (replica, valid_batches(replicas.fetch(replica, from).await).collect());
+            lacks_response |= self.fetched.is_empty() && replicas.is_in_sync(replica);
         }
+        // A gap is harmless only if no replica can fill it.
+        let is_undecided = lacks_response && repair.scrub.segment.action() == Some(Action::Compare);
+        let failure = if differs && !is_undecided { Copied::Differs } else { Copied::Unavailable(from) };
         // The attempt above may have been skipped.
         let Some(old) = &mut self.old else { return Err(failure) };
         old.missed = 0;

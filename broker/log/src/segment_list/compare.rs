@@ -22,6 +22,7 @@ use crate::{Log, LogConfig, OpenError, Recovery, recovery};
 use model::Offset;
 use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -107,7 +108,7 @@ impl Comparison {
             self.check_successor(disk, dir, &mut all, end, recovery.recovery_point).await?;
             recovery.recovery_point = recovery.recovery_point.max(end);
         }
-        self.check_unlisted(disk, dir, &all, recovery, is_compacted).await?;
+        check_unlisted(&mut self.defects, disk, dir, &all, recovery, is_compacted).await?;
         let mut staged = StagedFiles::new(disk, dir);
         segments.clear();
         for (base, mut segment) in all {
@@ -162,38 +163,6 @@ impl Comparison {
         Ok(())
     }
 
-    /// Finds gaps and overlaps after the fsynced segments that the list lacks.
-    async fn check_unlisted<D: Disk>(
-        &mut self,
-        disk: &D,
-        dir: &Path,
-        all: &BTreeMap<Offset, FoundSegment>,
-        recovery: &Recovery,
-        is_compacted: bool,
-    ) -> Result<(), DiskError> {
-        for (found, &next) in all.values().zip(all.keys().skip(1)) {
-            let is_known = found.is_listed || self.defects.contains_key(&found.base);
-            let is_checked = !is_known && recovery.log_start < next && next <= recovery.recovery_point;
-            let Some(segment) = found.as_sealed().filter(|_| is_checked) else { continue };
-            let (end, indexed) = match ends(disk, dir, segment).await {
-                Ok(Some(ends)) => ends,
-                // A read or the scrub finds the cause.
-                Ok(None) | Err(DiskError { kind: DiskErrorKind::Unreadable, .. }) => continue,
-                Err(error) => return Err(error),
-            };
-            if (1..GAP_MIN).contains(&(next.0 - end.0)) && !is_compacted && next > recovery.clean_to {
-                self.defects.insert(found.base, Defect::Gap);
-            }
-            // After a crash, the later batches can instead be ones that an earlier release has moved.
-            let is_merged = recovery.clean || end <= recovery.clean_to;
-            if is_merged && (next..end).contains(&indexed) && all.range(end..).next().is_some() {
-                let replaced = all.range(next..end).filter(|(_, it)| !it.is_listed);
-                self.defects.extend(replaced.map(|(base, _)| (*base, Defect::Overlap)));
-            }
-        }
-        Ok(())
-    }
-
     /// Gives a log that was opened from those segments their digests and defects.
     pub(crate) async fn attach<D: Disk>(&self, log: &mut Log<D>) -> Result<(), DiskError> {
         log.list = ListState { is_kept: true, reach: self.reach, ..ListState::default() };
@@ -216,16 +185,57 @@ impl Comparison {
     pub(crate) async fn finish<D: Disk>(self, log: &mut Log<D>) -> Result<Corrections, OpenError> {
         let entries = self.list.entries.iter().map(|entry| (entry.base..entry.end, entry.aborted));
         let aborted = log.aborted_transactions();
-        let mut listed = entries.chain(self.list.tail.clone()).filter(|(offsets, _)| offsets.end > log.start);
-        let differing = listed.find(|(offsets, crc)| aborted_checksum(&aborted, offsets) != *crc);
-        let aborted_from = differing.map(|(offsets, _)| offsets.start);
-        if let Some(from) = aborted_from {
-            log.producer_state.transactions.discard(from..super::ALL.end);
-            log.rebuild_aborted(from).await?;
+        let (mut differing, mut rest): (Vec<Range<Offset>>, _) = (Vec::new(), super::ALL);
+        for (offsets, crc) in entries.chain(self.list.tail.clone()) {
+            rest.start = offsets.end;
+            if offsets.end > log.start && aborted_checksum(&aborted, &offsets) != crc {
+                let start =
+                    differing.pop_if(|last| last.end == offsets.start).map_or(offsets.start, |it| it.start);
+                differing.push(start..offsets.end);
+            }
+        }
+        let aborted_from = differing.first().map(|offsets| offsets.start);
+        if aborted_from.is_some() {
+            // A changed offset may have moved an entry beyond the list.
+            differing.push(rest);
+            differing.iter().for_each(|offsets| log.producer_state.transactions.discard(offsets.clone()));
+            log.rebuild_aborted(differing).await?;
             log.list.is_stale = true;
         }
         Ok(Corrections { aborted_from, ..self.corrections })
     }
+}
+
+/// Adds the gaps and overlaps after the fsynced segments that the list lacks.
+pub(crate) async fn check_unlisted<D: Disk>(
+    defects: &mut BTreeMap<Offset, Defect>,
+    disk: &D,
+    dir: &Path,
+    all: &BTreeMap<Offset, FoundSegment>,
+    recovery: &Recovery,
+    is_compacted: bool,
+) -> Result<(), DiskError> {
+    for (found, &next) in all.values().zip(all.keys().skip(1)) {
+        let is_known = found.is_listed || defects.contains_key(&found.base);
+        let is_checked = !is_known && recovery.log_start < next && next <= recovery.recovery_point;
+        let Some(segment) = found.as_sealed().filter(|_| is_checked) else { continue };
+        let (end, indexed) = match ends(disk, dir, segment).await {
+            Ok(Some(ends)) => ends,
+            // A read or the scrub finds the cause.
+            Ok(None) | Err(DiskError { kind: DiskErrorKind::Unreadable, .. }) => continue,
+            Err(error) => return Err(error),
+        };
+        if (1..GAP_MIN).contains(&(next.0 - end.0)) && !is_compacted && next > recovery.clean_to {
+            defects.insert(found.base, Defect::Gap);
+        }
+        // After a crash, the later batches can instead be ones that an earlier release has moved.
+        let is_merged = recovery.clean || end <= recovery.clean_to;
+        if is_merged && (next..end).contains(&indexed) && all.range(end..).next().is_some() {
+            let replaced = all.range(next..end).filter(|(_, it)| !it.is_listed);
+            defects.extend(replaced.map(|(base, _)| (*base, Defect::Overlap)));
+        }
+    }
+    Ok(())
 }
 
 /// The end offset of a segment's batches, and the highest offset in its indexes. `None` if a header is

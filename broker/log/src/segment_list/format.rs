@@ -95,6 +95,12 @@ impl SegmentList {
         self.entries.get(self.entries.partition_point(|it| it.end <= offset)).filter(|it| it.base <= offset)
     }
 
+    /// Whether a segment that was written or verified as a whole is followed by the one at `next`. Any gap
+    /// before that is then compaction's.
+    pub(crate) fn explains_gap(&self, next: Offset) -> bool {
+        self.covering(next.plus(-1)).is_some_and(|it| it.end == next && it.digest.is_some())
+    }
+
     pub(crate) fn encode(&self) -> Bytes {
         let segments = self.entries.iter().map(|ListEntry { base, end, size, digest, aborted, defect }| {
             let digest = digest.map_or("-".to_owned(), |it| format!("{:08x}/{}", it.crc, it.records));

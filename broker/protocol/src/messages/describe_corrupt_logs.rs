@@ -14,6 +14,8 @@ pub mod obstacle {
     pub const NO_COPY: i8 = 2;
     /// The partition has no other replica.
     pub const ONLY_REPLICA: i8 = 3;
+    /// Reads keep failing with an error that is no sign of damage.
+    pub const NO_ACCESS: i8 = 4;
 }
 
 records::message! {

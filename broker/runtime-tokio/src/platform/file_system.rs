@@ -101,9 +101,9 @@ pub(crate) fn is_remote(root: &impl AsFd) -> bool {
     kind(root).is_none_or(|kind| ![EXT4, XFS, BTRFS, BCACHEFS, F2FS, OVERLAYFS, TMPFS, ZFS].contains(&kind))
 }
 
-/// XFS reserves blocks beyond the end of growing files, and counts them as used. The call that frees them needs
-/// privileges, but since Linux 5.12 an allocation that fails frees them too. One transaction takes all of its
-/// blocks or none, so the failing allocation takes no space from other writers.
+/// XFS reserves blocks beyond the end of growing files, and counts them as used. The call that frees them
+/// needs privileges, but since Linux 5.12 an allocation that fails frees them too. One transaction takes all
+/// of its blocks or none, so the failing allocation takes no space from other writers.
 pub(crate) fn release_preallocated(root: BorrowedFd<'_>) -> bool {
     let Ok(stat) = rustix::fs::fstatvfs(root) else { return false };
     if kind(&root) != Some(XFS) || stat.f_bfree > XFS_EXTENT_BLOCKS / 2 {

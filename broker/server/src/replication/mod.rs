@@ -1,6 +1,7 @@
 //! Replica fetchers, AlterPartition requests, the repair of corrupt replicas, and the check of removed ones.
 
 pub(crate) mod alter_partition;
+mod corrupt_leaders;
 pub(crate) mod fetcher;
 mod peer_reads;
 pub(crate) mod removed_replicas;

@@ -1,7 +1,8 @@
 //! Reads a partition's committed batches from its other replicas.
 //!
 //! The requests are a consumer's, because only those are served by followers and by replicas outside the ISR.
-//! Apache Kafka's brokers serve them too. The broker's principal needs Read on the topic.
+//! Apache Kafka's brokers serve them too. The broker's principal needs Read on the topic. The requests have
+//! no leader epoch, because committed batches stay valid when the leader changes.
 
 use super::fetcher::Cluster;
 use crate::support::node_client::NodeClient;
@@ -9,7 +10,7 @@ use bytes::Bytes;
 use controller::ClusterImage;
 use log::Replicas;
 use model::time::Duration;
-use model::{LeaderEpoch, Offset, PartitionKey};
+use model::{Offset, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use runtime::Runtime;
@@ -30,8 +31,6 @@ const FETCH_BYTES: (i32, i32) = (16 << 10, 1 << 20);
 pub(super) struct PeerReads<R: Runtime> {
     rt: R,
     key: PartitionKey,
-    /// The leader epoch in which the ISR was read. A replica in another epoch rejects the requests.
-    epoch: LeaderEpoch,
     /// Each with whether it is in the ISR. Those come first.
     links: Vec<(NodeClient<R>, bool)>,
     max_bytes: i32,
@@ -56,8 +55,7 @@ impl<R: Runtime> PeerReads<R> {
             Some((link, partition.isr.contains(id)))
         }));
         links.sort_by_key(|(_, is_in_sync)| !is_in_sync);
-        let (epoch, max_bytes) = (partition.leader_epoch, FETCH_BYTES.0);
-        Some(PeerReads { rt: rt.clone(), key, epoch, links, max_bytes, denied: Arc::default() })
+        Some(PeerReads { rt: rt.clone(), key, links, max_bytes: FETCH_BYTES.0, denied: Arc::default() })
     }
 
     /// Leaves out the replicas that are not in the ISR.
@@ -68,7 +66,6 @@ impl<R: Runtime> PeerReads<R> {
     async fn request(&mut self, replica: usize, from: Offset) -> Option<Bytes> {
         let partition = FetchPartition {
             partition: self.key.index.0,
-            current_leader_epoch: self.epoch.0,
             fetch_offset: from.0,
             partition_max_bytes: self.max_bytes,
             ..FetchPartition::default()

@@ -1,5 +1,5 @@
-//! Repair of corrupt logs that cannot be opened, or that `segment_repair` cannot repair. The replica keeps its
-//! valid prefix, sets the rest aside, and fetches it from the leader again.
+//! Repair of corrupt logs that cannot be opened, or that `segment_repair` cannot repair. The replica keeps
+//! its valid prefix, sets the rest aside, and fetches it from the leader again.
 //!
 //! ```text
 //! the shards' corrupt logs ─▶ AssignReplicasToDirs(LOST) ─┬─ a complete replica leads ─▶ repair

@@ -3,7 +3,7 @@
 
 use log::{Damage, ReadError};
 use model::{Offset, PartitionKey};
-use runtime::DiskError;
+use runtime::{DiskError, DiskErrorKind};
 use std::sync::Arc;
 use tokio::sync::{Notify, mpsc};
 
@@ -73,8 +73,10 @@ pub fn suspected_segment(error: &ReadError) -> Option<Offset> {
     let (ReadError::Corrupt { path, .. } | ReadError::Disk(DiskError { path, .. })) = error else {
         return None;
     };
+    // Such an error is no defect, but a leader must not keep its partition if it lasts.
+    let is_io = matches!(error, ReadError::Disk(DiskError { kind: DiskErrorKind::Io, .. }));
     match Damage::in_file(path) {
-        Damage::Segment(base) => error.defect().map(|_| base),
+        Damage::Segment(base) => (is_io || error.defect().is_some()).then_some(base),
         _ => None,
     }
 }

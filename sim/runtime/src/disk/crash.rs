@@ -49,9 +49,9 @@ impl FileNode {
         let mut dirty = std::mem::take(&mut self.dirty);
         dirty.retain(|dirty| !dirty.sync_failed || rng.chance(FAILED_SYNC_KEPT_PPM));
         let image = if dirty.is_empty() { self.durable.clone() } else { self.surviving_image(&dirty, rng) };
-        let modified_ms = self.modified_ms;
+        let (modified_ms, unreadable) = (self.modified_ms, self.unreadable.take());
         *self = FileNode::from_image(image);
-        self.modified_ms = modified_ms;
+        (self.modified_ms, self.unreadable) = (modified_ms, unreadable);
     }
 
     fn surviving_image(&self, dirty: &[Dirty], rng: &mut Stream) -> super::image::Image {

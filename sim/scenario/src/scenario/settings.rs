@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use sim_runtime::random::Stream;
 use std::ops::RangeInclusive;
-use toml::{Table, Value};
+use toml::Table;
 
 pub(super) const NODES_MAX: u64 = 1_000;
 const HOUR_MS: u64 = 3_600_000;
@@ -97,7 +97,7 @@ impl TryFrom<Table> for SettingsDistribution {
 impl SettingsDistribution {
     pub(super) fn sample(&self, stream: &mut Stream) -> Result<RunSettings, String> {
         let mut table = self.0.clone();
-        super::swarm::sample_lists(&mut table, stream, Value::Integer)?;
+        super::swarm::sample_lists(&mut table, stream, toml::Value::Integer)?;
         parse(table)
     }
 }

@@ -85,7 +85,9 @@ impl Partition {
     pub(super) fn check_read(&self, read: PlannedRead) -> Outcome {
         let found = match self.env.run(read.slice.read_batches(read.prefers_range))? {
             Err(ReadError::Replaced) if read.is_replaced => return Ok(()),
-            Err(ReadError::Gone) if read.from < self.expected.start => return Ok(()),
+            Err(error) if error.defect() == Some(log::Defect::Missing) && read.from < self.expected.start => {
+                return Ok(());
+            }
             result => self.batches_of(self.env.unless_failed(result)?)?,
         };
         ensure_eq!(found, read.batches, "a read from {}", read.from);

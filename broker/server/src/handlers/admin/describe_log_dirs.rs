@@ -54,6 +54,7 @@ fn corrupt_log(image: &ClusterImage, log: &LogStats) -> Option<CorruptLog> {
         Some(Obstacle::NoSpace) => obstacle::NO_SPACE,
         Some(Obstacle::NoCopy) => obstacle::NO_COPY,
         Some(Obstacle::OnlyReplica) => obstacle::ONLY_REPLICA,
+        Some(Obstacle::NoAccess) => obstacle::NO_ACCESS,
     };
     let topic = image.topic(log.partition.topic)?.name.to_string();
     Some(CorruptLog { topic, partition_index: log.partition.index.0, obstacle })

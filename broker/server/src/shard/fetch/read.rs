@@ -363,8 +363,8 @@ impl ReadValidator {
     }
 
     /// The length and the end offset of the batches before the first corrupt one. With `verifies`, every
-    /// checksum is verified, so that the client can read an intact copy later. Otherwise that check is left to
-    /// the client.
+    /// checksum is verified, so that the client can read an intact copy later. Otherwise that check is left
+    /// to the client.
     fn valid_prefix(
         &self,
         batches: &[u8],

@@ -8,15 +8,16 @@ pub(crate) mod plan;
 pub(crate) mod steps;
 
 use super::Shard;
+use super::partition::Partition;
 use log::{Action, Log};
 use model::time::Duration;
-use model::{Instant, Offset, PartitionKey};
+use model::{Instant, LeaderEpoch, Offset, PartitionKey};
 use plan::{Obstacle, Plan, Step};
 use runtime::{Disk, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The time for which consumers or a truncation wait for a repair, before the broker takes another way.
-const PATIENCE: Duration = Duration::from_secs(3);
+const WAIT_MAX: Duration = Duration::from_secs(3);
 
 /// Size limit: the shard's partitions.
 pub(crate) type Repairs = BTreeMap<PartitionKey, LogRepair>;
@@ -26,20 +27,25 @@ pub(crate) type Repairs = BTreeMap<PartitionKey, LogRepair>;
 pub(crate) struct LogRepair {
     /// By base offset. Size limit: the log's segments.
     plans: BTreeMap<Offset, Plan>,
-    /// The first offset that each inspected segment cannot serve.
-    found: BTreeMap<Offset, Offset>,
-    since: Instant,
     /// When a read has last failed.
     reported_at: Instant,
-    /// The segment with a defect that a truncation would have to read.
-    blocks_truncation: Option<Offset>,
+    blocked: Option<BlockedTruncation>,
+}
+
+/// A truncation that would have to read a segment with a defect.
+#[derive(Clone, Copy)]
+struct BlockedTruncation {
+    segment: Offset,
+    /// The leader epoch in which the follower has to truncate.
+    epoch: LeaderEpoch,
+    since: Instant,
 }
 
 /// A log under repair, as its shard lists it.
 pub struct PendingRepair {
     pub partition: PartitionKey,
-    /// The segments whose next steps are due, each with whether that step is a copy.
-    pub due: Vec<(Offset, bool)>,
+    /// The segments whose inspection and whose copy have been due longest.
+    pub due: [Option<Offset>; 2],
     /// If this replica leads and its repair takes long: an offset that it cannot serve.
     pub unserved: Option<Offset>,
     /// When a read has last failed.
@@ -60,12 +66,29 @@ impl LogRepair {
             log.segment_bases().filter(|it| (first..log.end().0).contains(it)).collect();
         self.plans
             .retain(|base, plan| bases.contains(base) && (plan.step != Step::Confirm || now < plan.due));
-        self.found.retain(|base, _| self.plans.contains_key(base));
-        self.blocks_truncation.take_if(|base| !self.plans.contains_key(base));
+    }
+
+    /// The offset to hand the partition over for, if this replica leads.
+    fn unserved<D: Disk>(&self, partition: &Partition<D>, now: Instant) -> Option<Offset> {
+        // A handover takes this replica out of the ISR for a moment, which must not fail acks=all needlessly.
+        let is_dispensable =
+            partition.leader().ok()?.isr().members().count() > partition.config.min_insync_replicas as usize;
+        let readable = partition
+            .log
+            .damaged_segments()
+            .filter(|it| matches!(it.action, Action::Compare | Action::RebuildIndexes));
+        let readable: BTreeSet<Offset> = readable.map(|it| it.offsets.start).collect();
+        let (base, plan) = self.plans.iter().find(|(base, plan)| {
+            !readable.contains(base)
+                && now.since(plan.since) >= WAIT_MAX
+                && (plan.obstacle.is_some() || (is_dispensable && plan.found_at.is_some()))
+        })?;
+        Some(plan.found_at.unwrap_or(*base).max(partition.log.start()))
     }
 
     /// Inspects all segments again, after the log has changed.
     fn restart(&mut self, now: Instant) {
+        self.blocked = None;
         self.plans.values_mut().for_each(|plan| *plan = Plan::new(plan.step == Step::Confirm, now));
     }
 }
@@ -77,8 +100,7 @@ impl<R: Runtime> Shard<R> {
         let log = &partition.log;
         let base = log.segment_bases().take_while(|base| *base <= offset).last();
         let Some(base) = base.filter(|base| *base >= log.first_needed()) else { return };
-        let repair =
-            self.repairs.entry(key).or_insert_with(|| LogRepair { since: now, ..LogRepair::default() });
+        let repair = self.repairs.entry(key).or_default();
         repair.reported_at = now;
         let plan = repair.plans.entry(base).and_modify(|plan| plan.reported_again(now));
         plan.or_insert(Plan::new(base == log.active_base(), now));
@@ -99,11 +121,13 @@ impl<R: Runtime> Shard<R> {
     /// Whether a truncation to `to` has to wait, because it would fail on a corrupt segment.
     pub(crate) fn blocks_truncation(&mut self, key: PartitionKey, to: Offset) -> bool {
         let Some(repair) = self.repairs.get_mut(&key) else { return false };
-        repair.blocks_truncation = self.partitions[&key].log.damage_from(to);
+        let (partition, now) = (&self.partitions[&key], self.rt.now());
+        let (epoch, since) = (partition.epoch(), repair.blocked.map_or(now, |it| it.since));
+        repair.blocked =
+            partition.log.damage_from(to).map(|segment| BlockedTruncation { segment, epoch, since });
         let is_undecided =
-            |(base, plan): (_, &Plan)| plan.step == Step::Inspect && !repair.found.contains_key(base);
-        repair.blocks_truncation.is_some()
-            || (self.rt.now().since(repair.since) < PATIENCE && repair.plans.iter().any(is_undecided))
+            |it: &Plan| it.step == Step::Inspect && it.found_at.is_none() && now.since(it.since) < WAIT_MAX;
+        repair.blocked.is_some() || repair.plans.values().any(is_undecided)
     }
 
     /// Lists the repairs that remain.
@@ -112,20 +136,21 @@ impl<R: Runtime> Shard<R> {
         for (key, mut repair) in std::mem::take(&mut self.repairs) {
             let partition = &self.partitions[&key];
             repair.prune(&partition.log, now);
-            let takes_long = now.since(repair.since) >= PATIENCE;
+            repair
+                .blocked
+                .take_if(|it| it.epoch != partition.epoch() || !repair.plans.contains_key(&it.segment));
+            let blocked = repair.blocked.filter(|it| now.since(it.since) >= WAIT_MAX).map(|it| it.segment);
             let given_up =
                 repair.plans.iter().filter(|(_, plan)| plan.replaces_suffix).map(|(base, _)| *base);
-            let suffix = given_up.chain(repair.blocks_truncation.filter(|_| takes_long)).min();
-            let unserved = (partition.log.damaged_segments())
-                .find(|it| matches!(it.action, Action::ReplaceBatches | Action::ReplaceSegment))
-                .and_then(|it| Some(partition.log.start().max(*repair.found.get(&it.offsets.start)?)))
-                .filter(|_| takes_long && suffix.is_none() && partition.leader().is_ok());
+            let suffix = given_up.chain(blocked).min();
+            let unserved = repair.unserved(partition, now).filter(|_| suffix.is_none());
             self.set_corrupt_suffix(key, suffix);
             if !repair.plans.is_empty() {
-                let due = repair.plans.iter().filter(|(_, plan)| plan.due <= now);
-                let due = due
-                    .map(|(base, it)| (*base, matches!(it.step, Step::Copy(_) | Step::CopyPrefix(_))))
-                    .collect();
+                let due = [false, true].map(|is_copy| {
+                    let due =
+                        repair.plans.iter().filter(|(_, it)| it.due <= now && it.step.is_copy() == is_copy);
+                    due.min_by_key(|(_, plan)| plan.due).map(|(base, _)| *base)
+                });
                 pending.push(PendingRepair {
                     partition: key,
                     due,
@@ -140,9 +165,10 @@ impl<R: Runtime> Shard<R> {
 
     /// The status of an open log, if it is known to be corrupt.
     pub(crate) fn repair_status(&self, key: PartitionKey) -> Option<RepairStatus> {
-        let repair =
-            self.repairs.get(&key).filter(|_| self.partitions[&key].log.damaged_segments().next().is_some());
+        let repair = self.repairs.get(&key);
+        let is_damaged = repair.is_some() && self.partitions[&key].log.damaged_segments().next().is_some();
         let obstacle = repair.and_then(|it| it.plans.values().filter_map(|plan| plan.obstacle).max());
-        (repair.is_some() || self.is_open_and_corrupt(key)).then_some(RepairStatus { obstacle })
+        (is_damaged || obstacle.is_some() || self.is_open_and_corrupt(key))
+            .then_some(RepairStatus { obstacle })
     }
 }

@@ -18,6 +18,8 @@ const BACKOFF: (Duration, Duration) = (Duration::from_millis(500), Duration::fro
 const WASTED_BYTES_PER_MS: u64 = 20_000;
 /// The failures from which a log is replicated again if waiting does not help.
 const FAILURES_MAX: u32 = 3;
+/// The failures after which a leader epoch that no running replica contradicts counts as right.
+const EPOCH_FAILURES_MAX: u32 = 8;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
@@ -28,8 +30,13 @@ pub(crate) enum Step {
     Accept,
     /// With the offset that no replica had at the last attempt, which is requested first.
     Copy(Option<Offset>),
-    /// With the offset up to which the log is copied, once that is chosen.
-    CopyPrefix(Option<Offset>),
+    CopyPrefix,
+}
+
+impl Step {
+    pub(crate) fn is_copy(self) -> bool {
+        matches!(self, Step::Copy(_) | Step::CopyPrefix)
+    }
 }
 
 /// Why a repair has to wait.
@@ -38,6 +45,8 @@ pub enum Obstacle {
     NoSpace,
     NoCopy,
     OnlyReplica,
+    /// Reads keep failing with an error that is no sign of damage.
+    NoAccess,
 }
 
 /// What the metadata says about the partition.
@@ -47,6 +56,7 @@ pub struct Membership {
     /// Whether this replica is in the ISR, and whether all are.
     pub is_in_sync: bool,
     pub are_all_in_sync: bool,
+    pub are_all_running: bool,
     /// Whether a replica has denied this broker a consumer's fetch.
     pub is_denied: bool,
 }
@@ -57,7 +67,8 @@ pub(crate) enum Outcome {
     Found,
     NotCopied(Copied),
     NoSpace,
-    /// The step was cancelled, or an error says nothing about the segment.
+    NoAccess,
+    /// The step was cancelled.
     Interrupted,
 }
 
@@ -81,13 +92,27 @@ pub(crate) struct Plan {
     pub(crate) obstacle: Option<Obstacle>,
     /// Whether the log should be replicated again from this segment on. The steps continue until it is.
     pub(crate) replaces_suffix: bool,
+    /// The offset up to which a prefix is copied, once that is chosen.
+    pub(crate) prefix_to: Option<Offset>,
+    /// The first offset that the segment cannot serve, once an inspection has found a defect.
+    pub(crate) found_at: Option<Offset>,
+    pub(crate) since: Instant,
     failures: u32,
 }
 
 impl Plan {
     pub(crate) fn new(is_active: bool, now: Instant) -> Plan {
         let (step, due) = if is_active { (Step::Confirm, now + CONFIRM_TIME) } else { (Step::Inspect, now) };
-        Plan { step, due, obstacle: None, replaces_suffix: false, failures: 0 }
+        Plan {
+            step,
+            due,
+            obstacle: None,
+            replaces_suffix: false,
+            prefix_to: None,
+            found_at: None,
+            since: now,
+            failures: 0,
+        }
     }
 
     /// Records a further failed read.
@@ -98,29 +123,38 @@ impl Plan {
     }
 
     pub(crate) fn step_ended(&mut self, outcome: Outcome, facts: Facts, now: Instant) {
-        let Membership { has_others, are_all_in_sync, is_denied, .. } = facts.membership;
+        let Membership { has_others, are_all_in_sync, are_all_running, is_denied, .. } = facts.membership;
         let (defect, action) = facts.defect.unzip();
         let no_copy = Some(if has_others { Obstacle::NoCopy } else { Obstacle::OnlyReplica });
         let (obstacle, retry, is_futile) = match (outcome, self.step) {
             (Outcome::Found, _) if action == Some(Action::RebuildIndexes) => {
                 (Some(Obstacle::NoSpace), Step::Inspect, false)
             }
-            (Outcome::Found, _) if !has_others && defect == Some(Defect::OtherEpoch) => {
+            // Reads of the batch fail until this is decided, also those of a follower that is not in sync.
+            (Outcome::Found, _)
+                if defect == Some(Defect::OtherEpoch)
+                    && (!has_others || (are_all_running && self.failures >= EPOCH_FAILURES_MAX)) =>
+            {
                 return self.step = Step::Accept;
             }
             (Outcome::Found, _) => return self.step = Step::Copy(None),
             // Other replicas serve only committed records.
-            (Outcome::NotCopied(Copied::Unavailable(at)), _) => {
-                (no_copy, Step::Copy(Some(at)), is_denied || at >= facts.high_watermark)
-            }
+            (Outcome::NotCopied(Copied::Unavailable(at)), _) => (
+                no_copy,
+                Step::Copy(Some(at)),
+                (is_denied || at >= facts.high_watermark) && action != Some(Action::Compare),
+            ),
             (Outcome::NotCopied(_), Step::Copy(_)) if facts.is_compacted => {
-                return self.step = Step::CopyPrefix(None);
+                return self.step = Step::CopyPrefix;
             }
             (Outcome::NotCopied(_), Step::Copy(_)) if action == Some(Action::Compare) && are_all_in_sync => {
                 return self.step = Step::Accept;
             }
             (Outcome::NotCopied(_), step) => (no_copy, step, action != Some(Action::Compare)),
             (Outcome::NoSpace, step) => (Some(Obstacle::NoSpace), step, false),
+            (Outcome::NoAccess, step) => {
+                ((self.failures + 1 >= FAILURES_MAX).then_some(Obstacle::NoAccess), step, false)
+            }
             (Outcome::Interrupted, step) => (self.obstacle, step, self.replaces_suffix),
         };
         self.failures = self.failures.saturating_add(1);

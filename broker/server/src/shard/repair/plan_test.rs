@@ -6,7 +6,13 @@ const NOW: Instant = Instant(0);
 const DIFFERS: Outcome = Outcome::NotCopied(Copied::Differs);
 const CORRUPT: Facts = Facts {
     defect: Some((Defect::InvalidBatch, Action::ReplaceBatches)),
-    membership: Membership { has_others: true, is_in_sync: true, are_all_in_sync: true, is_denied: false },
+    membership: Membership {
+        has_others: true,
+        is_in_sync: true,
+        are_all_in_sync: true,
+        are_all_running: true,
+        is_denied: false,
+    },
     is_compacted: false,
     high_watermark: Offset(100),
     bytes: 0,
@@ -48,7 +54,7 @@ fn a_log_is_replicated_again_if_waiting_cannot_help() {
 
 #[test]
 fn a_compacted_log_that_differs_copies_a_whole_prefix() {
-    assert_eq!(after(1, DIFFERS, Facts { is_compacted: true, ..CORRUPT }).step, Step::CopyPrefix(None));
+    assert_eq!(after(1, DIFFERS, Facts { is_compacted: true, ..CORRUPT }).step, Step::CopyPrefix);
 }
 
 #[test]
@@ -65,4 +71,24 @@ fn a_large_copy_that_fails_again_pauses_longer() {
     let large = Facts { bytes: 1_000_000_000, ..CORRUPT };
     let pauses = [1, 2].map(|copies| after(copies, unavailable(5), large).due.since(NOW).as_secs());
     assert_eq!(pauses, [0, 51]);
+}
+
+#[test]
+fn an_epoch_that_no_running_replica_contradicts_is_accepted() {
+    let mut facts = Facts { defect: Some((Defect::OtherEpoch, Action::Compare)), ..CORRUPT };
+    for (are_all_running, step) in [(true, Step::Accept), (false, Step::Copy(None))] {
+        facts.membership = Membership { are_all_in_sync: false, are_all_running, ..facts.membership };
+        let mut plan = after(8, unavailable(5), facts);
+        plan.step_ended(Outcome::Found, facts, NOW);
+        assert_eq!(plan.step, step);
+    }
+}
+
+#[test]
+fn an_error_that_is_no_damage_is_retried_before_it_is_reported() {
+    let plans = [2, 3].map(|attempts| after(attempts, Outcome::NoAccess, Facts { defect: None, ..CORRUPT }));
+    assert_eq!(
+        plans.map(|it| (it.obstacle, it.replaces_suffix)),
+        [(None, false), (Some(Obstacle::NoAccess), false)]
+    );
 }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use log::cleaner::CleanerError;
 use log::{Copied, RangeRepair, ReadError, Replicas, Verdict};
 use model::{Offset, PartitionKey};
-use runtime::{Disk, OfflineReason, Runtime};
+use runtime::{Disk, DiskErrorKind, OfflineReason, Runtime};
 use std::pin::Pin;
 use std::sync::Arc;
 use tokio::sync::{SetOnce, oneshot};
@@ -19,13 +19,16 @@ use tracing::{debug, error, warn};
 pub struct BeginStep {
     pub partition: PartitionKey,
     pub base: Offset,
+    /// The kind of step for which the sender has room.
+    pub is_copy: bool,
     pub membership: Membership,
     pub replicas: Box<dyn Replicas>,
     /// Channel for the step. It is dropped if the step cannot begin now.
     pub reply: oneshot::Sender<StepWork>,
 }
 
-/// A step, which runs in the task that awaits it. It returns the fetched bytes if it has repaired the segment.
+/// A step, which runs in the task that awaits it. It returns the fetched bytes if it has repaired the
+/// segment.
 pub type StepWork = Pin<Box<dyn Future<Output = Option<u64>> + Send>>;
 
 /// The end of a step.
@@ -79,8 +82,8 @@ pub async fn is_served(replicas: &mut dyn Replicas, offset: Offset) -> bool {
 
 impl<R: Runtime> Shard<R> {
     pub(crate) fn begin_repair_step(&mut self, begin: BeginStep) {
-        let BeginStep { partition: key, base, membership, replicas, reply } = begin;
-        let Some((step, mut repair)) = self.prepare_step(key, base, membership) else { return };
+        let BeginStep { partition: key, base, is_copy, membership, replicas, reply } = begin;
+        let Some((step, mut repair)) = self.prepare_step(key, (base, is_copy), membership) else { return };
         let (name, start) = (self.partitions[&key].name.clone(), self.partitions[&key].log.start());
         let (dir, mut host) = (self.dir.clone(), self.begin_compaction_job(key, IoRateLimit::new(|| 0.0)));
         let mut replicas = Cancellable { replicas, cancelled: host.cancelled() };
@@ -99,7 +102,7 @@ impl<R: Runtime> Shard<R> {
                         Copied::Unavailable(at)
                     }
                     Step::Copy(_) => repair.copy_segment(&mut replicas, &mut host).await?,
-                    Step::CopyPrefix(_) => {
+                    Step::CopyPrefix => {
                         dir.checkpoints.forget_cleaned(name).await.map_err(CleanerError::of_write)?;
                         repair.copy_prefix(&mut replicas, &mut host).await?
                     }
@@ -121,10 +124,16 @@ impl<R: Runtime> Shard<R> {
     fn prepare_step(
         &mut self,
         key: PartitionKey,
-        base: Offset,
+        (base, is_copy): (Offset, bool),
         membership: Membership,
     ) -> Option<(Step, RangeRepair<R::Disk>)> {
-        let plan = self.repairs.get_mut(&key)?.plans.get_mut(&base)?;
+        let (plan, now) = (self.repairs.get_mut(&key)?.plans.get_mut(&base)?, self.rt.now());
+        if now < plan.due || plan.step.is_copy() != is_copy {
+            return None;
+        }
+        // If the step cannot begin, those of the log's other segments go first.
+        plan.due = now;
+        plan.prefix_to.take_if(|_| !membership.is_in_sync);
         if self.dir.failure.has_failed() || self.cleaning.covers(key) {
             self.cleaning.cancel(key);
             return None;
@@ -132,10 +141,10 @@ impl<R: Runtime> Shard<R> {
         let partition = self.partitions.get_mut(&key)?;
         let (high_watermark, log) = (partition.high_watermark(), partition.log.attached());
         // The last segment that the step needs, and the space for its copy.
-        let (last, bytes) = match &mut plan.step {
-            Step::CopyPrefix(_) if !membership.is_in_sync => return None,
-            Step::CopyPrefix(to) => {
-                let to = *to.get_or_insert(log.end().0);
+        let (last, bytes) = match plan.step {
+            Step::CopyPrefix if !membership.is_in_sync => return None,
+            Step::CopyPrefix => {
+                let to = *plan.prefix_to.get_or_insert(log.end().0);
                 (log.segment_bases().take_while(|base| *base < to).last()?, log.size_bytes())
             }
             Step::Copy(_) if membership.has_others => {
@@ -145,12 +154,14 @@ impl<R: Runtime> Shard<R> {
         };
         let (step, end) = (plan.step, log.segment_bases().find(|base| *base > last));
         match end {
-            _ if bytes > self.dir.space.usable_bytes() => {
+            _ if bytes > self.dir.space.usable_bytes()
+                || (end.is_none() && self.dir.space.rejects_records()) =>
+            {
                 self.plan_next_step(key, base, Outcome::NoSpace, (membership, 0))
             }
             None => self.operations.push(key, Operation::SealAll),
             Some(end) if log.recovery_point() < end => self.scheduler.sync_now(key),
-            Some(end) if matches!(step, Step::CopyPrefix(_)) && high_watermark < end => {}
+            Some(end) if step == Step::CopyPrefix && high_watermark < end => {}
             Some(end) => {
                 // The cache must not serve aborted records whose index entries the step removes.
                 self.tail.remove_below(key, end);
@@ -171,6 +182,7 @@ impl<R: Runtime> Shard<R> {
             return;
         };
         let (dir, repair) = (&partition.name, self.repairs.entry(key).or_default());
+        let is_known = repair.plans.get(&base).is_some_and(|plan| plan.found_at.is_some());
         let outcome = match result {
             Ok(StepResult::Inspected(verdict)) if !partition.log.attached().record_verdict(&verdict) => {
                 Some(Outcome::Interrupted)
@@ -182,7 +194,8 @@ impl<R: Runtime> Shard<R> {
                     None
                 }
                 Some(cause) => {
-                    if repair.found.insert(base, cause.offset).is_none() {
+                    repair.plans.entry(base).and_modify(|plan| plan.found_at = Some(cause.offset));
+                    if !is_known {
                         error!(%dir, segment = %base, defect = cause.defect.name(), %cause, "a segment is corrupt");
                     }
                     Some(Outcome::Found)
@@ -190,7 +203,7 @@ impl<R: Runtime> Shard<R> {
             },
             Ok(StepResult::Copied(Copied::Replaced(fetched_bytes))) => {
                 warn!(%dir, segment = %base, fetched_bytes, "repaired a segment from other replicas");
-                if let Step::CopyPrefix(_) = step {
+                if step == Step::CopyPrefix {
                     repair.restart(self.rt.now());
                     self.operations.push(key, Operation::SealAll);
                 }
@@ -199,8 +212,9 @@ impl<R: Runtime> Shard<R> {
             Ok(StepResult::Copied(copied)) => Some(Outcome::NotCopied(copied)),
             Err(CleanerError::Full(_)) => Some(Outcome::NoSpace),
             // No replica can read an old message format.
-            Err(CleanerError::Unreadable(ReadError::Corrupt { .. })) if !repair.found.contains_key(&base) => {
-                None
+            Err(CleanerError::Unreadable(ReadError::Corrupt { .. })) if !is_known => None,
+            Err(CleanerError::Unreadable(ReadError::Disk(error))) if error.kind == DiskErrorKind::Io => {
+                Some(Outcome::NoAccess)
             }
             Err(error) => {
                 debug!(%dir, segment = %base, %error, "a step of a repair has ended without a result");
@@ -237,6 +251,9 @@ impl<R: Runtime> Shard<R> {
         let reason = match plan.obstacle.filter(|obstacle| Some(*obstacle) != before) {
             None => return,
             Some(Obstacle::NoSpace) => "the disk has no space for the new files",
+            Some(Obstacle::NoAccess) => {
+                "reads keep failing. Check the permissions of the files, and the mount"
+            }
             Some(Obstacle::NoCopy) => "no running replica has a usable copy",
             Some(Obstacle::OnlyReplica) => {
                 "it is the only replica. Stop the node and run `tidemark log salvage`"
