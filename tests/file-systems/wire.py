@@ -12,6 +12,7 @@ HOST = "127.0.0.1"
 TOPIC = "events"
 # Long, because it should detect hangs, not slowness.
 TIMEOUT_SECONDS = 30
+CORRUPT_MESSAGE = 2
 KAFKA_STORAGE_ERROR = 56
 # The bytes before a batch's CRC, which the broker sets: the base offset, length, leader epoch and magic.
 BATCH_PREFIX_BYTES = 17
@@ -100,10 +101,10 @@ class BatchTemplate:
     The number is last, so that the slow CRC covers `filling` only once.
     """
 
-    def __init__(self, filling: bytes, timestamp: int, transaction: tuple[int, int, int] | None = None) -> None:
+    def __init__(self, filling: bytes, timestamp: int, transaction: tuple[int, int, int] | None = None, key: bytes = b"") -> None:
         """`transaction` has the producer id, the epoch and the sequence number of a transactional batch."""
-        # The attributes, both deltas and a null key. The number and the count of headers take 9 bytes.
-        record = b"\0\0\0\1" + varint(len(filling) + 8) + filling
+        # The attributes, both deltas and the key, which is null if empty. The number and the count of headers take 9 bytes.
+        record = b"\0\0\0" + (varint(len(key)) + key if key else b"\1") + varint(len(filling) + 8) + filling
         attributes = TRANSACTIONAL_FLAG if transaction else 0
         header = struct.pack(">hiqqqhii", attributes, 0, timestamp, timestamp, *(transaction or (-1, -1, -1)), 1)
         self.start = header + varint(len(record) + 9) + record
@@ -112,6 +113,10 @@ class BatchTemplate:
     def build(self, serial: int) -> bytes:
         end = struct.pack(">qb", serial, 0)
         return struct.pack(">qiibI", 0, len(self.start) + 18, -1, 2, crc32c(end, self.crc)) + self.start + end
+
+
+def offset_of(batch: bytes) -> int:
+    return int.from_bytes(batch[:8], "big")
 
 
 def serial_of(batch: bytes) -> int:
@@ -222,26 +227,41 @@ class Connection(socket.socket):
         error, _, offset = struct.unpack_from(">hqq", response, TOPIC_BYTES + 4)
         return None if error else offset
 
-    def batches(self, partition: int, end: int, start: int = 0) -> Iterator[bytes]:
-        """Fetches the batches from `start` to `end`. Each must have one record. A follower serves this version too."""
+    def fetch(self, partition: int, offset: int, max_bytes: int = 4 << 20) -> Iterator[bytes]:
+        """The complete batches of one response. A follower serves this version too."""
+        wanted = topic_with([struct.pack(">iiqqi", partition, -1, offset, -1, max_bytes)])
+        no_session = struct.pack(">iiiibii", -1, 1000, 1, max_bytes, 0, 0, -1)
+        response = self.call(1, 11, no_session + wanted + array([]) + string(""))
+        (error,) = struct.unpack_from(">h", response, TOPIC_BYTES + 14)
+        if error:
+            raise UnavailableError(f"partition {partition}: a fetch at offset {offset} gets error {error}")
+        # The session, the partition with its offsets, no aborted transactions, no preferred replica, and the length.
+        position = TOPIC_BYTES + 52
+        while position + 12 <= len(response):
+            end = position + 12 + struct.unpack_from(">i", response, position + 8)[0]
+            if end > len(response):
+                return
+            yield response[position:end]
+            position = end
+
+    def batches(self, partition: int, end: int, start: int = 0, allows_gaps: bool = False) -> Iterator[bytes]:
+        """Fetches the batches from `start` to `end`. Each must have one record.
+
+        `allows_gaps` is for a compacted or salvaged log. It skips missing offsets, and batches without records.
+        """
         # A response always has its first batch.
         offset, max_bytes = start, 4 << 20 if end - start > 1 else 1
         while offset < end:
-            wanted = topic_with([struct.pack(">iiqqi", partition, -1, offset, -1, max_bytes)])
-            no_session = struct.pack(">iiiibii", -1, 1000, 1, max_bytes, 0, 0, -1)
-            response = self.call(1, 11, no_session + wanted + array([]) + string(""))
-            (error,) = struct.unpack_from(">h", response, TOPIC_BYTES + 14)
-            if error:
-                raise UnavailableError(f"partition {partition}: a fetch at offset {offset} gets error {error}")
-            # The session, the partition with its offsets, no aborted transactions, no preferred replica, and the length.
-            position, first = TOPIC_BYTES + 52, offset
-            while offset < end and position + 12 <= len(response):
-                base, length = struct.unpack_from(">qi", response, position)
-                if position + 12 + length > len(response):
-                    break
-                assert base == offset, f"partition {partition}: offset {base} is in the place of {offset}"
-                yield response[position : position + 12 + length]
-                position += 12 + length
-                offset += 1
+            first = offset
+            for batch in self.fetch(partition, offset, max_bytes):
+                base = offset_of(batch)
+                is_next = base >= offset if allows_gaps else base == offset
+                assert is_next, f"partition {partition}: offset {base} is in the place of {offset}"
+                last_delta, count = struct.unpack_from(">23xi30xi", batch) if allows_gaps else (0, 1)
+                if count:
+                    yield batch
+                offset = base + last_delta + 1
+                if offset >= end:
+                    return
             if offset == first:
                 raise UnavailableError(f"partition {partition}: a fetch at offset {offset} is empty, and the end is {end}")

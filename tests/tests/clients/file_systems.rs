@@ -5,10 +5,18 @@
 use tidemark_tests::{Broker, binary, file_system_script, free_port, full, has_fuse, has_xfs, run};
 
 fn inject(fault: &str, options: &[&str]) {
+    run_fault("faults.py", fault, options);
+}
+
+fn storage_case(case: &str) {
+    run_fault("storage_cases.py", case, &[]);
+}
+
+fn run_fault(script: &str, fault: &str, options: &[&str]) {
     if Broker::skips_own() {
         return;
     }
-    let Some(mut script) = file_system_script("faults.py") else { return };
+    let Some(mut script) = file_system_script(script) else { return };
     script.arg(fault).arg("--binary").arg(binary()).args(["--port", &free_port().to_string()]);
     println!("{}", run(script.args(options), b"").expect(fault).text());
 }
@@ -57,4 +65,64 @@ fn disk_that_fills_under_buffered_appends_loses_no_acknowledged_record() {
 #[test]
 fn many_shards_stay_within_the_limit_on_open_files() {
     inject("many-shards", &[]);
+}
+
+#[test]
+fn only_replica_fails_reads_of_a_record_that_the_scrub_found_corrupt() {
+    storage_case("changed-record");
+}
+
+#[test]
+fn coordinator_does_not_load_a_changed_offset() {
+    storage_case("changed-commit");
+}
+
+#[test]
+fn active_segment_that_fills_the_disk_is_compacted() {
+    storage_case("full-compacted-log");
+}
+
+#[test]
+fn xfs_preallocation_does_not_count_as_used_space() {
+    if has_xfs() {
+        storage_case("xfs-preallocation");
+    }
+}
+
+#[test]
+fn disk_of_unknown_size_is_not_reported_as_full() {
+    storage_case("unknown-size");
+}
+
+#[test]
+fn node_starts_with_a_bad_sector_in_an_optional_file() {
+    if has_fuse() {
+        storage_case("unreadable-optional-files");
+    }
+}
+
+#[test]
+fn node_names_the_remedy_for_an_unreadable_checkpoint() {
+    if has_fuse() {
+        storage_case("unreadable-checkpoints");
+    }
+}
+
+#[test]
+fn corrupt_directory_fails_only_its_partition() {
+    storage_case("corrupt-directory");
+}
+
+#[test]
+fn topic_deletion_removes_a_symbolic_link() {
+    storage_case("symbolic-link");
+}
+
+#[test]
+fn procedures_of_the_recovery_guide_work_as_printed() {
+    if Broker::skips_own() {
+        return;
+    }
+    let Some(mut script) = file_system_script("recovery_guide.py") else { return };
+    println!("{}", run(script.arg("--binary").arg(binary()), b"").expect("recovery_guide.py").text());
 }

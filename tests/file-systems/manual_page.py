@@ -1,0 +1,51 @@
+"""Reads the commands and the numbered steps of a page of the manual, and records which of them a test has used."""
+
+import re
+from pathlib import Path
+
+MANUAL = Path(__file__).resolve().parents[2] / "docs" / "operate"
+
+
+class Section:
+    """The text from one heading to the next. Each line of a code block is a command, unless it begins with a log level."""
+
+    def __init__(self, title: str, text: str) -> None:
+        assert not re.search(r"^ *(```|~~~)", text, re.MULTILINE), f'"{title}" has a fenced block, which the test cannot run'
+        self.title = title
+        self.text = " ".join(text.split())
+        blocks = re.findall(r"^ {4,}(\S.*)", text, re.MULTILINE)
+        self.log_lines = [line for line in blocks if line.startswith(("ERROR ", "WARN "))]
+        self.commands = [line for line in blocks if line not in self.log_lines]
+        self.commands += sorted(set(re.findall(r"`((?:tidemark |kafka-)[^`]+)`", self.text)))
+        self.steps = [" ".join(step.split()) for step in re.findall(r"^\d+\. .*(?:\n {3}\S.*)*", text, re.MULTILINE)]
+        self.unused = {*self.commands, *self.steps, *self.log_lines}
+
+    def _use(self, items: list[str], part: str) -> str:
+        found = [item for item in items if part in item]
+        assert len(found) == 1, f'"{self.title}" must have "{part}" in exactly one of {items}'
+        self.unused.discard(found[0])
+        return found[0]
+
+    def command(self, part: str) -> str:
+        return self._use(self.commands, part)
+
+    def step(self, number: int, words: str) -> None:
+        """Records that the test now follows this step, which must have these words."""
+        self._use([step for step in self.steps if step.startswith(f"{number}. ")], words)
+
+    def log_pattern(self, part: str) -> str:
+        """A regular expression for a printed log line, in which `[...]` is any text."""
+        level, message = self._use(self.log_lines, part).split(" ", 1)
+        return ".*".join(re.escape(piece.strip()) for piece in [level, *message.split("[...]")])
+
+    def quoted(self, code: str) -> str:
+        """Returns an option, a name or a message that the section must have in backticks."""
+        assert f"`{code}`" in self.text, f'"{self.title}" does not have `{code}`'
+        return code
+
+
+def read_page(name: str) -> dict[str, Section]:
+    _, *parts = re.split(r"^#+ (.*)\n", (MANUAL / name).read_text(), flags=re.MULTILINE)
+    titles, texts = parts[::2], parts[1::2]
+    assert len(set(titles)) == len(titles), f"{name} repeats a heading"
+    return {title: Section(title, text) for title, text in zip(titles, texts, strict=True)}

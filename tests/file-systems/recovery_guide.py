@@ -1,0 +1,513 @@
+"""Follows the procedures of docs/operate/recovery.md with the commands that the page prints. Needs Linux and root.
+
+Each case has its own cluster. A run of all cases also fails if the page has a command or a numbered step that none has used.
+"""
+
+import argparse
+import re
+import shutil
+import signal
+import sys
+import time
+import traceback
+from collections.abc import Callable
+from pathlib import Path
+
+from chaos import CLONE_NEWNET
+from cluster import DISK_EXIT_CODES, Member
+from full_disk import wait_until
+from idle_cluster import IdleCluster, Roles, expect_logged, idle_cluster
+from loop_mount import run, unshare
+from manual_page import Section, read_page
+from numbered_records import (
+    assert_read_fails,
+    change_bit,
+    corrupt,
+    eventually,
+    expect_range,
+    numbers_in,
+    write,
+)
+from segment_files import segments
+from wire import TIMEOUT_SECONDS, TOPIC, Connection
+
+PAGE = read_page("recovery.md")
+REPAIR_PAGE = read_page("repair.md")
+LOG, METADATA_LOG = f"{TOPIC}-0", "__cluster_metadata-0"
+# They fill three closed segments and most of the active one.
+RECORDS = 200
+IN_CLOSED_SEGMENT, IN_ACTIVE_SEGMENT, LAST = 70, 190, RECORDS - 1
+# Longer than the 10 s for which the controller waits for further replicas before it elects one.
+ELECTION_SECONDS = 12
+
+
+def all_except(*lost: int) -> list[int]:
+    return [number for number in range(RECORDS) if number not in lost]
+
+
+def contents(node: Member, pattern: str) -> dict[str, bytes]:
+    return {file.name: file.read_bytes() for file in (node.data / LOG).glob(pattern)}
+
+
+def shorten_last_batch(node: Member) -> None:
+    """After a clean stop, this keeps the log from opening."""
+    run("truncate", "--size=-1000", segments(node)[-1])
+
+
+def back_up(node: Member) -> None:
+    run("cp", "-a", node.data, node.data.with_name("backup"))
+
+
+def restore(node: Member) -> None:
+    shutil.rmtree(node.data)
+    run("cp", "-a", node.data.with_name("backup"), node.data)
+
+
+def wait_for_status(cluster: IdleCluster, section: Section, code: int, text: str = "") -> str:
+    def check() -> str:
+        output = cluster.run(section.command("tidemark status"), code=code)
+        assert text in output, f'`status` does not print "{text}":\n{output}'
+        return output
+
+    return eventually(check)
+
+
+def elect_if_offline(cluster: IdleCluster) -> None:
+    """Waits until all brokers are unfenced, and then requests an unclean election if the partition has no leader."""
+
+    def is_offline() -> bool:
+        if cluster.partition().leader >= 0:
+            return False
+        assert all(broker["address"] for broker in cluster.status(1)["brokers"]), "a broker is fenced"
+        return True
+
+    if eventually(is_offline):
+        cluster.run(PAGE["Choose a copy"].command("elect-leaders"))
+
+
+def replace_disk(cluster: IdleCluster, node: Member) -> None:
+    section = PAGE["Replace a lost disk"]
+    section.step(1, "Stop the node, and provide an empty directory")
+    cluster.stop(node)
+    shutil.rmtree(node.data)
+    node.data.mkdir()
+    section.step(2, "Format it with the cluster id")
+    [cluster_id] = re.findall(r"^cluster (\S+),", wait_for_status(cluster, section, 1))
+    cluster.run(section.command("tidemark format").replace(" ID ", f" {cluster_id} "), node)
+    section.step(3, "Start the node")
+    cluster.start(node)
+
+
+def lost_disk(cluster: IdleCluster) -> None:
+    """Each broker also has the only replica of one partition of a second topic."""
+    node, *_ = cluster.create_topic(RECORDS, min_isr=2)
+    cluster.run("tidemark topics create single -p 3 -r 1")
+    for partition in range(3):
+        cluster.run(f"echo {partition} | tidemark produce single -p {partition}")
+    [lost] = [directory.name[-1] for directory in node.data.glob("single-?")]
+    replace_disk(cluster, node)
+    cluster.leader()
+    wait_for_status(cluster, PAGE["Replace a lost disk"], 1, f"1 offline or under-replicated:\n  single-{lost}: ")
+    cluster.run(PAGE["Elect leaders after a power loss"].command("elect-leaders"))
+    cluster.expect_records(range(RECORDS))
+    assert set(cluster.run("tidemark consume single --from-beginning -e").split()) == {"0", "1", "2"} - {lost}
+
+
+def lost_disk_of_dynamic_voter(cluster: IdleCluster) -> None:
+    node, other, _ = cluster.create_topic(RECORDS, min_isr=2)
+    replace_disk(cluster, node)
+    # Auto-join does this step.
+    PAGE["Replace a lost disk"].step(4, "replace the voter")
+    expect_logged(node, "removed the voter that had this node's ID")
+    expect_logged(node, "joined the metadata quorum as a voter")
+    cluster.expect_records(range(RECORDS))
+    # The quorum now needs the new voter to change the ISR.
+    cluster.stop(other)
+    cluster.expect_records(range(RECORDS))
+
+
+def reattached_disk(cluster: IdleCluster) -> None:
+    [node] = cluster.create_topic(RECORDS)
+    node.disk.cut_power()
+    assert node.terminate() in (0, *DISK_EXIT_CODES)
+    node.disk.remount()
+    cluster.start(node)
+    cluster.expect_records(range(RECORDS))
+
+
+def power_loss(cluster: IdleCluster) -> None:
+    """The only in-sync replica returns after the unclean election, with committed records that the new leader lacks."""
+    leader, follower = cluster.create_topic(100)
+    cluster.stop(follower)
+    write(cluster.leader(), range(100, 200))
+    checkpoint = leader.data / "replication-offset-checkpoint"
+    wait_until("the high watermark is saved", lambda: checkpoint.exists() and f"{TOPIC} 0 200" in checkpoint.read_text())
+    run("sync", "--file-system", leader.data)
+    cluster.cut_power(leader, cluster.nodes[-1])
+    cluster.start(follower, cluster.nodes[-1])
+    cluster.expect_no_leader()
+    cluster.run(PAGE["Elect leaders after a power loss"].command("elect-leaders"))
+    cluster.expect_records(range(100))
+    write(follower, [1000])
+
+    section = PAGE["Records that the leader lacks"]
+    cluster.start(leader)
+    expect_logged(leader, section.log_pattern("the leader lacks committed records"))
+    cluster.expect_records(dict(enumerate([*range(100), 1000])))
+    section.step(1, "Read the records")
+    [directory] = leader.data.glob(section.quoted("*.committed-*-stray"))
+    [name] = re.findall(r"committed-\d+", directory.name)
+    numbers = numbers_in(cluster.run(re.sub(r"committed-\d+", name, section.command("log dump")), leader))
+    assert numbers == list(range(100, 200)), f"{directory.name} has the records {numbers}"
+    section.step(2, "Produce again")
+    write(cluster.leader(), numbers)
+    section.step(3, "Remove the directory")
+    shutil.rmtree(directory)
+    cluster.expect_records(dict(enumerate([*range(100), 1000, *numbers])))
+
+
+def automatic_repair(cluster: IdleCluster) -> None:
+    """One replica loses a closed segment, and then the log of another cannot be opened."""
+    first, second, _ = cluster.create_topic(RECORDS, min_isr=2)
+    cluster.stop(first)
+    segments(first)[1].unlink()
+    cluster.start(first)
+    expect_logged(first, "repaired a segment from other replicas")
+    cluster.expect_records(range(RECORDS))
+    cluster.stop(second)
+    shorten_last_batch(second)
+    cluster.start(second)
+
+    section = PAGE["Clean up after an automatic repair"]
+    section.step(1, "shows all replicas in sync")
+    cluster.leader()
+    wait_for_status(cluster, section, 0, "all replicas are in sync")
+    section.step(2, "Remove the `*.corrupt` files")
+    cluster.run(f"rm data/{LOG}/*.corrupt", second)
+    cluster.run(f"rm -f data/{section.quoted('*.journal-corrupt')}", second)
+    cluster.expect_records(range(RECORDS))
+    cluster.stop(second)
+    cluster.run(PAGE["Inspect the files"].command("log verify"), second)
+
+
+def copy_that_the_controller_chooses(cluster: IdleCluster) -> None:
+    leader, *followers = cluster.create_topic(RECORDS, min_isr=2)
+    cluster.stop(*followers, leader)
+    shorten_last_batch(leader)
+    PAGE["Choose a copy"].step(1, "Start all brokers")
+    cluster.start(*cluster.brokers)
+    cluster.expect_records(range(RECORDS))
+
+
+def corrupt_last_leader(cluster: IdleCluster, on_follower: int) -> list[Member]:
+    """Leaves the partition offline, because its last leader cannot open the log. Returns that broker and the follower."""
+    leader, follower = cluster.create_topic(on_follower)
+    cluster.stop(follower)
+    write(cluster.leader(), range(on_follower, RECORDS))
+    cluster.stop(leader)
+    back_up(leader)
+    corrupt(leader, IN_ACTIVE_SEGMENT)
+    shorten_last_batch(leader)
+    before = contents(leader, "*.log")
+    PAGE["Choose a copy"].step(1, "Start all brokers")
+    cluster.start(leader, follower)
+    cluster.expect_no_leader()
+    assert contents(leader, "*.log") == before, "the broker has changed the corrupt log"
+    return [leader, follower]
+
+
+def copy_from_backup(cluster: IdleCluster) -> None:
+    node, _ = corrupt_last_leader(cluster, on_follower=100)
+    PAGE["Choose a copy"].step(2, "stop the node, restore them and start it")
+    cluster.stop(node)
+    cluster.run(f"cp backup/{LOG}/{segments(node)[-1].name} data/{LOG}", node)
+    cluster.start(node)
+    elect_if_offline(cluster)
+    cluster.expect_records(range(RECORDS))
+
+
+def copy_by_salvage(cluster: IdleCluster) -> None:
+    node, follower = corrupt_last_leader(cluster, on_follower=100)
+    PAGE["Choose a copy"].step(3, "stop the node and [salvage]")
+    salvage(cluster, node)
+    cluster.start(node, follower)
+    finish_salvage(cluster, node, all_except(IN_ACTIVE_SEGMENT, LAST))
+
+
+def copy_that_is_intact(cluster: IdleCluster) -> None:
+    corrupt_last_leader(cluster, on_follower=RECORDS)
+    PAGE["Choose a copy"].step(4, "It chooses the most complete replica")
+    cluster.run(PAGE["Choose a copy"].command("elect-leaders"))
+    cluster.expect_records(range(RECORDS))
+
+
+def copy_that_is_corrupt(cluster: IdleCluster) -> None:
+    node, _ = corrupt_last_leader(cluster, on_follower=100)
+    PAGE["Choose a copy"].step(4, "loses its records from the corruption on")
+    cluster.run(PAGE["Choose a copy"].command("elect-leaders"))
+    cluster.expect_records(range(IN_ACTIVE_SEGMENT))
+    kept = numbers_in(cluster.run(f"tidemark log dump data/{LOG}/*.corrupt --records", node, code=1))
+    assert set(kept) >= set(range(IN_ACTIVE_SEGMENT + 1, LAST)), f"the *.corrupt files have the records {kept}"
+
+
+def salvage(cluster: IdleCluster, node: Member) -> None:
+    """Follows the first three steps, which leave all brokers stopped."""
+    section, others = PAGE["Salvage"], [other for other in cluster.brokers if other is not node]
+    section.step(1, "Stop the node, and preview")
+    cluster.stop(node)
+    command, before, originals = section.command("log salvage"), contents(node, "*"), contents(node, "*.log")
+    if others:
+        assert "--last-copy" in cluster.run(f"{command} --execute 2>&1", node, code=8)
+        command += " " + section.quoted("--last-copy")
+    cluster.run(command, node)
+    assert contents(node, "*") == before, "the preview has changed the files"
+    section.step(2, "Run it again with `--execute`")
+    cluster.run(f"{command} --execute", node)
+    kept = contents(node, "*.log") | contents(node, "*.corrupt")
+    assert set(originals.values()) <= set(kept.values()), "the salvage has not kept an original segment"
+    for other in others:
+        section.step(3, "the partition on its other nodes")
+        cluster.stop(other)
+        cluster.run(PAGE["Discard a partition"].command("--discard"), other)
+        assert list(other.data.glob(f"{LOG}.*-stray/*.log")), "the discarded segments are not kept"
+
+
+def finish_salvage(cluster: IdleCluster, node: Member, intact: list[int]) -> None:
+    """The caller has started the nodes."""
+    PAGE["Salvage"].step(4, "Start the nodes, in any order")
+    elect_if_offline(cluster)
+    cluster.expect_records(intact)
+    PAGE["Salvage"].step(5, "Remove the `*.corrupt` files")
+    cluster.run(f"rm -f data/{LOG}/*.corrupt", node)
+    cluster.expect_records(intact)
+    cluster.stop(*cluster.brokers)
+    for broker in cluster.brokers:
+        cluster.run(PAGE["Inspect the files"].command("log verify"), broker)
+
+
+def corruption_on_all_replicas(cluster: IdleCluster) -> None:
+    """The salvaged replica leaves the ISR first and starts last. The controller must not elect an empty replica."""
+    cluster.create_topic(RECORDS)
+    cluster.stop(*cluster.brokers)
+    for broker in cluster.brokers:
+        corrupt(broker, IN_CLOSED_SEGMENT)
+    cluster.start(*cluster.brokers)
+    eventually(lambda: assert_read_fails(cluster.leader(), IN_CLOSED_SEGMENT))
+    wait_for_status(cluster, PAGE["Corrupt logs"], 1, "no running replica has a usable copy")
+    node, *others = cluster.brokers
+    salvage(cluster, node)
+    cluster.start(*others)
+    cluster.expect_no_leader()
+    time.sleep(ELECTION_SECONDS)
+    assert cluster.partition().leader < 0, "the controller has elected a discarded replica"
+    cluster.start(node)
+    finish_salvage(cluster, node, all_except(IN_CLOSED_SEGMENT))
+
+
+def lose_segment_of_only_replica(cluster: IdleCluster) -> range:
+    """Checks what repair.md says about that state. Returns the lost offsets."""
+    [node] = cluster.create_topic(RECORDS)
+    cluster.stop(node)
+    back_up(node)
+    _, missing, following, _ = segments(node)
+    lost = range(int(missing.stem), int(following.stem))
+    missing.unlink()
+    report = cluster.run(PAGE["Inspect the files"].command("log verify"), code=1)
+    assert re.search(rf"\b{lost[0]}\D+{lost[-1]}\b", report), f"`verify` does not name the offsets of {lost}:\n{report}"
+    cluster.start(node)
+    printed = REPAIR_PAGE["Automatic repair"].log_pattern("a segment is corrupt")
+    expect_logged(node, printed.replace("orders", TOPIC).replace("4711", str(lost.start)))
+
+    section = REPAIR_PAGE["A repair that waits"]
+    subject = section.command("is corrupt on broker").partition(":")[0].replace("orders", TOPIC)
+    advice = "it is the only replica; stop the node and run `tidemark log salvage`"
+    assert "meanwhile" not in wait_for_status(cluster, section, 1, f"\n{subject}: {advice}\n")
+    entry = {"topic": TOPIC, "partition": 0, "broker": node.id, section.quoted("repair"): section.quoted("only_replica")}
+    status = cluster.status(1)
+    assert status[section.quoted("corrupt_logs")] == [entry] and not status["healthy"], status
+    write(cluster.leader(), [RECORDS])
+    expect_range(node, range(lost.start))
+    expect_range(node, range(lost.stop, RECORDS + 1))
+    assert_read_fails(node, lost[0])
+    assert_read_fails(node, lost[-1])
+    return lost
+
+
+def missing_segment_is_salvaged(cluster: IdleCluster) -> None:
+    lost, [node] = lose_segment_of_only_replica(cluster), cluster.nodes
+    salvage(cluster, node)
+    cluster.start(node)
+    finish_salvage(cluster, node, [*all_except(*lost), RECORDS])
+
+
+def missing_segment_is_restored(cluster: IdleCluster) -> None:
+    lost, [node] = lose_segment_of_only_replica(cluster), cluster.nodes
+    cluster.stop(node)
+    cluster.run(f"cp backup/{LOG}/{lost.start:020}.log data/{LOG}")
+    cluster.start(node)
+    cluster.expect_records(range(RECORDS + 1))
+    assert cluster.status(0)["corrupt_logs"] == []
+
+
+def inspection(cluster: IdleCluster) -> None:
+    section, [node] = PAGE["Inspect the files"], cluster.create_topic(RECORDS + 10)
+    cluster.run(section.command("log verify"), code=4)
+    cluster.stop(node)
+    cluster.run(section.command("log verify"))
+    assert numbers_in(cluster.run(section.command("--records"))) == list(range(100, 200))
+    assert re.search(f"topic.*{TOPIC}", cluster.run(section.command(METADATA_LOG)), re.IGNORECASE)
+
+
+def discarded_only_replica(cluster: IdleCluster) -> None:
+    [node] = cluster.create_topic(RECORDS)
+    for is_missing in (False, True):
+        cluster.stop(node)
+        if is_missing:
+            shutil.rmtree(node.data / LOG)
+        cluster.run(PAGE["Discard a partition"].command("--discard"))
+        cluster.start(node)
+        elect_if_offline(cluster)
+        cluster.expect_records([])
+        write(node, range(3))
+        cluster.expect_records(range(3))
+
+
+def corrupt_metadata_log(cluster: IdleCluster, node: Member) -> None:
+    """Changes the record that creates the topic `newer`. The node must then fail to start."""
+    cluster.run("tidemark topics create newer -p 1 -r 1")
+    cluster.run("echo record | tidemark produce newer")
+    cluster.stop(node)
+    [segment] = (node.data / METADATA_LOG).glob("*.log")
+    change_bit(segment, segment.read_bytes().index(b"newer"))
+    cluster.start(node)
+    assert node.process.wait(TIMEOUT_SECONDS) in DISK_EXIT_CODES
+
+
+def metadata_log_is_named(cluster: IdleCluster) -> None:
+    [node] = cluster.nodes
+    corrupt_metadata_log(cluster, node)
+    assert node.logged(rf"{METADATA_LOG}.*\b0{{20}}\.log"), "the node does not name the corrupt file"
+
+
+def metadata_log_of_only_controller(cluster: IdleCluster) -> None:
+    [node] = cluster.create_topic(RECORDS)
+    corrupt_metadata_log(cluster, node)
+    command = PAGE["Salvage"].command("log salvage").replace("orders-0", METADATA_LOG)
+    cluster.run(command)
+    cluster.run(f"{command} --execute")
+    cluster.start(node)
+    cluster.expect_records(range(RECORDS))
+    wait_until("the newer topic is a stray", lambda: any(node.data.glob("newer-0.*-stray")))
+
+
+def metadata_log_of_broker(cluster: IdleCluster) -> None:
+    node, _ = cluster.create_topic(RECORDS)
+    corrupt_metadata_log(cluster, node)
+    cluster.run(PAGE["Discard a partition"].command("--discard").replace("orders-0", METADATA_LOG), node)
+    cluster.start(node)
+    cluster.expect_records(range(RECORDS))
+    assert cluster.run("tidemark consume newer --from-beginning -e") == "record\n"
+
+
+def restored_cluster(cluster: IdleCluster) -> None:
+    cluster.create_topic(100, min_isr=2)
+    cluster.stop(*cluster.nodes)
+    for node in cluster.nodes:
+        back_up(node)
+    cluster.start(*cluster.nodes)
+    cluster.expect_records(range(100))
+    write(cluster.leader(), range(1000, 1010))
+    cluster.run("tidemark topics create newer")
+
+    section = PAGE["Back up and restore"]
+    section.step(1, "Stop all clients and all nodes")
+    cluster.stop(*cluster.nodes)
+    section.step(2, "Put each node's own backup")
+    for node in cluster.nodes:
+        restore(node)
+    section.step(3, "update `controller.quorum.voters`")
+    cluster.controller_ports += 10
+    for node in cluster.nodes:
+        node.port += 10
+    section.step(4, "Start all nodes")
+    cluster.start(*cluster.nodes)
+    wait_for_status(cluster, section, 0)
+    section.step(5, "Start the clients")
+    write(cluster.leader(), range(100, 110))
+    cluster.expect_records(range(110))
+    with Connection(cluster.leader().port) as connection:
+        assert ("newer", 0) not in connection.partitions()
+
+
+def rolled_back_leader(cluster: IdleCluster) -> None:
+    """The copy is from before the broker's last start, and the broker returns before the complete replica."""
+    other, node = cluster.create_topic(100)
+    cluster.stop(node)
+    back_up(node)
+    cluster.start(node)
+    write(cluster.leader(), range(100, RECORDS))
+    cluster.stop(other, node)
+    restore(node)
+    cluster.start(node)
+    expect_logged(node, PAGE["A node that was rolled back"].quoted("log.dirs is older than this broker's last registration"))
+    cluster.expect_no_leader()
+    cluster.start(other)
+    cluster.expect_records(range(RECORDS))
+
+
+ONE_NODE, THREE_NODES = Roles([1], [1]), Roles([1, 2, 3], [1, 2, 3])
+# A dedicated controller keeps running while all brokers are stopped.
+TWO_BROKERS, THREE_BROKERS = Roles([1, 2], [9]), Roles([1, 2, 3], [9])
+CASES: dict[Callable[[IdleCluster], None], Roles] = {
+    lost_disk: THREE_NODES,
+    lost_disk_of_dynamic_voter: THREE_NODES._replace(is_dynamic=True),
+    reattached_disk: ONE_NODE,
+    power_loss: TWO_BROKERS,
+    automatic_repair: THREE_BROKERS,
+    copy_that_the_controller_chooses: THREE_BROKERS,
+    copy_from_backup: TWO_BROKERS,
+    copy_by_salvage: TWO_BROKERS,
+    copy_that_is_intact: TWO_BROKERS,
+    copy_that_is_corrupt: TWO_BROKERS,
+    corruption_on_all_replicas: THREE_BROKERS,
+    missing_segment_is_salvaged: ONE_NODE,
+    missing_segment_is_restored: ONE_NODE,
+    inspection: ONE_NODE,
+    discarded_only_replica: ONE_NODE,
+    metadata_log_is_named: ONE_NODE,
+    metadata_log_of_only_controller: ONE_NODE,
+    metadata_log_of_broker: TWO_BROKERS,
+    restored_cluster: THREE_NODES,
+    rolled_back_leader: TWO_BROKERS,
+}
+
+
+def main() -> None:
+    cases = {case.__name__: case for case in CASES}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--binary", type=Path, required=True)
+    parser.add_argument("--case", choices=cases, nargs="+", help="runs only these cases")
+    args = parser.parse_args()
+    # Kills the nodes also after SIGTERM.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+    unshare(CLONE_NEWNET)
+    run("ip", "link", "set", "lo", "up")
+    failed = []
+    for name in args.case or cases:
+        began = time.monotonic()
+        try:
+            with idle_cluster(args.binary, CASES[cases[name]]) as cluster:
+                cases[name](cluster)
+        except Exception:  # noqa: BLE001
+            traceback.print_exc()
+            failed.append(name)
+        print(f"{name}: {'FAILED' if name in failed else 'ok'} after {time.monotonic() - began:.1f} s", flush=True)
+    problems = [f"the case {name} failed" for name in failed]
+    if not args.case:
+        problems += [f'no case has reached this part of "{title}": {part}' for title in PAGE for part in sorted(PAGE[title].unused)]
+    if problems:
+        sys.exit("\n".join(problems))
+
+
+if __name__ == "__main__":
+    main()
