@@ -320,7 +320,7 @@ def lose_segment_of_only_replica(cluster: IdleCluster) -> range:
 
     section = REPAIR_PAGE["A repair that waits"]
     subject = section.command("is corrupt on broker").partition(":")[0].replace("orders", TOPIC)
-    advice = "it is the only replica; stop the node and run `tidemark log salvage`"
+    advice = "it is the only replica; stop the node, and restore the file or run `tidemark log salvage`"
     assert "meanwhile" not in wait_for_status(cluster, section, 1, f"\n{subject}: {advice}\n")
     entry = {"topic": TOPIC, "partition": 0, "broker": node.id, section.quoted("repair"): section.quoted("only_replica")}
     status = cluster.status(1)

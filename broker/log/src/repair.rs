@@ -12,14 +12,15 @@ use crate::append::GAP_MIN;
 use crate::batch_scanner::{BatchScanner, InvalidBatch, OrderValidator, ScanStep, skips_clean_end};
 use crate::checkpoint::non_retriable;
 use crate::epochs::{self, LeaderEpochCache};
-use crate::evidence::{Action, Place, action};
+use crate::evidence::{Action, Defect, Place, action};
 use crate::names::{self, FileName, segment_file};
+use crate::segment_list::format::SegmentList;
 use crate::segment_list::{self, OldList};
 use crate::{Log, OpenError, PartitionName, Recovery, RenameReason, corruption, journal, partition_metadata};
 use bytes::Bytes;
 use model::{EpochEnd, LeaderEpoch, Offset, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// Bytes per read and write in the copy of a segment's end.
@@ -141,14 +142,8 @@ impl ValidPrefix {
         let defects = list.compare(&segments, recovery.log_start);
         let first = segments.iter().map(|it| it.0).chain(list.entries.first().map(|it| it.base)).min();
         let start = first.map_or(recovery.log_start, |base| recovery.log_start.max(base));
-        // Earlier segments are repaired when the log is open again.
-        let from = match damage {
-            Damage::Segment(at) => list.covering(at).map_or(at, |entry| entry.base),
-            _ => Offset::ZERO,
-        };
-        let lost =
-            defects.range(from..).find(|(_, it)| action(**it, Place::Fsynced) == Action::ReplaceSegment);
-        segments.retain(|(base, _)| lost.is_none_or(|(lost, _)| base < lost));
+        let lost = first_lost(&list, &defects, damage);
+        segments.retain(|(base, _)| lost.is_none_or(|lost| *base < lost));
         let epochs = LeaderEpochCache::default();
         let damage = match damage {
             Damage::Segment(at) => {
@@ -408,8 +403,19 @@ impl Search {
     }
 }
 
+/// The first segment from the damage on of which no batch can be trusted. Earlier ones are repaired when the
+/// log is open again.
+fn first_lost(list: &SegmentList, defects: &BTreeMap<Offset, Defect>, damage: Damage) -> Option<Offset> {
+    let from = match damage {
+        Damage::Segment(at) => list.covering(at).map_or(at, |entry| entry.base),
+        _ => Offset::ZERO,
+    };
+    let lost = defects.range(from..).find(|(_, it)| action(**it, Place::Fsynced) == Action::ReplaceSegment);
+    lost.map(|(base, _)| *base)
+}
+
 /// Lists a directory. `None` if the directory itself is corrupt.
-async fn list_readable<D: Disk>(disk: &D, dir: &Path) -> Result<Option<Vec<Entry>>, DiskError> {
+pub(crate) async fn list_readable<D: Disk>(disk: &D, dir: &Path) -> Result<Option<Vec<Entry>>, DiskError> {
     // ext4 leaves a corrupt block out of a listing, and fails only the lookup of a name.
     let looked_up = disk.open(&dir.join(partition_metadata::FILE), OpenMode::Read).await.err();
     match (disk.list(dir).await, looked_up) {

@@ -104,10 +104,10 @@ impl RepairState {
             RepairState::NoAccess => "reads keep failing; check the permissions of the files, and the mount",
             RepairState::NoSpace => "the repair waits for disk space; free some on that broker",
             RepairState::NoCopy => {
-                "no running replica has a usable copy; start all replicas, or run `tidemark log salvage`"
+                "no running replica has a usable copy; start all replicas, restore the file, or run `tidemark log salvage`"
             }
             RepairState::OnlyReplica => {
-                "it is the only replica; stop the node and run `tidemark log salvage`"
+                "it is the only replica; stop the node, and restore the file or run `tidemark log salvage`"
             }
         }
     }

@@ -104,6 +104,11 @@ impl LogCheck {
 impl<D: Disk> DataDir<D> {
     /// Verifies the log in `dir`.
     pub async fn check_log(&self, dir: &Path) -> Result<LogCheck, DiskError> {
+        if crate::repair::list_readable(&self.disk, dir).await?.is_none() {
+            let findings = vec![Finding::corrupt(dir, "the directory is unreadable")];
+            let refusal = Some("its directory is unreadable; check the file system".to_owned());
+            return Ok(LogCheck { dir: dir.into(), findings, refusal, ..LogCheck::default() });
+        }
         let mut checker = Checker::new(self, dir).await?;
         checker.check_log().await?;
         Ok(checker.check)

@@ -8,6 +8,7 @@ use records::batch::{BatchError, BatchHeader, check_crc, records};
 use records::metadata::{MetadataRecord, RecordError};
 use runtime::Disk;
 use std::fmt;
+use std::path::PathBuf;
 
 /// Bytes read at a time.
 const READ_BYTES: usize = 1024 * 1024;
@@ -39,6 +40,8 @@ pub enum ReplayError {
     Read(ReadError),
     /// A batch has a wrong checksum or is malformed.
     Batch(Offset, BatchError),
+    /// The same, for a batch in this file.
+    Corrupt(PathBuf, Offset, BatchError),
     /// A record has an unknown type or is malformed.
     Record(Offset, RecordError),
     /// A record is inconsistent with the earlier ones.
@@ -50,6 +53,12 @@ impl fmt::Display for ReplayError {
         match self {
             ReplayError::Read(error) => write!(f, "metadata log: {error}"),
             ReplayError::Batch(offset, error) => write!(f, "metadata log: batch at {offset}: {error}"),
+            ReplayError::Corrupt(path, offset, error) => write!(
+                f,
+                "metadata log: batch at {offset}: {error}. {} is corrupt: see section Corrupt logs of \
+                 docs/operate/recovery.md in the manual",
+                path.display()
+            ),
             ReplayError::Record(offset, error) => write!(f, "metadata log: record {offset}: {error}"),
             ReplayError::Inconsistent(error) => write!(f, "metadata log: {error}"),
         }
@@ -65,16 +74,30 @@ pub(super) async fn replay<D: Disk>(
 ) -> Result<(), ReplayError> {
     let mut next = from;
     while next < below {
-        let bytes = log.slice(next, below, READ_BYTES, true).read().await.map_err(ReplayError::Read)?;
-        assert!(!bytes.is_empty(), "the metadata log has no batch at {next}, but ends at {below}");
-        for batch in records::batch::split(bytes) {
-            let batch = batch.map_err(|error| ReplayError::Batch(next, error))?;
-            let batch = decode(next, &batch)?;
+        for batch in records::batch::split(read(log, next, below).await?) {
+            let batch = match batch.map(|batch| decode(next, &batch)) {
+                Err(error) | Ok(Err(ReplayError::Batch(_, error))) => return Err(corrupt(log, next, error)),
+                Ok(decoded) => decoded?,
+            };
             next = batch.end;
             apply(batch).map_err(ReplayError::Inconsistent)?;
         }
     }
     Ok(())
+}
+
+/// Reads at least the batch at `from`.
+async fn read<D: Disk>(log: &Log<D>, from: Offset, below: Offset) -> Result<Bytes, ReplayError> {
+    let bytes = log.slice(from, below, READ_BYTES, true).read().await.map_err(ReplayError::Read)?;
+    match BatchHeader::parse(&bytes) {
+        Ok(_) => Ok(bytes),
+        Err(error) => Err(corrupt(log, from, error)),
+    }
+}
+
+fn corrupt<D: Disk>(log: &Log<D>, at: Offset, error: BatchError) -> ReplayError {
+    let base = log.segment_bases().take_while(|base| *base <= at).last().unwrap_or(at);
+    ReplayError::Corrupt(log.dir().join(format!("{:020}.log", base.0)), at, error)
 }
 
 /// Adds the voter sets in `log`, from offset `from` on, to `history`.
@@ -85,11 +108,8 @@ pub(super) async fn read_voters<D: Disk>(
 ) -> Result<(), String> {
     let (mut next, end) = (from, log.end().0);
     while next < end {
-        let bytes = log.slice(next, end, READ_BYTES, true).read().await;
-        let bytes = bytes.map_err(|error| ReplayError::Read(error).to_string())?;
-        assert!(!bytes.is_empty(), "the metadata log has no batch at {next}, but ends at {end}");
-        for batch in records::batch::split(bytes) {
-            let invalid = |error| ReplayError::Batch(next, error).to_string();
+        for batch in records::batch::split(read(log, next, end).await.map_err(|error| error.to_string())?) {
+            let invalid = |error| corrupt(log, next, error).to_string();
             let batch = batch.map_err(invalid)?;
             let header = BatchHeader::parse(&batch).map_err(invalid)?;
             if header.is_control() {
