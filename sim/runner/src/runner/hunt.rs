@@ -2,6 +2,7 @@
 //! fails without a known cause or the time is up.
 
 mod corpus;
+mod coverage;
 mod sources;
 
 use super::arguments::HuntArguments;

@@ -1,6 +1,7 @@
 //! The sources of a hunt's runs, and their shares of the processor time.
 
 use super::corpus::Corpus;
+use super::coverage::Coverage;
 use crate::runner::all;
 use crate::runner::arguments::HuntArguments;
 use crate::runner::cores::Core;
@@ -10,7 +11,8 @@ use crate::runner::source::{self, Source};
 use crate::runner::worker::{SEED_MAX, Worker};
 use sim_runtime::random::Stream;
 use sim_scenario::scenario::Scenario;
-use std::sync::Arc;
+use sim_scenario::scenario::swarm::Swarm;
+use std::sync::{Arc, Mutex, PoisonError};
 
 // Shares of the processor time, relative to their sum.
 const SWARM_SHARE: f64 = 40.0;
@@ -48,6 +50,18 @@ impl HuntSource for Source {
     }
 }
 
+/// The swarm, with seeds that are chosen for their features.
+struct CoveringSwarm(Swarm, Mutex<Coverage>);
+
+impl HuntSource for CoveringSwarm {
+    fn run(&self, seed: u64) -> Result<Option<Run>, String> {
+        let CoveringSwarm(swarm, coverage) = self;
+        let seed = coverage.lock().unwrap_or_else(PoisonError::into_inner).choose(swarm, seed);
+        let features = swarm.features(seed).into_iter().map(str::to_owned).collect();
+        Run::of(swarm.sample(seed)?.into(), features).map(Some)
+    }
+}
+
 impl HuntSource for Corpus {
     fn run(&self, seed: u64) -> Result<Option<Run>, String> {
         self.variation(seed).map(|(scenario, features)| Run::of(scenario.into(), features)).transpose()
@@ -81,7 +95,7 @@ impl Sources {
             arguments.with.iter().try_for_each(|feature| swarm.enable(feature))?;
             arguments.without.iter().try_for_each(|feature| swarm.disable(feature))?;
             sources.description.insert_str(0, "the swarm, the cores and ");
-            sources.all.push((Arc::new(Source::Swarm(swarm)), SWARM_SHARE));
+            sources.all.push((Arc::new(CoveringSwarm(swarm, Mutex::default())), SWARM_SHARE));
             sources.all.push((corpus.clone(), VARIATIONS_SHARE));
             let (log, others): (Vec<_>, _) = Core::all().partition(|it| it.name().starts_with("core.log"));
             for (cores, total) in [(log, LOG_CORES_SHARE), (others, CORES_SHARE)] {
