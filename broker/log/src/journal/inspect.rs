@@ -64,7 +64,7 @@ pub async fn inspect_journal<D: Disk>(disk: &D) -> Result<JournalReport, DiskErr
     let mut owners = BTreeMap::new();
     let dirs = listing.iter().filter(|entry| entry.kind == EntryKind::Dir && !files.is_empty());
     for name in dirs.filter_map(|entry| PartitionName::from_dir(&entry.name)) {
-        for file in disk.list(&name.dir()).await? {
+        for file in crate::repair::list_readable(disk, &name.dir()).await?.unwrap_or_default() {
             owners.extend(
                 format::parse_token(&file.name).map(|it| (format::key(&name.dir(), it), name.clone())),
             );
