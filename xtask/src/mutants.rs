@@ -6,7 +6,7 @@
 //! mutant. All mutants are applied to one copy of the tree under `target/mutants`, behind a run-time switch.
 //!
 //! If `scenarios/regressions` has a concrete scenario with the mutant's name, it also runs. A regression that
-//! no longer detects its bug is reported, and must be regenerated.
+//! no longer detects its bug fails the command, and must be regenerated.
 //!
 //! `--blind` names no scenario (`blind`), `--check` only compiles (`check`), and `--plant` edits the working
 //! tree (`plant`).

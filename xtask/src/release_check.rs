@@ -38,6 +38,7 @@ const STAGES: &[Stage] = &[
     },
     Stage { name: "soak", commands: &["xtask chaos soak"] },
     Stage { name: "compare", commands: &["xtask chaos compare"] },
+    Stage { name: "mutants", commands: &["xtask mutants"] },
     Stage {
         name: "hunt",
         commands: &["xtask simulate --cpu-seconds 7200 --keep-going --results target/release-hunt.jsonl"],

@@ -1,7 +1,7 @@
 //! `cargo xtask shrink`: builds the simulator and uses it to minimise a failing scenario.
 //!
 //! `sim/runner/src/runner/shrink.rs` describes the algorithm. The result is a concrete scenario in
-//! `scenarios/regressions`, which should be committed with the fix.
+//! `scenarios/regressions`, which may be committed only with a mutant of the same name.
 
 use crate::{Outcome, simulate};
 use std::process::Command;

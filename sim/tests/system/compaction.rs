@@ -2,6 +2,7 @@
 //! original offset.
 
 use super::retention::{FETCH, Fixture, LATEST, LIST, PARTITION, PRODUCE, SMALL, run, topic};
+use crate::disk::{DiskOp, NextFailure};
 use crate::runtime::NodeHandle;
 use ::client::single::{self, FetchLimits};
 use ::runtime::{Disk, File, OpenMode, Runtime};
@@ -326,4 +327,18 @@ fn reads_succeed_at_once_while_compaction_replaces_their_segment() {
             }
         });
     }
+}
+
+#[test]
+fn compaction_resumes_after_a_read_error() {
+    run(1, COMPACT, |fixture| async move {
+        fixture.put_each(1, 1).await;
+        // No fetch reads a follower's segment, so the cleaner gets the error.
+        let follower = &fixture.nodes[(fixture.leader().await.0 + 1) % 3];
+        let path_contains = "t-0/00000000000000000000.log".to_owned();
+        follower.disk().fail_next(NextFailure { op: DiskOp::Read, path_contains });
+        fixture.put_each(5, 20).await;
+        fixture.seconds(20).await;
+        fixture.assert_stored_at_most(5);
+    });
 }

@@ -4,6 +4,7 @@
 mod commit_limit;
 mod dead_letters;
 mod full_disk;
+mod share_state;
 mod share_truncation;
 
 use super::retention::{CREATE, Fixture, SMALL, run, topic};

@@ -1,6 +1,7 @@
-//! Tests a follower whose leader loses power during a request, so that no response or reset arrives.
+//! Tests a follower that gets neither a response nor a reset from its leader.
 
-use super::retention::{Fixture, SMALL, run, topic};
+use super::retention::{CREATE, Fixture, SMALL, run, run_with, topic};
+use crate::admin_requests;
 use crate::net::{Latency, LinkParams};
 use ::runtime::Runtime;
 use model::time::Duration;
@@ -61,4 +62,23 @@ fn follower_resumes_soon_after_leader_returns_from_power_loss() {
             );
         });
     }
+}
+
+#[test]
+fn follower_replaces_a_silent_connection_when_it_gets_an_assignment() {
+    run_with(1, &[("num.replica.fetchers", "1")], &[], |fixture| async move {
+        fixture.reassign_off_controller().await;
+        fixture.produce(1, 1).await;
+        let (leader, _) = fixture.leader().await;
+        let follower = 3 - leader;
+        assert!(fixture.world.net().forget(fixture.nodes[leader].id(), fixture.nodes[follower].id()) > 0);
+        // The fetch is then overdue, but far from its timeout.
+        fixture.seconds(4).await;
+        let create = admin_requests::create_on("other", vec![leader as i32 + 1, follower as i32 + 1]);
+        assert_eq!(fixture.call(0, CREATE, &create).await.topics[0].error_code, 0);
+        assert_eq!(fixture.append(1, 3000).await, ErrorCode::None);
+        fixture.seconds(2).await;
+        let stored = fixture.stored();
+        assert_eq!(stored[follower], stored[leader]);
+    });
 }

@@ -1,12 +1,14 @@
 //! Stalled and slow clients beside healthy ones, with the default pools; fetch limits; limits on group
 //! metadata.
 
-use super::retention::{FETCH, Fixture, PARTITION, PRODUCE, run, topic};
+use super::retention::{FETCH, Fixture, PARTITION, PRODUCE, run, run_with, topic};
 use crate::group_versions::first_join;
 use crate::runtime::SimRuntime;
+use crate::trace::RecordKind;
 use ::client::Connection;
 use ::client::single::{self, FetchLimits};
 use ::runtime::Runtime;
+use ::runtime::internal::Event;
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Offset, Timestamp};
@@ -16,6 +18,7 @@ use protocol::messages::produce::ProduceRequest;
 use protocol::{ErrorCode, Frame, Request};
 use records::batch::BatchBuilder;
 use std::net::SocketAddr;
+use std::sync::{Arc, Mutex};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 type Socket = <SimRuntime as Runtime>::Stream;
@@ -197,5 +200,32 @@ fn an_oversized_join_gets_message_too_large_and_members_count_as_group_metadata(
         assert_eq!(join(20_000_000).await, (ErrorCode::MessageTooLarge, 0));
         let (code, held) = join(900_000).await;
         assert!(code == ErrorCode::None && (900_000..910_000).contains(&held), "{code}, {held}");
+    });
+}
+
+/// The controller reads no heartbeats while its connections drain, which takes longer than a session here.
+#[test]
+fn stopping_controller_fences_no_broker_while_a_consumer_does_not_read() {
+    const SHORT_SESSIONS: &[(&str, &str)] =
+        &[("broker.session.timeout.ms", "3000"), ("broker.heartbeat.interval.ms", "500")];
+    run_with(1, SHORT_SESSIONS, &[], |fixture| async move {
+        fixture.nodes[0].kill();
+        fixture.boot_for(0, Some(20));
+        let stops_at = fixture.client.now() + 20 * SECOND;
+        fixture.seconds(15).await;
+        fixture.leader_with_large_batch().await;
+        fixture.seconds(2).await;
+        fixture.stall(0, 1, frame(FETCH, &fetch(1, 1 << 20)).repeat(4).into()).await;
+        let fenced = Arc::new(Mutex::new(Vec::new()));
+        let recorded = fenced.clone();
+        fixture.world.subscribe(move |record| {
+            if let RecordKind::Event(Event::BrokerFenced { broker, .. }) = &record.what {
+                recorded.lock().unwrap().push(broker.0);
+            }
+        });
+        fixture.nodes[0].ended().await;
+        assert!(fixture.client.now() > stops_at + 4 * SECOND, "the consumer has not delayed the shutdown");
+        let fenced = fenced.lock().unwrap().clone();
+        assert!(fenced.iter().all(|id| *id == 1), "{fenced:?}");
     });
 }

@@ -27,7 +27,7 @@ const SEGMENT: &str = "__cluster_metadata-0/00000000000000000000.log";
 pub(super) struct Fixture {
     pub(super) world: World,
     pub(super) node: NodeHandle,
-    client: SimRuntime,
+    pub(super) client: SimRuntime,
 }
 
 /// Runs `main` on a node that has created the topic `t` and has stopped cleanly.

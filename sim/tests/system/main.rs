@@ -51,6 +51,7 @@ mod sequence_gaps;
 mod set_aside;
 mod share_added_partitions;
 mod simulation;
+mod snapshot_downloads;
 mod throttle;
 mod tiered_topics;
 mod unregistered;

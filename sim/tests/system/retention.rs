@@ -436,3 +436,19 @@ fn retention_frees_space_on_completely_full_disk() {
         });
     }
 }
+
+#[test]
+fn segment_that_rolls_below_the_log_start_is_deleted_without_a_retention_check() {
+    const NO_CHECKS: &[(&str, &str)] =
+        &[("log.retention.check.interval.ms", "3600000"), ("log.initial.task.delay.ms", "3600000")];
+    run_with(1, NO_CHECKS, &[SMALL], |fixture| async move {
+        fixture.produce(5, 1).await;
+        assert_eq!(fixture.delete(fixture.leader().await.0, 5).await, Ok(5));
+        // The deletion that DeleteRecords has scheduled finds the segment still active.
+        fixture.seconds(5).await;
+        fixture.produce(1, 1).await;
+        fixture.seconds(5).await;
+        let stored = fixture.stored();
+        assert!(stored.iter().all(|(bytes, segments)| *bytes < 2000 && *segments == 1), "{stored:?}");
+    });
+}

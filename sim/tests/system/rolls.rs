@@ -109,3 +109,16 @@ fn replaced_leader_resigns_before_its_queued_rolls_end() {
         assert_eq!(single::listed(&latest).unwrap().error_code, ErrorCode::NotLeaderOrFollower as i16);
     });
 }
+
+/// No append waits for an fsync here, so only the roll can report the stalled disk.
+#[test]
+fn leader_whose_roll_hangs_is_replaced() {
+    run(1, &[SMALL, NO_FSYNC], |fixture| async move {
+        let leader = fill_segment(&fixture).await;
+        fixture.nodes[leader].disk().adjust(|params| params.hung_sync = true);
+        assert_eq!(produce(&fixture, "t").await, None);
+        // The broker reports the stall after `replica.lag.time.max.ms`.
+        fixture.seconds(40).await;
+        assert_ne!(fixture.leader().await.0, leader);
+    });
+}

@@ -43,10 +43,10 @@ pub(super) async fn wait_assigned(fixture: &Fixture, partition: i32) -> Uuid {
     panic!("partition {partition} was not assigned");
 }
 
-/// Fetches in a new session, and returns the acquired offsets.
-pub(super) async fn fetch(fixture: &Fixture, topic_id: Uuid, partition_index: i32) -> Vec<i64> {
+/// A fetch that opens a new session.
+pub(super) fn fetch_request(topic_id: Uuid, partition_index: i32) -> ShareFetchRequest {
     let partitions = vec![FetchPartition { partition_index, ..Default::default() }];
-    let request = ShareFetchRequest {
+    ShareFetchRequest {
         group_id: Some(GROUP.into()),
         member_id: Some(MEMBER.into()),
         max_wait_ms: 2000,
@@ -55,8 +55,12 @@ pub(super) async fn fetch(fixture: &Fixture, topic_id: Uuid, partition_index: i3
         batch_size: 10,
         topics: vec![FetchTopic { topic_id, partitions }],
         ..Default::default()
-    };
-    let response = fixture.call(9092, 1, &request).await;
+    }
+}
+
+/// Fetches in a new session, and returns the acquired offsets.
+pub(super) async fn fetch(fixture: &Fixture, topic_id: Uuid, partition_index: i32) -> Vec<i64> {
+    let response = fixture.call(9092, 1, &fetch_request(topic_id, partition_index)).await;
     assert_eq!(response.error_code, 0, "{response:?}");
     let partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
     partitions.flat_map(|it| it.acquired_records).flat_map(|it| it.first_offset..=it.last_offset).collect()

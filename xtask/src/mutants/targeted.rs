@@ -58,6 +58,8 @@ pub(super) fn run(root: &Path, options: &Options) -> Outcome {
         println!("{:<38} {:<13} {result}", mutant.id, mutant.invariant);
         if matches!(result, MutantResult::Survived(_) | MutantResult::Stale(_)) {
             alive.push(mutant.id.clone());
+        } else if matches!(result, MutantResult::Killed { regression: Some(false), .. }) {
+            alive.push(format!("{} (by its regression scenario)", mutant.id));
         }
         if options.ledger { results::write(root, &all, mutant, &result) } else { Ok(()) }
     };

@@ -1,5 +1,6 @@
 //! Checks that every mutant is still valid: its text occurs exactly once, and its scenario and checker exist.
 //! A blind mutant must name neither. Every checker and every machine of `sim/cores` needs a targeted mutant.
+//! So does every regression scenario, because only its mutant shows that it still detects its bug.
 //!
 //! `cargo xtask mutants` also detects an invalid mutant, but it builds for minutes and does not run on
 //! every change.
@@ -13,6 +14,9 @@ const CHECKERS: &str = "sim/checkers/src/checkers/";
 const CORES: &str = "sim/cores/src/lib.rs";
 /// The checker of every machine.
 const MODEL: &str = "model";
+const REGRESSIONS: &str = "scenarios/regressions/";
+const UNNAMED_REGRESSION: &str =
+    "no mutant in scenarios/mutants has this file's name: add one, or replace the file with a directed test";
 
 pub(super) fn check(files: &[File]) -> Vec<Violation> {
     let texts: BTreeMap<&str, &str> =
@@ -29,7 +33,9 @@ pub(super) fn check(files: &[File]) -> Vec<Violation> {
             Ok(mutant) => {
                 let wrong = problems(&mutant, keys, &texts).into_iter();
                 violations.extend(wrong.map(|why| Violation::new(&file.path, 0, why)));
-                applicable.push(mutant);
+                if keys == Keys::Targeted {
+                    applicable.push(mutant);
+                }
             }
             Err(why) => violations.push(Violation::new(&file.path, 0, why)),
         }
@@ -44,6 +50,13 @@ pub(super) fn check(files: &[File]) -> Vec<Violation> {
     for core in cores(&texts) {
         if !applicable.iter().any(|mutant| mutant.scenario == core && mutant.invariant == MODEL) {
             violations.push(missing(CORES, &core));
+        }
+    }
+    for file in files {
+        if let Some(regression) = file.path.strip_prefix(REGRESSIONS)
+            && !applicable.iter().flat_map(Mutant::names).any(|name| regression == format!("{name}.json"))
+        {
+            violations.push(Violation::new(&file.path, 0, UNNAMED_REGRESSION));
         }
     }
     violations

@@ -101,3 +101,17 @@ fn machine_needs_a_mutant_that_fails_its_model() {
     assert_eq!(flagged("core.raft", "acked"), ["the checker of a core is model", missing]);
     assert_eq!(flagged("core.log", "model"), ["core.log is not in sim/cores/src/lib.rs", missing]);
 }
+
+#[test]
+fn regression_needs_an_applicable_targeted_mutant_of_its_name() {
+    let flagged = |path: &str, mutant: &str| {
+        reasons(&[("broker/x.rs", "a.sync();"), ("scenarios/regressions/lost.json", "{}"), (path, mutant)])
+    };
+    let mutant = MUTANT.replace("storm", "swarm").replace("acked", "panic");
+    assert_eq!(flagged("scenarios/mutants/lost.toml", &mutant), [""; 0]);
+    assert_eq!(flagged("scenarios/mutants/m.toml", &format!("{mutant}former_name = 'lost'")), [""; 0]);
+    let missing = [UNNAMED_REGRESSION];
+    assert_eq!(flagged("scenarios/mutants/m.toml", &mutant), missing);
+    assert_eq!(flagged("scenarios/mutants/lost.toml", &format!("{mutant}not_applicable = 'later'")), missing);
+    assert_eq!(flagged("scenarios/blind/lost.toml", MUTANT.split("invariant").next().unwrap()), missing);
+}

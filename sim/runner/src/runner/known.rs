@@ -141,7 +141,7 @@ impl Entry {
     pub(super) fn describe(&self, status: &Status) -> String {
         let text = match status {
             Status::ShowsCause => format!("still fails: {}", self.cause),
-            Status::Passes => "no longer fails. If its cause is fixed, move it to scenarios/regressions. \
+            Status::Passes => "no longer fails. If its cause is fixed, replace it with a directed test. \
                                Otherwise replace its scenario."
                 .to_owned(),
             Status::FailsDifferently => "has a failure that its own lines do not match".to_owned(),
