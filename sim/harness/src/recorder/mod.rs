@@ -274,6 +274,14 @@ impl Recorder {
         self.lock().cleaned.iter().filter_map(|(log, to)| is_other(log).then_some(*to)).collect()
     }
 
+    /// The new segment files that compactions on the machine at `ip` have not put in place yet.
+    pub(crate) fn compaction_files(&self, ip: std::net::IpAddr) -> Vec<std::path::PathBuf> {
+        let node = self.world.nodes().into_iter().find(|node| node.ip() == ip);
+        let disk = node.expect("a machine has the address").disk().live();
+        let paths = disk.files().map(|(path, _)| path.to_owned());
+        paths.filter(|path| path.extension().is_some_and(|it| it == "cleaned" || it == "swap")).collect()
+    }
+
     /// Adds a note to the history, for the checkers.
     pub fn note(&self, note: Note) {
         let time = self.world.now();

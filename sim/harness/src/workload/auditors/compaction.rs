@@ -8,11 +8,15 @@ use records::batch::BatchBuilder;
 use runtime::Runtime;
 use sim_checkers::checkers::audits::responses::Assumptions;
 use sim_checkers::history::Value;
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 
 /// Time limit for two cleanings with `delete.retention.ms` between them.
 const CLEANED_MS: u64 = 12_000;
 /// Twice the topic's `delete.retention.ms`.
 const EXPIRED_MS: u64 = 4_000;
+/// How often the auditor lists the files on the leader's disk.
+const SAMPLE_INTERVAL_MS: u64 = 500;
 /// Added to the auditor's producer number for the keys that it never deletes.
 const OTHER_KEYS: u32 = 5_000;
 /// The length of the period in which `Value::tombstone` repeats.
@@ -61,6 +65,7 @@ async fn delete_a_key(client: &mut Client, number: u32, periods: &mut Periods) -
             Err(code) => return round.expect_success(client, "a fetch from a compacted topic", code),
         };
         left.retain(|value| pair.contains(value));
+        cleaner.sample_files(client, &log);
         if !timeout.waits(client, left.is_empty()).await {
             // A broker has one cleaner, which takes the dirtiest log first.
             if !left.is_empty() && !is_cleaned && cleaner.has_cleaned_other_logs(client) {
@@ -88,6 +93,9 @@ struct CleanerProgress {
     /// The offset of the first write that ended after that time.
     written_after_expiry: Option<i64>,
     other_logs: Vec<Offset>,
+    /// The files of running compactions that were seen so far, and whether one was new since the last check.
+    files: (BTreeSet<PathBuf>, bool),
+    next_sample: model::Instant,
 }
 
 impl CleanerProgress {
@@ -104,6 +112,8 @@ impl CleanerProgress {
             expired_at: None,
             written_after_expiry: None,
             other_logs,
+            files: Default::default(),
+            next_sample: client.after_ms(CLEANED_MS / 2),
         }
     }
 
@@ -115,10 +125,22 @@ impl CleanerProgress {
             && cleaned > *self.written_after_expiry.get_or_insert(written)
     }
 
-    /// Whether the cleaner has compacted another log since the last call.
+    /// Notes which segments the cleaner is writing, because one compaction can take longer than the timeout.
+    fn sample_files(&mut self, client: &Client, log: &OwnLog) {
+        if client.runtime.now() >= self.next_sample {
+            self.next_sample = client.after_ms(SAMPLE_INTERVAL_MS);
+            let is_other = |path: &PathBuf| !path.to_string_lossy().contains(&*log.topic.name);
+            for path in client.recorder().compaction_files(log.session.addr().ip()) {
+                self.files.1 |= is_other(&path) && self.files.0.insert(path);
+            }
+        }
+    }
+
+    /// Whether the cleaner has compacted segments of another log since the last call.
     fn has_cleaned_other_logs(&mut self, client: &Client) -> bool {
+        let has_new_files = std::mem::take(&mut self.files.1);
         let now = client.recorder().cleaned_except(BrokerId(self.leader), self.partition);
-        std::mem::replace(&mut self.other_logs, now) != self.other_logs
+        std::mem::replace(&mut self.other_logs, now) != self.other_logs || has_new_files
     }
 }
 
