@@ -6,7 +6,7 @@ use crate::file::TokioFile;
 use crate::platform::{FileSystem, Platform};
 use crate::sync_strategy::{Strategy, dirty_bytes, sync_file_system, sync_in_parallel, write_back_all};
 use crate::write_many::write_many;
-use crate::{background, fsync, writeback};
+use crate::{background, fsync, prefetch, writeback};
 use runtime::{Disk, DiskError, Entry, EntryKind, FileWrite, FsyncTarget, OpenMode};
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
 use rustix::fs::{AtFlags, Dir, FileType, Mode, OFlags};
@@ -148,6 +148,17 @@ impl Disk for TokioDisk {
     async fn list(&self, path: &Path) -> Result<Vec<Entry>, DiskError> {
         let listed = self.blocking("list", path, |root, path| Ok(list_dir(root, path))).await?;
         listed.map_err(|errno| read_error("list", path, errno))
+    }
+
+    async fn prefetch(&self, dir: &Path) {
+        // These reads cannot yield to the journal, and only a local file system serves a cached read at once.
+        if self.io.can_probe_cache && !self.io.background.must_yield() {
+            let platform = self.io.platform;
+            let load =
+                move |root: BorrowedFd<'_>, dir: &Path| prefetch::small_files(platform, open_dir(root, dir)?);
+            // The caller's own reads report an error.
+            let _ = self.blocking("prefetch", dir, load).await;
+        }
     }
 
     async fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {

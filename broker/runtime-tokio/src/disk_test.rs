@@ -77,6 +77,25 @@ fn a_cold_read_comes_from_the_device() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn prefetch_loads_a_small_file() {
+    on_disk(|rt, dir| async move {
+        let disk = rt.disk();
+        disk.prefetch(Path::new("log")).await;
+        std::fs::create_dir_all(dir.join("log/nested")).unwrap();
+        std::fs::write(dir.join("log/empty"), b"").unwrap();
+        let file = disk.open(Path::new("log/small"), OpenMode::CreateNew).await.unwrap();
+        file.write_at(0, vec![vec![7; 100].into()]).await.unwrap();
+        file.sync().await.unwrap();
+        let open = file.blocking_calls();
+        rustix::fs::fadvise(open.fd(), 0, None, rustix::fs::Advice::DontNeed).unwrap();
+        disk.prefetch(Path::new("log")).await;
+        let read = open.platform().read_cached(open.fd(), &mut [0; 100], 0);
+        assert!(!disk.io.can_probe_cache || read != Err(rustix::io::Errno::AGAIN));
+    });
+}
+
+#[test]
 fn cached_open_behaves_like_blocking_open() {
     on_disk(|rt, dir| async move {
         std::fs::write(dir.join("file"), b"abc").unwrap();

@@ -46,6 +46,7 @@ mod host;
 mod lookups;
 mod net;
 mod platform;
+mod prefetch;
 mod process_stats;
 mod read_ahead;
 mod sync_strategy;

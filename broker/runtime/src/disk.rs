@@ -57,6 +57,12 @@ pub trait Disk: Clone + Send + Sync + 'static {
     /// Renames a file or directory, replacing an existing file of the new name.
     fn rename(&self, from: &Path, to: &Path) -> impl Future<Output = Result<(), DiskError>> + Send;
 
+    /// Advises that the small files in `dir` are about to be read.
+    #[doc(hidden)]
+    fn prefetch(&self, _dir: &Path) -> impl Future<Output = ()> + Send {
+        std::future::ready(())
+    }
+
     /// Removes a file.
     fn remove_file(&self, path: &Path) -> impl Future<Output = Result<(), DiskError>> + Send;
 

@@ -118,6 +118,10 @@ impl Platform for Linux {
         let _ = rustix::fs::fadvise(file, 0, None, Advice::Random);
     }
 
+    fn start_read(&self, file: BorrowedFd<'_>, len: NonZeroU64) {
+        let _ = rustix::fs::fadvise(file, 0, Some(len), Advice::WillNeed);
+    }
+
     fn evict(&self, file: BorrowedFd<'_>, offset: u64, len: NonZeroU64) {
         let _ = rustix::fs::fadvise(file, offset, Some(len), Advice::DontNeed);
     }

@@ -99,6 +99,9 @@ pub(crate) trait Platform: Debug + Sync + std::panic::RefUnwindSafe {
     /// Advises the kernel to remove bytes from the page cache.
     fn evict(&self, _file: BorrowedFd<'_>, _offset: u64, _len: NonZeroU64) {}
 
+    /// Starts to load the first `len` bytes into the page cache.
+    fn start_read(&self, _file: BorrowedFd<'_>, _len: NonZeroU64) {}
+
     /// See [`runtime::Disk::release_preallocated`].
     fn release_preallocated(&self, _root: BorrowedFd<'_>) -> bool {
         false

@@ -140,6 +140,7 @@ async fn try_open<D: Disk>(
     if let Some(prefix) = repaired {
         prefix.set_rest_aside(disk, &name.dir()).await?;
     }
+    disk.prefetch(&name.dir()).await;
     let owned = is_owned(disk, checkpoints, key, name).await?;
     let CheckpointedState { mut recovery, mut high_watermark, journal } =
         checkpointed_state(checkpoints, name, corrupt).await;
