@@ -258,9 +258,9 @@ fn follower_that_lost_first_segment_re_replicates() {
     });
 }
 
-/// There is no produce or fetch in between that could detect the loss again.
+/// The follower checkpoints its log start and restarts while the partition has no leader.
 #[test]
-fn lost_log_start_is_remembered_until_replica_can_leave_isr() {
+fn lost_log_start_is_remembered_until_a_leader_confirms_it() {
     for clean_shutdown in [false, true] {
         run(64, CONFIGS, move |fixture| async move {
             fixture.in_sync(3).await;
@@ -271,6 +271,8 @@ fn lost_log_start_is_remembered_until_replica_can_leave_isr() {
             fixture.nodes[stopped].kill();
             fixture.in_sync(2).await;
             fixture.lose_first_segment(follower).await;
+            fixture.nodes[leader].kill();
+            fixture.boot(stopped);
             fixture.boot_for(follower, clean_shutdown.then_some(CHECKPOINTED_AFTER));
             if clean_shutdown {
                 fixture.nodes[follower].ended().await;
@@ -280,8 +282,8 @@ fn lost_log_start_is_remembered_until_replica_can_leave_isr() {
             }
             fixture.boot(follower);
             fixture.seconds(2 * RETRY_AFTER).await;
-            assert_eq!((fixture.leader().await.0, fixture.has_set_aside(follower)), (leader, false));
-            fixture.boot(stopped);
+            assert!(!fixture.has_set_aside(follower));
+            fixture.boot(leader);
             fixture.wait_repaired(follower).await;
         });
     }

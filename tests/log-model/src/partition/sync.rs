@@ -69,6 +69,7 @@ impl Partition {
         let is_idle = self.env.setup.partitions == 1
             && !self.env.uses_journal()
             && !self.is_syncing()
+            && self.tasks.removal.is_none()
             && self.tasks.cleaning.is_none();
         if is_closed && is_idle && !self.log.has_open_sealed_segment() {
             ensure_eq!(self.env.disk.open_files(), 0, "the open files of an idle log");
