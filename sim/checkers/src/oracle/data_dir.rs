@@ -179,7 +179,7 @@ pub fn summaries(files: &Files, cleaned: impl Fn(PartitionKey) -> Offset) -> Vec
 }
 
 /// The byte ranges in which the next startup must detect corruption: the checksummed part of each batch after
-/// the recovery point. Excludes the metadata log, which a broker cannot run without.
+/// the recovery point and the listed segments. Excludes the metadata log, which a broker cannot run without.
 pub fn unproven(files: &Files) -> Vec<(PathBuf, Range<u64>)> {
     let points = checkpoint(files, RECOVERY_POINTS);
     let mut found = Vec::new();
@@ -187,7 +187,7 @@ pub fn unproven(files: &Files) -> Vec<(PathBuf, Range<u64>)> {
         if log.dir.starts_with(METADATA) {
             continue;
         }
-        let point = points.get(log.dir).copied().unwrap_or(0);
+        let point = points.get(log.dir).copied().max(listed_end(files, log.dir)).unwrap_or(0);
         for segment in &log.segments {
             for placed in segment.batches.iter().filter(|placed| placed.base >= point) {
                 let covered = placed.position + CRC_COVERS_FROM as u64..placed.position + placed.len;
@@ -196,6 +196,14 @@ pub fn unproven(files: &Files) -> Vec<(PathBuf, Range<u64>)> {
         }
     }
     found
+}
+
+/// The highest end offset in a log's segment list, or in the list that a swap has prepared.
+fn listed_end(files: &Files, dir: &str) -> Option<i64> {
+    let read = |name: &str| str::from_utf8(files.get(&format!("{dir}/{name}"))?).ok();
+    let lists = ["segment-list.deleted", "segment-list.next.deleted"].into_iter().filter_map(read);
+    let end = |line: &str| line.strip_prefix("segment ")?.split(' ').nth(1)?.parse().ok();
+    lists.flat_map(str::lines).filter_map(end).max()
 }
 
 /// Whether `text`, the contents of a `partition.metadata` file, names this topic.
