@@ -53,6 +53,39 @@ fn migration_of_a_standalone_directory_works_for_each_release() {
 
 #[test]
 #[ignore = "starts Apache Kafka: cargo xtask conformance migration"]
+fn migration_rebuilds_the_segment_list_after_kafka_has_compacted_the_log() {
+    let _lock = crate::serial::lock();
+    for release in [RELEASES[0], RELEASES[4]] {
+        let Some(mut cluster) = MixedCluster::new(1, &["log.cleaner.backoff.ms=200"]) else { return };
+        let run = |cluster: &MixedCluster, command: &str, input: &str| {
+            cluster.client(&Vec::from_iter(command.split(' ')), input).expect(command).text().to_string()
+        };
+        let dir = cluster.data(1).join("tide-0");
+        let list = dir.join("segment-list.deleted");
+        cluster.format(1, Kafka(release), &["--standalone"]);
+        cluster.start(&[1], Tidemark);
+        run(&cluster, "topics create tide -p 1 -c segment.ms=1", "");
+        for value in 0..5 {
+            run(&cluster, "produce tide -K :", &format!("key:{value}\n"));
+        }
+        wait_until("the segment list", || list.exists());
+        cluster.stop(1);
+
+        cluster.start(&[1], Kafka(release));
+        run(&cluster, "configs set --topic tide cleanup.policy=compact", "");
+        wait_until("Kafka's compaction", || files(&dir, ".log").len() == 2);
+        cluster.stop(1);
+        assert!(!list.exists(), "Kafka {release} has kept the list");
+
+        cluster.start(&[1], Tidemark);
+        wait_until("a new segment list", || list.exists());
+        assert_eq!(run(&cluster, "consume tide --from-beginning -e", ""), "3\n4\n");
+        run(&cluster, "status", "");
+    }
+}
+
+#[test]
+#[ignore = "starts Apache Kafka: cargo xtask conformance migration"]
 fn migration_keeps_the_members_and_positions_of_each_kind_of_group() {
     let _lock = crate::serial::lock();
     let settings = [
