@@ -55,6 +55,14 @@ impl Checkers {
         }
     }
 
+    /// Stops the checkers that do not apply to the degraded phase.
+    #[doc(hidden)]
+    pub fn begin_degraded_phase(&mut self) {
+        for registered in &mut self.checkers {
+            registered.has_stopped = !audits::degraded_service::CHECKERS.contains(&registered.checker.name());
+        }
+    }
+
     /// The checkers of a simulation whose clients write no history, and so may have deleted any record or
     /// topic.
     #[doc(hidden)]
@@ -143,6 +151,7 @@ impl Checkers {
             without_events(audits::responses::Responses),
             without_events(audits::error_causes::ErrorCauses::default()),
             without_events(audits::same_state::SameState),
+            without_events(audits::degraded_service::DegradedService),
             without_events(quorum::controller_rules::ControllerRules::default()),
         ]);
         all.checkers.extend(of_features());

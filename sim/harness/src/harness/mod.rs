@@ -6,6 +6,7 @@ mod broker;
 mod chaos;
 mod cluster;
 mod damage;
+mod degraded;
 pub mod extension;
 pub mod external;
 mod extremes;

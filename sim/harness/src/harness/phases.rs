@@ -29,6 +29,8 @@ pub(super) enum Phase {
     /// All brokers shut down and start again.
     CleanRestart,
     Shutdown,
+    /// The cluster starts again, serves a client in a degraded state, and stops.
+    Degraded,
     /// The cluster starts once more, and the harness damages its files.
     Damage,
 }
@@ -50,6 +52,7 @@ pub(super) const PHASES: &[Phase] = &[
     Phase::ReadBack(Round::CleanRestart),
     Phase::Check(Round::CleanRestart),
     Phase::Shutdown,
+    Phase::Degraded,
     Phase::Damage,
 ];
 
@@ -72,6 +75,7 @@ const FEATURES: &[Hook] = &[
     // It compares the committed offsets before the groups change them.
     |run, phase| Box::pin(same_state::hook(run, phase)),
     |run, phase| Box::pin(groups::hook(run, phase)),
+    |run, phase| Box::pin(degraded::hook(run, phase)),
     |run, phase| Box::pin(damage::hook(run, phase)),
     |run, phase| Box::pin(extension::hook(run, phase)),
 ];

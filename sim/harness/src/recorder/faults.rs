@@ -18,6 +18,13 @@ impl Recorder {
         inner.inspectors.clear();
     }
 
+    /// Stops the checks that do not apply to the degraded phase.
+    pub(crate) fn begin_degraded_phase(&self) {
+        let mut inner = self.lock();
+        inner.checkers.begin_degraded_phase();
+        inner.inspectors.clear();
+    }
+
     /// Reports the latest packet that the network has lost since the last call.
     pub(super) fn report_packet_loss(&self) {
         if let Some(at) = self.world.net().take_last_loss() {

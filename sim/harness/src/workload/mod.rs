@@ -37,8 +37,8 @@ mod unclean_elector;
 mod zombie_committer;
 
 pub(crate) use auditors::{
-    Facts, administrators, cluster_state, conformance, elect_preferred, group_with_members, membership,
-    misplaced_leader, read_registry, security, settle_voters, share,
+    Facts, administrators, cluster_state, conformance, degraded, elect_preferred, group_with_members,
+    membership, misplaced_leader, read_registry, security, settle_voters, share,
 };
 pub use batches::Batches;
 pub(crate) use config_admin::describe_configs;

@@ -35,6 +35,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("damage", "A damaged file caused a wrong response or was never repaired, although a copy was intact."),
     ("paused_leaders", "A leader that was replaced during its pause acknowledged a record afterwards."),
     ("isolated_leaders", "A broker kept acting as a leader after it was cut off."),
+    ("degraded_service", "An operation kept failing in a state in which the manual says that it works."),
     ("definite_error", "A broker rejected records that it has stored."),
     ("error_causes", "A client got an error that no fault, leader change or request of its own explains."),
     ("exactly_once", "A read-process-write loop processed an input twice or not at all."),

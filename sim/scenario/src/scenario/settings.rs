@@ -36,6 +36,24 @@ pub enum DeadLetters {
     Copies,
 }
 
+/// The state that the degraded phase holds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Degraded {
+    /// The run has no degraded phase.
+    #[default]
+    None,
+    /// Every node has only its reserve left.
+    FullDisks,
+    OneFullDisk,
+    /// The writes and fsyncs of one broker hang.
+    HungDisk,
+    /// The voters that run are no majority.
+    NoController,
+    /// A partition has fewer than `min.insync.replicas` replicas in sync.
+    BelowMinIsr,
+}
+
 /// What the damage phase does to a file or a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -132,6 +150,8 @@ pub struct RunSettings {
     pub disk_mib: u64,
     /// Whether the idle nodes must remove each file that neither the metadata nor a documented rule needs.
     pub account_for_files: bool,
+    /// The state of the degraded phase. Full disks need `disk_mib`.
+    pub degraded: Degraded,
     /// What the damage phase does. It needs a partition with several replicas.
     pub damage: Damage,
     /// The kind of file that it damages.

@@ -2,6 +2,7 @@
 //! of responses that the history does not record, and the times at which the broker acts.
 
 pub(crate) mod controlled_shutdown;
+pub mod degraded_service;
 pub mod error_causes;
 pub mod fetch_sessions;
 pub(crate) mod fetch_waits;
@@ -92,6 +93,8 @@ pub enum Observation {
     JournalCorrupted { broker: BrokerId, partition: PartitionKey, end: Offset },
     /// The harness has evaluated a rule of the damage phase.
     Damage(super::Rule, Result<(), String>),
+    /// The harness has evaluated a rule of the degraded phase.
+    Degraded(super::Rule, Result<(), String>),
     /// The harness or an operator has observed the voters of a dynamic quorum.
     Voters(super::quorum::voter_sets::Observed),
     /// This member of a consumer, share or streams group has sent or received something.

@@ -4,6 +4,7 @@ pub(crate) mod administrators;
 mod cluster_state;
 mod compaction;
 pub(crate) mod conformance;
+pub(crate) mod degraded;
 mod elections;
 mod fetch_sessions;
 mod groups;
