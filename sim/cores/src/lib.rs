@@ -60,6 +60,7 @@ cores! {
     "consumer_groups": groups::consumer::ConsumerGroup, 15_000;
     "share_groups": groups::share::ShareGroup, 18_000;
     "streams_groups": groups::streams::StreamsGroup, 11_000;
+    "rebalance_timeouts": groups::rebalance_timeouts::SlowMember, 4_000;
     "group_requests": groups::arbitrary::ArbitraryRequests, 16_000;
     "offsets": groups::standalone::Standalone, 35_000;
     "share_partition": share_partition::Model, 100_000;

@@ -11,6 +11,7 @@ mod events;
 mod heartbeats;
 mod membership;
 mod offsets;
+pub(crate) mod rebalance_timeouts;
 mod rebalances;
 mod requests;
 pub(crate) mod share;
