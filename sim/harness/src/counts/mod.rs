@@ -33,6 +33,8 @@ pub enum Category {
     ClientErrors,
     /// `CHECKER/RULE`: evaluations.
     Rules,
+    /// `NAME`: the broker settings for which no node had the default of a real broker.
+    OverriddenConfigs,
 }
 
 /// The counts of one run or of many. Zeros are left out.

@@ -31,7 +31,7 @@ pub use broker::{BrokerSpec, Format, Main, SharedMain, Stop};
 pub use sim_checkers::oracle::data_dir as replay;
 pub use sim_scenario::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
 
-use crate::counts::Effects;
+use crate::counts::{Category, Effects};
 use crate::timeline::Timeline;
 use crate::workload::administrators::Targets;
 use crate::workload::{Batches, Client, ClientContext, Facts};
@@ -130,7 +130,12 @@ async fn run_scenario(
         peak: run.recorder.peak(),
         history: run.recorder.hash(),
     };
-    (outcome, run.recorder.effects(&run.scenario))
+    let mut effects = run.recorder.effects(&run.scenario);
+    let nodes = Vec::from_iter(run.brokers.iter().map(|broker| broker.node.clone()));
+    for name in node_configs::overridden(&run.scenario, &nodes) {
+        effects.counts.add(Category::OverriddenConfigs, name, 1);
+    }
+    (outcome, effects)
 }
 
 /// Timed faults, keyed by milliseconds since the fault phase began.

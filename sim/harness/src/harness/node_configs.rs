@@ -2,6 +2,7 @@
 
 use super::{BrokerSpec, Format};
 use model::Uuid;
+use model::config::{Entry, Scope, table};
 use sim_runtime::runtime::NodeHandle;
 use sim_scenario::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
 use sim_scenario::scenario::Scenario;
@@ -62,4 +63,20 @@ pub(super) fn spec(scenario: &Scenario, nodes: &[NodeHandle], id: i32, ip: IpAdd
         initial_controllers: is_dynamic.then(|| list(voters, &initial_voter)),
         descriptors_max: DESCRIPTORS_MAX.max(4 * scenario.budget.descriptors),
     }
+}
+
+/// The broker settings for which no node has the default of a real broker.
+pub(super) fn overridden(scenario: &Scenario, nodes: &[NodeHandle]) -> Vec<&'static str> {
+    let machines = scenario.topology.brokers.iter().zip(nodes);
+    let specs = Vec::from_iter(machines.map(|(id, node)| spec(scenario, nodes, *id, node.ip())));
+    let is_overridden = |entry: &&Entry| match entry.name {
+        // The main function of a simulated broker sets them.
+        "listeners" | "log.dirs" => true,
+        // The default is a share of the disk's size.
+        "tidemark.disk.reserve.bytes" if scenario.settings.disk_mib == 0 => true,
+        name => specs
+            .iter()
+            .all(|spec| spec.configs.get(name).is_some_and(|text| entry.default != Some(text.as_str()))),
+    };
+    table(Scope::Broker).iter().filter(is_overridden).map(|entry| entry.name).collect()
 }

@@ -1,6 +1,7 @@
 //! Sums up the counts of many runs, and finds what never took effect.
 
 use super::one::CountedResult;
+use super::unused_defaults::{OverriddenConfigs, RUNTIME_METHODS};
 use sim_checkers::checkers::admin::conformance::REQUIRED_ACLS;
 use sim_harness::counts::{self, Category, Counts, SUCCESS, TIMED};
 use sim_harness::timeline::line::HARNESS;
@@ -45,6 +46,7 @@ pub(super) struct Effects {
     swarm_seeds: u64,
     /// The number of swarm seeds with each feature.
     features: BTreeMap<String, u64>,
+    overridden: OverriddenConfigs,
 }
 
 /// The things of one kind that never took effect.
@@ -56,6 +58,7 @@ struct Unreached {
 impl Effects {
     pub(super) fn add(&mut self, run: &CountedResult) {
         self.counts.merge(&run.counts);
+        self.overridden.add(&run.counts);
         if run.counts.of(Category::Rules).any(|(rule, _)| rule.ends_with(REQUIRED_ACLS.name())) {
             for (name, errors) in
                 run.counts.of(Category::ClientErrors).filter(|it| first_part(it.0) == HARNESS)
@@ -95,6 +98,11 @@ impl Effects {
             self.unreached("rules never evaluated", counts::rules(), Category::Rules),
             self.unreached("events never emitted", counts::event_kinds(), Category::Events),
             Unreached { title: "features never selected", names: unselected.cloned().collect() },
+            Unreached { title: "broker settings whose default no run used", names: self.overridden.names() },
+            Unreached {
+                title: "runtime methods that are not simulated",
+                names: RUNTIME_METHODS.iter().map(|name| name.to_string()).collect(),
+            },
         ];
         for Unreached { title, names } in others {
             lines.extend(wrapped(title, names.into_iter()));

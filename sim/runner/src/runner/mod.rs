@@ -24,6 +24,7 @@ mod shrink;
 mod source;
 mod totals;
 mod traces;
+mod unused_defaults;
 mod worker;
 
 pub use command::main;
