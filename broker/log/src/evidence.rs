@@ -74,6 +74,13 @@ pub fn action(defect: Defect, place: Place) -> Action {
     }
 }
 
+/// Whether a log that begins after its checkpointed start offset has lost segments. Apache Kafka omits most
+/// entries. It also deletes segments before it writes the checkpoint, as does a broker on a full disk. A
+/// clean shutdown makes up for that, and no broker deletes `partition.metadata`.
+pub fn is_log_start_exact(has_entry: bool, is_clean: bool, has_topic_id: bool) -> bool {
+    has_entry && (is_clean || !has_topic_id)
+}
+
 impl Place {
     /// The place of the records from `offset` on, in a log that is about to be opened.
     pub(crate) fn of(offset: Offset, recovery: &Recovery) -> Place {

@@ -74,7 +74,7 @@ pub use dir::{incomplete::IncompleteReplicas, registrations::Registrations};
 pub use batch_scanner::InvalidBatch;
 pub use dir::meta_properties::MetaProperties;
 #[doc(hidden)]
-pub use evidence::{Action, Defect};
+pub use evidence::{Action, Defect, is_log_start_exact};
 pub use inspect::inspect;
 pub use journal::{
     JournalDone, JournalPin, JournalReplay, JournalTicket, JournalWriter, Replayed, TICKET_BYTES_MAX,
@@ -98,7 +98,10 @@ pub use retention::{Retention, RetentionCheck, RetentionResult};
 pub use scrub::{Evidence, ScrubError, ScrubPosition, ScrubStep};
 pub use search::{TimedOffset, TimestampSearch};
 #[doc(hidden)]
-pub use segment_list::{DamagedSegment, compare::Corrections};
+pub use segment_list::{
+    DamagedSegment,
+    compare::{Corrections, Expectations},
+};
 pub use swap::{Replacement, Swap, Swapped};
 #[doc(hidden)]
 pub use sync::group_commit_descriptors;

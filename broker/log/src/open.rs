@@ -18,7 +18,7 @@ use crate::recovery::FoundFiles;
 use crate::recovery::index_mark::{self, IndexMark};
 use crate::reset::OldFiles;
 use crate::segment::{ActiveSegment, SealedSegment};
-use crate::segment_list::compare::{Comparison, Corrections};
+use crate::segment_list::compare::{Comparison, Corrections, Expectations};
 use crate::sync::Durability;
 use crate::time_index::TimeEntry;
 use crate::{Log, LogConfig, Recovery, corruption, journal, recovery, reset, segment_list, swap};
@@ -141,14 +141,14 @@ impl<D: Disk> Log<D> {
     }
 
     /// As [`Log::open`], for a log that keeps a segment list. It opens even if listed segments are missing or
-    /// have changed: see [`Log::damaged_segments`]. `is_compacted` is the topic's policy.
+    /// have changed: see [`Log::damaged_segments`].
     #[doc(hidden)]
     pub async fn open_listed(
         disk: D,
         dir: PathBuf,
         config: LogConfig,
         mut recovery: Recovery,
-        is_compacted: bool,
+        expected: Expectations,
     ) -> Result<(Log<D>, Recovered, Corrections), OpenError> {
         let entries = list_or_create(&disk, &dir, &recovery).await?;
         let mut files = list_files(&disk, &dir, entries).await?;
@@ -156,7 +156,7 @@ impl<D: Disk> Log<D> {
             if files.has_list { Comparison::load(&disk, &dir).await? } else { Comparison::default() };
         if files.reset_markers.is_empty() {
             let applied = comparison
-                .apply((&disk, &dir), (&config, is_compacted), &mut files.segments, &mut recovery)
+                .apply((&disk, &dir), (&config, expected), &mut files.segments, &mut recovery)
                 .await;
             if applied.is_err() {
                 remove_temp_files(&disk, &dir).await;

@@ -146,6 +146,8 @@ impl ValidPrefix {
         segments.retain(|(base, _)| lost.is_none_or(|lost| *base < lost));
         let epochs = LeaderEpochCache::default();
         let damage = match damage {
+            // The first segments are lost, so the remaining ones are no prefix.
+            Damage::Segment(at) if (recovery.log_start..start).contains(&at) => Damage::Start,
             Damage::Segment(at) => {
                 Damage::Segment(segments.iter().rfind(|it| it.0 <= at).map_or(at, |it| it.0))
             }

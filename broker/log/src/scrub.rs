@@ -113,7 +113,7 @@ impl<D: Disk> Log<D> {
             next_base,
             epochs: self.epochs.clone(),
             from: if is_begun { at } else { ScrubPosition { summary, ..ScrubPosition::new(base, size, 0) } },
-            may_end_early: next_base <= self.clean_to(),
+            may_end_early: next_base <= self.clean_to() && segment.defect != Some(Defect::Gap),
             may_differ_in_epochs: self.list.epochs_differ,
         })
     }
@@ -140,9 +140,10 @@ impl<D: Disk> ScrubStep<D> {
         self.from
     }
 
-    /// Accepts a gap before the next segment. A truncation discards the record of how far a log is compacted.
+    /// Accepts a gap before the next segment, unless it is a known defect. A truncation discards the record
+    /// of how far a log is compacted.
     pub fn allow_gap(&mut self) {
-        self.may_end_early = true;
+        self.may_end_early = self.segment.defect != Some(Defect::Gap);
     }
 
     /// Verifies about `max_bytes`, and at least one batch. Returns the next position and the bytes verified.

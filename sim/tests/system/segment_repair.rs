@@ -169,3 +169,28 @@ fn without_any_copy_the_replicas_keep_their_other_records_and_their_leader() {
         }
     });
 }
+
+#[test]
+fn old_files_that_are_removed_together_with_the_list_are_fetched_again() {
+    // An operator removes `*.deleted`, and a cleaner of temporary files removes every old file.
+    for kept in [&["partition.metadata", "leader-epoch-checkpoint"][..], &[]] {
+        run(96, TWO_IN_SYNC, move |fixture| async move {
+            fixture.produce_old(BATCHES).await;
+            fixture.nodes[1].kill();
+            fixture.boot_for(1, Some(10));
+            fixture.nodes[1].ended().await;
+            let disk = fixture.nodes[1].disk();
+            for (path, _) in disk.live().files().filter(|(path, _)| path.starts_with("t-0")) {
+                let name = path.file_name().unwrap().to_str().unwrap();
+                let is_recent = name.split('.').next().unwrap().parse().is_ok_and(|base: i64| base >= 25);
+                if !is_recent && !kept.contains(&name) {
+                    disk.delete(path);
+                }
+            }
+            fixture.boot(1);
+            fixture.seconds(30).await;
+            fixture.in_sync(3).await;
+            fixture.read_each(1).await;
+        });
+    }
+}

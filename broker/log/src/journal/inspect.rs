@@ -59,11 +59,12 @@ pub struct JournalEntryReport {
 pub async fn inspect_journal<D: Disk>(disk: &D) -> Result<JournalReport, DiskError> {
     let listing = disk.list(Path::new("")).await?;
     let files: Vec<FileId> = listing.iter().filter_map(|entry| FileId::parse(&entry.name)).collect();
-    let manifests = manifest::read_all(disk, listing.iter().map(|entry| &entry.name)).await?;
+    let names = Vec::from_iter(listing.iter().map(|entry| entry.name.clone()));
+    let manifests = manifest::read_all(disk, names.iter()).await?;
     let (found, integrity) = frames::read(disk, &files, &manifests).await?;
     let mut owners = BTreeMap::new();
     let dirs = listing.iter().filter(|entry| entry.kind == EntryKind::Dir && !files.is_empty());
-    for name in dirs.filter_map(|entry| PartitionName::from_dir(&entry.name)) {
+    for name in Vec::from_iter(dirs.filter_map(|entry| PartitionName::from_dir(&entry.name))) {
         for file in crate::repair::list_readable(disk, &name.dir()).await?.unwrap_or_default() {
             owners.extend(
                 format::parse_token(&file.name).map(|it| (format::key(&name.dir(), it), name.clone())),

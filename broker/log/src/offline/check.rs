@@ -8,17 +8,16 @@ use super::files::{self, FileKind};
 use super::finding::{Finding, Severity};
 use super::index_check::IndexCheck;
 use super::metadata::{self, METADATA_TOPIC};
-use super::transactions::{Evidence, Hole, MarkerRepair, Transactions};
+use super::transactions::{Hole, MarkerRepair, Transactions};
 use super::walk::{Batch, CorruptRange, Item, Surroundings, Walk};
 use crate::append::GAP_MIN;
-use crate::evidence::{Action, Defect, Place, action};
+use crate::evidence::{Action, Defect, Place, action, is_log_start_exact};
 use crate::names::{self, FileName, segment_file};
 use crate::segment_list::format::{Digest, SegmentList};
 use crate::{PartitionName, Recovery, corruption, epochs, journal, partition_metadata};
 use model::Offset;
 use records::batch::{BatchHeader, split};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -148,7 +147,7 @@ pub(super) struct Checker<'a, D: Disk> {
     pub(super) list: SegmentList,
     pub(super) recovery: Recovery,
     around: Surroundings,
-    transactions: Transactions,
+    pub(super) transactions: Transactions,
     /// Whether the next start truncates the log at `check.end`.
     is_torn: bool,
     /// The finding about corruption after the last intact batch, and an offset that the log had reached.
@@ -263,12 +262,18 @@ impl<'a, D: Disk> Checker<'a, D> {
         if checkpointed >= start || self.check.plan.has_swap || self.around.is_contiguous {
             return;
         }
-        if self.has_index_in(checkpointed..start) || self.lacks_listed(&(checkpointed..start)) {
+        let has_entry = self.data.checkpointed(Checkpoint::LogStarts, self.name.as_ref()).is_some();
+        let has_topic_id = self.has_file(|name| name == partition_metadata::FILE);
+        let is_exact = is_log_start_exact(has_entry, self.data.clean, has_topic_id);
+        if self.has_index_in(checkpointed..start)
+            || self.lacks_listed(&(checkpointed..start))
+            || (is_exact && self.list.entries.is_empty())
+        {
             let finding = Finding::corrupt(&self.check.dir, "the first segment is missing");
             self.check.findings.push(finding.losing(checkpointed, Some(start)));
             self.check.plan.lost.push(checkpointed..start);
             self.check.plan.log_start = Some(start);
-        } else if self.data.checkpointed(Checkpoint::LogStarts, self.name.as_ref()).is_some() {
+        } else if has_entry {
             let message = format!("the log starts at offset {start}, but its checkpoint has {checkpointed}");
             self.remark(Severity::Note, &message);
         }
@@ -279,7 +284,7 @@ impl<'a, D: Disk> Checker<'a, D> {
         let (end, Recovery { log_start, clean_to, .. }) = (self.check.end, self.recovery);
         // Apache Kafka's cleaner leaves gaps between segments.
         let is_compacted = || {
-            (base <= clean_to || self.list.explains_gap(base))
+            (base <= self.list.gaps_end(clean_to) || self.list.explains_gap(base))
                 && !self.has_index_in(end..base)
                 && !self.lacks_listed(&(end..base))
         };
@@ -339,7 +344,9 @@ impl<'a, D: Disk> Checker<'a, D> {
         let mut walk = Walk::within(disk, path, around.clone()).await?;
         // Recovery does not trust the indexes above the recovery point.
         let is_fsynced = |next| next <= self.recovery.recovery_point || !self.data.is_data_dir;
-        let has_indexes = is_listed && (self.recovery.clean || next_base.is_some_and(is_fsynced));
+        // Apache Kafka leaves the active indexes of the metadata log preallocated.
+        let is_closed = self.recovery.clean && !self.around.is_contiguous;
+        let has_indexes = is_listed && (is_closed || next_base.is_some_and(is_fsynced));
         let mut indexes = if has_indexes { Some(IndexCheck::open(disk, &dir, base).await?) } else { None };
         let (mut is_corrupt, mut size, mut digest) = (false, 0, Digest::default());
         (self.check.segments, self.check.end) = (self.check.segments + 1, base);
@@ -455,8 +462,8 @@ impl<'a, D: Disk> Checker<'a, D> {
             self.check.findings.push(finding.losing(end, Some(reached)));
         }
         let (mut from_journal, first_hole) = (Vec::new(), self.check.plan.lost.len());
-        for (path, entry) in self.name.as_ref().and_then(|name| data.journal.get(name)).into_iter().flatten()
-        {
+        let entries = self.name.as_ref().and_then(|name| data.journal.get(name));
+        for (path, entry) in entries.map(Vec::as_slice).unwrap_or_default() {
             let (end, Range { start: from, end: to }) = (self.check.end, entry.offsets.clone());
             if to <= end || from.0 - end.0 >= GAP_MIN {
                 continue;
@@ -511,55 +518,6 @@ impl<'a, D: Disk> Checker<'a, D> {
             );
             self.check.findings.push(Finding::corrupt(&self.check.dir, message).losing(self.check.end, None));
         }
-        Ok(())
-    }
-
-    /// Verifies the producer snapshots and the transaction indexes, and finds the lost markers.
-    async fn check_producers(&mut self) -> Result<(), DiskError> {
-        let (disk, dir) = (&self.data.disk, self.check.dir.clone());
-        let (mut snapshots, mut aborted, mut indexes) = (BTreeSet::new(), BTreeMap::new(), Vec::new());
-        let mut is_index_valid = true;
-        for entry in &self.listing {
-            let path = dir.join(&entry.name);
-            if let FileName::Producers(end) = FileName::parse(&entry.name) {
-                if files::producer_snapshot(disk, &path).await?.is_some() {
-                    snapshots.extend((end <= self.check.end).then_some(end));
-                } else {
-                    self.check
-                        .findings
-                        .push(Finding::corrupt(&path, "checksum mismatch; no records are lost"));
-                    self.check.plan.set_aside.push(path);
-                }
-            } else if entry.name.ends_with(names::TRANSACTION_INDEX) {
-                let entries = files::transaction_index(disk, &path).await?;
-                if entries.is_none() {
-                    let message = "malformed; it is rebuilt from the batches";
-                    self.check.findings.push(Finding::new(Severity::Repairable, &path, message));
-                    is_index_valid = false;
-                }
-                aborted.extend(entries.into_iter().flatten().map(|entry| (entry.marker, entry)));
-                indexes.push(path);
-            }
-        }
-        let latest = snapshots.last().copied().filter(|_| is_index_valid && !indexes.is_empty());
-        // Apache Kafka can write a snapshot before it has fsynced the transaction index.
-        let may_be_lost = !self.data.clean && !self.data.killed;
-        let limit = if may_be_lost { self.recovery.recovery_point } else { self.check.end };
-        let mut complete_below = latest.map_or(Offset::ZERO, |latest| latest.min(limit));
-        let log = self.check.start..self.check.end;
-        if !self.check.plan.has_swap
-            && let Some(marker) = self.transactions.first_mismatch(&aborted, log, complete_below)
-        {
-            let base = self.bases.iter().rfind(|base| **base <= marker).copied().unwrap_or_default();
-            let message = format!("the entries and the abort markers differ at offset {marker}");
-            self.check
-                .findings
-                .push(Finding::corrupt(segment_file(&dir, base, names::TRANSACTION_INDEX), message));
-            self.check.plan.set_aside.append(&mut indexes);
-            (complete_below, aborted) = (Offset::ZERO, BTreeMap::new());
-        }
-        let evidence = Evidence { dir: &dir, aborted: &aborted, snapshots: &snapshots, complete_below };
-        self.check.markers = self.transactions.repairs(disk, &evidence).await?;
         Ok(())
     }
 }

@@ -68,3 +68,13 @@ fn a_changed_byte_in_an_index_or_a_snapshot_is_found_and_repaired() {
         assert_eq!(worst(&check(&disk, &name())), Some(Severity::Note), "{file}");
     }
 }
+
+#[test]
+fn lost_first_segment_without_a_list_is_corruption_if_the_checkpoint_has_the_log_start() {
+    for (checkpoint, is_corrupt) in [("0\n1\nt 0 0\n", true), ("0\n0\n", false)] {
+        let disk = numbered(Stop::Clean);
+        disk.put("log-start-offset-checkpoint", checkpoint.as_bytes());
+        ["log", "index", "timeindex"].iter().for_each(|it| disk.delete(segment(0).replace("log", it)));
+        assert_eq!(check(&disk, &name()).is_corrupt(), is_corrupt);
+    }
+}

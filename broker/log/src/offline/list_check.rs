@@ -2,7 +2,7 @@
 
 use super::check::Checker;
 use super::finding::{Finding, Severity};
-use crate::evidence::{Action, Place, action};
+use crate::evidence::{Action, Defect, Place, action};
 use crate::names::{self, segment_file};
 use crate::open::FoundSegment;
 use crate::segment_list::compare::check_unlisted;
@@ -34,7 +34,15 @@ impl<D: Disk> Checker<'_, D> {
             let is_listed = list.covering(base).is_some();
             (base, FoundSegment { base, size, offset_index, time_index, is_listed, is_lost: false })
         });
-        check_unlisted(&mut defects, &self.data.disk, dir, &found.collect(), &self.recovery, true).await?;
+        check_unlisted(
+            &mut defects,
+            &self.data.disk,
+            dir,
+            &found.collect(),
+            &self.recovery,
+            segment_list::ALL.end,
+        )
+        .await?;
         for (base, defect) in defects {
             if action(defect, Place::Fsynced) == Action::SetAside {
                 let path = segment_file(dir, base, names::LOG);
@@ -56,11 +64,11 @@ impl<D: Disk> Checker<'_, D> {
         if let EntryKind::File { len } = entry.kind { Some(len) } else { None }
     }
 
-    /// Whether a listed segment that has some of these offsets is missing, or has another size.
+    /// Whether a listed segment that has some of these offsets is missing, has another size or ends early.
     pub(super) fn lacks_listed(&self, offsets: &Range<Offset>) -> bool {
         let mut within =
             self.list.entries.iter().filter(|it| it.base < offsets.end && offsets.start < it.end);
-        within.any(|entry| self.len(entry.base, names::LOG) != Some(entry.size))
+        within.any(|it| self.len(it.base, names::LOG) != Some(it.size) || it.defect == Some(Defect::Gap))
     }
 
     /// Compares a segment whose batches are all valid with its entry.
@@ -72,6 +80,9 @@ impl<D: Disk> Checker<'_, D> {
             let message = "the batches are valid, but are not the ones in the segment list; a salvage \
                            keeps them, which can bring back deleted keys";
             self.check.findings.push(Finding::corrupt(path, message));
+        } else if let Some(len) = self.len(base, names::LOG).filter(|len| *len > entry.size) {
+            let message = "these bytes follow the last batch; the segment is written again without them";
+            self.check.findings.push(Finding::new(Severity::Repairable, path, message).at(entry.size..len));
         }
     }
 }

@@ -9,6 +9,8 @@
 //! | `data_dir` | the checkpoints, the journal, and how the last process stopped |
 //! | `check` | verifies one log, and records what a salvage has to do |
 //! | `index_check` | compares a segment's indexes with its batches |
+//! | `list_check` | compares the segments with the segment list |
+//! | `producer_check` | verifies the producer snapshots |
 //! | `transactions` | verifies the transaction indexes, and finds lost markers |
 //! | `metadata` | the rules for the metadata log, and the replicas that it lists |
 //! | `salvage` | changes the files |
@@ -21,6 +23,7 @@ mod finding;
 mod index_check;
 mod list_check;
 mod metadata;
+mod producer_check;
 mod resume;
 mod salvage;
 mod transactions;

@@ -86,7 +86,9 @@ impl<D: Disk> Log<D> {
             return None;
         }
         let mut scrub = self.scrub(ScrubPosition::new(base, 0, 0), base.plus(1))?;
-        scrub.may_end_early |= is_compacted;
+        if is_compacted {
+            scrub.allow_gap();
+        }
         let is_compacted = is_compacted || self.clean_to() > base.max(self.start);
         let (config, alive) = (self.config.clone(), self.compaction.begin());
         Some(RangeRepair { scrub, config, start: self.start, is_compacted, alive })

@@ -2,10 +2,12 @@
 
 use super::*;
 use crate::cleaner::fixture::{ImmediateHost, clean};
-use crate::segment_list::tests::{LIST, defects, path, restart, three_segments, try_open, written};
+use crate::segment_list::tests::{
+    LIST, defects, path, restart, restart_expecting, three_segments, try_open, written,
+};
 use crate::transactions_fixture::Step::{Abort, Commit, Write};
 use crate::transactions_fixture::{append, consume, listed};
-use crate::{Defect, Recovery};
+use crate::{Defect, Expectations, Recovery};
 use memory_disk::{MemoryDisk, finish, run};
 
 type MemoryLog = Log<MemoryDisk>;
@@ -199,4 +201,50 @@ fn a_prefix_that_is_compacted_during_its_copy_is_refused() {
     let ([mut log, _], [plain, compacted]) = (compacted_differently(), compacted_differently());
     let (before, mut peers) = (files(&log), Peers { next: Some(compacted), ..peers([plain]) });
     assert_eq!((copy_prefix(&mut log, &mut peers), files(&log)), (Some(Copied::Differs), before));
+}
+
+#[test]
+fn first_segments_that_are_lost_with_the_list_are_fetched_if_the_checkpoint_is_exact() {
+    let [mut log, from_kafka] = [true, false].map(|is_log_start_exact| {
+        restart_expecting(
+            three_segments(),
+            Expectations { is_log_start_exact, is_compacted: false },
+            |disk| {
+                disk.paths()
+                    .into_iter()
+                    .filter(|it| (path(0, "")..path(8, "")).contains(it) || it == LIST)
+                    .for_each(|it| disk.delete(it));
+            },
+        )
+    });
+    assert_eq!((from_kafka.start().0, defects(&from_kafka)), (8, vec![]));
+    log = restart(log, |_| {});
+    assert_eq!((log.start().0, inspect(&mut log, 0)), (0, Some(Defect::Missing)));
+    copy(&mut log, 0, &mut peers([three_segments()]));
+    assert_eq!(consume(&log, 1), consume(&three_segments(), 1));
+}
+
+#[test]
+fn a_backup_that_is_copied_over_a_compacted_log_leaves_a_gap_that_is_repaired() {
+    let mut earlier = written(&[&[Write(1), Write(2), Commit(1), Abort(2)]]);
+    append(&mut earlier, &[Write(1)]);
+    finish(earlier.sync_now()).unwrap();
+    let compacted = Expectations { is_compacted: true, is_log_start_exact: true };
+    let mut log = restart_expecting(three_segments(), compacted, |disk| {
+        [LIST, &path(4, "log")].into_iter().for_each(|it| disk.put(it, &earlier.disk.content(it).unwrap()));
+    });
+    let repair = log.begin_repair(Offset(4), true).unwrap();
+    let verdict = finish(repair.inspect(&mut ImmediateHost(&mut log))).unwrap();
+    assert_eq!(verdict.evidence.map(|it| it.defect), Some(Defect::Gap));
+    log.end_cleaning(None);
+    copy_prefix(&mut log, &mut peers([three_segments()]));
+    assert_eq!((defects(&log), consume(&log, 1)), (vec![], consume(&three_segments(), 1)));
+}
+
+#[test]
+fn bytes_after_the_last_batch_are_removed_without_another_replica() {
+    let content = three_segments().disk.content(path(4, "log")).unwrap();
+    let mut log = restart(three_segments(), |disk| disk.put(path(4, "log"), &[&content[..], b"\n"].concat()));
+    assert_eq!(copy(&mut log, 4, &mut peers([])), Some(Copied::Replaced(0)));
+    assert_eq!((defects(&log), log.disk.content(path(4, "log"))), (vec![], Some(content)));
 }

@@ -26,6 +26,15 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+/// What the broker knows about a log from outside its directory.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Expectations {
+    /// The topic's policy.
+    pub is_compacted: bool,
+    /// See [`crate::is_log_start_exact`].
+    pub is_log_start_exact: bool,
+}
+
 /// What a start has corrected by itself. The caller logs it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Corrections {
@@ -38,6 +47,12 @@ pub struct Corrections {
 }
 
 impl SegmentList {
+    /// The offset up to which a log that may be compacted up to `compacted_to` can have gaps between its
+    /// segments. Only Apache Kafka's cleaner leaves them, and Kafka has not run since the list was written.
+    pub(crate) fn gaps_end(&self, compacted_to: Offset) -> Offset {
+        self.end().map_or(compacted_to, |end| end.min(compacted_to))
+    }
+
     /// Removes the entries that say nothing about `files`, which are base offsets with sizes. Returns the
     /// defects that the names and sizes show, and those that were found earlier.
     pub(crate) fn compare(&mut self, files: &[(Offset, u64)], log_start: Offset) -> BTreeMap<Offset, Defect> {
@@ -46,7 +61,11 @@ impl SegmentList {
             // The number and the sizes of the lost segments were not known, and some are back.
             let is_restored = match entry.defect {
                 Some(Defect::Gap) => sizes.range(entry.base.plus(1)..entry.end).next().is_some(),
-                Some(Defect::Missing) => entry.size == 0 && sizes.contains_key(&entry.base),
+                Some(Defect::Missing) if entry.size == 0 => {
+                    // The first segment can begin below the log start offset.
+                    let from = if entry.base == log_start { Offset::ZERO } else { entry.base };
+                    sizes.range(from..=entry.base).next().is_some()
+                }
                 _ => false,
             };
             !is_restored && Place::of_segment(entry.end, log_start) != Place::Deleted
@@ -93,7 +112,7 @@ impl Comparison {
     pub(crate) async fn apply<D: Disk>(
         &mut self,
         (disk, dir): (&D, &Path),
-        (config, is_compacted): (&LogConfig, bool),
+        (config, expected): (&LogConfig, Expectations),
         segments: &mut Vec<FoundSegment>,
         recovery: &mut Recovery,
     ) -> Result<(), OpenError> {
@@ -107,8 +126,14 @@ impl Comparison {
         if let Some(end) = self.list.end() {
             self.check_successor(disk, dir, &mut all, end, recovery.recovery_point).await?;
             recovery.recovery_point = recovery.recovery_point.max(end);
+        } else if let Some(&first) = all.keys().next()
+            && expected.is_log_start_exact
+            && (recovery.log_start.plus(1)..=recovery.recovery_point).contains(&first)
+        {
+            self.add_missing(&mut all, recovery.log_start);
         }
-        check_unlisted(&mut self.defects, disk, dir, &all, recovery, is_compacted).await?;
+        let gaps_to = if expected.is_compacted { super::ALL.end } else { recovery.clean_to };
+        check_unlisted(&mut self.defects, disk, dir, &all, recovery, self.list.gaps_end(gaps_to)).await?;
         let mut staged = StagedFiles::new(disk, dir);
         segments.clear();
         for (base, mut segment) in all {
@@ -137,6 +162,12 @@ impl Comparison {
         Ok(staged.finish().await?)
     }
 
+    /// Adds one segment in the place of lost ones whose number and sizes are unknown.
+    fn add_missing(&mut self, all: &mut BTreeMap<Offset, FoundSegment>, base: Offset) {
+        self.defects.insert(base, Defect::Missing);
+        all.insert(base, FoundSegment { is_listed: true, ..FoundSegment::empty(base) });
+    }
+
     /// Checks the segment that began at the `end` of the list.
     async fn check_successor<D: Disk>(
         &mut self,
@@ -148,10 +179,7 @@ impl Comparison {
     ) -> Result<(), OpenError> {
         match all.range(end..).next().map(|(base, _)| *base) {
             Some(next) if next == end || next.0 - end.0 >= GAP_MIN => {}
-            Some(next) if next <= recovery_point => {
-                self.defects.insert(end, Defect::Missing);
-                all.insert(end, FoundSegment { is_listed: true, ..FoundSegment::empty(end) });
-            }
+            Some(next) if next <= recovery_point => self.add_missing(all, end),
             _ if end < recovery_point => return Err(OpenError::Lost { end, reached: recovery_point }),
             // Nothing here shows that it had records. Recovery and the journal may show that.
             _ => {
@@ -213,7 +241,7 @@ pub(crate) async fn check_unlisted<D: Disk>(
     dir: &Path,
     all: &BTreeMap<Offset, FoundSegment>,
     recovery: &Recovery,
-    is_compacted: bool,
+    gaps_end: Offset,
 ) -> Result<(), DiskError> {
     for (found, &next) in all.values().zip(all.keys().skip(1)) {
         let is_known = found.is_listed || defects.contains_key(&found.base);
@@ -225,7 +253,7 @@ pub(crate) async fn check_unlisted<D: Disk>(
             Ok(None) | Err(DiskError { kind: DiskErrorKind::Unreadable, .. }) => continue,
             Err(error) => return Err(error),
         };
-        if (1..GAP_MIN).contains(&(next.0 - end.0)) && !is_compacted && next > recovery.clean_to {
+        if (1..GAP_MIN).contains(&(next.0 - end.0)) && next > gaps_end {
             defects.insert(found.base, Defect::Gap);
         }
         // After a crash, the later batches can instead be ones that an earlier release has moved.
@@ -249,8 +277,9 @@ async fn ends<D: Disk>(
     let last_time = last_on_file::<D, TimeEntry>(disk, dir, base, time_entries).await?;
     let indexed = last.map(|it| it.offset).max(last_time.map(|it| it.offset)).unwrap_or(base);
     let file = disk.open(&segment_file(dir, base, names::LOG), OpenMode::Read).await?;
-    let (mut scanner, mut end) =
-        (BatchScanner::new(file, last.map_or(0, |it| it.position.into()), size), base);
+    // The index of a shortened file can point beyond its end.
+    let from = last.map(|it| u64::from(it.position)).filter(|position| *position < size).unwrap_or(0);
+    let (mut scanner, mut end) = (BatchScanner::new(file, from, size), base);
     loop {
         match scanner.next().await? {
             ScanStep::Batch(at) if at.header.base_offset >= end => end = at.header.next_offset(),

@@ -1,6 +1,6 @@
 //! Tests of what a start makes of the segment list. `tests/log-model` checks that no crash looks like damage.
 
-use super::compare::Corrections;
+use super::compare::{Corrections, Expectations};
 use super::format::SegmentList;
 use crate::cleaner::fixture::clean;
 use crate::transactions_fixture::Step::{Abort, Commit, Write};
@@ -19,8 +19,16 @@ pub(crate) fn try_open(
     disk: &MemoryDisk,
     recovery: Recovery,
 ) -> Result<(Log<MemoryDisk>, Corrections), OpenError> {
+    open_expecting(disk, recovery, Expectations::default())
+}
+
+fn open_expecting(
+    disk: &MemoryDisk,
+    recovery: Recovery,
+    expected: Expectations,
+) -> Result<(Log<MemoryDisk>, Corrections), OpenError> {
     let config = LogConfig { index_interval_bytes: 0, ..LogConfig::default() };
-    let opened = finish(Log::open_listed(disk.clone(), "t-0".into(), config, recovery, false));
+    let opened = finish(Log::open_listed(disk.clone(), "t-0".into(), config, recovery, expected));
     opened.map(|(log, _, corrections)| (log, corrections))
 }
 
@@ -45,11 +53,19 @@ pub(crate) fn three_segments() -> Log<MemoryDisk> {
 
 /// Closes the log, changes its files and opens it again.
 pub(crate) fn restart(log: Log<MemoryDisk>, change: impl FnOnce(&MemoryDisk)) -> Log<MemoryDisk> {
+    restart_expecting(log, Expectations::default(), change)
+}
+
+pub(crate) fn restart_expecting(
+    log: Log<MemoryDisk>,
+    expected: Expectations,
+    change: impl FnOnce(&MemoryDisk),
+) -> Log<MemoryDisk> {
     let disk = log.disk.clone();
     let recovery =
         Recovery { clean: true, recovery_point: finish(log.close()).unwrap(), ..Recovery::default() };
     change(&disk);
-    try_open(&disk, recovery).unwrap().0
+    open_expecting(&disk, recovery, expected).unwrap().0
 }
 
 pub(crate) fn defects(log: &Log<MemoryDisk>) -> Vec<(i64, Defect)> {

@@ -85,6 +85,8 @@ enum CheckpointMessage {
 pub struct CheckpointedState {
     /// How to recover the log.
     pub recovery: Recovery,
+    /// Whether the checkpoint had the log start offset at startup.
+    pub has_log_start: bool,
     /// The checkpointed high watermark. It may be beyond the log end.
     pub high_watermark: Offset,
     /// The journal to replay after the recovery.

@@ -18,9 +18,10 @@ use std::fmt::Write as _;
 const LINES_MAX: usize = 10;
 
 /// The next steps for a partition without a leader whose log a running broker has not opened.
-const CORRUPT_LOG_ADVICE: [&str; 3] = [
+const CORRUPT_LOG_ADVICE: [&str; 4] = [
     "A log that stays closed may be corrupt; its broker logs the cause. Start all of the partition's brokers.",
-    "If it then has no leader, stop the node and run `tidemark log salvage`, or accept a loss of records",
+    "If it then has no leader, stop them and run `tidemark log verify`: another replica may have a missing file.",
+    "Otherwise run `tidemark log salvage`, or accept a loss of records",
     "with `tidemark cluster elect-leaders --unclean --topic TOPIC:PARTITION`.",
 ];
 

@@ -5,7 +5,7 @@ use crate::commands::admin::report::{Output, Report, count, format_size};
 use crate::commands::bootstrap;
 use crate::exit::Exit;
 use clap::Args;
-use log::offline::{DataDir, FileKind, Finding, LogCheck, Severity};
+use log::offline::{DataDir, FileKind, Finding, LogCheck, METADATA_TOPIC, Severity};
 use model::Offset;
 use model::text::escape;
 use runtime::Runtime;
@@ -27,6 +27,7 @@ struct Totals {
     logs: Vec<Value>,
     findings: Vec<Value>,
     worst: Option<Severity>,
+    has_corrupt_metadata: bool,
     segments: u64,
     records: u64,
     bytes: u64,
@@ -42,6 +43,10 @@ impl Verify {
         }
         let Totals { logs, findings, worst, segments, records, bytes, .. } = totals;
         let (status, advice) = match worst {
+            _ if totals.has_corrupt_metadata => (
+                "corrupt",
+                "; no node repairs its metadata log, and the preview of `tidemark log salvage` names the next step",
+            ),
             Some(Severity::Corrupt) => (
                 "corrupt",
                 "; a node repairs itself from an intact replica, and `tidemark log salvage` is for the last copy",
@@ -83,6 +88,7 @@ impl Totals {
     }
 
     fn add_log(&mut self, target: &Target, check: &LogCheck) -> Result<(), Exit> {
+        self.has_corrupt_metadata |= check.is_corrupt() && check.dir.ends_with(format!("{METADATA_TOPIC}-0"));
         self.segments += check.segments;
         self.records += check.records;
         self.bytes += check.bytes;

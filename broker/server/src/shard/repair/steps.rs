@@ -7,7 +7,7 @@ use crate::shard::cleanup::io_throttler::IoRateLimit;
 use crate::shard::operations::Operation;
 use bytes::Bytes;
 use log::cleaner::CleanerError;
-use log::{Copied, RangeRepair, ReadError, Replicas, Verdict};
+use log::{Copied, Defect, RangeRepair, ReadError, Replicas, Verdict};
 use model::{Offset, PartitionKey};
 use runtime::{Disk, DiskErrorKind, OfflineReason, Runtime};
 use std::pin::Pin;
@@ -87,6 +87,12 @@ impl<R: Runtime> Shard<R> {
         let (name, start) = (self.partitions[&key].name.clone(), self.partitions[&key].log.start());
         let (dir, mut host) = (self.dir.clone(), self.begin_compaction_job(key, IoRateLimit::new(|| 0.0)));
         let mut replicas = Cancellable { replicas, cancelled: host.cancelled() };
+        // Other bytes may only have been appended to the file.
+        let may_have_all_batches = self.partitions[&key].log.damaged_segments().any(|it| {
+            it.offsets.start == base
+                && it.defect == Defect::OtherContent
+                && it.size <= dir.space.usable_bytes()
+        });
         if step == Step::Accept {
             repair.accept_differences();
         }
@@ -97,7 +103,9 @@ impl<R: Runtime> Shard<R> {
                     Step::Confirm | Step::Inspect | Step::Accept => {
                         return Ok(StepResult::Inspected(Box::new(repair.inspect(&mut host).await?)));
                     }
-                    _ if replicas.count() == 0 => Copied::Unavailable(base.max(start)),
+                    _ if replicas.count() == 0 && !may_have_all_batches => {
+                        Copied::Unavailable(base.max(start))
+                    }
                     Step::Copy(Some(at)) if !is_served(&mut replicas, at.max(start)).await => {
                         Copied::Unavailable(at)
                     }

@@ -33,7 +33,7 @@ impl<R: Runtime> Shard<R> {
                 && let Some((key, partition)) = open.next()
             {
                 // Count a log with a missing prefix as unclean. After a clean shutdown the next start would
-                // not detect the loss.
+                // treat the suspicion as certain.
                 let before_loss = partition.start_before_loss();
                 unclean += usize::from(before_loss.is_some());
                 let Partition { name, log, .. } = *partition;

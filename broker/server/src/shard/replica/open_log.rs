@@ -7,8 +7,8 @@ use crate::storage::checkpoints::{CheckpointedState, Checkpoints, LogOffsets};
 use crate::storage::dir_rename;
 use crate::storage::dir_rename::{DirOwner, RenameTo};
 use log::{
-    CheckpointError, Corrections, Damage, Log, LogConfig, OpenError, PartitionName, Recovered, Recovery,
-    Replayed, RestoreError, ValidPrefix, partition_metadata,
+    CheckpointError, Corrections, Damage, Expectations, Log, LogConfig, OpenError, PartitionName, Recovered,
+    Recovery, Replayed, RestoreError, ValidPrefix, partition_metadata,
 };
 use model::config::TopicConfig;
 use model::{Instant, Offset, PartitionKey};
@@ -142,7 +142,7 @@ async fn try_open<D: Disk>(
     }
     disk.prefetch(&name.dir()).await;
     let owned = is_owned(disk, checkpoints, key, name).await?;
-    let CheckpointedState { mut recovery, mut high_watermark, journal } =
+    let CheckpointedState { mut recovery, has_log_start, mut high_watermark, journal } =
         checkpointed_state(checkpoints, name, corrupt).await;
     if let Some(prefix) = repaired {
         (recovery, high_watermark) = (prefix.recovery(recovery), high_watermark.min(prefix.end()));
@@ -151,9 +151,13 @@ async fn try_open<D: Disk>(
             .record_truncation(LogOffsets { name: name.clone(), recovery_point, log_start }, prefix.end())
             .await?;
     }
+    let expected = Expectations {
+        is_compacted: config.cleanup.compact,
+        is_log_start_exact: repaired.is_none()
+            && log::is_log_start_exact(has_log_start, recovery.clean, owned),
+    };
     let (mut log, recovered, corrections) =
-        Log::open_listed(disk.clone(), name.dir(), log_config(config), recovery, config.cleanup.compact)
-            .await?;
+        Log::open_listed(disk.clone(), name.dir(), log_config(config), recovery, expected).await?;
     report_corrections(name, corrections);
     let restored = match repaired {
         Some(_) => Ok(log.replay_and_leave_journal(&journal).await?),

@@ -265,7 +265,8 @@ impl<R: Runtime> CheckpointTask<R> {
             recovery.recovery_point = recovery.recovery_point.min(*current);
         }
         let high_watermark = self.table.high_watermarks.get(name).copied().unwrap_or(Offset::ZERO);
-        CheckpointedState { recovery, high_watermark, journal: self.directory.journal() }
+        let has_log_start = self.directory.log_starts().contains_key(name);
+        CheckpointedState { recovery, has_log_start, high_watermark, journal: self.directory.journal() }
     }
 
     async fn remove(&mut self, names: &[PartitionName]) -> Result<(), DiskError> {
