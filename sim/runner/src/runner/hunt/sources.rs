@@ -1,7 +1,7 @@
 //! The sources of a hunt's runs, and their shares of the processor time.
 
 use super::corpus::Corpus;
-use super::coverage::Coverage;
+use super::coverage::{Coverage, candidates};
 use crate::runner::all;
 use crate::runner::arguments::HuntArguments;
 use crate::runner::cores::Core;
@@ -15,14 +15,15 @@ use sim_scenario::scenario::swarm::Swarm;
 use std::sync::{Arc, Mutex, PoisonError};
 
 // Shares of the processor time, relative to their sum.
-const SWARM_SHARE: f64 = 40.0;
+const SWARM_SHARE: f64 = 36.0;
+const SHORT_RUNS_SHARE: f64 = 12.0;
 const VARIATIONS_SHARE: f64 = 7.0;
 /// The named scenarios divide it by their weights.
-const NAMED_SHARE: f64 = 21.0;
+const NAMED_SHARE: f64 = 17.0;
 /// The machines of the log divide it equally.
-const LOG_CORES_SHARE: f64 = 14.0;
+const LOG_CORES_SHARE: f64 = 12.0;
 /// The other cores divide it equally.
-const CORES_SHARE: f64 = 18.0;
+const CORES_SHARE: f64 = 16.0;
 
 /// Maps the seeds of a hunt to runs.
 pub(super) trait HuntSource: Send + Sync {
@@ -51,12 +52,18 @@ impl HuntSource for Source {
 }
 
 /// The swarm, with seeds that are chosen for their features.
-struct CoveringSwarm(Swarm, Mutex<Coverage>);
+struct CoveringSwarm {
+    swarm: Swarm,
+    coverage: Arc<Mutex<Coverage>>,
+    /// Whether it has the short runs, or the others.
+    is_short: bool,
+}
 
 impl HuntSource for CoveringSwarm {
     fn run(&self, seed: u64) -> Result<Option<Run>, String> {
-        let CoveringSwarm(swarm, coverage) = self;
-        let seed = coverage.lock().unwrap_or_else(PoisonError::into_inner).choose(swarm, seed);
+        let CoveringSwarm { swarm, coverage, is_short } = self;
+        let chosen = coverage.lock().unwrap_or_else(PoisonError::into_inner).choose(swarm, seed, *is_short);
+        let Some(seed) = chosen else { return Ok(None) };
         let features = swarm.features(seed).into_iter().map(str::to_owned).collect();
         Run::of(swarm.sample(seed)?.into(), features).map(Some)
     }
@@ -95,7 +102,14 @@ impl Sources {
             arguments.with.iter().try_for_each(|feature| swarm.enable(feature))?;
             arguments.without.iter().try_for_each(|feature| swarm.disable(feature))?;
             sources.description.insert_str(0, "the swarm, the cores and ");
-            sources.all.push((Arc::new(CoveringSwarm(swarm, Mutex::default())), SWARM_SHARE));
+            let coverage = Arc::default();
+            for (is_short, share) in [(false, SWARM_SHARE), (true, SHORT_RUNS_SHARE)] {
+                // The options can rule out either kind.
+                if candidates(&swarm, 0, is_short).next().is_some() {
+                    let (swarm, coverage) = (swarm.clone(), Arc::clone(&coverage));
+                    sources.all.push((Arc::new(CoveringSwarm { swarm, coverage, is_short }), share));
+                }
+            }
             sources.all.push((corpus.clone(), VARIATIONS_SHARE));
             let (log, others): (Vec<_>, _) = Core::all().partition(|it| it.name().starts_with("core.log"));
             for (cores, total) in [(log, LOG_CORES_SHARE), (others, CORES_SHARE)] {

@@ -26,3 +26,11 @@ fn scenario_that_the_swarm_covers_runs_only_by_name() {
     assert_eq!(shares(&["--only", &covered.name], 0), [NAMED_SHARE]);
     assert!(shares(&[], 0).len() < all.len());
 }
+
+#[test]
+fn short_runs_have_a_share_unless_the_options_rule_them_out() {
+    assert_eq!(shares(&[], 0)[..2], [SWARM_SHARE, SHORT_RUNS_SHARE]);
+    for options in [["--without", "short_run"], ["--with", "secured"]] {
+        assert_eq!(shares(&options, 0)[..2], [SWARM_SHARE, VARIATIONS_SHARE]);
+    }
+}
