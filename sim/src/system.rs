@@ -2,6 +2,8 @@
 //!
 //! No other part of the simulator depends on the broker. Its tests are a separate binary: see `tests/system`.
 
+mod log_commands;
+
 use model::config::BrokerSettings;
 use model::security::ScramMechanism;
 use sasl::scram::{self, ScramUser};
@@ -26,7 +28,10 @@ pub fn broker(
 #[doc(hidden)]
 #[inline(never)]
 pub fn run_broker(runtime: SimRuntime, spec: BrokerSpec, stop: Stop) -> Boxed<Result<(), String>> {
-    Box::pin(serve(runtime, spec, stop))
+    match spec.log_commands.is_empty() {
+        true => Box::pin(serve(runtime, spec, stop)),
+        false => Box::pin(log_commands::run(runtime, spec.log_commands)),
+    }
 }
 
 /// [`Broker::start`] in a box, so that the system tests do not compile the generic broker again.

@@ -66,6 +66,7 @@ impl BrokerSpec {
             format,
             initial_controllers,
             descriptors_max,
+            log_commands: Vec::new(),
         }
     }
 }
@@ -84,7 +85,10 @@ pub fn world_knobs(scenario: &Scenario) -> WorldParams {
 /// Runs a scenario in a fresh world.
 pub async fn run(world: World, scenario: Scenario, main: Main, timeline: Option<Timeline>) -> Outcome {
     let scenario = scenario.try_to_inner().expect("the scenario has been validated");
-    let main = move |runtime, spec, stop| main(runtime, BrokerSpec::from_inner(spec), stop);
+    let main = move |runtime, spec: inner::BrokerSpec, stop| match spec.log_commands.is_empty() {
+        true => main(runtime, BrokerSpec::from_inner(spec), stop),
+        false => crate::system::run_broker(runtime, spec, stop),
+    };
     inner::run(world.0, scenario, Arc::new(main), timeline.map(|it| it.0)).await.0
 }
 

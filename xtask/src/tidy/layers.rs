@@ -234,6 +234,7 @@ const LAYERS: &[Layer] = &[
         "tidemark-sim",
         &[
             "tidemark-client",
+            "tidemark-log",
             "tidemark-model",
             "tidemark-protocol",
             "tidemark-records",

@@ -23,13 +23,23 @@ pub struct CommittedRecords {
     records: Records,
     /// The offsets that all replicas have served. No further record may appear among them.
     confirmed: Option<Range<i64>>,
+    /// The offsets that a salvage may have lost.
+    salvaged: Range<i64>,
+    /// The offset below which a replica has shown which of them it has kept.
+    shown_to: i64,
 }
 
 impl CommittedRecords {
     /// No records of the partition whose directory has this name.
     pub fn of(dir: &str) -> CommittedRecords {
         let is_compacted = super::data_dir::is_compacted(dir);
-        CommittedRecords { is_compacted, records: Records::new(), confirmed: None }
+        CommittedRecords {
+            is_compacted,
+            records: Records::new(),
+            confirmed: None,
+            salvaged: 0..0,
+            shown_to: 0,
+        }
     }
 
     pub fn is_compacted(&self) -> bool {
@@ -47,9 +57,20 @@ impl CommittedRecords {
         self.confirmed = Some(offsets);
     }
 
+    /// Accepts the loss of any records at these offsets, if all replicas lose the same ones.
+    pub fn accept_loss(&mut self, offsets: Range<i64>) {
+        (self.shown_to, self.salvaged) = (offsets.start, offsets);
+    }
+
+    pub fn is_salvaged(&self) -> bool {
+        !self.salvaged.is_empty()
+    }
+
     /// Checks the log start offset that a leader reports.
     pub fn check_start(&self, start: i64) -> Result<(), String> {
-        match self.confirmed.as_ref().filter(|offsets| offsets.start < start) {
+        // A salvage starts the log after lost first segments.
+        let is_salvaged = |from: i64| self.salvaged.contains(&from) && start <= self.salvaged.end;
+        match self.confirmed.as_ref().filter(|it| it.start < start && !is_salvaged(it.start)) {
             Some(offsets) => Err(format!("has moved the log start from {} to {start}", offsets.start)),
             None => Ok(()),
         }
@@ -69,6 +90,9 @@ impl CommittedRecords {
     /// Compares the records that a replica has served for `offsets`, and adds the new ones.
     pub fn compare(&mut self, offsets: Range<i64>, served: &Records) -> Result<(), String> {
         served.iter().try_for_each(|(offset, record)| self.add(*offset, record))?;
+        let shown = self.shown_to..self.salvaged.end.min(offsets.end);
+        self.records.retain(|offset, _| !shown.contains(offset) || served.contains_key(offset));
+        self.shown_to = shown.start.max(shown.end);
         let (last_known, last_served) = (last_of_each_key(&self.records), last_of_each_key(served));
         for (offset, record) in self.records.range(offsets).filter(|it| !served.contains_key(it.0)) {
             let is_last = record.key.is_some() && last_known[&record.key] == *offset;

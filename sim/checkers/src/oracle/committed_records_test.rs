@@ -41,4 +41,22 @@ fn log_start_stays_and_the_end_follows_acknowledgements() {
     assert!(committed.check_start(0).is_ok() && committed.check_start(1).is_err());
     committed.add(7, &records("x")[&0]).unwrap();
     assert_eq!(committed.end(), 8);
+    committed.accept_loss(0..2);
+    assert!(committed.check_start(2).is_ok() && committed.check_start(3).is_err());
+}
+
+#[test]
+fn all_replicas_lose_the_same_salvaged_records() {
+    for (first, second, passes) in [
+        ("a..Ab", "a..Ab", true),
+        ("a", "a...b", true),
+        ("a..Ab", "ab.Ab", false),
+        ("a..Ab", "a...b", false),
+        ("a..Ab", "...Ab", false),
+    ] {
+        let mut committed = committed("t-0");
+        committed.accept_loss(1..4);
+        committed.compare(0..first.len() as i64, &records(first)).unwrap();
+        assert_eq!(committed.compare(0..5, &records(second)).is_ok(), passes, "{first} {second}");
+    }
 }

@@ -44,6 +44,17 @@ pub struct BrokerSpec {
     pub initial_controllers: Option<String>,
     /// The file descriptor limit.
     pub descriptors_max: u64,
+    /// If there are any, the process runs them and exits, and starts no broker.
+    pub log_commands: Vec<LogCommand>,
+}
+
+/// A call of `tidemark log salvage --execute` for the log with this directory.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LogCommand {
+    /// With `--last-copy`.
+    Salvage(String),
+    /// With `--discard`.
+    Discard(String),
 }
 
 /// How a data directory is formatted, as by `tidemark format`.
@@ -115,6 +126,8 @@ struct State {
     overrides: &'static [(&'static str, &'static str)],
     /// Whether the operator formats the disk as a replacement, even if the first one was not formatted.
     formats_replacement: bool,
+    /// What the operator runs before the next start.
+    log_commands: Vec<LogCommand>,
     stop: Option<watch::Sender<bool>>,
 }
 
@@ -217,6 +230,12 @@ impl Broker {
     pub(super) fn replace_disk(&self) {
         self.lock().formats_replacement = true;
         self.wipe(RESTART_MS, "replacement");
+    }
+
+    /// Runs a command while the node is down, before its next start.
+    pub(super) fn run_before_start(&self, command: LogCommand) {
+        self.inner.world.note(format!("the operator runs {command:?} on b{}", self.id));
+        self.lock().log_commands.push(command);
     }
 
     /// Whether a process has exited with an error since the last call.
@@ -356,11 +375,16 @@ impl Broker {
         let Inner { spec, main, recorder, .. } = &*self.inner;
         let (mut spec, main, broker) = (spec.clone(), main.clone(), self.clone());
         spec.configs.extend(self.lock().overrides.iter().map(|&(key, value)| (key.into(), value.into())));
+        spec.log_commands = self.lock().log_commands.clone();
         if wiped && (spec.format.is_some() || self.lock().formats_replacement) {
             spec.format = Some(Format::Replacement);
         }
         self.node.boot(move |runtime| async move {
-            if let Err(why) = main(runtime, spec, Stop(stop_requested)).await {
+            let commands = spec.log_commands.len();
+            let result = main(runtime, spec, Stop(stop_requested)).await;
+            // After a kill, the next process repeats them.
+            broker.lock().log_commands.drain(..commands);
+            if let Err(why) = result {
                 broker.inner.recorder.remark(format!("b{} exited with an error: {why}", broker.id));
                 broker.lock().needs_operator = true;
             }

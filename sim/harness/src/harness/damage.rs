@@ -1,14 +1,16 @@
 //! The damage phase: damages the files that a run has left, and requires that the cluster loses nothing.
 //!
-//! Every committed record keeps an intact copy. The cluster must heal by itself, or after the steps of
+//! No record that keeps an intact copy may be lost. The cluster must heal by itself, or after the steps of
 //! `docs/operate/recovery.md`, which the harness takes.
 
 mod files;
+mod operator;
 
-use super::{Broker, Phase, PhaseFailed, PhaseResult, Run};
+use super::{Broker, LogCommand, Phase, PhaseFailed, PhaseResult, Run};
 use crate::workload::replica_reader::{self, Failure, Logs};
 use files::Target;
 use model::time::Duration;
+use operator::LastCopies;
 use sim_checkers::checkers::Rule;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::durability::damage::{FILES, HEALED, SERVED};
@@ -43,7 +45,7 @@ pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
     }
     if phase == Phase::Damage && damage != Damage::None {
         let stream = run.world.stream("damage");
-        DamagePhase { run, stream, logs: Logs::new(), done: Vec::new() }.play().await?;
+        DamagePhase { run, stream, logs: Logs::new(), done: Vec::new(), last_copies: None }.play().await?;
     }
     Ok(())
 }
@@ -58,6 +60,8 @@ struct DamagePhase<'a> {
     logs: Logs,
     /// A description of each damage so far.
     done: Vec<String>,
+    /// Set from the damage to all copies of a batch until the salvage.
+    last_copies: Option<LastCopies>,
 }
 
 impl DamagePhase<'_> {
@@ -73,6 +77,7 @@ impl DamagePhase<'_> {
         self.wait_until_healed(None).await?;
         let dir = match run.scenario.settings.damage {
             Damage::RollBack => self.roll_back().await.map(|()| None)?,
+            _ if run.scenario.settings.damage_all_copies => self.damage_all_copies().await,
             _ => self.damage_files().await,
         };
         if self.done.is_empty() {
@@ -115,6 +120,12 @@ impl DamagePhase<'_> {
         self.interrupt(broker).await;
         broker.node.disk().load(&copy);
         self.note(format!("b{} was rolled back to a copy from {age}", broker.id));
+        if run.scenario.settings.discard_after_damage {
+            let compacted = self.logs.iter().filter(|(_, log)| log.is_compacted()).map(|(dir, _)| dir);
+            for dir in compacted.filter(|dir| copy.dirs().any(|it| it.as_os_str() == dir.as_str())) {
+                broker.run_before_start(LogCommand::Discard(dir.clone()));
+            }
+        }
         Ok(())
     }
 
@@ -136,16 +147,52 @@ impl DamagePhase<'_> {
                 damaged.extend(self.damage_one_of(node, targets));
             }
         }
-        // A restart interrupts the repair, or makes the damaged replica the leader. A voter that may have
-        // forgotten a vote needs the others running.
-        let restarts =
-            if settings.damaged_file == DamagedFile::MetadataLog { 0 } else { self.stream.below(3) };
-        for _ in 0..restarts {
+        if settings.discard_after_damage && damaged.len() == 1 && self.logs.contains_key(&dir) {
+            run.world.sleep(Duration::from_millis(self.pause_ms())).await;
+            self.interrupt(&run.brokers[first]).await;
+            run.brokers[first].run_before_start(LogCommand::Discard(dir.clone()));
+        }
+        // A voter that may have forgotten a vote needs the others running.
+        if settings.damaged_file != DamagedFile::MetadataLog {
+            self.restart_some().await;
+        }
+        Some(dir).filter(|dir| self.logs.contains_key(dir))
+    }
+
+    /// Damages one batch on each replica that has it in a closed segment, and returns the directory. The
+    /// topic has no transactions, whose outcome a salvage can change.
+    async fn damage_all_copies(&mut self) -> Option<String> {
+        let run = self.run;
+        let is_plain = |dir: &str| {
+            let topic = dir.rsplit_once('-').map_or(dir, |(topic, _)| topic);
+            self.logs.get(dir).is_some_and(|log| !log.is_compacted())
+                && run.scenario.topology.topics.iter().any(|it| it.name == topic)
+        };
+        let segments = |it: &Broker| files::list(&it.node.disk().live(), None, DamagedFile::ClosedSegment);
+        let all = run.brokers.iter().flat_map(segments).filter(|it| is_plain(&it.dir)).collect();
+        let chosen = files::choose(all, &mut self.stream)?;
+        let (offset, mut damaged) = (self.stream.pick(&chosen.batches())?.0.start, Vec::new());
+        for (node, broker) in run.brokers.iter().enumerate() {
+            let how = (&broker.node.disk(), run.scenario.settings.damage);
+            let mut own = segments(broker).into_iter().filter(|it| it.dir == chosen.dir);
+            if let Some((what, lost)) = own.find_map(|it| it.damage_batch(offset, how, &mut self.stream)) {
+                self.note(format!("{what} on b{}", broker.id));
+                damaged.push((node, lost));
+            }
+        }
+        self.last_copies = LastCopies::of(&chosen.dir, damaged, &run.brokers);
+        self.restart_some().await;
+        Some(chosen.dir)
+    }
+
+    /// A restart interrupts the repair, or makes a damaged replica the leader.
+    async fn restart_some(&mut self) {
+        let run = self.run;
+        for _ in 0..self.stream.below(3) {
             run.world.sleep(Duration::from_millis(self.pause_ms())).await;
             let broker = &run.brokers[self.stream.index(run.brokers.len())];
             self.interrupt(broker).await;
         }
-        Some(dir).filter(|dir| self.logs.contains_key(dir))
     }
 
     /// The files of a node that may be damaged.
@@ -192,22 +239,17 @@ impl DamagePhase<'_> {
         loop {
             let failure = self.check(only.clone()).await.err();
             let waited = run.now() - began;
-            let why = match failure {
+            let (why, leaderless) = match failure {
                 None => return self.judge(SERVED, Ok(())).and_then(|()| self.judge(HEALED, Ok(()))),
                 Some(Failure::Wrong(what)) => return self.judge(SERVED, Err(what)),
-                Some(Failure::Unavailable(why)) => why,
+                Some(Failure::Unavailable(why)) => (why, None),
                 Some(Failure::NoLeader(topic, index)) => {
-                    let why = format!("{topic}-{index} has no leader");
-                    if waited > OPERATOR_DELAY && !self.done.is_empty() {
-                        run.world.note(format!("{why}; the operator requests an unclean election"));
-                        run.as_client("operator", move |it| {
-                            replica_reader::elect_uncleanly(it, topic, index)
-                        })
-                        .await;
-                    }
-                    why
+                    (format!("{topic}-{index} has no leader"), Some((topic, index)))
                 }
             };
+            if waited > OPERATOR_DELAY && !self.done.is_empty() {
+                self.take_next_step(leaderless).await;
+            }
             if waited > run.limit() {
                 return self.judge(HEALED, Err(format!("{why} for {} s", run.limit().as_secs())));
             }
@@ -220,8 +262,7 @@ impl DamagePhase<'_> {
         for broker in &run.brokers {
             let has_failed = broker.take_failure();
             if has_failed && run.scenario.settings.damaged_file == DamagedFile::MetadataLog {
-                run.world.note(format!("the operator replaces the disk of b{}", broker.id));
-                broker.replace_disk();
+                self.replace_metadata(broker).await;
             }
             if has_failed || !broker.node.is_up() {
                 return Err(Failure::Unavailable(format!("node {} does not run", broker.id)));
@@ -242,7 +283,10 @@ impl DamagePhase<'_> {
         let is_skipped = |path: &str| match self.run.scenario.settings.damaged_file {
             DamagedFile::ProducerSnapshot => path.ends_with(".snapshot"),
             DamagedFile::MetadataLog => path.starts_with(metadata::DIR),
-            _ => false,
+            // A salvage keeps the sequence numbers of lost batches, so that their producers can continue.
+            _ => path.split_once('/').is_some_and(|(dir, name)| {
+                name.ends_with(".snapshot") && self.logs.get(dir).is_some_and(|log| log.is_salvaged())
+            }),
         };
         let wrong = found.iter().find(|file| !is_skipped(&file.path));
         wrong.map_or(Ok(()), |it| Err(format!("node {}: {}: {}", broker.id, it.path, it.why)))

@@ -62,6 +62,7 @@ pub(super) fn spec(scenario: &Scenario, nodes: &[NodeHandle], id: i32, ip: IpAdd
         format: is_formatted.then_some(Format::New),
         initial_controllers: is_dynamic.then(|| list(voters, &initial_voter)),
         descriptors_max: DESCRIPTORS_MAX.max(4 * scenario.budget.descriptors),
+        log_commands: Vec::new(),
     }
 }
 

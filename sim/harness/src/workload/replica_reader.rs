@@ -8,6 +8,7 @@ use bytes::Bytes;
 use client::single::{self, FetchLimits, Topic};
 use model::{Offset, PartitionIndex, Timestamp, TopicId};
 use protocol::ErrorCode;
+use protocol::messages::describe_corrupt_logs::{DescribeCorruptLogsRequest, obstacle};
 use protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
 use protocol::messages::fetch::{FetchRequest, PartitionData};
 use protocol::messages::metadata::MetadataResponsePartition;
@@ -21,6 +22,8 @@ use std::ops::Range;
 const REQUEST_MS: u64 = 5_000;
 /// The first Fetch version that followers serve.
 const FOLLOWERS_FROM: i16 = 11;
+/// The first DescribeLogDirs version that can list corrupt logs.
+const TAGGED_FIELDS_FROM: i16 = 2;
 /// Its coordinator deletes records at any time.
 const SHARE_STATE_TOPIC: &str = "__share_group_state";
 
@@ -80,6 +83,22 @@ pub(crate) async fn elect_uncleanly(mut client: Client, topic: String, index: i3
         ElectLeadersRequest { election_type: UNCLEAN, topic_partitions, timeout_ms: REQUEST_MS as i32 };
     session.raise_version::<ElectLeadersRequest>(1);
     let _ = session.call(&client, &request, REQUEST_MS).await;
+}
+
+/// Whether `tidemark status` would advise to salvage the log with this directory.
+pub(crate) async fn needs_salvage(mut client: Client, dir: String) -> bool {
+    for addr in client.context.brokers.clone().iter() {
+        let Some(mut session) = Session::open_at(&mut client, *addr).await else { continue };
+        session.raise_version::<DescribeCorruptLogsRequest>(TAGGED_FIELDS_FROM);
+        let response = session.call(&client, &DescribeCorruptLogsRequest::default(), REQUEST_MS).await;
+        let mut logs = response.into_iter().flat_map(|it| it.corrupt_logs);
+        if logs.any(|it| {
+            it.obstacle == obstacle::NO_COPY && format!("{}-{}", it.topic, it.partition_index) == dir
+        }) {
+            return true;
+        }
+    }
+    false
 }
 
 #[derive(Clone, Copy)]

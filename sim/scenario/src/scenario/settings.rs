@@ -158,6 +158,11 @@ pub struct RunSettings {
     pub damaged_file: DamagedFile,
     /// Whether it also damages the partition's other replicas, each at other offsets.
     pub damage_all_replicas: bool,
+    /// Whether it instead damages one batch of a closed segment on every replica, so that the operator has to
+    /// salvage the log.
+    pub damage_all_copies: bool,
+    /// Whether the operator discards the only damaged replica, or the compacted logs of a rolled-back node.
+    pub discard_after_damage: bool,
 }
 
 pub(super) fn check_range(name: &str, number: u64, range: RangeInclusive<u64>) -> Result<(), String> {

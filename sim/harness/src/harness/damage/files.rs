@@ -1,13 +1,16 @@
 //! Chooses a file of a data directory, and damages it.
 
 use bytes::Bytes;
-use records::batch::{self, HEADER_LEN};
+use records::batch::{self, BatchHeader, HEADER_LEN};
 use sim_checkers::oracle::metadata;
 use sim_runtime::disk::{DiskControl, Snapshot};
 use sim_runtime::random::Stream;
 use sim_scenario::scenario::settings::{Damage, DamagedFile};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+
+/// The unit in which a bad sector fails reads through the page cache.
+const PAGE: usize = 4096;
 
 /// A file that can be damaged.
 pub(super) struct Target {
@@ -89,8 +92,44 @@ impl Target {
 
     /// Damages the file, and returns a description.
     pub(super) fn damage(&self, disk: &DiskControl, damage: Damage, stream: &mut Stream) -> String {
-        let (at, mut bytes, name) =
-            (self.position(damage, stream), self.contents.to_vec(), self.path.display());
+        let at = self.position(damage, stream);
+        self.damage_at(disk, damage, at, stream)
+    }
+
+    /// The offsets and the bytes of each batch of a segment.
+    pub(super) fn batches(&self) -> Vec<(Range<i64>, Range<usize>)> {
+        let (batches, mut end) = (batch::split(self.contents.clone()).map_while(Result::ok), 0);
+        let ranges = batches.map_while(|batch| BatchHeader::parse(&batch).ok()).map(|header| {
+            end += header.total_len();
+            (header.base_offset.0..header.next_offset().0, end - header.total_len()..end)
+        });
+        ranges.collect()
+    }
+
+    /// Damages the records of the batch with this offset, if the segment has it. Returns a description, and
+    /// the offsets of all batches that the damage reaches.
+    pub(super) fn damage_batch(
+        &self,
+        offset: i64,
+        (disk, damage): (&DiskControl, Damage),
+        stream: &mut Stream,
+    ) -> Option<(String, Range<i64>)> {
+        let batches = self.batches();
+        let (_, bytes) = batches.iter().find(|(offsets, _)| offsets.contains(&offset))?;
+        let at = stream.between((bytes.start + HEADER_LEN) as u64, bytes.end as u64 - 1) as usize;
+        let damaged = match damage {
+            Damage::FlipBit => at..at + 1,
+            Damage::BadSector => at / PAGE * PAGE..(at + 1).next_multiple_of(PAGE),
+            Damage::Delete => 0..usize::MAX,
+            _ => at..usize::MAX,
+        };
+        let reached = batches.iter().filter(|(_, it)| it.start < damaged.end && damaged.start < it.end);
+        let lost = reached.map(|(offsets, _)| offsets.clone()).reduce(|first, last| first.start..last.end)?;
+        Some((self.damage_at(disk, damage, at, stream), lost))
+    }
+
+    fn damage_at(&self, disk: &DiskControl, damage: Damage, at: usize, stream: &mut Stream) -> String {
+        let (mut bytes, name) = (self.contents.to_vec(), self.path.display());
         let what = match damage {
             Damage::FlipBit => {
                 bytes[at] ^= 1 << stream.below(8);
@@ -126,13 +165,9 @@ impl Target {
         if self.path.extension() != Some("log".as_ref()) || stream.below(2) == 0 {
             return any;
         }
-        let mut start = 0;
-        for batch in batch::split(self.contents.clone()).map_while(Result::ok) {
-            if any < start + batch.len() {
-                return start + if damage == Damage::FlipBit { stream.index(HEADER_LEN) } else { 0 };
-            }
-            start += batch.len();
-        }
-        any
+        let Some((_, bytes)) = self.batches().into_iter().find(|(_, it)| it.contains(&any)) else {
+            return any;
+        };
+        bytes.start + if damage == Damage::FlipBit { stream.index(HEADER_LEN) } else { 0 }
     }
 }

@@ -1,0 +1,76 @@
+//! The steps of `docs/operate/recovery.md` that the operator takes if the cluster does not heal by itself.
+
+use super::DamagePhase;
+use crate::harness::{Broker, LogCommand};
+use crate::workload::replica_reader;
+use model::time::Duration;
+use sim_checkers::oracle::metadata;
+use std::ops::Range;
+use std::path::Path;
+
+/// A log whose replicas all lack the same batch.
+pub(super) struct LastCopies {
+    dir: String,
+    /// The index of each replica's node, and its damaged offsets. The replica with the fewest comes first.
+    damaged: Vec<(usize, Range<i64>)>,
+}
+
+impl LastCopies {
+    /// `None` if a replica is intact, because the cluster must then heal without a salvage.
+    pub(super) fn of(
+        dir: &str,
+        mut damaged: Vec<(usize, Range<i64>)>,
+        nodes: &[Broker],
+    ) -> Option<LastCopies> {
+        let has_log = |broker: &&Broker| broker.node.disk().live().dirs().any(|it| it == Path::new(dir));
+        damaged.sort_by_key(|(_, offsets)| offsets.end - offsets.start);
+        (damaged.len() == nodes.iter().filter(has_log).count())
+            .then(|| LastCopies { dir: dir.into(), damaged })
+    }
+}
+
+impl DamagePhase<'_> {
+    /// `leaderless` is a partition that has no leader although all brokers run.
+    pub(super) async fn take_next_step(&mut self, leaderless: Option<(String, i32)>) {
+        let run = self.run;
+        if let Some(dir) = self.last_copies.as_ref().map(|it| it.dir.clone())
+            && (leaderless.is_some()
+                || run.as_client("operator", move |it| replica_reader::needs_salvage(it, dir)).await)
+        {
+            self.salvage().await;
+        } else if let Some((topic, index)) = leaderless {
+            run.world.note(format!("the operator requests an unclean election for {topic}-{index}"));
+            run.as_client("operator", move |it| replica_reader::elect_uncleanly(it, topic, index)).await;
+        }
+    }
+
+    /// Follows the manual's "Salvage".
+    async fn salvage(&mut self) {
+        let run = self.run;
+        let LastCopies { dir, mut damaged } = self.last_copies.take().expect("all copies are damaged");
+        self.logs.get_mut(&dir).expect("the log was read").accept_loss(damaged[0].1.clone());
+        for (rank, (node, _)) in damaged.iter().enumerate() {
+            let command = if rank == 0 { LogCommand::Salvage } else { LogCommand::Discard };
+            run.brokers[*node].stopped().await;
+            run.brokers[*node].run_before_start(command(dir.clone()));
+        }
+        self.note(format!("{dir} was salvaged on b{}", run.brokers[damaged[0].0].id));
+        while !damaged.is_empty() {
+            let (node, _) = damaged.swap_remove(self.stream.index(damaged.len()));
+            run.brokers[node].start();
+            run.world.sleep(Duration::from_millis(self.pause_ms())).await;
+        }
+    }
+
+    /// Follows the manual's "The metadata log", for a node that does not start.
+    pub(super) async fn replace_metadata(&self, broker: &Broker) {
+        if self.run.voters().contains(&broker.id) {
+            self.run.world.note(format!("the operator replaces the disk of b{}", broker.id));
+            return broker.replace_disk();
+        }
+        broker.stopped().await;
+        broker.take_failure();
+        broker.run_before_start(LogCommand::Discard(metadata::DIR.trim_end_matches('/').into()));
+        broker.start();
+    }
+}
