@@ -203,3 +203,22 @@ fn killed_broker_registers_with_listeners_and_without_its_previous_epoch() {
         });
     }
 }
+
+#[test]
+fn broker_registers_again_after_a_late_request_of_its_previous_process() {
+    run(0, |fixture| async move {
+        let late = fixture.received::<BrokerRegistrationRequest>().pop().unwrap();
+        fixture.nodes[1].kill();
+        fixture.boot(1);
+        fixture.world.sleep(Duration::from_secs(15)).await;
+        // Without a session, nothing keeps the controller from accepting the request.
+        fixture.nodes[1].pause();
+        fixture.world.sleep(Duration::from_secs(15)).await;
+        let displaced = fixture.call(0, CONTROLLER_PORT, 3, &late).await;
+        assert_eq!(displaced.error_code, 0);
+        fixture.nodes[1].resume();
+        fixture.world.sleep(Duration::from_secs(15)).await;
+        let epoch = fixture.received::<BrokerHeartbeatRequest>().last().unwrap().broker_epoch;
+        assert!(epoch > displaced.broker_epoch, "the broker still uses epoch {epoch}");
+    });
+}
