@@ -86,12 +86,12 @@ impl fmt::Display for Exit {
             Exit::ShutdownInterrupted => {
                 f.write_str("a second signal interrupted the shutdown: the next start runs log recovery")
             }
-            Exit::Fatal(OfflineReason::SyncFailed) => {
-                f.write_str("an fsync failed: check the disk; the next start runs log recovery")
-            }
-            Exit::Fatal(OfflineReason::WriteFailed) => {
-                f.write_str("a write failed: check the disk; the next start runs log recovery")
-            }
+            Exit::Fatal(OfflineReason::SyncFailed) => f.write_str(
+                "an fsync failed: check the disk and the logged error; the next start runs log recovery",
+            ),
+            Exit::Fatal(OfflineReason::WriteFailed) => f.write_str(
+                "a write failed: check the disk and the logged error; the next start runs log recovery",
+            ),
             Exit::Fatal(OfflineReason::Unreadable) => f.write_str("a log cannot be read: check the disk"),
             Exit::Fatal(OfflineReason::Damaged) => f.write_str("a log is corrupt and cannot be used"),
             Exit::Fatal(OfflineReason::MetadataFailed) => {

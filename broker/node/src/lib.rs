@@ -76,7 +76,7 @@ async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> 
         }
         Stopped::Unclean => {
             warn!(
-                "stopped; the clean-shutdown file could not be written, so the next start runs log recovery"
+                "stopped without a clean-shutdown file, because a write failed or a log needs a repair; the next start runs log recovery"
             );
             Ok(())
         }

@@ -9,6 +9,7 @@ pub(crate) fn disk_error(op: &'static str, path: &Path, errno: Errno) -> DiskErr
     let detail = match errno {
         Errno::MFILE => format!("{} in this process (ulimit -n, LimitNOFILE=)", DiskError::TOO_MANY_FILES),
         Errno::NFILE => format!("{} on this machine (fs.file-max)", DiskError::TOO_MANY_FILES),
+        Errno::ACCESS => format!("{errno}; check the owner of the file and of its directory"),
         _ => errno.to_string(),
     };
     DiskError { kind: kind(errno), op, path: path.to_path_buf(), detail }

@@ -40,3 +40,10 @@ fn other_read_errors_are_no_sign_of_damage() {
         assert_eq!(read_error("read", Path::new("t-0"), errno).kind, DiskErrorKind::Io);
     }
 }
+
+#[test]
+fn denied_access_names_the_remedy_and_is_no_sign_of_damage() {
+    let error = read_error("open", Path::new("t-0/segment-list.deleted"), Errno::ACCESS);
+    assert_eq!(error.kind, DiskErrorKind::Io);
+    assert!(error.detail.starts_with("Permission denied") && error.detail.contains("check the owner"));
+}

@@ -1,6 +1,7 @@
 //! Tests the repair of damaged segments in open logs, on three brokers.
 
 use crate::retention::{Fixture, SMALL, run, run_with};
+use ::client::admin::{Admin, TopicPartition};
 use bytes::Bytes;
 use protocol::ErrorCode;
 use protocol::messages::describe_corrupt_logs::{DescribeCorruptLogsRequest, obstacle};
@@ -144,6 +145,26 @@ fn a_leader_without_space_for_the_repair_hands_the_partition_over() {
         assert_eq!(fixture.obstacles(leader).await, [obstacle::NO_SPACE]);
         disk.set_size(1 << 30);
         fixture.read_each(leader).await;
+    });
+}
+
+#[test]
+fn status_has_the_corrupt_log_of_a_broker_that_is_fenced_for_a_full_disk() {
+    run(97, TWO_IN_SYNC, |fixture| async move {
+        fixture.produce_old(BATCHES).await;
+        (0..3).for_each(|node| fixture.flip_bit(node, 5, VALUE));
+        fixture.fetch_at(2, 5).await;
+        fixture.seconds(5).await;
+        fixture.nodes[2].disk().adjust(|params| params.capacity_bytes = 1);
+        fixture.create("other", 1, &[]).await;
+        fixture.seconds(15).await;
+        let bootstrap = format!("{}:9092", fixture.nodes[0].ip()).parse().unwrap();
+        let config = ::client::ClusterConfig::new(vec![bootstrap], "status");
+        let mut admin = Admin::connect(fixture.client.clone(), config).await.unwrap();
+        let live = admin.log_dirs(None).await.unwrap();
+        assert!(!live.contains_key(&3), "the broker is not fenced");
+        let status = admin.storage_status(&[], live, model::time::Duration::from_secs(1)).await;
+        assert!(status.corrupt.contains_key(&(TopicPartition::new("t", 0), 3)), "{status:?}");
     });
 }
 

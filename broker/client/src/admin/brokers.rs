@@ -178,18 +178,22 @@ impl<R: Runtime> Admin<R> {
         topic: Option<&TopicDescription>,
         timeout: Duration,
     ) -> LogDirsByBroker {
-        let (fenced, live): (Vec<_>, Vec<_>) =
-            self.brokers().await.unwrap_or_default().into_iter().partition(|broker| broker.is_fenced);
-        // The replacement of a broker may have its endpoint.
-        let own =
-            fenced.into_iter().filter(|broker| live.iter().all(|other| other.endpoint != broker.endpoint));
-        let endpoints = own.filter_map(|broker| Some((broker.id, broker.endpoint?))).collect_by_insert();
+        let endpoints = self.fenced_endpoints().await;
         let request = DescribeLogDirsRequest { topics: topic.map(all_partitions) };
         let responses = self.call_endpoints(endpoints, &request, timeout).await;
         responses
             .into_iter()
             .map(|(broker, response)| (broker, response.and_then(log_dirs)))
             .collect_by_insert()
+    }
+
+    pub(super) async fn fenced_endpoints(&mut self) -> BTreeMap<i32, Endpoint> {
+        let (fenced, live): (Vec<_>, Vec<_>) =
+            self.brokers().await.unwrap_or_default().into_iter().partition(|broker| broker.is_fenced);
+        // The replacement of a broker may have its endpoint.
+        let own =
+            fenced.into_iter().filter(|broker| live.iter().all(|other| other.endpoint != broker.endpoint));
+        own.filter_map(|broker| Some((broker.id, broker.endpoint?))).collect_by_insert()
     }
 
     pub(super) async fn log_dirs_of(

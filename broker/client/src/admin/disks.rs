@@ -157,7 +157,17 @@ impl<R: Runtime> Admin<R> {
         // A broker that does not respond to DescribeLogDirs already has an error in `live`.
         let brokers = Vec::from_iter(live.iter().filter(|(_, it)| it.is_ok()).map(|(broker, _)| *broker));
         let requests = brokers.iter().map(|it| (*it, DescribeCorruptLogsRequest::default())).collect();
-        for (broker, response) in brokers.into_iter().zip(self.call_brokers(requests).await) {
+        let responses = self.call_brokers(requests).await;
+        let mut responses = Vec::from_iter(brokers.into_iter().zip(responses));
+        status.directories = self.fenced_log_dirs(None, fenced_timeout).await;
+        // A broker that is fenced for a full disk may also lack the space for a repair.
+        if status.directories.values().any(Result::is_ok) {
+            let (mut fenced, request) =
+                (self.fenced_endpoints().await, DescribeCorruptLogsRequest::default());
+            fenced.retain(|broker, _| matches!(status.directories.get(broker), Some(Ok(_))));
+            responses.extend(self.call_endpoints(fenced, &request, fenced_timeout).await);
+        }
+        for (broker, response) in responses {
             for log in response.into_iter().flat_map(|it| it.corrupt_logs) {
                 let state = match log.obstacle {
                     obstacle::NO_SPACE => RepairState::NoSpace,
@@ -169,7 +179,6 @@ impl<R: Runtime> Admin<R> {
                 status.corrupt.insert((TopicPartition::new(&log.topic, log.partition_index), broker), state);
             }
         }
-        status.directories = self.fenced_log_dirs(None, fenced_timeout).await;
         status.directories.extend(live);
         status
     }

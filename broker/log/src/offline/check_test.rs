@@ -78,3 +78,13 @@ fn lost_first_segment_without_a_list_is_corruption_if_the_checkpoint_has_the_log
         assert_eq!(check(&disk, &name()).is_corrupt(), is_corrupt);
     }
 }
+
+#[test]
+fn only_the_metadata_log_may_have_a_preallocated_index_after_a_clean_shutdown() {
+    for (topic, is_corrupt) in [(super::METADATA_TOPIC, false), ("t", true)] {
+        let name = crate::PartitionName::new(topic, model::PartitionIndex(0));
+        let disk = written(&name, Stop::Clean, append_numbered);
+        change(&disk, &format!("{name}/{:020}.index", 20), |index| index.resize(4096, 0));
+        assert_eq!(check(&disk, &name).is_corrupt(), is_corrupt, "{topic}");
+    }
+}

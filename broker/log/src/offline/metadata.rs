@@ -3,7 +3,7 @@
 use super::check::{Checker, Plan, Rewrite};
 use super::data_dir::DataDir;
 use super::files::FileKind;
-use super::finding::Finding;
+use super::finding::{Finding, Severity};
 use super::walk::{Batch, Item, Walk};
 use crate::PartitionName;
 use crate::names::{self, FileName, segment_file};
@@ -117,6 +117,21 @@ impl Replicas {
         self.node.is_some_and(|me| self.voters.contains(&me.0))
     }
 
+    /// A note for each of this node's replicas that is not among the `found` logs. It is no proof of a loss,
+    /// because the broker may not have created the log yet.
+    pub fn absent_logs(&self, found: &BTreeSet<PartitionName>) -> Vec<Finding> {
+        let own = self.topics.iter().flat_map(|(topic, id)| {
+            let partitions = self.partitions.range((*id, 0)..=(*id, i32::MAX));
+            let own = partitions.filter(|(_, all)| self.node.is_some_and(|me| all.contains(&me.0)));
+            own.map(|((_, index), _)| PartitionName::new(topic.as_str(), PartitionIndex(*index)))
+        });
+        let message =
+            "this node has a replica but no segment of it; its files are lost unless it is new or discarded";
+        own.filter(|name| !found.contains(name))
+            .map(|name| Finding::new(Severity::Note, name.dir(), message))
+            .collect()
+    }
+
     pub(super) fn topic_id(&self, name: &PartitionName) -> Option<TopicId> {
         self.topics.get(&name.topic).copied().map(TopicId)
     }
@@ -184,3 +199,7 @@ impl<D: Disk> DataDir<D> {
         Ok(replicas)
     }
 }
+
+#[cfg(test)]
+#[path = "metadata_test.rs"]
+mod tests;

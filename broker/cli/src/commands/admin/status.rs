@@ -25,6 +25,12 @@ const CORRUPT_LOG_ADVICE: [&str; 4] = [
     "with `tidemark cluster elect-leaders --unclean --topic TOPIC:PARTITION`.",
 ];
 
+/// The next step for a partition without a leader whose replicas all run.
+const ELECTION_ADVICE: [&str; 2] = [
+    "If a partition stays without a leader although all its brokers are ready, no replica is known to be complete.",
+    "`tidemark cluster elect-leaders --unclean --topic TOPIC:PARTITION` elects the most complete one, and can lose records.",
+];
+
 /// The time that a fenced broker gets to respond. It is usually down.
 pub(super) const FENCED_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -178,8 +184,11 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mov
         line(format!("  {name}-{}: {problem}{min_isr_warning}", partition.index));
     }
     overflow_line(unhealthy.len()).into_iter().for_each(&mut line);
+    let is_running = |broker: &i32| matches!(storage.directories.get(broker), Some(Ok(_)));
     if unhealthy.iter().any(|(name, at)| at.leader.is_none() && !not_open(storage, name, at).is_empty()) {
         CORRUPT_LOG_ADVICE.map(str::to_owned).into_iter().for_each(&mut line);
+    } else if unhealthy.iter().any(|(_, at)| at.leader.is_none() && at.replicas.iter().all(is_running)) {
+        ELECTION_ADVICE.map(str::to_owned).into_iter().for_each(&mut line);
     }
     for ((log, broker), state) in storage.corrupt.iter().take(LINES_MAX) {
         line(format!("{}-{} is corrupt on broker {broker}: {}", log.topic, log.partition, state.advice()));

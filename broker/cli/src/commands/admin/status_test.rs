@@ -194,3 +194,15 @@ fn sizes_use_decimal_units() {
     let output: Vec<String> = [0, 999, 1_000, 1_500_000, u64::MAX].into_iter().map(format_size).collect();
     assert_eq!(output, ["0 B", "999 B", "1.0 KB", "1.5 MB", "18446.7 PB"]);
 }
+
+#[test]
+fn election_is_advised_only_once_all_replicas_run() {
+    let mut status = cluster(&[1, 2], 1);
+    status.topics[0].partitions[0].leader = None;
+    let mut storage = StorageStatus::default();
+    for broker in &status.topics[0].partitions[0].replicas {
+        assert!(!super::render(&status, &GroupLags::new(), &storage, 0).contains("--unclean"));
+        storage.directories.insert(*broker, Ok(Vec::new()));
+    }
+    assert!(super::render(&status, &GroupLags::new(), &storage, 0).contains("--unclean"));
+}

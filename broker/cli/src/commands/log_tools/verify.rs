@@ -10,6 +10,7 @@ use model::Offset;
 use model::text::escape;
 use runtime::Runtime;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 /// Options of `tidemark log verify`.
@@ -72,8 +73,14 @@ impl Totals {
             // Only the logs tell whether they need the journal's corrupt bytes.
             Part::DataDir | Part::File(_, FileKind::Journal) => {
                 self.add_findings(target, &data.findings)?;
+                let mut found = BTreeSet::new();
                 for name in data.partitions().await.map_err(failed)? {
-                    self.add_log(target, &data.check_log(&name.dir()).await.map_err(failed)?)?;
+                    let check = data.check_log(&name.dir()).await.map_err(failed)?;
+                    self.add_log(target, &check)?;
+                    found.extend((check.segments > 0 || !check.findings.is_empty()).then_some(name));
+                }
+                if !self.has_corrupt_metadata {
+                    self.add_findings(target, &data.replicas().await.map_err(failed)?.absent_logs(&found))?;
                 }
                 Ok(())
             }
