@@ -3,10 +3,10 @@
 use super::*;
 
 #[test]
-fn forty_seeds_use_every_feature_and_none_grows() {
+fn forty_seeds_and_twenty_short_runs_use_every_feature_and_none_grows() {
     let (swarm, mut coverage) = (crate::runner::source::swarm().unwrap(), Coverage::default());
     let mut unused = BTreeSet::from_iter(swarm.feature_names());
-    for seed in 1_000_000..1_000_040 {
+    for seed in 1_000_000..1_000_060 {
         let is_short = seed % 3 == 0;
         let chosen = coverage.choose(&swarm, seed, is_short).unwrap();
         let (features, first) = (swarm.features(chosen), candidates(&swarm, seed, is_short).next().unwrap());
