@@ -269,7 +269,8 @@ impl<'a, D: Disk> Checker<'a, D> {
             || self.lacks_listed(&(checkpointed..start))
             || (is_exact && self.list.entries.is_empty())
         {
-            let finding = Finding::corrupt(&self.check.dir, "the first segment is missing");
+            let finding =
+                Finding::corrupt(&self.check.dir, "one or more segments before the first file are missing");
             self.check.findings.push(finding.losing(checkpointed, Some(start)));
             self.check.plan.lost.push(checkpointed..start);
             self.check.plan.log_start = Some(start);
@@ -304,8 +305,14 @@ impl<'a, D: Disk> Checker<'a, D> {
             false => {
                 self.add_hole(Hole { offsets: end..base, lacks_segment: !self.has_index_in(end..base) });
                 self.extend_to(base);
-                Finding::corrupt(path, "the segment before this one is missing or too short")
-                    .losing(end, Some(base))
+                let finding = match self.list.covering(end) {
+                    Some(entry) => Finding::corrupt(
+                        segment_file(&self.check.dir, entry.base, names::LOG),
+                        "the segment is missing or too short",
+                    ),
+                    None => Finding::corrupt(path, "the segment before this one is missing or too short"),
+                };
+                finding.losing(end, Some(base))
             }
         };
         self.check.findings.push(finding);
@@ -344,10 +351,12 @@ impl<'a, D: Disk> Checker<'a, D> {
         let mut walk = Walk::within(disk, path, around.clone()).await?;
         // Recovery does not trust the indexes above the recovery point.
         let is_fsynced = |next| next <= self.recovery.recovery_point || !self.data.is_data_dir;
-        // Apache Kafka leaves the active indexes of the metadata log preallocated.
-        let is_closed = self.recovery.clean && !self.around.is_contiguous;
-        let has_indexes = is_listed && (is_closed || next_base.is_some_and(is_fsynced));
+        let has_indexes = is_listed && (self.recovery.clean || next_base.is_some_and(is_fsynced));
         let mut indexes = if has_indexes { Some(IndexCheck::open(disk, &dir, base).await?) } else { None };
+        // Apache Kafka leaves the active indexes of the metadata log preallocated.
+        if let Some(indexes) = indexes.as_mut().filter(|_| self.around.is_contiguous && next_base.is_none()) {
+            indexes.allow_preallocation(base);
+        }
         let (mut is_corrupt, mut size, mut digest) = (false, 0, Digest::default());
         (self.check.segments, self.check.end) = (self.check.segments + 1, base);
         while !self.is_torn

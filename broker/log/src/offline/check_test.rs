@@ -86,5 +86,7 @@ fn only_the_metadata_log_may_have_a_preallocated_index_after_a_clean_shutdown() 
         let disk = written(&name, Stop::Clean, append_numbered);
         change(&disk, &format!("{name}/{:020}.index", 20), |index| index.resize(4096, 0));
         assert_eq!(check(&disk, &name).is_corrupt(), is_corrupt, "{topic}");
+        change(&disk, &format!("{name}/{:020}.index", 20), |index| index[7] ^= 1);
+        assert!(check(&disk, &name).is_corrupt(), "{topic}");
     }
 }
