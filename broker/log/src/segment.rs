@@ -29,6 +29,9 @@ pub(crate) struct SealedSegment {
     pub(crate) digest: Option<Digest>,
     /// Its known defect. Its file may then be missing, or have another size.
     pub(crate) defect: Option<Defect>,
+    /// Whether the log may lack transactions that its markers abort. It then has a defect, until a copy
+    /// replaces it.
+    pub(crate) lacks_aborted: bool,
 }
 
 impl SealedSegment {
@@ -72,7 +75,14 @@ impl Indexes {
     /// Describes the segment, once all entries are in the index files.
     pub(crate) fn describe(&self, base: Offset, size: u64) -> SealedSegment {
         let (offset_entries, time_entries) = (self.offsets.entries(), self.times.entries());
-        SealedSegment { base, size, offset_entries, time_entries, digest: self.digest, defect: None }
+        SealedSegment {
+            base,
+            size,
+            offset_entries,
+            time_entries,
+            digest: self.digest,
+            ..SealedSegment::default()
+        }
     }
 
     /// Indexes the batch at `position`. As in Kafka, it gets an entry if more than the index interval was

@@ -94,7 +94,11 @@ impl<D: Disk> LogView<D> {
 
     /// Fails if a file of the segment at `base` could give a wrong result.
     fn check_usable(&self, base: Offset, suffix: &str) -> Result<(), ReadError> {
-        let detail = match self.action(base) {
+        self.check_action(base, suffix, self.action(base))
+    }
+
+    fn check_action(&self, base: Offset, suffix: &str, action: Option<Action>) -> Result<(), ReadError> {
+        let detail = match action {
             Some(Action::ReplaceSegment) => "the segment is missing or has changed",
             Some(Action::RebuildIndexes) if suffix == names::TIME_INDEX => "the index is corrupt",
             _ => return Ok(()),
@@ -119,6 +123,12 @@ impl<D: Disk> LogView<D> {
             Some(swapping) => Ok(swapping.log.clone()),
             None => self.unless_replaced(self.open_by_name(base).await),
         }
+    }
+
+    /// As `open`, but the view of a repair too fails on a segment that is missing or has changed.
+    pub(crate) async fn open_undamaged(&self, segment: &SealedSegment) -> Result<D::File, ReadError> {
+        self.check_action(segment.base, names::LOG, segment.action())?;
+        self.open(segment.base).await
     }
 
     /// Opens the file of a sealed segment. The caller must ensure that no swap replaces it.

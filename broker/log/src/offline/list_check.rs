@@ -6,10 +6,11 @@ use crate::evidence::{Action, Defect, Place, action};
 use crate::names::{self, segment_file};
 use crate::open::FoundSegment;
 use crate::segment_list::compare::check_unlisted;
-use crate::segment_list::format::Digest;
-use crate::{repair, segment_list};
+use crate::segment_list::format::{Digest, ListEntry, aborted_checksum};
+use crate::{AbortedTransaction, AbortedTransactions, repair, segment_list};
 use model::Offset;
 use runtime::{Disk, DiskError, EntryKind};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
@@ -69,6 +70,20 @@ impl<D: Disk> Checker<'_, D> {
         let mut within =
             self.list.entries.iter().filter(|it| it.base < offsets.end && offsets.start < it.end);
         within.any(|it| self.len(it.base, names::LOG) != Some(it.size) || it.defect == Some(Defect::Gap))
+    }
+
+    /// The base offset of the first segment with lost offsets whose aborted transactions differ from the list.
+    pub(super) fn first_other_aborts(&self, found: &BTreeMap<Offset, AbortedTransaction>) -> Option<Offset> {
+        let mut aborted = AbortedTransactions::default();
+        for entry in found.values() {
+            aborted.insert(*entry);
+        }
+        let lost = &self.check.plan.lost;
+        let differs = |it: &&ListEntry| {
+            lost.iter().any(|lost| lost.start < it.end && it.base < lost.end)
+                && it.aborted != aborted_checksum(&aborted, &(it.base..it.end))
+        };
+        self.list.entries.iter().find(differs).map(|entry| entry.base)
     }
 
     /// Compares a segment whose batches are all valid with its entry.

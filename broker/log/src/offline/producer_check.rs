@@ -41,6 +41,7 @@ impl<D: Disk> Checker<'_, D> {
         // Apache Kafka can write a snapshot before it has fsynced the transaction index.
         let may_be_lost = !self.data.clean && !self.data.killed;
         let limit = if may_be_lost { self.recovery.recovery_point } else { self.check.end };
+        let limit = self.first_other_aborts(&aborted).map_or(limit, |base| base.min(limit));
         let mut complete_below = latest.map_or(Offset::ZERO, |latest| latest.min(limit));
         let log = self.check.start..self.check.end;
         if !self.check.plan.has_swap

@@ -2,6 +2,7 @@
 
 use super::super::fixture::*;
 use super::super::{DataDir, METADATA_TOPIC, Outcome, Severity};
+use crate::segment_list::tests as listed;
 use crate::transactions_fixture::Step::{self, Abort, Commit, Write};
 use crate::transactions_fixture::consume;
 use crate::{JournalWriter, PartitionName, journal};
@@ -176,6 +177,20 @@ fn a_wrong_transaction_index_is_no_evidence() {
     assert_eq!(finish(salvage(&disk, &name())).unwrap().markers[0].outcome, Outcome::AssumedAborted);
     let read = consume(&start(&disk, &name()), 500);
     assert_eq!(read, [(Offset(0), true), (Offset(2), true), (Offset(4), false)]);
+}
+
+#[test]
+fn a_transaction_index_that_differs_from_the_list_is_no_evidence() {
+    let log = listed::written(&[&[Write(1), Abort(1)], &[Write(2), Abort(2)]]);
+    let (from, disk) =
+        (log.disk.clone(), with_transactions(Stop::Clean, &[Write(1), Abort(1), Write(2), Abort(2)]));
+    finish(log.close()).unwrap();
+    for path in from.paths() {
+        from.content(&path).into_iter().for_each(|content| disk.put(&path, &content));
+    }
+    disk.delete(listed::path(0, "txnindex"));
+    zero_batches(&disk, 1..2);
+    assert_eq!(finish(salvage(&disk, &name())).unwrap().markers[0].outcome, Outcome::AssumedAborted);
 }
 
 #[test]

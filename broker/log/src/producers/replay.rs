@@ -13,13 +13,14 @@ use crate::offset_index::{OffsetEntry, SearchStart};
 use crate::recovery::snapshot::SNAPSHOTS_MAX;
 use crate::stable::UnstableHistory;
 use crate::transaction_index::TransactionIndex;
-use crate::{Log, OpenError, Recovery};
+use crate::{Log, OpenError, ReadError, Recovery};
 use model::Offset;
 use records::batch::{BatchHeader, HEADER_LEN};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 /// Why the producer state could not be rebuilt.
 #[derive(Debug)]
@@ -44,6 +45,15 @@ impl From<ReplayError> for OpenError {
         match error {
             ReplayError::Disk(error) => OpenError::Disk(error),
             ReplayError::Corrupt { path, position, flaw } => OpenError::Damaged { path, position, flaw },
+        }
+    }
+}
+
+impl From<ReplayError> for ReadError {
+    fn from(error: ReplayError) -> ReadError {
+        match error {
+            ReplayError::Disk(error) => ReadError::Disk(error),
+            ReplayError::Corrupt { path, position, flaw } => ReadError::Corrupt { path, position, flaw },
         }
     }
 }
@@ -106,12 +116,22 @@ impl<D: Disk> Log<D> {
         unsynced.into_iter().chain(unindexed).min()
     }
 
-    /// Finds the transactions that markers in these ranges abort, and stores them.
+    /// Finds the transactions that markers in these ranges abort, and stores them. It leaves those of a lost
+    /// segment to the repair.
     pub(crate) async fn rebuild_aborted(
         &mut self,
         ranges: impl IntoIterator<Item = Range<Offset>>,
     ) -> Result<(), ReplayError> {
-        for markers in ranges {
+        let mut readable = Vec::new();
+        for mut markers in ranges {
+            for (index, lost) in self.lost_segments(&markers) {
+                Arc::make_mut(&mut self.sealed)[index].lacks_aborted = true;
+                readable.push(std::mem::replace(&mut markers.start, lost.end)..lost.start);
+            }
+            readable.push(markers);
+        }
+        readable.retain(|markers| !markers.is_empty());
+        for markers in readable {
             let found = self.rescan(markers, UnstableHistory::starting_at(self.end.0)).await?;
             self.producer_state.transactions.add_rebuilt(&found.transactions.aborted);
         }
@@ -218,29 +238,44 @@ impl<D: Disk> Log<D> {
             None => self.disk.open(&path, OpenMode::Read).await?,
         };
         let position = self.position_below(&file, base, from).await?;
-        let mut scanner = BatchScanner::new(file, if position < size { position } else { 0 }, size);
-        let mut reached = base;
-        loop {
-            let at = match scanner.next().await? {
-                ScanStep::Batch(at) if at.header.base_offset < end => at,
-                ScanStep::InvalidBatch(flaw) if reached < end && state.table.has_transactions() => {
-                    return Err(ReplayError::Corrupt { path, position: scanner.position(), flaw });
-                }
-                _ => return Ok(()),
-            };
-            reached = at.header.next_offset();
-            if at.header.base_offset < from || !at.header.has_producer_id() {
-                continue;
-            }
-            let bytes = match Marker::is_in(&at.header) {
-                true => scanner.read_verified(&at).await?.map_err(|error| ReplayError::Corrupt {
-                    path: path.clone(),
-                    position: at.position,
-                    flaw: InvalidBatch::Batch(error),
-                })?,
-                false => Default::default(),
-            };
-            state.apply(&at.header, || bytes);
+        let scanner = BatchScanner::new(file, if position < size { position } else { 0 }, size);
+        match replay_batches(state, scanner, path, base..end, from).await? {
+            Some(error) if state.table.has_transactions() => Err(error),
+            _ => Ok(()),
         }
+    }
+}
+
+/// Applies the batches of a segment with these offsets, from `from` on. It stops at an invalid header, and
+/// returns that defect.
+pub(crate) async fn replay_batches<F: File>(
+    state: &mut ProducerState,
+    mut scanner: BatchScanner<F>,
+    path: PathBuf,
+    Range { start: base, end }: Range<Offset>,
+    from: Offset,
+) -> Result<Option<ReplayError>, ReplayError> {
+    let mut reached = base;
+    loop {
+        let at = match scanner.next().await? {
+            ScanStep::Batch(at) if at.header.base_offset < end => at,
+            ScanStep::InvalidBatch(flaw) if reached < end => {
+                return Ok(Some(ReplayError::Corrupt { path, position: scanner.position(), flaw }));
+            }
+            _ => return Ok(None),
+        };
+        reached = at.header.next_offset();
+        if at.header.base_offset < from || !at.header.has_producer_id() {
+            continue;
+        }
+        let bytes = match Marker::is_in(&at.header) {
+            true => scanner.read_verified(&at).await?.map_err(|error| ReplayError::Corrupt {
+                path: path.clone(),
+                position: at.position,
+                flaw: InvalidBatch::Batch(error),
+            })?,
+            false => Default::default(),
+        };
+        state.apply(&at.header, || bytes);
     }
 }

@@ -11,13 +11,14 @@
 mod output;
 mod prefix;
 mod segment;
+mod transactions;
 
 use crate::cleaner::{CleanerError, Host};
 use crate::evidence::{Action, Place, action};
 use crate::scrub::{Evidence, ScrubError, ScrubPosition, ScrubStep};
 use crate::segment::{Indexes, SealedSegment};
 use crate::swap::{NewSegment, Origin, Replacement};
-use crate::{AppendError, Log, LogConfig, temp_segment};
+use crate::{AbortedTransactions, AppendError, Log, LogConfig, temp_segment};
 use bytes::Bytes;
 use model::Offset;
 use records::batch::{BatchHeader, check_crc, split};
@@ -69,6 +70,7 @@ pub struct Verdict {
 pub struct RangeRepair<D: Disk> {
     scrub: ScrubStep<D>,
     config: LogConfig,
+    aborted: AbortedTransactions,
     /// The log start offset.
     start: Offset,
     /// Whether compaction may have changed the segment, or later ones.
@@ -91,7 +93,8 @@ impl<D: Disk> Log<D> {
         }
         let is_compacted = is_compacted || self.clean_to() > base.max(self.start);
         let (config, alive) = (self.config.clone(), self.compaction.begin());
-        Some(RangeRepair { scrub, config, start: self.start, is_compacted, alive })
+        let aborted = self.aborted_transactions();
+        Some(RangeRepair { scrub, config, aborted, start: self.start, is_compacted, alive })
     }
 
     /// Records the result of an inspection, before [`Log::end_cleaning`]. Returns false if it is outdated.
@@ -147,6 +150,7 @@ impl<D: Disk> RangeRepair<D> {
             Err(ScrubError::Found(evidence)) => (at, Some(evidence)),
             Err(ScrubError::Other(error)) => return Err(CleanerError::Unreadable(error)),
         };
+        let evidence = self.with_unknown_aborts(evidence);
         let is_repaired = match evidence.as_ref().map(|it| action(it.defect, Place::Fsynced)) {
             Some(Action::RebuildIndexes) => match self.replace_indexes(indexes, host).await {
                 Err(CleanerError::Full(_)) => false,

@@ -6,7 +6,7 @@ use crate::segment_list::tests::{
     LIST, defects, path, restart, restart_expecting, three_segments, try_open, written,
 };
 use crate::transactions_fixture::Step::{Abort, Commit, Write};
-use crate::transactions_fixture::{append, consume, listed};
+use crate::transactions_fixture::{Step, append, consume, listed};
 use crate::{Defect, Expectations, Recovery};
 use memory_disk::{MemoryDisk, finish, run};
 
@@ -247,4 +247,70 @@ fn bytes_after_the_last_batch_are_removed_without_another_replica() {
     let mut log = restart(three_segments(), |disk| disk.put(path(4, "log"), &[&content[..], b"\n"].concat()));
     assert_eq!(copy(&mut log, 4, &mut peers([])), Some(Copied::Replaced(0)));
     assert_eq!((defects(&log), log.disk.content(path(4, "log"))), (vec![], Some(content)));
+}
+
+/// Segments of two batches, with transactions that begin up to three segments before their markers.
+fn long_transactions(last_marker: Step) -> MemoryLog {
+    written(&[
+        &[Write(1), Write(2)],
+        &[Commit(2), Write(2)],
+        &[Write(1), Abort(2)],
+        &[Write(2), last_marker],
+        &[Write(2), Commit(2)],
+    ])
+}
+
+fn delete_with_side_files(disk: &MemoryDisk, base: i64) {
+    disk.paths().into_iter().filter(|it| it.starts_with(&path(base, ""))).for_each(|it| disk.delete(it));
+}
+
+#[test]
+fn any_segments_that_are_lost_with_their_side_files_are_fetched_with_their_aborted_transactions() {
+    for (set, marker) in (1..32).flat_map(|set| [(set, Abort(1)), (set, Commit(1))]) {
+        let lost = Vec::from_iter((0..5).filter(|it| set >> it & 1 == 1).map(|it| 2 * it));
+        let (mut log, mut peers) = (long_transactions(marker), peers([long_transactions(marker)]));
+        log = restart(log, |disk| lost.iter().for_each(|base| delete_with_side_files(disk, *base)));
+        for &base in &lost {
+            log = restart(log, |_| {});
+            for from in (0..10).filter(|from| log.unknown_aborts_from(Offset(*from)).is_none()) {
+                assert_eq!(listed(&log, from, 10), listed(&peers.logs[0], from, 10), "{lost:?}");
+            }
+            assert_eq!(inspect(&mut log, base), Some(Defect::Missing));
+            assert!(matches!(copy(&mut log, base, &mut peers), Some(Copied::Replaced(_))), "{lost:?}");
+        }
+        assert_eq!((defects(&log), log.unknown_aborts_from(Offset(0))), (vec![], None));
+        assert_eq!(listed(&log, 0, 10), listed(&peers.logs[0], 0, 10), "{lost:?}");
+    }
+}
+
+#[test]
+fn aborted_transactions_are_not_rebuilt_past_a_damaged_earlier_segment() {
+    let damages: [fn(&MemoryDisk); 2] =
+        [|disk| delete_with_side_files(disk, 4), |disk| disk.flip(path(4, "log"), 16, 4)];
+    for damage in damages {
+        let mut log = restart(long_transactions(Abort(1)), |disk| {
+            delete_with_side_files(disk, 6);
+            damage(disk);
+        });
+        let (repair, mut peers) =
+            (log.begin_repair(Offset(6), false).unwrap(), peers([long_transactions(Abort(1))]));
+        let error = finish(repair.copy_segment(&mut peers, &mut ImmediateHost(&mut log))).unwrap_err();
+        assert!(error.to_string().contains(&path(4, "log")), "{error}");
+    }
+}
+
+#[test]
+fn a_segment_that_is_restored_without_its_transaction_index_gets_one() {
+    for is_running in [true, false] {
+        let intact = long_transactions(Abort(1));
+        let mut log = restart(long_transactions(Abort(1)), |disk| delete_with_side_files(disk, 6));
+        log.disk.put(path(6, "log"), &intact.disk.content(path(6, "log")).unwrap());
+        if is_running {
+            assert_eq!(inspect(&mut log, 6), Some(Defect::OtherContent));
+            assert_eq!(copy(&mut log, 6, &mut peers([])), Some(Copied::Replaced(0)));
+        } else {
+            log = restart(log, |_| {});
+        }
+        assert_eq!((log.unknown_aborts_from(Offset(0)), consume(&log, 1)), (None, consume(&intact, 1)));
+    }
 }

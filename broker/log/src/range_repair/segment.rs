@@ -11,7 +11,6 @@ use super::{Copied, RangeRepair, Replicas, valid_batches};
 use crate::batch_scanner::{BatchScanner, ScanStep};
 use crate::cleaner::{CleanerError, Host};
 use crate::evidence::Action;
-use crate::producers::files;
 use crate::swap::Origin;
 use bytes::Bytes;
 use model::Offset;
@@ -67,14 +66,13 @@ impl<D: Disk> RangeRepair<D> {
     ) -> Result<Copied, CleanerError> {
         let (view, segment) = (&self.scrub.view, &self.scrub.segment);
         let mut file = view.open(segment.base).await.ok();
+        let table = self.open_transactions().await.map_err(CleanerError::Unreadable)?;
         loop {
-            let table = files::read(&view.disk, &view.dir, segment.base).await;
-            let table = table.map_err(|error| CleanerError::Unreadable(error.into()))?.unwrap_or_default();
             let old =
                 file.take().map(|it| OldFile { scanner: BatchScanner::new(it, 0, segment.size), missed: 0 });
             let mut copy = SegmentCopy {
                 repair: self,
-                output: Output::new(self, std::slice::from_ref(segment), table),
+                output: Output::new(self, std::slice::from_ref(segment), table.clone()),
                 old,
                 fetched: VecDeque::new(),
                 replica: 0,

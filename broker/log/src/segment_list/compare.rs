@@ -230,6 +230,13 @@ impl Comparison {
             log.rebuild_aborted(differing).await?;
             log.list.is_stale = true;
         }
+        for (index, offsets) in log.lost_segments(&super::ALL) {
+            let lacks_aborted = match self.list.covering(offsets.start) {
+                Some(entry) => entry.aborted != aborted_checksum(&aborted, &offsets),
+                None => log.producer_state.transactions.has_files(),
+            };
+            Arc::make_mut(&mut log.sealed)[index].lacks_aborted = lacks_aborted;
+        }
         Ok(Corrections { aborted_from, ..self.corrections })
     }
 }

@@ -71,10 +71,12 @@ impl PlannedList {
         let segments = &self.sealed[self.listed.clone()];
         let ends = segments.iter().skip(1).map(|next| next.base).chain([self.end]);
         let checksum = |offsets| aborted_checksum(&self.aborted, &offsets);
-        let entries =
-            segments.iter().zip(ends).map(|(&SealedSegment { base, size, digest, defect, .. }, end)| {
-                ListEntry { base, end, size, digest, aborted: checksum(base..end), defect }
-            });
+        let entries = segments.iter().zip(ends).map(|(segment, end)| {
+            let SealedSegment { base, size, digest, defect, lacks_aborted, .. } = *segment;
+            // The next start must not trust an incomplete transaction index either.
+            let aborted = if lacks_aborted { !checksum(base..end) } else { checksum(base..end) };
+            ListEntry { base, end, size, digest, aborted, defect }
+        });
         let tail = self.reach.tail.map(|to| (self.end..to, checksum(self.end..to)));
         SegmentList { entries: entries.collect(), tail }
     }
@@ -113,6 +115,26 @@ impl<D: Disk> Log<D> {
                 action,
             })
         })
+    }
+
+    /// The positions and the offsets of the segments that overlap `offsets` and have no usable batch.
+    pub(crate) fn lost_segments(&self, offsets: &Range<Offset>) -> Vec<(usize, Range<Offset>)> {
+        let all = self.sealed.iter().zip(self.segment_bases().skip(1)).enumerate();
+        all.filter(|(_, (it, _))| it.action() == Some(Action::ReplaceSegment))
+            .map(|(index, (segment, end))| (index, segment.base..end))
+            .filter(|(_, lost)| lost.start < offsets.end && offsets.start < lost.end)
+            .collect()
+    }
+
+    /// The base offset of a damaged segment that may abort a transaction with records from `offset` on,
+    /// although [`Log::aborted_transactions`] lacks it. A `read_committed` fetch must wait for its repair.
+    #[doc(hidden)]
+    pub fn unknown_aborts_from(&self, offset: Offset) -> Option<Offset> {
+        if offset >= self.active.base {
+            return None;
+        }
+        let first = self.sealed.partition_point(|segment| segment.base <= offset).saturating_sub(1);
+        self.sealed[first..].iter().find(|segment| segment.lacks_aborted).map(|segment| segment.base)
     }
 
     /// The base offset of the first segment with a known defect that a truncation to `to` may read.

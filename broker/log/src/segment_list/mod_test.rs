@@ -184,9 +184,9 @@ fn the_valid_prefix_of_a_closed_log_ends_before_a_missing_segment() {
     for base in [0, 4] {
         let (disk, dir) = (three_segments().disk, "t-0".as_ref());
         let recovery = Recovery { clean_to: Offset(12), ..Recovery::default() };
-        // Without the segment, its aborted transactions cannot be rebuilt.
+        // Without the segment, the producers cannot be rebuilt.
         disk.delete(path(base, "log"));
-        disk.delete(path(base, "txnindex"));
+        disk.paths().into_iter().filter(|it| it.ends_with("snapshot")).for_each(|it| disk.delete(it));
         let damage = Damage::of(&try_open(&disk, recovery).err().unwrap());
         let prefix = finish(ValidPrefix::find(&disk, dir, damage, &recovery)).unwrap();
         finish(prefix.set_rest_aside(&disk, dir)).unwrap();

@@ -145,6 +145,11 @@ impl<D: Disk> Partition<D> {
         if divergence.is_some() {
             return Ok((found, 0));
         }
+        if part.read_committed
+            && let Some(base) = self.log.unknown_aborts_from(part.from)
+        {
+            return Err(self.validator().report_corruption(base, ErrorCode::KafkaStorageError));
+        }
         Ok(self.fill(found, part, limits))
     }
 

@@ -4,6 +4,7 @@ use super::plan::{Facts, Membership, Obstacle, Outcome, Step};
 use crate::shard::Shard;
 use crate::shard::cleanup::compaction::CompactionRequest;
 use crate::shard::cleanup::io_throttler::IoRateLimit;
+use crate::shard::corruption::suspected_segment;
 use crate::shard::operations::Operation;
 use bytes::Bytes;
 use log::cleaner::CleanerError;
@@ -185,6 +186,12 @@ impl<R: Runtime> Shard<R> {
         if let Err(CleanerError::Failed(error)) = &result {
             error!(partition = %key, %error, "the repair of a segment has failed");
             return self.fail_dir(OfflineReason::WriteFailed);
+        }
+        // A copy can need an earlier segment, whose damage no other read has found.
+        if let Err(CleanerError::Unreadable(error)) = &result
+            && let Some(earlier) = suspected_segment(error).filter(|it| *it < base)
+        {
+            self.suspect_segment(key, earlier);
         }
         let Some(partition) = self.partitions.get_mut(&key).filter(|_| !self.dir.failure.has_failed()) else {
             return;
