@@ -14,7 +14,7 @@ use bytes::Bytes;
 use model::time::Duration;
 use model::{PartitionIndex, Timestamp, TopicId, Uuid};
 use protocol::messages::api_versions::ApiVersionsRequest;
-use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
+use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use protocol::messages::broker_registration::BrokerRegistrationRequest;
 use protocol::messages::create_topics::CreateTopicsRequest;
 use protocol::messages::envelope::EnvelopeRequest;
@@ -30,7 +30,30 @@ const BROKER_PORT: u16 = 9092;
 /// The lowest `metadata.version` that Kafka 4.3 supports.
 const KAFKA_METADATA_VERSION_MIN: i16 = 7;
 
-type Requests = Arc<Mutex<Vec<(RequestHeader, Bytes)>>>;
+#[derive(Default)]
+struct ProxyState {
+    requests: Vec<(RequestHeader, Bytes)>,
+    /// Whether the proxy itself tells node 2 once that it is unfenced. For the node that is the same as being
+    /// fenced again before it has applied the change.
+    unfences_once: bool,
+}
+
+type Shared = Arc<Mutex<ProxyState>>;
+
+impl ProxyState {
+    /// Records a request. Returns the response if the proxy does not forward it.
+    fn receive(&mut self, header: RequestHeader, body: Bytes) -> Option<Bytes> {
+        let (id, version) = (header.correlation_id, header.api_version);
+        let asks_to_unfence = header.api_key == ApiKey::BrokerHeartbeat as i16 && {
+            let request = BrokerHeartbeatRequest::decode_body(body.clone(), version).unwrap();
+            request.broker_id == 2 && request.current_metadata_offset >= request.broker_epoch
+        };
+        self.requests.push((header, body));
+        let response = BrokerHeartbeatResponse { is_caught_up: true, is_fenced: false, ..Default::default() };
+        (asks_to_unfence && std::mem::take(&mut self.unfences_once))
+            .then(|| Frame::response(id, version, &response).unwrap().concat().into())
+    }
+}
 
 struct Fixture {
     world: World,
@@ -38,14 +61,14 @@ struct Fixture {
     proxy: IpAddr,
     client: SimRuntime,
     client_ip: IpAddr,
-    requests: Requests,
+    state: Shared,
 }
 
 fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + Send + 'static) {
     cluster::simulate(seed, move |world| async move {
         let (nodes, proxy) = ([world.node("b1"), world.node("b2")], world.node("proxy"));
-        let requests = Requests::default();
-        let (here, there, recorded) = (proxy.ip(), nodes[0].ip(), requests.clone());
+        let state = Shared::default();
+        let (here, there, recorded) = (proxy.ip(), nodes[0].ip(), state.clone());
         proxy.boot(move |rt| async move {
             let port =
                 |port| listen(&rt, SocketAddr::new(here, port), SocketAddr::new(there, port), &recorded);
@@ -53,7 +76,7 @@ fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + 
         });
         let node = world.node("client");
         let client = cluster::boot_client(&node);
-        let fixture = Fixture { world, nodes, proxy: here, client, client_ip: node.ip(), requests };
+        let fixture = Fixture { world, nodes, proxy: here, client, client_ip: node.ip(), state };
         fixture.boot(0);
         fixture.boot(1);
         fixture.world.sleep(Duration::from_secs(5)).await;
@@ -61,17 +84,21 @@ fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Fixture) -> Fut + 
     });
 }
 
-async fn listen(rt: &SimRuntime, here: SocketAddr, there: SocketAddr, requests: &Requests) {
+async fn listen(rt: &SimRuntime, here: SocketAddr, there: SocketAddr, state: &Shared) {
     let mut listener = rt.listen(here).await.unwrap();
     while let Ok((mut client, _)) = listener.accept().await {
-        let (dialer, requests) = (rt.clone(), requests.clone());
+        let (dialer, state) = (rt.clone(), state.clone());
         let serve = async move {
             let mut server = dialer.connect(there).await?;
             loop {
                 let request = read_frame(&mut client).await?;
                 let (header, body) = RequestHeader::decode(request.slice(4..)).unwrap();
                 let (api, version) = (header.api_key, header.api_version);
-                requests.lock().unwrap().push((header, body));
+                let own = state.lock().unwrap().receive(header, body);
+                if let Some(response) = own {
+                    client.write_all(&response).await?;
+                    continue;
+                }
                 server.write_all(&request).await?;
                 let mut response = read_frame(&mut server).await?;
                 if api == ApiKey::ApiVersions as i16 {
@@ -130,7 +157,7 @@ impl Fixture {
 
     /// The requests of one API that have passed the proxy.
     fn received<Q: Request>(&self) -> Vec<Q> {
-        let requests = self.requests.lock().unwrap();
+        let requests = &self.state.lock().unwrap().requests;
         let of_api = requests.iter().filter(|(header, _)| header.api_key == Q::KEY as i16);
         of_api.map(|(header, body)| Q::decode_body(body.clone(), header.api_version).unwrap()).collect()
     }
@@ -220,5 +247,18 @@ fn broker_registers_again_after_a_late_request_of_its_previous_process() {
         fixture.world.sleep(Duration::from_secs(15)).await;
         let epoch = fixture.received::<BrokerHeartbeatRequest>().last().unwrap().broker_epoch;
         assert!(epoch > displaced.broker_epoch, "the broker still uses epoch {epoch}");
+    });
+}
+
+#[test]
+fn broker_that_is_fenced_again_while_it_joins_keeps_sending_heartbeats() {
+    run(0, |fixture| async move {
+        fixture.nodes[1].kill();
+        fixture.world.sleep(Duration::from_secs(15)).await;
+        fixture.state.lock().unwrap().unfences_once = true;
+        fixture.boot(1);
+        fixture.world.sleep(Duration::from_secs(15)).await;
+        assert!(!fixture.state.lock().unwrap().unfences_once);
+        assert_eq!(fixture.call(0, BROKER_PORT, 9, &single::all_topics(9)).await.brokers.len(), 2);
     });
 }
