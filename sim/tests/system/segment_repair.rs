@@ -1,8 +1,10 @@
 //! Tests the repair of damaged segments in open logs, on three brokers.
 
-use crate::retention::{Fixture, SMALL, run, run_with};
+use crate::retention::{FETCH, Fixture, PARTITION, SMALL, run, run_with, topic};
 use ::client::admin::{Admin, TopicPartition};
+use ::client::single::{self, FetchLimits};
 use bytes::Bytes;
+use model::Offset;
 use protocol::ErrorCode;
 use protocol::messages::describe_corrupt_logs::{DescribeCorruptLogsRequest, obstacle};
 use std::path::PathBuf;
@@ -214,4 +216,30 @@ fn old_files_that_are_removed_together_with_the_list_are_fetched_again() {
             fixture.read_each(1).await;
         });
     }
+}
+
+#[test]
+fn committed_reads_below_a_lost_segment_wait_if_its_transaction_index_is_wrong() {
+    run(99, TWO_IN_SYNC, |fixture| async move {
+        let leader = fixture.produce_old(BATCHES).await;
+        let (node, content) = ((leader + 1) % 3, fixture.segment_content(leader, 10).unwrap());
+        let read_committed = async |offset| {
+            let limits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 };
+            let mut request = single::fetch(&topic(), PARTITION, Offset(offset), limits);
+            request.isolation_level = 1;
+            let response = fixture.call(node, FETCH, &request).await;
+            ErrorCode::from_code(single::fetched(&response).unwrap().error_code)
+        };
+        fixture.nodes[node].kill();
+        (0..3).for_each(|it| fixture.nodes[it].disk().delete(&segment(10)));
+        let entry = [&[0; 2], [7, 3, 12, 13].map(i64::to_be_bytes).as_flattened()].concat();
+        fixture.nodes[node].disk().overwrite(&segment(10).with_extension("txnindex"), entry.into());
+        fixture.boot(node);
+        fixture.seconds(20).await;
+        assert_eq!(read_committed(3).await, ErrorCode::KafkaStorageError);
+        assert_eq!([read_committed(15).await, fixture.fetch_at(node, 3).await], [ErrorCode::None; 2]);
+        fixture.nodes[leader].disk().overwrite(&segment(10), content);
+        fixture.seconds(120).await;
+        assert_eq!(read_committed(3).await, ErrorCode::None);
+    });
 }

@@ -72,7 +72,7 @@ impl<D: Disk> Checker<'_, D> {
         within.any(|it| self.len(it.base, names::LOG) != Some(it.size) || it.defect == Some(Defect::Gap))
     }
 
-    /// The base offset of the first segment with lost offsets whose aborted transactions differ from the list.
+    /// The base offset of the first damaged segment whose aborted transactions differ from the list.
     pub(super) fn first_other_aborts(&self, found: &BTreeMap<Offset, AbortedTransaction>) -> Option<Offset> {
         let mut aborted = AbortedTransactions::default();
         for entry in found.values() {

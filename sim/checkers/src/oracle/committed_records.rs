@@ -46,6 +46,11 @@ impl CommittedRecords {
         self.is_compacted
     }
 
+    /// The offset from which all replicas have served the log, once they have.
+    pub fn start(&self) -> Option<i64> {
+        self.confirmed.as_ref().map(|offsets| offsets.start)
+    }
+
     /// The offset that the log must reach.
     pub fn end(&self) -> i64 {
         let after_last = self.records.last_key_value().map_or(0, |(offset, _)| offset + 1);

@@ -336,7 +336,9 @@ fn replay_log<'a>(dir: &'a str, mut parts: Vec<(i64, &'a str, &Bytes)>, checkpoi
     let first = parts.first().map_or(0, |(base, ..)| *base);
     let mut end = first;
     let mut whole = true;
-    let follows = |base: i64, end: i64| base == end || base > end && is_compacted(dir);
+    // A repair cannot fetch the batches below the log start offset.
+    let follows =
+        |base: i64, end: i64| base == end || base > end && (is_compacted(dir) || Some(base) <= checkpoint);
     let mut segments = Vec::new();
     for (n, (base, stem, bytes)) in parts.iter().copied().enumerate() {
         whole &= base == end;

@@ -101,6 +101,9 @@ pub(crate) async fn needs_salvage(mut client: Client, dir: String) -> bool {
     false
 }
 
+/// The replica ID with which a follower too lists its offsets.
+const DEBUGGING_REPLICA: i32 = -2;
+
 #[derive(Clone, Copy)]
 struct Replica<'a> {
     topic: &'a Topic,
@@ -137,7 +140,14 @@ impl Reader<'_> {
         }
         let replica = |broker| Replica { topic, index, broker, leads: broker == partition.leader_id };
         let leader = replica(partition.leader_id);
-        let offsets = self.offset(leader, EARLIEST).await?..self.offset(leader, LATEST).await?;
+        let mut start = self.offset(leader, EARLIEST).await?.max(log.start().unwrap_or(0));
+        if log.start().is_none() {
+            // As in Kafka, each replica has applied the retention by itself.
+            for broker in &partition.replica_nodes {
+                start = start.max(self.own_start(replica(*broker)).await?);
+            }
+        }
+        let offsets = start..self.offset(leader, LATEST).await?;
         if topic.name != SHARE_STATE_TOPIC {
             log.check_start(offsets.start).map_err(|why| leader.wrong(&why))?;
         }
@@ -163,6 +173,15 @@ impl Reader<'_> {
         let (client, session) = self.session(leader);
         let offset = list_offset(client, session, (leader.topic, leader.index), timestamp, true).await;
         offset.ok_or_else(|| leader.unavailable("lists no offset"))
+    }
+
+    async fn own_start(&mut self, replica: Replica<'_>) -> Result<i64, Failure> {
+        let (client, session) = self.session(replica);
+        let mut request = single::list_offsets(replica.topic, PartitionIndex(replica.index), EARLIEST);
+        request.replica_id = DEBUGGING_REPLICA;
+        let response = session.call(client, &request, REQUEST_MS).await.ok();
+        let listed = response.as_ref().and_then(single::listed).filter(|it| it.error_code == 0);
+        Ok(listed.ok_or_else(|| replica.unavailable("lists no offset"))?.offset)
     }
 
     async fn append(&mut self, leader: Replica<'_>, log: &mut CommittedRecords) -> Result<(), Failure> {

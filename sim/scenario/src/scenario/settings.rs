@@ -64,6 +64,7 @@ pub enum Damage {
     FlipBit,
     ZeroEnd,
     Shorten,
+    /// Half of the closed segments lose their indexes and their producer snapshot too.
     Delete,
     /// The reads of one sector fail.
     BadSector,

@@ -96,8 +96,17 @@ fn scrub_log(files: &Files, log: &Log<'_>, found: &mut Vec<InconsistentFile>) {
 }
 
 /// Checks the transaction index of each segment. A missing file has no entries.
+/// The first offset on disk, or the end of the gap that a repair has left below the log start offset.
+fn first_stored(log: &Log<'_>) -> i64 {
+    let base = log.segments.first().map_or(log.end, |segment| segment.base);
+    let batches = log.segments.iter().flat_map(|it| &it.batches).take_while(|it| it.base <= log.start);
+    batches
+        .fold((base, base), |(first, end), it| (if it.base > end { it.base } else { first }, it.last + 1))
+        .0
+}
+
 fn scrub_transactions(files: &Files, log: &Log<'_>, found: &mut Vec<InconsistentFile>) -> Transactions {
-    let first = log.segments.first().map_or(log.end, |segment| segment.base);
+    let first = first_stored(log);
     let contents = log.segments.iter().filter_map(|segment| files.get(&format!("{}.log", segment.stem)));
     let transactions = Transactions::read(first, contents);
     for segment in &log.segments {
@@ -122,7 +131,7 @@ fn scrub_producers(
         let Some(at) = name.and_then(|name| name.strip_suffix(".snapshot")?.parse::<i64>().ok()) else {
             continue;
         };
-        let first = log.segments.first().map_or(log.end, |segment| segment.base);
+        let first = first_stored(log);
         let batches = log.segments.iter().flat_map(|segment| &segment.batches);
         let entry =
             |batch: &SegmentBatch| Some((batch.producer?, batch.max_timestamp <= now_ms - EXPIRATION_MS));

@@ -90,6 +90,11 @@ impl Target {
         self.offsets.start < other.offsets.end && other.offsets.start < self.offsets.end
     }
 
+    fn is_closed_segment(&self) -> bool {
+        let kind = split(&self.path).and_then(|(dir, name)| kind_of(dir, name, self.offsets.end == i64::MAX));
+        kind == Some(DamagedFile::ClosedSegment)
+    }
+
     /// Damages the file, and returns a description.
     pub(super) fn damage(&self, disk: &DiskControl, damage: Damage, stream: &mut Stream) -> String {
         let at = self.position(damage, stream);
@@ -144,6 +149,13 @@ impl Target {
                 format!("{name} was shortened to {at} bytes")
             }
             Damage::Restore => format!("an earlier {name} was restored"),
+            Damage::Delete if self.is_closed_segment() && stream.below(2) == 0 => {
+                let (live, stem) = (disk.live(), self.path.with_extension(""));
+                live.files().filter(|(it, _)| it.with_extension("") == stem).for_each(|(it, _)| {
+                    disk.delete(it);
+                });
+                return format!("{}.* were deleted", stem.display());
+            }
             Damage::Delete => {
                 disk.delete(&self.path);
                 return format!("{name} was deleted");
