@@ -132,7 +132,7 @@ impl<D: Disk> Log<D> {
         config: LogConfig,
         recovery: Recovery,
     ) -> Result<(Log<D>, Recovered), OpenError> {
-        let entries = list_or_create(&disk, &dir, &recovery).await?;
+        let entries = list_or_create(&disk, &dir, None, &recovery).await?;
         let files = list_files(&disk, &dir, entries).await?;
         if files.has_list {
             segment_list::remove(&disk, &dir).await?;
@@ -147,10 +147,22 @@ impl<D: Disk> Log<D> {
         disk: D,
         dir: PathBuf,
         config: LogConfig,
+        recovery: Recovery,
+        expected: Expectations,
+    ) -> Result<(Log<D>, Recovered, Corrections), OpenError> {
+        Log::open_listed_with(disk, (dir, None), config, recovery, expected).await
+    }
+
+    /// As [`Log::open_listed`], with the current entries of the directory if the caller has them.
+    #[doc(hidden)]
+    pub async fn open_listed_with(
+        disk: D,
+        (dir, entries): (PathBuf, Option<Vec<Entry>>),
+        config: LogConfig,
         mut recovery: Recovery,
         expected: Expectations,
     ) -> Result<(Log<D>, Recovered, Corrections), OpenError> {
-        let entries = list_or_create(&disk, &dir, &recovery).await?;
+        let entries = list_or_create(&disk, &dir, entries, &recovery).await?;
         let mut files = list_files(&disk, &dir, entries).await?;
         let mut comparison =
             if files.has_list { Comparison::load(&disk, &dir).await? } else { Comparison::default() };
@@ -274,8 +286,14 @@ async fn recover_or_mark<D: Disk>(
 }
 
 /// Lists `dir`, and creates it if it is missing. On return its entry in its parent is durable.
-async fn list_or_create<D: Disk>(disk: &D, dir: &Path, recovery: &Recovery) -> Result<Vec<Entry>, OpenError> {
-    let (entries, created) = match disk.list(dir).await {
+async fn list_or_create<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    known: Option<Vec<Entry>>,
+    recovery: &Recovery,
+) -> Result<Vec<Entry>, OpenError> {
+    let listed = if let Some(entries) = known { Ok(entries) } else { disk.list(dir).await };
+    let (entries, created) = match listed {
         Ok(entries) => (entries, false),
         Err(error) if error.kind == DiskErrorKind::NotFound => {
             disk.create_dir(dir).await?;

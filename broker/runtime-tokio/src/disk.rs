@@ -150,15 +150,19 @@ impl Disk for TokioDisk {
         listed.map_err(|errno| read_error("list", path, errno))
     }
 
-    async fn prefetch(&self, dir: &Path) {
+    async fn prefetch(&self, dir: &Path) -> Option<Vec<Entry>> {
         // These reads cannot yield to the journal, and only a local file system serves a cached read at once.
-        if self.io.can_probe_cache && !self.io.background.must_yield() {
-            let platform = self.io.platform;
-            let load =
-                move |root: BorrowedFd<'_>, dir: &Path| prefetch::small_files(platform, open_dir(root, dir)?);
-            // The caller's own reads report an error.
-            let _ = self.blocking("prefetch", dir, load).await;
+        if !self.io.can_probe_cache || self.io.background.must_yield() {
+            return None;
         }
+        let platform = self.io.platform;
+        let load = move |root: BorrowedFd<'_>, path: &Path| {
+            let mut dir = Dir::new(open_dir(root, path)?)?;
+            let entries = read_entries(&mut dir)?;
+            prefetch::small_files(platform, dir.fd()?, &entries).map(|()| entries)
+        };
+        // The caller's own reads report an error.
+        self.blocking("prefetch", dir, load).await.ok()
     }
 
     async fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
@@ -345,7 +349,10 @@ fn is_single_file_system(root: BorrowedFd<'_>) -> rustix::io::Result<bool> {
 
 /// Lists files and directories, sorted by name. Skips sockets, pipes, devices and names that are not UTF-8.
 fn list_dir(root: BorrowedFd<'_>, path: &Path) -> rustix::io::Result<Vec<Entry>> {
-    let mut dir = Dir::new(open_dir(root, path)?)?;
+    read_entries(&mut Dir::new(open_dir(root, path)?)?)
+}
+
+fn read_entries(dir: &mut Dir) -> rustix::io::Result<Vec<Entry>> {
     let mut entries = Vec::new();
     while let Some(name) = dir.read() {
         let name = name?;

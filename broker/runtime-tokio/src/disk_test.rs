@@ -81,7 +81,7 @@ fn a_cold_read_comes_from_the_device() {
 fn prefetch_loads_a_small_file() {
     on_disk(|rt, dir| async move {
         let disk = rt.disk();
-        disk.prefetch(Path::new("log")).await;
+        assert_eq!(disk.prefetch(Path::new("log")).await, None);
         std::fs::create_dir_all(dir.join("log/nested")).unwrap();
         std::fs::write(dir.join("log/empty"), b"").unwrap();
         let file = disk.open(Path::new("log/small"), OpenMode::CreateNew).await.unwrap();
@@ -89,7 +89,8 @@ fn prefetch_loads_a_small_file() {
         file.sync().await.unwrap();
         let open = file.blocking_calls();
         rustix::fs::fadvise(open.fd(), 0, None, rustix::fs::Advice::DontNeed).unwrap();
-        disk.prefetch(Path::new("log")).await;
+        let entries = disk.list(Path::new("log")).await.unwrap();
+        assert_eq!(disk.prefetch(Path::new("log")).await, disk.io.can_probe_cache.then_some(entries));
         let read = open.platform().read_cached(open.fd(), &mut [0; 100], 0);
         assert!(!disk.io.can_probe_cache || read != Err(rustix::io::Errno::AGAIN));
     });

@@ -57,10 +57,11 @@ pub trait Disk: Clone + Send + Sync + 'static {
     /// Renames a file or directory, replacing an existing file of the new name.
     fn rename(&self, from: &Path, to: &Path) -> impl Future<Output = Result<(), DiskError>> + Send;
 
-    /// Advises that the small files in `dir` are about to be read.
+    /// Advises that the small files in `dir` are about to be read. Returns the result of [`Disk::list`] if it
+    /// has listed the directory for that.
     #[doc(hidden)]
-    fn prefetch(&self, _dir: &Path) -> impl Future<Output = ()> + Send {
-        std::future::ready(())
+    fn prefetch(&self, _dir: &Path) -> impl Future<Output = Option<Vec<Entry>>> + Send {
+        std::future::ready(None)
     }
 
     /// Removes a file.

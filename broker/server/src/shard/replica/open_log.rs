@@ -140,7 +140,7 @@ async fn try_open<D: Disk>(
     if let Some(prefix) = repaired {
         prefix.set_rest_aside(disk, &name.dir()).await?;
     }
-    disk.prefetch(&name.dir()).await;
+    let entries = disk.prefetch(&name.dir()).await;
     let owned = is_owned(disk, checkpoints, key, name).await?;
     let CheckpointedState { mut recovery, has_log_start, mut high_watermark, journal } =
         checkpointed_state(checkpoints, name, corrupt).await;
@@ -156,8 +156,10 @@ async fn try_open<D: Disk>(
         is_log_start_exact: repaired.is_none()
             && log::is_log_start_exact(has_log_start, recovery.clean, owned),
     };
+    // The directory of another topic has been renamed.
+    let dir = (name.dir(), entries.filter(|_| owned));
     let (mut log, recovered, corrections) =
-        Log::open_listed(disk.clone(), name.dir(), log_config(config), recovery, expected).await?;
+        Log::open_listed_with(disk.clone(), dir, log_config(config), recovery, expected).await?;
     report_corrections(name, corrections);
     let restored = match repaired {
         Some(_) => Ok(log.replay_and_leave_journal(&journal).await?),
