@@ -86,6 +86,8 @@ pub struct Swap<D: Disk> {
     /// such a snapshot would never end that transaction.
     stale_snapshots: Vec<Offset>,
     origin: Origin,
+    /// Whether the new segments abort transactions that no transaction index has.
+    adds_aborted: bool,
     list: Option<PlannedList>,
     done: Swapped,
 }
@@ -113,7 +115,7 @@ impl<D: Disk> Swap<D> {
         self,
         mut free_space: impl FnMut(DiskError) -> F,
     ) -> Result<Swapped, DiskError> {
-        let Swap { disk, old, new, stale_snapshots, origin, list, mut done } = self;
+        let Swap { disk, old, new, stale_snapshots, origin, adds_aborted, list, mut done } = self;
         if let Origin::Indexes = origin {
             for suffix in [names::OFFSET_INDEX, names::TIME_INDEX] {
                 let (from, to) =
@@ -124,7 +126,7 @@ impl<D: Disk> Swap<D> {
         }
         if let Some(list) = list {
             // Only the list tells the next start that the transaction indexes describe the old segments.
-            let is_required = matches!(origin, Origin::Prefix { .. });
+            let is_required = adds_aborted || matches!(origin, Origin::Prefix { .. });
             done.is_listed = write_next_list(&disk, &done.dir, &list, is_required, &mut free_space).await?;
         }
         for at in stale_snapshots {
@@ -178,6 +180,7 @@ impl<D: Disk> Log<D> {
                 self.compaction.clean_to = Offset::ZERO;
             }
         }
+        let adds_aborted = old.iter().any(|segment| segment.lacks_aborted);
         let old: Vec<Offset> = old.iter().map(|segment| segment.base).collect();
         let mut sealed = self.sealed.to_vec();
         sealed.splice(at..at + old.len(), new.iter().map(|new| new.segment));
@@ -193,7 +196,16 @@ impl<D: Disk> Log<D> {
         let list = self.begin_list_write(segment_list::ALL);
         self.oldest = None;
         self.assert_invariants();
-        Some(Swap { disk: self.disk.clone(), old, new: bases, stale_snapshots, origin, list, done })
+        Some(Swap {
+            disk: self.disk.clone(),
+            old,
+            new: bases,
+            stale_snapshots,
+            origin,
+            adds_aborted,
+            list,
+            done,
+        })
     }
 
     /// Completes a swap that has run.

@@ -1,6 +1,6 @@
 //! A snapshot of a log's segments, through which readers outside its task open the files.
 
-use crate::evidence::Action;
+use crate::evidence::{Action, Defect};
 use crate::index::{self, IndexEntry};
 use crate::names::{self, segment_file};
 use crate::offset_index::{OffsetEntry, SearchStart};
@@ -125,9 +125,10 @@ impl<D: Disk> LogView<D> {
         }
     }
 
-    /// As `open`, but the view of a repair too fails on a segment that is missing or has changed.
+    /// As `open`, but the view of a repair too fails on a segment that is missing, has changed or ends early.
     pub(crate) async fn open_undamaged(&self, segment: &SealedSegment) -> Result<D::File, ReadError> {
-        self.check_action(segment.base, names::LOG, segment.action())?;
+        let gap = (segment.defect == Some(Defect::Gap)).then_some(Action::ReplaceSegment);
+        self.check_action(segment.base, names::LOG, gap.or(segment.action()))?;
         self.open(segment.base).await
     }
 

@@ -239,7 +239,7 @@ impl<D: Disk> Log<D> {
         };
         let position = self.position_below(&file, base, from).await?;
         let scanner = BatchScanner::new(file, if position < size { position } else { 0 }, size);
-        match replay_batches(state, scanner, path, base..end, from).await? {
+        match replay_batches(state, scanner, path, base..end, from, Marker::is_in).await? {
             Some(error) if state.table.has_transactions() => Err(error),
             _ => Ok(()),
         }
@@ -247,13 +247,14 @@ impl<D: Disk> Log<D> {
 }
 
 /// Applies the batches of a segment with these offsets, from `from` on. It stops at an invalid header, and
-/// returns that defect.
+/// returns that defect. `is_verified` selects the batches to read whole, and must include the markers.
 pub(crate) async fn replay_batches<F: File>(
     state: &mut ProducerState,
     mut scanner: BatchScanner<F>,
     path: PathBuf,
     Range { start: base, end }: Range<Offset>,
     from: Offset,
+    is_verified: fn(&BatchHeader) -> bool,
 ) -> Result<Option<ReplayError>, ReplayError> {
     let mut reached = base;
     loop {
@@ -265,10 +266,10 @@ pub(crate) async fn replay_batches<F: File>(
             _ => return Ok(None),
         };
         reached = at.header.next_offset();
-        if at.header.base_offset < from || !at.header.has_producer_id() {
+        if at.header.base_offset < from || !(at.header.has_producer_id() || is_verified(&at.header)) {
             continue;
         }
-        let bytes = match Marker::is_in(&at.header) {
+        let bytes = match is_verified(&at.header) {
             true => scanner.read_verified(&at).await?.map_err(|error| ReplayError::Corrupt {
                 path: path.clone(),
                 position: at.position,

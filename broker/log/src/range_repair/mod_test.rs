@@ -285,8 +285,11 @@ fn any_segments_that_are_lost_with_their_side_files_are_fetched_with_their_abort
 
 #[test]
 fn aborted_transactions_are_not_rebuilt_past_a_damaged_earlier_segment() {
-    let damages: [fn(&MemoryDisk); 2] =
-        [|disk| delete_with_side_files(disk, 4), |disk| disk.flip(path(4, "log"), 16, 4)];
+    let damages: [fn(&MemoryDisk); 3] = [
+        |disk| delete_with_side_files(disk, 4),
+        |disk| disk.flip(path(4, "log"), 16, 4),
+        |disk| disk.flip(path(4, "log"), 50, 4),
+    ];
     for damage in damages {
         let mut log = restart(long_transactions(Abort(1)), |disk| {
             delete_with_side_files(disk, 6);
@@ -313,4 +316,20 @@ fn a_segment_that_is_restored_without_its_transaction_index_gets_one() {
         }
         assert_eq!((log.unknown_aborts_from(Offset(0)), consume(&log, 1)), (None, consume(&intact, 1)));
     }
+}
+
+#[test]
+fn an_unlisted_segment_that_is_restored_without_its_transaction_index_gets_one() {
+    let (intact, earlier) = (three_segments(), written(&[&[Write(1), Write(2), Commit(1), Abort(2)]]));
+    let restore =
+        |disk: &MemoryDisk, from: &MemoryLog, file: &str| disk.put(file, &from.disk.content(file).unwrap());
+    let log = restart(three_segments(), |disk| {
+        restore(disk, &earlier, LIST);
+        delete_with_side_files(disk, 4);
+    });
+    assert_eq!(log.unknown_aborts_from(Offset(0)), Some(Offset(4)));
+    let log = restart(log, |disk| {
+        ["log", "index", "timeindex"].iter().for_each(|it| restore(disk, &intact, &path(4, it)))
+    });
+    assert_eq!(consume(&log, 1), consume(&intact, 1));
 }

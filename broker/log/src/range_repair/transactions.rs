@@ -53,7 +53,8 @@ impl<D: Disk> RangeRepair<D> {
         for (segment, end) in &earlier[first..] {
             let scanner = BatchScanner::new(view.open_undamaged(segment).await?, 0, segment.size);
             let path = segment_file(&view.dir, segment.base, names::LOG);
-            let stopped_at = replay_batches(&mut state, scanner, path, segment.base..*end, from).await?;
+            let stopped_at =
+                replay_batches(&mut state, scanner, path, segment.base..*end, from, |_| true).await?;
             // The batches after a corrupt one may begin a transaction.
             stopped_at.map_or(Ok(()), Err)?;
         }

@@ -85,6 +85,9 @@ impl SegmentList {
 #[derive(Default)]
 pub(crate) struct Comparison {
     list: SegmentList,
+    /// The offsets and the checksum of the aborted transactions of each line, also of one that is outdated
+    /// because an operator has restored files.
+    aborted: Vec<(Range<Offset>, u32)>,
     reach: Reach,
     defects: BTreeMap<Offset, Defect>,
     corrections: Corrections,
@@ -96,6 +99,8 @@ impl Comparison {
         let mut comparison = Comparison::default();
         match super::load(disk, dir).await? {
             Some(list) => {
+                let entries = list.entries.iter().map(|entry| (entry.base..entry.end, entry.aborted));
+                comparison.aborted = entries.chain(list.tail.clone()).collect();
                 let tail = list.tail.as_ref().map(|(offsets, _)| offsets.end);
                 (comparison.reach, comparison.list) = (Reach { entries: list.end(), tail }, list);
             }
@@ -211,10 +216,9 @@ impl Comparison {
 
     /// Rebuilds the aborted transactions if they differ from the list. The log must have its producers.
     pub(crate) async fn finish<D: Disk>(self, log: &mut Log<D>) -> Result<Corrections, OpenError> {
-        let entries = self.list.entries.iter().map(|entry| (entry.base..entry.end, entry.aborted));
         let aborted = log.aborted_transactions();
         let (mut differing, mut rest): (Vec<Range<Offset>>, _) = (Vec::new(), super::ALL);
-        for (offsets, crc) in entries.chain(self.list.tail.clone()) {
+        for (offsets, crc) in self.aborted {
             rest.start = offsets.end;
             if offsets.end > log.start && aborted_checksum(&aborted, &offsets) != crc {
                 let start =
@@ -233,7 +237,7 @@ impl Comparison {
         for (index, offsets) in log.lost_segments(&super::ALL) {
             let lacks_aborted = match self.list.covering(offsets.start) {
                 Some(entry) => entry.aborted != aborted_checksum(&aborted, &offsets),
-                None => log.producer_state.transactions.has_files(),
+                None => log.sealed[index].lacks_aborted || log.producer_state.transactions.has_files(),
             };
             Arc::make_mut(&mut log.sealed)[index].lacks_aborted = lacks_aborted;
         }
