@@ -18,6 +18,7 @@ use sim_checkers::oracle::{data_dir, metadata};
 use sim_runtime::disk::Snapshot;
 use sim_runtime::random::Stream;
 use sim_scenario::scenario::settings::{Damage, DamagedFile};
+use std::path::PathBuf;
 
 /// The scrub runs within the phase, and retention does not, so that no log start may move.
 const CONFIGS: &[(&str, &str)] = &[
@@ -45,7 +46,9 @@ pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
     }
     if phase == Phase::Damage && damage != Damage::None {
         let stream = run.world.stream("damage");
-        DamagePhase { run, stream, logs: Logs::new(), done: Vec::new(), last_copies: None }.play().await?;
+        DamagePhase { run, stream, logs: Logs::new(), done: Vec::new(), last_copies: None, unreadable: None }
+            .play()
+            .await?;
     }
     Ok(())
 }
@@ -62,6 +65,8 @@ struct DamagePhase<'a> {
     done: Vec<String>,
     /// Set from the damage to all copies of a batch until the salvage.
     last_copies: Option<LastCopies>,
+    /// The ID of the broker that has last got a bad sector, and the file.
+    unreadable: Option<(i32, PathBuf)>,
 }
 
 impl DamagePhase<'_> {
@@ -212,6 +217,9 @@ impl DamagePhase<'_> {
     fn damage_one_of(&mut self, node: usize, targets: Vec<Target>) -> Option<Target> {
         let (broker, target) = (&self.run.brokers[node], files::choose(targets, &mut self.stream)?);
         let what = target.damage(&broker.node.disk(), self.run.scenario.settings.damage, &mut self.stream);
+        if self.run.scenario.settings.damage == Damage::BadSector {
+            self.unreadable = Some((broker.id, target.path.clone()));
+        }
         let state = if broker.node.is_up() { "running" } else { "stopped" };
         self.note(format!("{what} on the {state} b{}", broker.id));
         Some(target)
@@ -263,6 +271,8 @@ impl DamagePhase<'_> {
             let has_failed = broker.take_failure();
             if has_failed && run.scenario.settings.damaged_file == DamagedFile::MetadataLog {
                 self.replace_metadata(broker).await;
+            } else if has_failed {
+                self.remove_unreadable_checkpoint(broker).await;
             }
             if has_failed || !broker.node.is_up() {
                 return Err(Failure::Unavailable(format!("node {} does not run", broker.id)));

@@ -16,7 +16,7 @@ const PAGE: usize = 4096;
 pub(super) struct Target {
     /// Empty for a file of the log directory itself.
     pub(super) dir: String,
-    path: PathBuf,
+    pub(super) path: PathBuf,
     /// Never empty. They are the backup's if the file is to be restored.
     contents: Bytes,
     /// The offsets of the segment that the file belongs to, or all offsets.

@@ -8,6 +8,9 @@ use sim_checkers::oracle::metadata;
 use std::ops::Range;
 use std::path::Path;
 
+/// The checkpoints that keep a node from starting while they are unreadable.
+const NEEDED_CHECKPOINTS: [&str; 2] = ["recovery-point-offset-checkpoint", "log-start-offset-checkpoint"];
+
 /// A log whose replicas all lack the same batch.
 pub(super) struct LastCopies {
     dir: String,
@@ -60,6 +63,20 @@ impl DamagePhase<'_> {
             run.brokers[node].start();
             run.world.sleep(Duration::from_millis(self.pause_ms())).await;
         }
+    }
+
+    /// Does what the error of a node with such a file says.
+    pub(super) async fn remove_unreadable_checkpoint(&mut self, broker: &Broker) {
+        let is_needed = |path: &Path| NEEDED_CHECKPOINTS.iter().any(|name| path == Path::new(name));
+        let Some((_, path)) = self.unreadable.take_if(|(id, path)| *id == broker.id && is_needed(path))
+        else {
+            return;
+        };
+        self.run.world.note(format!("the operator removes {} on b{}", path.display(), broker.id));
+        broker.stopped().await;
+        broker.take_failure();
+        broker.node.disk().delete(&path);
+        broker.start();
     }
 
     /// Follows the manual's "The metadata log", for a node that does not start.
