@@ -27,6 +27,8 @@ pub(crate) type Outputs = Box<dyn Fn(Output) + Send + Sync>;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Input {
+    /// It precedes `Accepted`, if the host has found the process.
+    Owner(u32, Owner),
     Accepted(u32, Service),
     Data {
         connection: u32,
@@ -62,6 +64,17 @@ pub(crate) enum Closing {
     Reset,
 }
 
+/// The process that has opened a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Owner {
+    /// The instance of a service, or [`COMMAND`].
+    pub instance: u32,
+    pub pid: u32,
+}
+
+/// The instance number of the command, its setup and its check. Those of services start at 1.
+pub const COMMAND: u32 = 0;
+
 /// What a port leads to.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -87,8 +100,12 @@ pub(crate) enum Control {
 pub enum Step {
     /// The cluster responds with [`Notice::Entered`].
     Enter(Phase),
-    /// The response to [`Notice::Signal`]: whether the application was still running.
+    /// The cluster responds with [`Notice::Entered`] once the services are in this state.
+    Await(ServiceState),
+    /// The response to a signal: whether the application was still running.
     Signalled(bool),
+    /// An instance has exited, by itself or after SIGTERM. The text has its status and its last output.
+    Exited(u32, String),
     /// Ends the run, with the reason if the application has failed.
     Finish(Option<String>),
 }
@@ -101,13 +118,21 @@ pub enum Phase {
     Healed,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ServiceState {
+    Started,
+    CaughtUp,
+}
+
 /// What the cluster tells the process that runs the user's command.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Notice {
     Ready(Ports),
     Entered,
-    Signal(Signal),
+    /// For an instance, or for [`COMMAND`].
+    Signal(u32, Signal),
 }
 
 /// What a fault does to the application.
@@ -115,6 +140,7 @@ pub enum Notice {
 #[serde(rename_all = "snake_case")]
 pub enum Signal {
     Kill,
+    Terminate,
     Restart,
     Pause,
     Resume,

@@ -7,9 +7,11 @@ use std::str::FromStr;
 use strum::{Display, VariantArray};
 
 /// The longest fault.
-const MS_MAX: u64 = 600_000;
+pub const MS_MAX: u64 = 600_000;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Display, VariantArray)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Display, VariantArray,
+)]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Kind {
@@ -26,10 +28,19 @@ pub enum Kind {
     ExpireMember,
     KillApp,
     PauseApp,
+    RegistryDown,
+    AddPartitions,
+    KillInstance,
+    StopInstance,
+    PauseInstance,
+    IsolateInstance,
+    AddInstance,
 }
 
 /// A request before the broker gets it, or a successful response before the application gets it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Display, VariantArray)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Display, VariantArray,
+)]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Trigger {
@@ -43,6 +54,19 @@ pub enum Trigger {
     TxnOffsetCommitResponse,
     EndTxn,
     EndTxnResponse,
+    /// ApiVersions, with which a client begins a connection.
+    Connect,
+    Metadata,
+    InitProducerId,
+    /// Also the first heartbeat in the newer group protocols.
+    JoinGroup,
+    SyncGroup,
+    Heartbeat,
+    OffsetFetch,
+    /// Also a ShareFetch with acknowledgements.
+    ShareAcknowledge,
+    /// A request to the schema registry.
+    Registry,
 }
 
 /// A fault, as `POST /faults` takes it. The last five fields select the requests that count, or the target of
@@ -79,9 +103,16 @@ impl Kind {
         matches!(self, Kind::KillApp | Kind::PauseApp)
     }
 
-    /// The others stand for a failure of the application's own machine.
+    /// Whether it acts on an instance of a service.
+    pub fn needs_service(self) -> bool {
+        use Kind::{AddInstance, IsolateInstance, KillInstance, PauseInstance, StopInstance};
+        matches!(self, KillInstance | StopInstance | PauseInstance | IsolateInstance | AddInstance)
+    }
+
+    /// A correct test can fail with the others: they hit the test's own process, or move keys to other
+    /// partitions.
     pub(crate) fn is_default(self) -> bool {
-        !self.needs_command() && self != Kind::ExpireMember
+        !self.needs_command() && !matches!(self, Kind::ExpireMember | Kind::AddPartitions)
     }
 
     /// Whether the application loses a broker for a while.
@@ -91,7 +122,21 @@ impl Kind {
 }
 
 impl Trigger {
-    /// The trigger for the response of the same API.
+    pub(crate) fn is_response(self) -> bool {
+        use Trigger::*;
+        matches!(
+            self,
+            Fetch | ProduceResponse | OffsetCommitResponse | TxnOffsetCommitResponse | EndTxnResponse
+        )
+    }
+
+    /// Whether a client sends this request while it starts, and seldom afterwards.
+    pub(crate) fn is_of_start(self) -> bool {
+        use Trigger::*;
+        matches!(self, Connect | InitProducerId | JoinGroup | SyncGroup | OffsetFetch)
+    }
+
+    /// The trigger for the response of the same API, if there is one.
     pub(crate) fn response(self) -> Trigger {
         match self {
             Trigger::Produce => Trigger::ProduceResponse,
@@ -123,6 +168,10 @@ impl Fault {
     pub(crate) fn ms(&self) -> u64 {
         self.ms.unwrap_or(match self.kind {
             Kind::MoveLeader | Kind::MoveCoordinator | Kind::ExpireMember | Kind::KillApp => 0,
+            Kind::AddPartitions | Kind::KillInstance | Kind::StopInstance => 0,
+            Kind::RegistryDown => 3500,
+            // The other instances learn of the change with their next heartbeat, and then get some records.
+            Kind::PauseInstance | Kind::IsolateInstance | Kind::AddInstance => 5000,
             Kind::LoseResponse => 20,
             Kind::KillBroker | Kind::RestartBroker | Kind::Throttle => 500,
             Kind::SlowNetwork | Kind::PauseApp => 1000,
@@ -136,13 +185,19 @@ impl Fault {
 
     /// Rejects a fault that could never be injected.
     pub(crate) fn validate(&self) -> Result<(), String> {
-        use Trigger::{EndTxnResponse, Fetch, OffsetCommitResponse, ProduceResponse};
+        use Trigger::*;
         let api = self.on.map(Trigger::response);
         let lacks_field = match api {
             Some(ProduceResponse) => self.group.is_some(),
             Some(Fetch) => self.group.is_some() || self.transactional_id.is_some(),
             Some(OffsetCommitResponse) => self.transactional_id.is_some(),
-            Some(EndTxnResponse) => self.group.is_some() || self.topic.is_some(),
+            Some(EndTxnResponse | InitProducerId) => self.group.is_some() || self.topic.is_some(),
+            Some(JoinGroup | SyncGroup | Heartbeat | OffsetFetch | ShareAcknowledge) => {
+                self.topic.is_some() || self.transactional_id.is_some()
+            }
+            Some(Connect | Metadata | Registry) => {
+                self.group.is_some() || self.topic.is_some() || self.transactional_id.is_some()
+            }
             _ => false,
         };
         let problems = [
@@ -154,6 +209,10 @@ impl Fault {
             (self.partition.is_some_and(i32::is_negative), "partitions are counted from 0"),
             (lacks_field, "the requests of this trigger lack the topic, group or transactional ID"),
             (self.kind == Kind::LoseResponse && api.is_none(), "lose-response needs a trigger in \"on\""),
+            (
+                self.kind == Kind::LoseResponse && !api.is_some_and(Trigger::is_response),
+                "lose-response needs the trigger produce, fetch, offset-commit, txn-offset-commit or end-txn",
+            ),
             (
                 self.kind == Kind::Throttle && self.on != Some(Trigger::Produce),
                 "throttle needs the trigger produce",

@@ -54,3 +54,13 @@ fn a_replay_passes_long_idle_times_and_ends_after_the_log() {
     assert!(replayed.starts_with(&ticks));
     assert_eq!(replayed[ticks.len()..].concat(), [Input::Step(Step::Finish(None))]);
 }
+
+#[test]
+fn a_log_of_release_0_2_is_read() {
+    let setup = r#"{"tidemark_inputs":{"format":1,"setup":{"seed":3,"faults":[],"topics":{"t":1},"configs":{},
+        "disk_mb":512,"checks_invariants":false,"has_command":true,
+        "ports":{"brokers":[1,2,3],"registry":4,"control":5},"wall_ms":1}}}"#;
+    let tick = r#"{"tick":{"number":1,"input":{"accepted":[1,{"broker":2}]},"bytes":0}}"#;
+    let log = format!("{}\n{tick}\n", setup.replace('\n', ""));
+    assert_eq!(replayed(log.as_bytes(), 1), [[Input::Accepted(1, crate::bridge::Service::Broker(2))]]);
+}

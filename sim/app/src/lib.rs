@@ -22,10 +22,11 @@ mod findings;
 mod host;
 pub mod input_log;
 pub mod mix;
+pub mod plan;
 mod setup;
 
-pub use bridge::{Notice, Phase, Signal, Step};
+pub use bridge::{COMMAND, Notice, Owner, Phase, ServiceState, Signal, Step};
 pub use cluster::Outcome;
-pub use findings::Finding;
-pub use host::{Host, Steps};
-pub use setup::{Ports, Setup, parse_config};
+pub use findings::{FINDINGS, Finding};
+pub use host::{FindOwner, Host, Steps};
+pub use setup::{Ports, Services, Setup, parse_config};

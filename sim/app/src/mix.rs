@@ -1,4 +1,4 @@
-//! Draws the faults of a seed.
+//! Draws the faults of a seed for `serve`, which knows nothing about the application in advance.
 //!
 //! A test may send one Produce request or thousands. So each API gets a fault at its first request, and at
 //! most one in each further range, which is four times as long as the one before. Consecutive seeds take the
@@ -14,16 +14,13 @@ use strum::VariantArray;
 const RANGES: u32 = 6;
 /// The chance that a range after the first request has a fault.
 const RANGE_PPM: u32 = 600_000;
-/// An outage or a restart of the application takes seconds, so a row gives only this many.
+/// An outage takes seconds, so a row gives only this many.
 const SLOW_FAULTS_MAX: usize = 2;
-/// The longest time that the application gets for a fetch before it is killed.
-const AFTER_FETCH_MS_MAX: u64 = 200;
 
 /// Each row is drawn by itself. If one request triggers several faults, that of the earliest row goes first.
 const ROWS: &[&[(Kind, Trigger)]] = &[
-    &[(KillApp, OffsetCommitResponse), (KillApp, OffsetCommit), (KillApp, Fetch)],
-    &[(KillApp, EndTxnResponse), (KillApp, EndTxn), (KillApp, TxnOffsetCommit)],
-    &[(PauseApp, OffsetCommit), (PauseApp, Fetch), (PauseApp, TxnOffsetCommit), (PauseApp, EndTxn)],
+    &[(RegistryDown, Registry)],
+    &[(AddPartitions, Produce), (AddPartitions, Fetch)],
     &[(ExpireMember, OffsetCommit), (ExpireMember, TxnOffsetCommit), (ExpireMember, Fetch)],
     &[
         (LoseResponse, Produce),
@@ -42,6 +39,7 @@ const ROWS: &[&[(Kind, Trigger)]] = &[
         (LoseResponse, Fetch),
         (KillBroker, Fetch),
         (SlowNetwork, Fetch),
+        (CutNetwork, Fetch),
     ],
     &[
         (LoseResponse, OffsetCommit),
@@ -72,7 +70,7 @@ pub fn kinds(name: &str) -> Result<Vec<Kind>, String> {
 /// The faults of a seed, from these kinds.
 pub fn draw(seed: u64, kinds: &[Kind]) -> Vec<Fault> {
     let mut faults = Vec::new();
-    for (number, row) in ROWS.iter().enumerate() {
+    for (number, row) in (1..).zip(ROWS) {
         let mut stream = Stream::new(seed, &format!("application/{number}"));
         let row: Vec<_> = row.iter().filter(|(kind, _)| kinds.contains(kind)).collect();
         let Some(turn) = seed.checked_rem(row.len() as u64) else { continue };
@@ -84,11 +82,10 @@ pub fn draw(seed: u64, kinds: &[Kind]) -> Vec<Fault> {
             let last = 4u64.pow(range);
             let nth = stream.between(last / 4 + 1, last) as u32;
             let is_drawn = range == 0 || stream.chance(RANGE_PPM);
-            let is_slow = kind.is_outage() || kind.needs_command();
+            let is_slow = kind.is_outage() || kind == RegistryDown;
             if is_drawn && !(is_slow && slow_faults == SLOW_FAULTS_MAX) {
                 slow_faults += usize::from(is_slow);
-                let ms = (kind == KillApp && on == Fetch).then(|| stream.between(1, AFTER_FETCH_MS_MAX));
-                faults.push(Fault { ms, ..Fault::new(kind, on, nth) });
+                faults.push(Fault::new(kind, on, nth));
             }
         }
     }

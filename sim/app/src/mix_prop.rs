@@ -10,7 +10,7 @@ proptest! {
         chosen in proptest::sample::subsequence(Kind::VARIANTS, 0..=Kind::VARIANTS.len()),
     ) {
         let faults = draw(seed, &chosen);
-        prop_assert_eq!(faults.is_empty(), chosen.is_empty());
+        prop_assert_eq!(faults.is_empty(), chosen.iter().all(|it| it.needs_command() || it.needs_service()));
         for fault in faults {
             prop_assert!(chosen.contains(&fault.kind));
             prop_assert_eq!(fault.to_string().parse(), Ok(fault));
@@ -26,9 +26,9 @@ proptest! {
     }
 
     #[test]
-    fn faults_of_the_application_leave_the_default_ones_unchanged(seed: u64) {
+    fn further_kinds_leave_the_default_ones_unchanged(seed: u64) {
         let mut all = draw(seed, Kind::VARIANTS);
-        all.retain(|fault| ![KillApp, PauseApp, ExpireMember].contains(&fault.kind));
+        all.retain(|fault| ![AddPartitions, ExpireMember].contains(&fault.kind));
         prop_assert_eq!(all, draw(seed, &kinds("default").unwrap()));
     }
 }

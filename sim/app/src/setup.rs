@@ -1,6 +1,6 @@
 //! What decides a run, apart from its inputs.
 
-use crate::fault::Fault;
+use crate::fault::{Fault, Kind};
 use model::config::{Lookup, Scope, lookup};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -28,16 +28,44 @@ pub struct Setup {
     pub faults: Vec<Fault>,
     /// The topics that exist from the start, each with its number of partitions.
     pub topics: BTreeMap<String, i32>,
+    /// The configs of those topics.
+    #[serde(default)]
+    pub topic_configs: BTreeMap<String, BTreeMap<String, String>>,
     pub configs: BTreeMap<String, String>,
     /// The size of each broker's disk.
     pub disk_mb: u64,
     pub checks_invariants: bool,
     /// Whether the simulator runs the application, and so can kill and pause it.
     pub has_command: bool,
+    #[serde(default)]
+    pub services: Services,
     /// The host replaces each 0 with a free port.
     pub ports: Ports,
     /// The real time at the start, in milliseconds since the epoch. The host sets it.
     pub wall_ms: i64,
+}
+
+/// The programs that run beside the command. Their instances are numbered from 1, and belong to them in turn.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Services {
+    pub programs: u32,
+    /// The instances of all programs at the start.
+    pub instances: u32,
+    /// See [`Profile::commit_wait_ms`](crate::plan::Profile::commit_wait_ms).
+    pub commit_wait_ms: Option<u64>,
+}
+
+impl Setup {
+    /// Rejects a fault for processes that the run does not have.
+    pub fn allows(&self, kind: Kind) -> Result<(), String> {
+        if kind.needs_command() && !self.has_command {
+            return Err(format!("{kind} needs `tidemark-sim app`, which runs the application"));
+        }
+        if kind.needs_service() && self.services.programs == 0 {
+            return Err(format!("{kind} needs `tidemark-sim app --service`"));
+        }
+        Ok(())
+    }
 }
 
 /// The real ports, all on 127.0.0.1.

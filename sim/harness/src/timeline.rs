@@ -91,8 +91,10 @@ impl Timeline {
     }
 
     pub(crate) fn name_connection(&mut self, connection: u64, lane: &str) {
+        if !self.lanes.values().rev().any(|known| known == lane) {
+            (self.write)(Line::Machine(lane.into()));
+        }
         self.lanes.insert(connection, lane.into());
-        (self.write)(Line::Machine(lane.into()));
     }
 
     pub(crate) fn connection_failed(&mut self, at: Instant, lane: &str, text: String) {

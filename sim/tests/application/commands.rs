@@ -29,7 +29,7 @@ fn exit_with(simulator: &Simulator, code: u8) {
     fs::write(simulator.dir.path().join("code"), code.to_string()).unwrap();
 }
 
-fn assert_ends(pid: &str) {
+pub fn assert_ends(pid: &str) {
     let is_running =
         || fs::read_to_string(format!("/proc/{}/stat", pid.trim())).is_ok_and(|it| !it.contains(") Z "));
     eventually(|| (!is_running()).then_some(()));
@@ -115,6 +115,9 @@ fn invalid_options_fail_at_once() {
         ("app --config num.partition=1 -- true", "brokers have no config"),
         ("app --topic a/b -- true", "cannot create the topic \"a/b\""),
         ("serve --faults kill-app", "needs `tidemark-sim app`"),
+        ("app --fault kill-instance@fetch -- true", "needs `tidemark-sim app --service`"),
+        ("app --allow duplicate -- true", "unknown finding"),
+        ("app --topic-config t:retention.ms=long -- true", "cannot create the topic \"t\""),
         ("replay /dev/null", "not an input log"),
     ] {
         assert_has(&Simulator::start(options, &[]).finish(1), &[error]);
@@ -138,8 +141,35 @@ fn a_delayed_kill_does_not_hit_the_check() {
 
 #[test]
 fn a_connection_of_the_setup_does_not_count_for_the_command() {
-    let mut simulator = Simulator::start("app --runs 1 --topic t --setup", &[CONTROLLED[2], "--", "true"]);
+    let mut simulator =
+        Simulator::start("app --runs 1 --faults none --topic t --setup", &[CONTROLLED[2], "--", "true"]);
     Cluster::from_variables(&next_start(&mut simulator).unwrap()).leader();
     exit_with(&simulator, 0);
     assert_has(&simulator.finish(0), &["never connected"]);
+}
+
+#[test]
+fn a_daemon_outlives_the_setup_but_not_the_run() {
+    let steps = [
+        "setsid sleep 600 >/dev/null 2>&1 & echo $! | tee pid; sleep 1",
+        "--",
+        "sh",
+        "-c",
+        "kill -0 $(cat pid)",
+    ];
+    let mut simulator = Simulator::start("app --runs 1 --faults none --setup", &steps);
+    assert_ends(&simulator.line());
+    simulator.finish(0);
+}
+
+#[test]
+fn a_strict_run_must_connect_and_meet_its_fault() {
+    assert_has(
+        &Simulator::start("app --strict -- true", &[]).finish(1),
+        &["seed 0: the command never connected"],
+    );
+    let (mut simulator, cluster) = Simulator::serve(&["--strict"]);
+    cluster.order(serde_json::json!({"fault": "move-leader", "on": "produce", "topic": "misspelt"}));
+    cluster.produce(-1, b"a").unwrap();
+    assert_has(&simulator.finish(1), &["move-leader@produce:1 was not injected"]);
 }

@@ -219,3 +219,17 @@ fn a_recreated_topic_violates_no_invariant() {
     assert_eq!(code(cluster.produce(-1, b"b")), ErrorCode::None);
     simulator.finish(0);
 }
+
+#[test]
+fn a_topic_grows_and_the_registry_goes_down() {
+    let (mut simulator, cluster) = Simulator::serve(&[]);
+    cluster.order(json!({"fault": "add-partitions", "topic": "t"}));
+    assert_eq!(cluster.call(1, 9, &single::one_topic("t")).unwrap().topics[0].partitions.len(), 2);
+    cluster.order(json!({"fault": "registry-down", "on": "registry", "ms": 600_000}));
+    let mut stream = TcpStream::connect(&cluster.registry).unwrap();
+    io::Write::write_all(&mut stream, b"GET /subjects HTTP/1.0\r\n\r\n").unwrap();
+    assert_eq!(io::read_to_string(stream).unwrap_err().kind(), ErrorKind::ConnectionReset);
+    cluster.heal();
+    assert_eq!(http(&cluster.registry, "GET /subjects", "", "").0, 200);
+    simulator.finish(0);
+}

@@ -6,4 +6,5 @@
 mod client;
 mod commands;
 mod faults;
+mod services;
 mod simulator;

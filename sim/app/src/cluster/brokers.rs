@@ -128,5 +128,6 @@ impl Cluster {
              --disk-mb"
         ));
         self.state().outcome.is_disk_full = true;
+        self.state().is_over = true;
     }
 }

@@ -44,6 +44,10 @@ impl Connections {
         self.0.get(&connection).is_some_and(|handle| handle.received.is_some())
     }
 
+    pub(super) fn reset_one(&self, connection: u32) {
+        self.0.get(&connection).into_iter().for_each(|handle| handle.reset.notify_one());
+    }
+
     pub(super) fn reset(&self, is_chosen: impl Fn(Service) -> bool) {
         self.0
             .values()
@@ -108,7 +112,7 @@ impl Cluster {
             let relayed = async {
                 match service {
                     Service::Broker(id) => Relay::new(&cluster, connection, id).run(incoming, outgoing).await,
-                    Service::Registry => cluster.relay_registry(incoming, outgoing).await,
+                    Service::Registry => cluster.relay_registry(connection, incoming, outgoing).await,
                 }
             };
             let closing = tokio::select! {
@@ -117,6 +121,7 @@ impl Cluster {
                 closing = relayed => closing,
             };
             cluster.state().connections.0.remove(&connection);
+            cluster.state().processes.closed(connection);
             cluster.output(Output::Close(connection, closing));
         });
     }

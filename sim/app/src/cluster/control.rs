@@ -38,9 +38,7 @@ impl Cluster {
     }
 
     async fn add_fault(self: &Arc<Self>, fault: Fault) -> Result<Value, String> {
-        if fault.kind.needs_command() && !self.setup.has_command {
-            return Err(format!("{} needs `tidemark-sim app`, which runs the application", fault.kind));
-        }
+        self.setup.allows(fault.kind)?;
         if self.state().schedule.entries.len() >= FAULTS_MAX {
             return Err(format!("a run has at most {FAULTS_MAX} faults"));
         }
@@ -71,7 +69,22 @@ impl Cluster {
         }
     }
 
+    /// Cancels the faults that the command has not triggered.
+    pub(super) fn end_faults(&self) {
+        let state = &mut *self.state();
+        if state.outcome.unmet.is_empty() {
+            state.outcome.unmet = state.schedule.unmet();
+        }
+        state.schedule.cancel();
+    }
+
     pub(super) fn enter(self: &Arc<Self>, phase: Phase) {
+        match phase {
+            Phase::Faults => {
+                (1..=self.setup.services.instances).for_each(|it| self.state().processes.add(it))
+            }
+            Phase::Healed => self.end_faults(),
+        }
         self.state().phase = Some(phase);
         self.spawn(|cluster| async move {
             match phase {
@@ -88,10 +101,10 @@ impl Cluster {
     }
 
     /// Returns once the application has got the signal.
-    pub(super) async fn signal(&self, signal: Signal) -> Result<(), String> {
+    pub(super) async fn signal(&self, instance: u32, signal: Signal) -> Result<(), String> {
         let (sender, was_running) = oneshot::channel();
         self.state().signals.as_mut().ok_or("the run has ended")?.push_back(sender);
-        self.output(Output::Notice(Notice::Signal(signal)));
+        self.output(Output::Notice(Notice::Signal(instance, signal)));
         if was_running.await == Ok(true) { Ok(()) } else { Err("the command is not running".into()) }
     }
 

@@ -2,31 +2,23 @@
 
 use super::Cluster;
 use super::inject::Due;
-use super::operator::{CLIENT_ID, GROUP, TIMEOUT_MS};
+use super::operator::{GROUP, TIMEOUT_MS};
 use crate::fault::Trigger;
 use crate::setup::BROKERS;
-use bytes::Bytes;
 use protocol::Request;
 use protocol::messages::consumer_group_describe::{self, ConsumerGroupDescribeRequest};
-use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use protocol::messages::describe_groups::{DescribeGroupsRequest, DescribedGroup};
-use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
+use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use protocol::messages::streams_group_describe::StreamsGroupDescribeRequest;
 use protocol::messages::streams_group_heartbeat::StreamsGroupHeartbeatRequest;
-use protocol::messages::sync_group::SyncGroupRequest;
-use records::consumer_protocol::{self, ConsumerProtocolSubscription};
 use std::sync::Arc;
 
 /// The member epoch with which a member leaves.
 const LEAVE_EPOCH: i32 = -1;
-/// The session timeout and the rebalance timeout of the simulator's member.
-const MEMBER_TIMEOUT_MS: i32 = 10_000;
-/// The time that it stays in a group of the consumer protocol: two heartbeats of the others.
-const STAY_MS: u64 = 1000;
-/// The time in which the coordinator has got its request to join.
-const JOIN_MS: u64 = 5;
+/// The time in which the coordinator has got a request to join.
+pub(super) const JOIN_MS: u64 = 5;
 
 impl Cluster {
     /// After a fetch or without a trigger, it returns when the groups are stable again. A commit shares its
@@ -54,57 +46,6 @@ impl Cluster {
             self.operator.retry(due.fault.ms(), is_stable).await;
         }
         Ok(())
-    }
-
-    async fn visit_classic_group(&self, group: &str) -> Option<()> {
-        let DescribedGroup { protocol_type, protocol_data, members, .. } =
-            self.describe_classic(group).await?;
-        // Eager members give up their partitions in any rebalance, and cooperative ones only to a member.
-        let stays = protocol_data == "cooperative-sticky";
-        let metadata = members.first()?.member_metadata.clone();
-        let metadata = if stays { without_partitions(metadata)? } else { metadata };
-        let mut join = JoinGroupRequest {
-            group_id: group.into(),
-            session_timeout_ms: MEMBER_TIMEOUT_MS,
-            rebalance_timeout_ms: MEMBER_TIMEOUT_MS,
-            protocol_type,
-            protocols: vec![JoinGroupRequestProtocol { name: protocol_data, metadata }],
-            ..Default::default()
-        };
-        join.member_id = self.call_coordinator(group, &join).await?.member_id;
-        let joined = tokio::select! {
-            biased;
-            joined = self.call_coordinator(group, &join) => joined,
-            () = self.sleep_ms(JOIN_MS), if !stays => None,
-        };
-        if let Some(joined) = joined.filter(|it| stays && it.error_code == 0 && it.leader != it.member_id) {
-            let sync = SyncGroupRequest {
-                group_id: group.into(),
-                generation_id: joined.generation_id,
-                member_id: joined.member_id,
-                protocol_type: joined.protocol_type,
-                protocol_name: joined.protocol_name,
-                ..Default::default()
-            };
-            self.call_coordinator(group, &sync).await;
-        }
-        self.remove(group, "classic", &join.member_id).await
-    }
-
-    async fn visit_consumer_group(&self, group: &str) -> Option<()> {
-        let member = self.describe_consumers(group).await?.pop()?;
-        let join = ConsumerGroupHeartbeatRequest {
-            group_id: group.into(),
-            member_id: format!("{CLIENT_ID}-{}", self.world.now_nanos()),
-            rebalance_timeout_ms: MEMBER_TIMEOUT_MS,
-            subscribed_topic_names: Some(member.subscribed_topic_names),
-            subscribed_topic_regex: member.subscribed_topic_regex.filter(|regex| !regex.is_empty()),
-            topic_partitions: Some(Vec::new()),
-            ..Default::default()
-        };
-        self.call_coordinator(group, &join).await;
-        self.sleep_ms(STAY_MS).await;
-        self.remove(group, "consumer", &join.member_id).await
     }
 
     /// Removes the member that commits, or else the first member of each group.
@@ -136,7 +77,7 @@ impl Cluster {
     }
 
     /// The groups whose members own partitions.
-    async fn groups(&self) -> Vec<ListedGroup> {
+    pub(super) async fn groups(&self) -> Vec<ListedGroup> {
         let mut groups = Vec::new();
         for broker in BROKERS {
             let listed = self.operator.retry(TIMEOUT_MS, || async {
@@ -179,23 +120,30 @@ impl Cluster {
         })
     }
 
-    async fn describe_classic(&self, group: &str) -> Option<DescribedGroup> {
+    pub(super) async fn describe_classic(&self, group: &str) -> Option<DescribedGroup> {
         let request = DescribeGroupsRequest { groups: vec![group.into()], ..Default::default() };
         self.call_coordinator(group, &request).await?.groups.pop_if(|it| it.error_code == 0)
     }
 
-    async fn describe_consumers(&self, group: &str) -> Option<Vec<consumer_group_describe::Member>> {
+    pub(super) async fn describe_consumers(
+        &self,
+        group: &str,
+    ) -> Option<Vec<consumer_group_describe::Member>> {
         let request = ConsumerGroupDescribeRequest { group_ids: vec![group.into()], ..Default::default() };
         Some(self.call_coordinator(group, &request).await?.groups.pop_if(|it| it.error_code == 0)?.members)
     }
 
     /// Sends a member's request to leave, also through a failover of the coordinator.
-    async fn remove(&self, group: &str, group_type: &str, member: &str) -> Option<()> {
+    pub(super) async fn remove(&self, group: &str, group_type: &str, member: &str) -> Option<()> {
         let attempt = || async {
             let (group_id, member_id, member_epoch) = (group.to_owned(), member.to_owned(), LEAVE_EPOCH);
             let code = if group_type == "streams" {
                 let request =
                     StreamsGroupHeartbeatRequest { group_id, member_id, member_epoch, ..Default::default() };
+                self.call_coordinator(group, &request).await?.error_code
+            } else if group_type == "share" {
+                let request =
+                    ShareGroupHeartbeatRequest { group_id, member_id, member_epoch, ..Default::default() };
                 self.call_coordinator(group, &request).await?.error_code
             } else {
                 let members = vec![MemberIdentity { member_id, ..Default::default() }];
@@ -207,17 +155,11 @@ impl Cluster {
         self.operator.retry(TIMEOUT_MS, attempt).await
     }
 
-    async fn call_coordinator<Q: Request>(&self, group: &str, request: &Q) -> Option<Q::Response> {
+    pub(super) async fn call_coordinator<Q: Request>(&self, group: &str, request: &Q) -> Option<Q::Response> {
         self.operator.call(self.operator.coordinator(GROUP, group).await?, request).await
     }
 }
 
 fn names(groups: &[ListedGroup]) -> String {
     Vec::from_iter(groups.iter().map(|group| group.group_id.as_str())).join(", ")
-}
-
-/// A subscription to the same topics that owns nothing.
-fn without_partitions(subscription: Bytes) -> Option<Bytes> {
-    let ConsumerProtocolSubscription { topics, .. } = consumer_protocol::decode(subscription).ok()?;
-    consumer_protocol::encode(&ConsumerProtocolSubscription { topics, ..Default::default() }).ok()
 }

@@ -5,7 +5,7 @@ use super::Cluster;
 use super::occasion::Occasion;
 use super::operator::CLIENT_ID;
 use super::schedule::FaultState;
-use crate::bridge::Signal;
+use crate::bridge::{COMMAND, Phase, Signal};
 use crate::fault::{Fault, Kind, Trigger};
 use protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, EntityData, OpData, RequestedEntryData,
@@ -45,19 +45,33 @@ impl Due {
     }
 
     pub(super) fn is_at_response(&self) -> bool {
-        self.fault.trigger().is_some_and(|on| on == on.response())
+        self.fault.trigger().is_some_and(Trigger::is_response)
     }
 }
 
 impl Cluster {
     /// Counts a request or a response, and injects the fault that it triggers.
     pub(super) async fn trigger(self: &Arc<Self>, occasion: Option<&Occasion>) -> Verdict {
-        let Some(index) = occasion.and_then(|it| self.state().schedule.count(it)) else {
+        let Some(index) = occasion.and_then(|it| self.count(it)) else {
             return Verdict::Relay;
         };
         // A fault has its own task, because it may end the connection that triggered it.
         let injected = self.world.spawn(self.clone().inject(index, occasion.cloned())).await;
         injected.ok().and_then(Result::ok).unwrap_or(Verdict::Relay)
+    }
+
+    /// Returns the fault that is due. Beside services, the command only drives the test and triggers none.
+    fn count(&self, occasion: &Occasion) -> Option<usize> {
+        let (now, state) = (self.world.now_nanos(), &mut *self.state());
+        if self.setup.services.programs > 0 && occasion.instance == Some(COMMAND) {
+            return None;
+        }
+        state.processes.saw(occasion, now);
+        if state.phase == Some(Phase::Faults) {
+            let count = state.outcome.profile.triggers.entry(occasion.trigger).or_default();
+            *count = count.saturating_add(1);
+        }
+        state.schedule.count(occasion)
     }
 
     /// Returns when the triggering frame may go on. An error says why the fault was skipped.
@@ -81,7 +95,12 @@ impl Cluster {
             Kind::SlowNetwork => self.slow_network(&due).await.map(relay),
             Kind::CutNetwork => self.cut_network(&due).await,
             Kind::Throttle => self.throttle(&due).await,
-            Kind::KillApp => self.kill_application(&due).await,
+            Kind::RegistryDown => Ok(self.stop_registry(&due)),
+            Kind::AddPartitions => self.add_partitions(&due).await.map(relay),
+            Kind::PauseInstance => self.pause_instance(&due).await.map(relay),
+            Kind::IsolateInstance => self.isolate_instance(&due).await.map(relay),
+            Kind::AddInstance => self.add_instance(&due).await.map(relay),
+            Kind::KillApp | Kind::KillInstance | Kind::StopInstance => self.end_process(&due).await,
             Kind::PauseApp => self.pause_application(&due).await.map(relay),
         };
         result.inspect_err(|why| self.skip(&due, why))
@@ -101,7 +120,8 @@ impl Cluster {
     }
 
     pub(super) fn record(&self, due: &Due) {
-        let state = &mut *self.state();
+        let (now, state) = (self.world.now_nanos(), &mut *self.state());
+        state.fault_times.push((now, due.fault.to_string()));
         let entry = &mut state.schedule.entries[due.index];
         entry.state = FaultState::Injected;
         if entry.is_ordered {
@@ -155,37 +175,42 @@ impl Cluster {
     }
 
     /// With a time, and after a fetch, the application first gets the frame.
-    async fn kill_application(self: &Arc<Self>, due: &Due) -> Result<Verdict, String> {
-        if due.fault.ms() == 0 && due.fault.on != Some(Trigger::Fetch) {
-            return self.kill_and_restart(due).await.map(|()| Verdict::Drop);
+    async fn end_process(self: &Arc<Self>, due: &Due) -> Result<Verdict, String> {
+        if due.fault.ms() == 0 && due.fault.on != Some(Trigger::Fetch) && due.fault.kind != Kind::StopInstance
+        {
+            return self.end_and_restart(due).await.map(|()| Verdict::Drop);
         }
         let due = due.clone();
         self.spawn(|cluster| async move {
             cluster.sleep_ms(due.fault.ms().max(1)).await;
-            cluster.kill_and_restart(&due).await.unwrap_or_else(|why| cluster.skip(&due, &why));
+            cluster.end_and_restart(&due).await.unwrap_or_else(|why| cluster.skip(&due, &why));
         });
         Ok(Verdict::Relay)
     }
 
-    async fn kill_and_restart(&self, due: &Due) -> Result<(), String> {
+    async fn end_and_restart(&self, due: &Due) -> Result<(), String> {
+        if due.fault.kind.needs_service() {
+            return self.end_instance(due).await;
+        }
         let _alone = self.process.acquire().await;
         self.require_waiting(due)?;
-        self.signal(Signal::Kill).await?;
+        self.signal(COMMAND, Signal::Kill).await?;
         self.announce(due, "the application is killed");
         self.state().connections.reset(|_| true);
+        self.record_exit(COMMAND);
         self.expire_all_members().await;
         self.state().analysis.application_killed();
         self.world.note("the application starts again");
-        self.signal(Signal::Restart).await
+        self.signal(COMMAND, Signal::Restart).await
     }
 
     async fn pause_application(&self, due: &Due) -> Result<(), String> {
         let _alone = self.process.acquire().await;
         self.require_waiting(due)?;
-        self.signal(Signal::Pause).await?;
+        self.signal(COMMAND, Signal::Pause).await?;
         self.announce(due, "the application is paused, and its sessions expire");
         self.expire_all_members().await;
         self.last(due.fault.ms()).await;
-        self.signal(Signal::Resume).await
+        self.signal(COMMAND, Signal::Resume).await
     }
 }

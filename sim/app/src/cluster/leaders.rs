@@ -7,6 +7,7 @@ use crate::fault::Kind;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
+use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
 use protocol::messages::metadata::{MetadataResponse, MetadataResponsePartition};
 use std::collections::BTreeMap;
@@ -20,6 +21,22 @@ const PROPAGATION_MS: u64 = 5;
 type Moves = BTreeMap<String, BTreeMap<i32, Vec<i32>>>;
 
 impl Cluster {
+    /// Adds one partition to each selected topic. Clients refresh their metadata only every few minutes, so
+    /// the leaders move too.
+    pub(super) async fn add_partitions(&self, due: &Due) -> Result<(), String> {
+        let mut topics = Vec::new();
+        for topic in self.operator.metadata().await.ok_or("no broker is up")?.topics {
+            let (name, count) = (topic.name.unwrap_or_default(), topic.partitions.len() as i32 + 1);
+            if topic.partitions.iter().any(|partition| is_moved(due, &name, partition)) {
+                topics.push(CreatePartitionsTopic { name, count, assignments: None });
+            }
+        }
+        let request = CreatePartitionsRequest { topics, timeout_ms: TIMEOUT_MS as i32, validate_only: false };
+        let results = self.operator.call_any(&request).await.unwrap_or_default().results;
+        results.iter().find(|it| it.error_code == 0).ok_or("no such topic exists, or it cannot grow now")?;
+        self.move_leaders(due).await
+    }
+
     /// Returns once the partitions have new leaders.
     pub(super) async fn move_leaders(&self, due: &Due) -> Result<(), String> {
         let metadata = self.operator.metadata().await.ok_or("no broker is up")?;

@@ -1,27 +1,33 @@
 //! The simulated side of a run. All of it is deterministic.
 
 mod brokers;
+mod catch_up;
 mod configs;
 mod connection;
 mod control;
 mod groups;
 mod inject;
+mod instances;
 mod leaders;
 mod occasion;
 mod operator;
 mod outages;
+mod processes;
 mod registry;
 mod relay;
 mod schedule;
 mod topics;
+mod visitor;
 
 use crate::bridge::{Input, Inputs, Notice, Output, Outputs, Phase, Step, TICK};
 use crate::fault::Fault;
 use crate::findings::{Analysis, Finding};
+use crate::plan::Profile;
 use crate::setup::Setup;
 use connection::Connections;
 use model::Uuid;
 use operator::Operator;
+use processes::Processes;
 use schedule::Schedule;
 use serde::{Deserialize, Serialize};
 use sim_checkers::checkers::Violation;
@@ -46,6 +52,11 @@ pub struct Outcome {
     pub failure: Option<(u64, String)>,
     pub is_disk_full: bool,
     pub findings: Vec<Finding>,
+    /// What is normal in Kafka but can explain a failure, such as a redelivery.
+    pub hints: Vec<Finding>,
+    pub profile: Profile,
+    /// The faults that a test had ordered over HTTP, and that found no request or no target.
+    pub unmet: Vec<Fault>,
     /// The broker's invariants that were violated.
     pub violations: Vec<Violation>,
     /// The faults of the setup that were injected, in order.
@@ -72,7 +83,7 @@ struct Cluster {
     /// Ends the faults that wait for their time.
     healing: Notify,
     /// A fault that kills or pauses the application holds the one permit.
-    process: Semaphore,
+    process: Arc<Semaphore>,
     state: Mutex<State>,
 }
 
@@ -80,6 +91,13 @@ struct Cluster {
 struct State {
     outcome: Outcome,
     connections: Connections,
+    processes: Processes,
+    /// Whether the run has failed in a way that ends it at once.
+    is_over: bool,
+    /// The faults that keep the registry down.
+    registry_outages: u32,
+    /// When each fault was injected.
+    fault_times: Vec<(u64, String)>,
     schedule: Schedule,
     analysis: Analysis,
     topics: BTreeMap<Uuid, String>,
@@ -90,7 +108,7 @@ struct State {
     sent_crc: u32,
 }
 
-/// Runs the cluster until [`Step::Finish`] or a full disk. An error means that it could not start.
+/// Runs the cluster until [`Step::Finish`] or a fatal failure. An error means that it could not start.
 pub(crate) fn run(
     setup: Setup,
     broker: Main,
@@ -111,7 +129,7 @@ pub(crate) fn run(
             operator: Operator::new(&nodes),
             outage: Arc::new(Semaphore::new(1)),
             healing: Notify::new(),
-            process: Semaphore::new(1),
+            process: Arc::new(Semaphore::new(1)),
             state: Mutex::new(State { analysis, signals: Some(VecDeque::new()), ..State::default() }),
             setup,
             world,
@@ -129,9 +147,12 @@ impl Cluster {
     async fn serve(self: &Arc<Self>, inputs: &mut dyn Inputs) {
         let (clock, mut next) = (self.nodes.application.clock(), self.world.now());
         self.output(Output::Notice(Notice::Ready(self.setup.ports)));
-        while !self.state().outcome.is_disk_full {
+        while !self.state().is_over {
             for input in inputs.tick(clock.wall_ms()) {
                 match input {
+                    Input::Owner(connection, owner) => self.identify(connection, owner),
+                    Input::Step(Step::Await(state)) => self.await_services(state),
+                    Input::Step(Step::Exited(instance, how)) => self.instance_exited(instance, &how),
                     Input::Accepted(connection, service) => self.accept(connection, service),
                     Input::Data { connection, bytes } => self.state().connections.received(connection, bytes),
                     Input::Written(connection) => self.state().connections.written(connection),
@@ -153,7 +174,7 @@ impl Cluster {
     /// Looks for findings and checks the brokers, without pacing.
     async fn finish(&self) -> Outcome {
         self.world.note("the run has ended");
-        self.state().schedule.cancel();
+        self.end_faults();
         self.state().signals = None;
         self.world.sleep(LAST_REQUESTS).await;
         self.state().connections.reset(|_| true);
@@ -162,7 +183,8 @@ impl Cluster {
         self.nodes.check_disks().await;
         let (violations, hash, state) = (self.nodes.recorder().violations(), self.world.hash(), self.state());
         Outcome {
-            findings,
+            findings: [state.outcome.findings.clone(), findings].concat(),
+            hints: [state.outcome.hints.clone(), state.analysis.hints(&state.fault_times)].concat(),
             violations,
             hash: format!("{hash}-{:08x}", state.sent_crc),
             ..state.outcome.clone()

@@ -4,11 +4,20 @@ use crate::fault::{Fault, Trigger};
 use crate::findings::Sent;
 use bytes::Bytes;
 use model::Uuid;
+use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use protocol::messages::end_txn::EndTxnRequest;
 use protocol::messages::fetch::FetchRequest;
+use protocol::messages::heartbeat::HeartbeatRequest;
+use protocol::messages::init_producer_id::InitProducerIdRequest;
+use protocol::messages::join_group::JoinGroupRequest;
 use protocol::messages::offset_commit::OffsetCommitRequest;
+use protocol::messages::offset_fetch::OffsetFetchRequest;
 use protocol::messages::produce::ProduceRequest;
+use protocol::messages::share_acknowledge::ShareAcknowledgeRequest;
 use protocol::messages::share_fetch::ShareFetchRequest;
+use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
+use protocol::messages::streams_group_heartbeat::StreamsGroupHeartbeatRequest;
+use protocol::messages::sync_group::SyncGroupRequest;
 use protocol::messages::txn_offset_commit::TxnOffsetCommitRequest;
 use protocol::{ApiKey, Frame, Request};
 
@@ -21,9 +30,13 @@ pub(super) struct Occasion {
     pub(super) trigger: Trigger,
     pub(super) broker: i32,
     pub(super) lane: String,
+    /// The instance that has sent the request, if that is known.
+    pub(super) instance: Option<u32>,
     pub(super) partitions: Vec<(String, i32)>,
     pub(super) group: Option<String>,
-    /// The member that commits.
+    /// The group's type, if the request shows it.
+    pub(super) group_type: Option<&'static str>,
+    /// The member that has sent the request.
     pub(super) member: Option<String>,
     pub(super) transactional_id: Option<String>,
     pub(super) body_bytes: usize,
@@ -39,6 +52,8 @@ impl Occasion {
             trigger,
             broker,
             lane,
+            instance: None,
+            group_type: None,
             partitions,
             group,
             member,
@@ -48,9 +63,13 @@ impl Occasion {
         }
     }
 
+    fn of(sent: &Sent, trigger: Trigger, broker: i32) -> Occasion {
+        let instance = sent.owner.map(|owner| owner.instance);
+        Occasion { instance, body_bytes: sent.body.len(), ..Occasion::new(trigger, broker, &sent.lane) }
+    }
+
     pub(super) fn of_request(sent: &Sent, broker: i32, names: Names<'_>) -> Option<Occasion> {
-        let mut it =
-            Occasion { body_bytes: sent.body.len(), ..Occasion::new(Trigger::Produce, broker, &sent.lane) };
+        let mut it = Occasion::of(sent, Trigger::Produce, broker);
         match sent.api {
             ApiKey::Produce => {
                 let request: ProduceRequest = decode(sent)?;
@@ -89,7 +108,22 @@ impl Occasion {
                 let EndTxnRequest { transactional_id, .. } = decode(sent)?;
                 (it.trigger, it.transactional_id) = (Trigger::EndTxn, Some(transactional_id));
             }
-            _ => return None,
+            ApiKey::ApiVersions => it.trigger = Trigger::Connect,
+            ApiKey::Metadata => it.trigger = Trigger::Metadata,
+            ApiKey::InitProducerId => {
+                let InitProducerIdRequest { transactional_id, .. } = decode(sent)?;
+                (it.trigger, it.transactional_id) = (Trigger::InitProducerId, transactional_id);
+            }
+            ApiKey::OffsetFetch => {
+                let OffsetFetchRequest { group_id, mut groups, .. } = decode(sent)?;
+                (it.trigger, it.group) =
+                    (Trigger::OffsetFetch, Some(groups.pop().map_or(group_id, |it| it.group_id)));
+            }
+            _ => {
+                let (trigger, group_type, group, member) = of_member(sent)?;
+                (it.trigger, it.group_type, it.group, it.member) =
+                    (trigger, Some(group_type), Some(group), Some(member));
+            }
         }
         it.member.take_if(|member| member.is_empty());
         Some(it)
@@ -111,6 +145,47 @@ impl Occasion {
     }
 }
 
+/// The trigger of a member's request, with the group's type, its ID and the member's ID.
+fn of_member(sent: &Sent) -> Option<(Trigger, &'static str, String, String)> {
+    let heartbeat = |epoch: i32| if epoch == 0 { Trigger::JoinGroup } else { Trigger::Heartbeat };
+    Some(match sent.api {
+        ApiKey::JoinGroup => {
+            let JoinGroupRequest { group_id, member_id, .. } = decode(sent)?;
+            (Trigger::JoinGroup, "classic", group_id, member_id)
+        }
+        ApiKey::SyncGroup => {
+            let SyncGroupRequest { group_id, member_id, .. } = decode(sent)?;
+            (Trigger::SyncGroup, "classic", group_id, member_id)
+        }
+        ApiKey::Heartbeat => {
+            let HeartbeatRequest { group_id, member_id, .. } = decode(sent)?;
+            (Trigger::Heartbeat, "classic", group_id, member_id)
+        }
+        ApiKey::ConsumerGroupHeartbeat => {
+            let ConsumerGroupHeartbeatRequest { group_id, member_id, member_epoch, .. } = decode(sent)?;
+            (heartbeat(member_epoch), "consumer", group_id, member_id)
+        }
+        ApiKey::StreamsGroupHeartbeat => {
+            let StreamsGroupHeartbeatRequest { group_id, member_id, member_epoch, .. } = decode(sent)?;
+            (heartbeat(member_epoch), "streams", group_id, member_id)
+        }
+        ApiKey::ShareGroupHeartbeat => {
+            let ShareGroupHeartbeatRequest { group_id, member_id, member_epoch, .. } = decode(sent)?;
+            (heartbeat(member_epoch), "share", group_id, member_id)
+        }
+        ApiKey::ShareAcknowledge => {
+            let ShareAcknowledgeRequest { group_id, member_id, .. } = decode(sent)?;
+            (Trigger::ShareAcknowledge, "share", group_id?, member_id?)
+        }
+        ApiKey::ShareFetch => {
+            let ShareFetchRequest { group_id, member_id, topics, .. } = decode(sent)?;
+            topics.iter().flat_map(|it| &it.partitions).find(|it| !it.acknowledgement_batches.is_empty())?;
+            (Trigger::ShareAcknowledge, "share", group_id?, member_id?)
+        }
+        _ => return None,
+    })
+}
+
 /// The occasion of a response that has records, or that reports a success for the occasion `request`.
 pub(super) fn of_response(
     sent: &Sent,
@@ -119,7 +194,8 @@ pub(super) fn of_response(
     frame: &Bytes,
     names: Names<'_>,
 ) -> Option<Occasion> {
-    let mut it = request.unwrap_or_else(|| Occasion::new(Trigger::Fetch, broker, &sent.lane));
+    let request = request.filter(|_| sent.api != ApiKey::ShareFetch);
+    let mut it = request.unwrap_or_else(|| Occasion::of(sent, Trigger::Fetch, broker));
     let counts = match sent.api {
         ApiKey::Fetch => {
             for topic in response::<FetchRequest>(sent, frame)?.responses {

@@ -37,10 +37,19 @@ impl Operator {
 
     /// Sends a request at its latest version on a new connection. `None` means that no response came.
     pub(super) async fn call<Q: Request>(&self, broker: i32, request: &Q) -> Option<Q::Response> {
+        self.call_as(CLIENT_ID, broker, request).await
+    }
+
+    pub(super) async fn call_as<Q: Request>(
+        &self,
+        client_id: &'static str,
+        broker: i32,
+        request: &Q,
+    ) -> Option<Q::Response> {
         let node = self.brokers.get(&broker).filter(|node| node.is_up())?;
         let (addr, now) = (SocketAddr::new(node.ip(), PORT), self.runtime.now());
         let mut connection =
-            Connection::open(&self.runtime, addr, CLIENT_ID, now + CONNECT_TIMEOUT).await.ok()?;
+            Connection::open(&self.runtime, addr, client_id, now + CONNECT_TIMEOUT).await.ok()?;
         let response =
             connection.call(Q::SCHEMA.versions.max, request, now + Duration::from_millis(TIMEOUT_MS));
         tokio::select! {

@@ -5,6 +5,7 @@ use super::connection::{Incoming, Outgoing};
 use super::inject::Verdict;
 use super::occasion::{self, Occasion};
 use crate::bridge::Closing;
+use crate::fault::Trigger;
 use crate::findings::Sent;
 use bytes::{BufMut, Bytes, BytesMut};
 use protocol::{ApiKey, Frame, RequestHeader};
@@ -64,7 +65,9 @@ impl<'a> Relay<'a> {
                     sent.lane = lane.get_or_insert_with(|| self.name_lane(number, &sent.client_id)).clone();
                     frame = self.request(sent, frame).await?;
                 }
-                writer.write_all(&frame).await.ok()?;
+                if !self.is_isolated() {
+                    writer.write_all(&frame).await.ok()?;
+                }
             }
             if !is_kafka {
                 writer.write_all(&buffer.split()).await.ok()?;
@@ -77,6 +80,7 @@ impl<'a> Relay<'a> {
         let (header, body) = RequestHeader::decode(frame.slice(SIZE_BYTES..)).ok()?;
         Some(Sent {
             connection: self.connection,
+            owner: self.cluster.state().processes.owner(self.connection),
             lane: String::new(),
             api: ApiKey::from_key(header.api_key)?,
             client_id: header.client_id.unwrap_or_default(),
@@ -87,9 +91,16 @@ impl<'a> Relay<'a> {
         })
     }
 
+    /// Whether the connection carries nothing. It is reset when that ends.
+    fn is_isolated(&self) -> bool {
+        self.cluster.state().processes.is_isolated(self.connection)
+    }
+
+    /// The connections of one process share a lane.
     fn name_lane(&self, number: u64, client_id: &str) -> String {
         let plain = client_id.chars().map(|c| if c.is_alphanumeric() || "-._".contains(c) { c } else { '_' });
         let lane = format!("{}/{}", self.connection, String::from_iter(plain.take(LANE_CHARS_MAX)));
+        let lane = self.cluster.state().processes.name(self.connection).unwrap_or(lane);
         self.cluster.nodes.recorder().name_connection(number, &lane);
         lane
     }
@@ -97,7 +108,15 @@ impl<'a> Relay<'a> {
     /// Injects the fault that a request triggers, and returns the frame for the broker.
     async fn request(&self, mut sent: Sent, mut frame: Bytes) -> Option<Bytes> {
         let occasion = Occasion::of_request(&sent, self.broker, &|id| self.topic_name(id));
-        match self.cluster.trigger(occasion.as_ref()).await {
+        if let Some(Occasion {
+            trigger: Trigger::OffsetCommit | Trigger::TxnOffsetCommit,
+            group: Some(group),
+            ..
+        }) = &occasion
+        {
+            self.cluster.state().analysis.commit_attempted(group);
+        }
+        match self.cluster.trigger(occasion.as_ref().filter(|_| !self.is_isolated())).await {
             Verdict::Relay => {}
             Verdict::RelayAs(client_id) => frame = with_client_id(&frame, &client_id),
             Verdict::Drop => return None,
@@ -144,6 +163,9 @@ impl<'a> Relay<'a> {
         let occasion = occasion::of_response(&sent, request, self.broker, &frame, &|id| self.topic_name(id));
         let mut response = HeldResponse { cluster: self.cluster, sent, frame, is_delivered: false };
         let is_relayed = self.cluster.trigger(occasion.as_ref()).await != Verdict::Drop;
+        if self.is_isolated() {
+            std::future::pending::<()>().await;
+        }
         response.is_delivered = is_relayed && self.cluster.state().connections.is_open(self.connection);
         is_relayed
     }

@@ -59,6 +59,13 @@ impl Schedule {
         due
     }
 
+    /// The faults that a test has ordered for a trigger, and that were neither injected nor cancelled.
+    pub(super) fn unmet(&self) -> Vec<Fault> {
+        let ordered = self.entries.iter().filter(|it| it.is_ordered && it.fault.on.is_some());
+        let unmet = ordered.filter(|it| matches!(it.state, FaultState::Waiting | FaultState::Skipped));
+        unmet.map(|entry| entry.fault.clone()).collect()
+    }
+
     pub(super) fn cancel(&mut self) {
         self.waiting.clear();
         let waiting = self.entries.iter_mut().filter(|entry| entry.state == FaultState::Waiting);

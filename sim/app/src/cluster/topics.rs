@@ -26,7 +26,8 @@ impl Cluster {
     /// Also creates the coordinators' topics, so that no client has to back off for them.
     pub(super) async fn create_topics(&self) -> Result<(), String> {
         for (name, partitions) in &self.setup.topics {
-            let mut request = single::create_topic(name, *partitions, &[], TIMEOUT_MS as i32);
+            let configs = Vec::from_iter(self.setup.topic_configs.get(name).cloned().unwrap_or_default());
+            let mut request = single::create_topic(name, *partitions, &configs, TIMEOUT_MS as i32);
             request.topics[0].replication_factor = -1;
             let result =
                 self.operator.call_any(&request).await.and_then(|mut response| response.topics.pop());
@@ -99,7 +100,7 @@ impl Cluster {
     pub(super) async fn findings(&self, has_ended: bool) -> Vec<Finding> {
         let (needed, mut logs, mut unread) = (self.state().analysis.needed_logs(), BTreeMap::new(), None);
         for (topic, index) in needed {
-            match self.operator.retry(TIMEOUT_MS, || self.read_log(&topic, index)).await {
+            match self.operator.retry(TIMEOUT_MS, || self.read_log(&topic, index, 0)).await {
                 Some(log) => logs.extend(log.map(|log| ((topic, index), log))),
                 None => {
                     unread = Some(Finding {
@@ -107,8 +108,7 @@ impl Cluster {
                         what: format!("{topic}-{index} is not available, so not all logs were checked."),
                         remedy: "Ask again when the brokers are up.".into(),
                         at: self.world.now_nanos(),
-                        lane: String::new(),
-                        is_broker_bug: false,
+                        ..Finding::default()
                     });
                     break;
                 }
@@ -118,7 +118,7 @@ impl Cluster {
     }
 
     /// One attempt to read a log up to its high watermark. `Some(None)` means that it does not exist.
-    async fn read_log(&self, name: &str, index: i32) -> Option<Option<Log>> {
+    pub(super) async fn read_log(&self, name: &str, index: i32, from: i64) -> Option<Option<Log>> {
         let described = self.operator.call_any(&single::one_topic(name)).await?.topics.pop()?;
         let Some(partition) = described.partitions.iter().find(|it| it.partition_index == index) else {
             let is_electing = ErrorCode::from_code(described.error_code) == ErrorCode::LeaderNotAvailable;
@@ -132,7 +132,7 @@ impl Cluster {
         };
         let (start, end) = (offset(EARLIEST).await?, offset(LATEST).await?);
         let is_compacted = self.topic_configs(leader, name).await?.get("cleanup.policy")?.contains("compact");
-        let (mut batches, mut next) = (Vec::new(), Offset(start));
+        let (mut batches, mut next) = (Vec::new(), Offset(start.max(from)));
         while next.0 < end {
             let response = self.operator.call(leader, &single::fetch(topic, index, next, LIMITS)).await?;
             let (mut bytes, from) = (single::fetched(&response)?.records.clone().into_bytes(), next);

@@ -23,7 +23,8 @@ pub(super) fn findings(transactions: &Transactions, last_kill: Step, has_ended: 
             "{} in a transaction of transactional ID {id:?}, and never committed or aborted it. {result}.",
             first_write(transaction)?
         );
-        Some(transaction.origin.finding("abandoned_transaction", &what, remedy))
+        let topic = transaction.first_offsets.keys().next().map(|partition| partition.topic.clone());
+        Some(Finding { topic, ..transaction.origin.finding("abandoned_transaction", &what, remedy) })
     });
     findings.collect()
 }

@@ -45,3 +45,13 @@ fn producer_may_be_replaced_after_a_failure_and_may_stop_when_fenced() {
     run.write("d", Rejected(ErrorCode::InvalidProducerEpoch));
     run.assert_none();
 }
+
+#[test]
+fn another_process_may_fence_a_transaction() {
+    let mut run = Run::new(13);
+    run.start_process(0);
+    run.write("a", Delivered);
+    run.start_process(0);
+    run.new_producer();
+    run.assert_none();
+}

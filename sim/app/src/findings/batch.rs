@@ -17,6 +17,8 @@ pub(super) struct Digest {
     /// The hash of the key, the value and the headers.
     pub content: u64,
     pub timestamp: i64,
+    /// The hash of the key.
+    pub key: Option<u64>,
 }
 
 /// Identifies a batch, even after the broker recompresses it or sets its timestamps.
@@ -79,9 +81,11 @@ impl Batch {
         batch::records(&self.bytes).map_while(Result::ok).map(|record| {
             // `DefaultHasher::new` has fixed keys.
             let mut hasher = DefaultHasher::new();
-            (&record.key, &record.value).hash(&mut hasher);
+            record.key.hash(&mut hasher);
+            let key = record.key.as_ref().map(|_| hasher.finish());
+            record.value.hash(&mut hasher);
             record.headers.iter().for_each(|header| (&header.key, &header.value).hash(&mut hasher));
-            (record.offset.0, Digest { content: hasher.finish(), timestamp: record.timestamp.0 })
+            (record.offset.0, Digest { content: hasher.finish(), timestamp: record.timestamp.0, key })
         })
     }
 

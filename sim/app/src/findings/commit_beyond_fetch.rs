@@ -3,7 +3,7 @@
 //! A Fetch request names no group, so all consumers of the application share one position for a partition.
 
 use super::finding::Origin;
-use super::log::{LogIndex, Marker};
+use super::log::LogIndex;
 use super::partition::Partition;
 use super::{Finding, Sent};
 use std::collections::BTreeMap;
@@ -81,11 +81,7 @@ impl SuspectCommits {
 }
 
 fn skips_records(skipped: &Range<i64>, log: &LogIndex) -> bool {
-    let mut visible = log
-        .overlapping(skipped.clone())
-        .filter(|batch| !batch.header.is_control() && log.marker(batch) != Some(Marker::Abort))
-        .flat_map(|batch| batch.digests());
-    skipped.end > log.end || visible.any(|(offset, _)| offset >= log.start && skipped.contains(&offset))
+    skipped.end > log.end || log.records(skipped.clone()).next().is_some()
 }
 
 #[cfg(test)]

@@ -27,6 +27,7 @@ impl Analysis {
     pub(super) fn produce_request(&mut self, sent: &Sent) -> Option<()> {
         let request: ProduceRequest = sent.decode()?;
         for (partition, batch) in self.produced_batches(&request) {
+            self.producer_use.sent(&partition.topic, sent);
             let history = &mut self.state(&partition).history;
             if request.acks == 0 {
                 history.weak_writes.sent_without_acks(&batch, Origin::of(sent));
@@ -85,6 +86,7 @@ impl Analysis {
             history.log_invariants.acknowledged(acknowledged());
         }
         let offsets = batch.offsets_from(result.base_offset);
+        history.retries.batch_appended(offsets.clone(), outcome.sent);
         if batch.header.is_transactional() {
             history.output.appended(offsets.start, last_redelivery);
         } else if outcome.is_delivered {
@@ -99,7 +101,9 @@ impl Analysis {
             for fetch in topic.partitions {
                 if let Some(partition) = self.topics.partition(&topic.topic, topic.topic_id, fetch.partition)
                 {
-                    self.state(&partition).position.fetches_from(fetch.fetch_offset, &sent.client_id);
+                    let state = self.state(&partition);
+                    state.position.fetches_from(fetch.fetch_offset, &sent.client_id);
+                    state.history.account.fetches_from(fetch.fetch_offset, sent);
                 }
             }
         }
@@ -132,6 +136,7 @@ impl Analysis {
         if outcome.is_delivered {
             let state = self.state(partition);
             state.position.learned(offsets.end);
+            state.history.account.delivered(offsets.end, outcome.sent);
             if state.input.delivered(&offsets) {
                 self.last_redelivery = self.step;
             }
@@ -153,9 +158,9 @@ impl Analysis {
     pub(super) fn list_offsets_outcome(&mut self, outcome: &Outcome) -> Option<()> {
         for topic in outcome.response::<ListOffsetsRequest>()?.topics {
             for result in topic.partitions.iter().filter(|result| result.error_code == 0) {
-                self.state(&Partition::new(&topic.name, result.partition_index))
-                    .position
-                    .listed(result.offset);
+                let state = self.state(&Partition::new(&topic.name, result.partition_index));
+                state.position.listed(result.offset);
+                state.history.account.listed(result.offset, outcome.sent);
             }
         }
         Some(())

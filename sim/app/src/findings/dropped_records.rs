@@ -1,4 +1,5 @@
-//! `dropped_records`: a producer gave up after a retriable error, and the topic lacks the records.
+//! `dropped_records`: a producer gave up after a timeout or a retriable error, and
+//! the topic lacks the records.
 //!
 //! Only errors of a leader change or a small ISR count. An application may expect others, such as
 //! `MessageTooLarge`.
@@ -24,7 +25,7 @@ const TEMPORARY_ERRORS: &[ErrorCode] = &[
 
 fn rejected(state: &PartitionState) -> impl Iterator<Item = &Failed> {
     let failed = state.history.retries.not_resent();
-    failed.filter(|failed| failed.error.is_some_and(|error| TEMPORARY_ERRORS.contains(&error)))
+    failed.filter(|failed| failed.error.is_none_or(|error| TEMPORARY_ERRORS.contains(&error)))
 }
 
 /// The topics with rejected records. The application may have sent those again to any partition.
@@ -65,12 +66,11 @@ fn finding(partition: &Partition, state: &PartitionState, missing: &BTreeSet<u64
     };
     let first = rejected(state).find(|failed| dropped(failed) > 0)?;
     let what = format!(
-        "got the retriable error {:?} for a Produce to {partition} and did not send the records again. The \
-         topic lacks {}.",
-        first.error?,
+        "got {} for a Produce to {partition} and did not send the records again. The topic lacks {}.",
+        first.cause(),
         record_count(rejected(state).map(dropped).sum())
     );
-    Some(first.origin.finding("dropped_records", &what, REMEDY))
+    Some(first.origin.finding("dropped_records", &what, REMEDY).about(&partition.topic))
 }
 
 #[cfg(test)]

@@ -25,3 +25,12 @@ fn kill_permanent_error_and_stored_batch_are_not_reported() {
     run.produce(plain("c", 1), TimedOutAfterApply);
     run.assert_none();
 }
+
+#[test]
+fn records_without_a_response_are_dropped_unless_the_broker_has_stored_them() {
+    let mut run = Run::new(13);
+    run.produce(plain("a", 1), ClosedAfterApply);
+    run.assert_none();
+    run.produce(plain("b", 1), ClosedBeforeApply);
+    run.assert_only("dropped_records", "got no response");
+}

@@ -128,7 +128,7 @@ pub(super) fn finding(
         }
     }
     let (failed, retry, original, copy) = first?;
-    let cause = failed.error.map_or("no response".to_string(), |error| format!("the error {error:?}"));
+    let cause = failed.cause();
     let (how, remedy) = match failed.sequence {
         None => ("without idempotence", REMEDY),
         Some(_) => ("under a new producer ID or epoch", REMEDY_IF_IDEMPOTENT),

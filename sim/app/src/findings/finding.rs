@@ -1,10 +1,28 @@
 //! A finding, and the request that it points to.
 
 use super::Sent;
+use crate::bridge::Owner;
 use serde::{Deserialize, Serialize};
+use std::ops::Range;
+
+/// The names of the findings about an application.
+pub const FINDINGS: &[&str] = &[
+    "abandoned_transaction",
+    "aborted_reads",
+    "analysis_incomplete",
+    "commit_beyond_fetch",
+    "dropped_records",
+    "duplicates",
+    "lost_records",
+    "offsets_outside_transaction",
+    "producer_per_record",
+    "reordered_records",
+    "skipped_records",
+    "stalled_consumer",
+];
 
 /// A mistake of the application, or a violated invariant of the broker.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Finding {
     /// The kind of finding, such as `duplicates`.
     pub name: String,
@@ -18,11 +36,20 @@ pub struct Finding {
     pub lane: String,
     /// Whether the broker is at fault, and not the application.
     pub is_broker_bug: bool,
+    /// The topic of the affected records.
+    pub topic: Option<String>,
+}
+
+impl Finding {
+    pub(super) fn about(self, topic: &str) -> Finding {
+        Finding { topic: Some(topic.into()), ..self }
+    }
 }
 
 /// The client, connection and time of a request or a response.
 #[derive(Clone)]
 pub(super) struct Origin {
+    pub owner: Option<Owner>,
     pub client_id: String,
     pub lane: String,
     pub at: u64,
@@ -30,7 +57,7 @@ pub(super) struct Origin {
 
 impl Origin {
     pub fn of(sent: &Sent) -> Origin {
-        Origin { client_id: sent.client_id.clone(), lane: sent.lane.clone(), at: sent.at }
+        Origin { owner: sent.owner, client_id: sent.client_id.clone(), lane: sent.lane.clone(), at: sent.at }
     }
 
     /// A finding whose text is the client's name followed by `predicate`.
@@ -42,6 +69,7 @@ impl Origin {
             at: self.at,
             lane: self.lane.clone(),
             is_broker_bug: false,
+            topic: None,
         }
     }
 
@@ -55,4 +83,10 @@ impl Origin {
 /// "1 record" or "2 records".
 pub(super) fn record_count(count: usize) -> String {
     format!("{count} record{}", if count == 1 { "" } else { "s" })
+}
+
+/// "offset 3" or "offsets 3 to 5".
+pub(super) fn offset_range(Range { start, end }: &Range<i64>) -> String {
+    let last = end.saturating_sub(1);
+    if last == *start { format!("offset {start}") } else { format!("offsets {start} to {last}") }
 }

@@ -2,6 +2,7 @@
 
 use super::batch::{Batch, Producer};
 use super::{Analysis, Finding, Log, Sent};
+use crate::bridge::Owner;
 use bytes::Bytes;
 use model::{ProducerId, Timestamp, Uuid};
 use protocol::messages::{end_txn::*, fetch::*, init_producer_id::*, metadata::*, offset_commit::*};
@@ -73,6 +74,9 @@ pub struct Run {
     /// The topic and partition of the next requests.
     pub topic: &'static str,
     pub partition: i32,
+    pub connection: u32,
+    pub fetch_offset: i64,
+    owner: Option<Owner>,
     pub acks: i16,
     pub generation: i32,
     pub producer: Producer,
@@ -97,6 +101,9 @@ impl Run {
             analysis: Analysis::checking_broker(),
             topic: "out",
             partition: 0,
+            connection: 1,
+            fetch_offset: 0,
+            owner: None,
             acks: -1,
             generation: 1,
             producer: (7, 0),
@@ -123,6 +130,11 @@ impl Run {
             &message!(MetadataResponse { topics: vec![topic] }),
             Delivered,
         );
+    }
+
+    /// The next requests come from a new process.
+    pub fn start_process(&mut self, instance: u32) {
+        self.owner = Some(Owner { instance, pid: self.now as u32 });
     }
 
     fn name(&self) -> String {
@@ -160,7 +172,17 @@ impl Run {
         let (_, body) =
             RequestHeader::decode(without_size(Frame::request(0, None, version, request).unwrap())).unwrap();
         let (lane, client_id, at) = ("app1".to_string(), "shop".to_string(), self.now);
-        let sent = Sent { connection: 1, lane, client_id, api: Q::KEY, version, correlation_id: 0, body, at };
+        let sent = Sent {
+            connection: self.connection,
+            owner: self.owner,
+            lane,
+            client_id,
+            api: Q::KEY,
+            version,
+            correlation_id: 0,
+            body,
+            at,
+        };
         let frame = without_size(Frame::response(0, version, response).unwrap());
         self.analysis.request(&sent);
         match reply {
@@ -242,7 +264,7 @@ impl Run {
         let topic = message!(FetchTopic {
             topic: self.name(),
             topic_id: self.id(),
-            partitions: vec![FetchPartition::default()]
+            partitions: vec![message!(FetchPartition { fetch_offset: self.fetch_offset })]
         });
         let request = message!(FetchRequest { isolation_level: read_committed.into(), topics: vec![topic] });
         let data =

@@ -58,8 +58,14 @@ impl Analysis {
         })
     }
 
+    /// Records that a group commits its offsets, even if a fault keeps this request from the broker.
+    pub fn commit_attempted(&mut self, group: &str) {
+        self.committing_groups.insert(group.into());
+    }
+
     pub(super) fn commit_request(&mut self, sent: &Sent, pending: &mut Pending) -> Option<()> {
         let commit = self.decode_commit(sent)?;
+        self.commit_attempted(&commit.group);
         let checks_position = !self.limits.has_discarded_positions;
         let checks_broker = self.checks_broker;
         for (partition, offset) in commit.offsets {
@@ -95,6 +101,7 @@ impl Analysis {
             let Some(history) = self.history(&partition, requested) else { continue };
             history.committed_offsets.completed(&group, requested, error.map(|_| now));
             if is_accepted && transaction.is_none() {
+                history.account.committed(&group, offset, outcome.sent);
                 history.committed_offsets.acknowledged(&group, requested, now, false);
             }
             if is_accepted && let Some(&position) = outcome.pending.exceeded_positions.get(&partition) {
@@ -125,6 +132,7 @@ impl Analysis {
         }
         for (group, partition, offset) in fetched {
             self.state(&partition).position.learned(offset);
+            self.state(&partition).history.account.got_committed(group, offset, outcome.sent);
             if !self.deleted_groups.contains(group)
                 && let Some(history) = self.history(&partition, outcome.pending.step)
             {

@@ -54,6 +54,8 @@ impl Analysis {
             + self.partitions.len()
             + self.transactions.entries()
             + self.deleted_groups.len()
+            + self.committing_groups.len()
+            + self.producer_use.entries()
             + self.pending.len();
         if names <= max {
             return;

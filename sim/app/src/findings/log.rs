@@ -19,6 +19,13 @@ pub(crate) struct Log {
     pub batches: Vec<Bytes>,
 }
 
+impl Log {
+    /// The first offset from `from` on that a consumer gets or may still get.
+    pub fn first_record_from(&self, from: i64) -> Option<i64> {
+        LogIndex::new(self, false).records(from..self.end).next()
+    }
+}
+
 /// How a transaction ended.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Marker {
@@ -82,6 +89,14 @@ impl LogIndex {
     pub fn overlapping(&self, offsets: Range<i64>) -> impl Iterator<Item = &Batch> {
         let first = self.batches.partition_point(|batch| batch.offsets().end <= offsets.start);
         self.batches[first..].iter().take_while(move |batch| batch.offsets().start < offsets.end)
+    }
+
+    /// Those of these offsets that have a record, unless it is aborted.
+    pub fn records(&self, offsets: Range<i64>) -> impl Iterator<Item = i64> {
+        self.overlapping(offsets.clone())
+            .filter(|batch| !batch.header.is_control() && self.marker(batch) != Some(Marker::Abort))
+            .flat_map(|batch| batch.digests().map(|(offset, _)| offset))
+            .filter(move |offset| *offset >= self.start && offsets.contains(offset))
     }
 
     /// The marker that ended the transaction of a batch.

@@ -8,6 +8,7 @@
 
 mod abandoned_transaction;
 mod aborted_reads;
+mod account;
 mod batch;
 mod broker;
 mod commit_beyond_fetch;
@@ -16,18 +17,23 @@ mod dropped_records;
 mod duplicates;
 mod finding;
 mod group_requests;
+mod hints;
 mod limits;
 mod log;
 mod lost_records;
 mod offsets_outside_transaction;
 mod partition;
+mod producer_per_record;
+mod reordered_records;
 mod retries;
+mod skipped_records;
 mod topics;
 mod transactions;
 
-pub use finding::Finding;
+pub use finding::{FINDINGS, Finding};
 pub(crate) use log::Log;
 
+use crate::bridge::Owner;
 use bytes::Bytes;
 use finding::Origin;
 use log::LogIndex;
@@ -42,6 +48,7 @@ const SECOND_NS: u64 = 1_000_000_000;
 #[derive(Clone, Debug)]
 pub(crate) struct Sent {
     pub connection: u32,
+    pub owner: Option<Owner>,
     /// The name of the connection in the report.
     pub lane: String,
     pub client_id: String,
@@ -104,6 +111,9 @@ pub(crate) struct Analysis {
     transactions: transactions::Transactions,
     /// The groups that a DeleteGroups or OffsetDelete request named.
     deleted_groups: BTreeSet<String>,
+    /// The groups for which the application has sent a commit.
+    committing_groups: BTreeSet<String>,
+    producer_use: producer_per_record::ProducerUse,
     limits: limits::Limits,
 }
 
@@ -211,12 +221,20 @@ impl Analysis {
         for (partition, state) in &self.partitions {
             findings.extend(state.history.committed_offsets.findings(partition));
             if let Some(log) = logs.get(partition) {
-                findings.extend(state.history.findings(partition, log));
+                let mut own = state.history.findings(partition, log);
+                own.extend(skipped_records::finding(
+                    &state.history.account,
+                    &self.committing_groups,
+                    partition,
+                    log,
+                ));
+                findings.extend(own.into_iter().map(|finding| finding.about(&partition.topic)));
             }
         }
         findings.extend(dropped_records::findings(&self.partitions, &logs));
         findings.extend(offsets_outside_transaction::findings(&self.partitions, &logs));
         findings.extend(abandoned_transaction::findings(&self.transactions, self.last_kill, has_ended));
+        findings.extend(self.producer_use.findings());
         findings.extend(self.limits.finding());
         findings.sort_by_key(|finding| finding.at);
         findings

@@ -1,6 +1,7 @@
 //! What the checks keep for one partition.
 
 use super::aborted_reads::UncommittedReads;
+use super::account::Account;
 use super::broker::{CommittedOffsets, LogInvariants};
 use super::commit_beyond_fetch::{Position, SuspectCommits};
 use super::duplicates::Acknowledgements;
@@ -8,7 +9,7 @@ use super::log::LogIndex;
 use super::lost_records::WeakWrites;
 use super::offsets_outside_transaction::{Input, Output};
 use super::retries::Retries;
-use super::{Analysis, Finding, Step, duplicates};
+use super::{Analysis, Finding, Step, duplicates, reordered_records, skipped_records};
 use std::fmt;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,6 +45,7 @@ pub(super) struct PartitionState {
 /// The state that grows with the traffic. Discarding it can hide a finding, but does not cause one.
 #[derive(Default)]
 pub(super) struct History {
+    pub account: Account,
     pub retries: Retries,
     pub acknowledgements: Acknowledgements,
     pub weak_writes: WeakWrites,
@@ -57,6 +59,7 @@ pub(super) struct History {
 impl History {
     pub fn entries(&self) -> usize {
         self.entries_to_compare()
+            + self.account.entries()
             + self.retries.entries()
             + self.acknowledgements.entries()
             + self.output.entries()
@@ -71,12 +74,15 @@ impl History {
     }
 
     pub fn needs_log(&self) -> bool {
-        self.entries_to_compare() > 0 || !self.retries.resent.is_empty()
+        self.entries_to_compare() > 0
+            || !self.retries.resent.is_empty()
+            || skipped_records::needs_log(&self.account)
     }
 
     pub fn findings(&self, partition: &Partition, log: &LogIndex) -> Vec<Finding> {
         let mut findings = self.log_invariants.findings(partition, log);
         findings.extend(duplicates::finding(&self.retries, &self.acknowledgements, partition, log));
+        findings.extend(reordered_records::finding(&self.retries, partition, log));
         findings.extend(self.weak_writes.finding(partition, log));
         findings.extend(self.suspect_commits.findings(partition, log));
         findings.extend(self.uncommitted_reads.finding(partition, log));

@@ -7,6 +7,7 @@ use super::finding::Origin;
 use super::{Outcome, SECOND_NS, Sent};
 use protocol::ErrorCode;
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 
 /// An equal record after this time is not a retry. This is librdkafka's default delivery timeout.
 const RETRY_WINDOW_NS: u64 = 300 * SECOND_NS;
@@ -14,6 +15,8 @@ const RETRY_WINDOW_NS: u64 = 300 * SECOND_NS;
 /// A batch for which the producer got a retriable error or no response.
 pub(super) struct Failed {
     pub origin: Origin,
+    /// The time of its request.
+    pub sent_at: u64,
     pub sequence: Option<Sequence>,
     pub error: Option<ErrorCode>,
     pub records: Vec<Digest>,
@@ -22,6 +25,11 @@ pub(super) struct Failed {
 }
 
 impl Failed {
+    /// What the producer got.
+    pub fn cause(&self) -> String {
+        self.error.map_or("no response".to_string(), |error| format!("the error {error:?}"))
+    }
+
     fn may_be_resent_in(&self, batch: &Batch, sent: &Sent) -> bool {
         self.origin.client_id == sent.client_id
             && match (self.sequence, batch.sequence()) {
@@ -48,12 +56,15 @@ pub(super) struct Retries {
     /// The batches whose records were all sent again in a form that the broker cannot deduplicate, each with
     /// the request that completed the retry.
     pub resent: Vec<(Failed, Origin)>,
+    /// The batches that were appended between a failure and its retry, and the retries, with their requests.
+    pub appended: Vec<(Range<i64>, Origin)>,
 }
 
 impl Retries {
     pub fn entries(&self) -> usize {
         let resent = self.resent.iter().map(|(failed, _)| failed);
-        self.not_resent().chain(resent).map(|failed| 1 + failed.records.len()).sum()
+        self.not_resent().chain(resent).map(|failed| 1 + failed.records.len()).sum::<usize>()
+            + self.appended.len()
     }
 
     /// Whether no batch can turn out to be duplicated.
@@ -76,7 +87,7 @@ impl Retries {
             .front()
             .is_some_and(|oldest| sent.at.saturating_sub(oldest.origin.at) > RETRY_WINDOW_NS)
         {
-            self.expired.extend(self.waiting.pop_front().filter(|failed| failed.error.is_some()));
+            self.expired.extend(self.waiting.pop_front());
         }
         if let sequence @ Some(_) = batch.sequence() {
             // The broker deduplicates this retry. Equal records since the failure came from another producer.
@@ -100,6 +111,12 @@ impl Retries {
         }
     }
 
+    pub fn batch_appended(&mut self, offsets: Range<i64>, sent: &Sent) {
+        if !self.waiting.is_empty() || self.resent.last().is_some_and(|(_, retry)| sent.at <= retry.at) {
+            self.appended.push((offsets, Origin::of(sent)));
+        }
+    }
+
     /// `error` is the code that the producer received, if it received a response.
     pub fn completed(&mut self, batch: &Batch, error: Option<ErrorCode>, outcome: &Outcome) {
         if error.is_some_and(|error| !error.is_retriable()) {
@@ -109,6 +126,13 @@ impl Retries {
         let mut not_resent = BTreeMap::new();
         records.iter().for_each(|record| *not_resent.entry(record.content).or_default() += 1);
         let (origin, sequence) = (outcome.origin(), batch.sequence());
-        self.waiting.push_back(Failed { origin, sequence, error, records, not_resent });
+        self.waiting.push_back(Failed {
+            origin,
+            sent_at: outcome.sent.at,
+            sequence,
+            error,
+            records,
+            not_resent,
+        });
     }
 }

@@ -109,7 +109,8 @@ impl Analysis {
         let open = state.open.take()?;
         // A producer that sends its own ID bumps its epoch in order to abort.
         let is_recovery = request.producer_id >= 0 || request.keep_prepared_txn || open.has_failed;
-        if !is_recovery && open.began > self.last_kill {
+        // Another process does not know whether the first has crashed, and fencing it is correct.
+        if !is_recovery && open.origin.owner == sent.owner && open.began > self.last_kill {
             state.fenced.get_or_insert(open);
         }
         None

@@ -6,7 +6,7 @@ mod inbox;
 mod ports;
 mod sockets;
 
-use crate::bridge::{Input, Inputs, Notice, Output, Service, Step};
+use crate::bridge::{Input, Inputs, Notice, Output, Owner, Service, Step};
 use crate::cluster::{self, Outcome};
 use crate::input_log::Writer;
 use crate::setup::{BROKERS, Setup};
@@ -29,6 +29,9 @@ pub struct Host {
     outputs: mpsc::UnboundedSender<Output>,
 }
 
+/// Finds the process of a connection, given its own port and the one that it has connected to. It may block.
+pub type FindOwner = fn(u16, u16) -> Option<Owner>;
+
 /// Passes steps to the cluster, from any thread.
 pub struct Steps(Arc<Inbox>);
 
@@ -40,7 +43,7 @@ impl Steps {
 
 impl Host {
     /// Binds the ports. `notify` gets the cluster's notices.
-    pub fn bind(mut setup: Setup, notify: fn(Notice)) -> Result<Host, String> {
+    pub fn bind(mut setup: Setup, notify: fn(Notice), find_owner: FindOwner) -> Result<Host, String> {
         let mut brokers = BTreeMap::new();
         for (id, number) in BROKERS.into_iter().zip(&mut setup.ports.brokers) {
             brokers.insert(id, Port::reserve(number)?);
@@ -51,7 +54,7 @@ impl Host {
         let (inbox, (outputs, receiver)) = (Inbox::with_clock(), mpsc::unbounded_channel());
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|why| format!("cannot start the network thread: {why}"))?;
-        let network = Network { brokers, registry, control, inbox: inbox.clone(), notify };
+        let network = Network { brokers, registry, control, inbox: inbox.clone(), notify, find_owner };
         let failures = inbox.clone();
         std::thread::spawn(move || {
             if let Err(why) = runtime.block_on(network.run(receiver)) {
@@ -107,12 +110,14 @@ struct Network {
     control: Port,
     inbox: Arc<Inbox>,
     notify: fn(Notice),
+    find_owner: FindOwner,
 }
 
 impl Network {
     /// Performs the outputs in order, so the ports are open before the notice that the cluster is ready.
     async fn run(mut self, mut outputs: mpsc::UnboundedReceiver<Output>) -> Result<(), String> {
-        let (sockets, requests) = (Sockets::new(&self.inbox), control::Requests::new(&self.inbox));
+        let (sockets, requests) =
+            (Sockets::new(&self.inbox, self.find_owner), control::Requests::new(&self.inbox));
         self.registry.open(sockets.acceptor(Service::Registry))?;
         self.control.open(requests.acceptor())?;
         while let Some(output) = outputs.recv().await {

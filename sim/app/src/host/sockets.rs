@@ -1,5 +1,6 @@
 //! Copies the bytes of the application's connections to and from the cluster.
 
+use super::FindOwner;
 use super::inbox::Inbox;
 use crate::bridge::{CHUNK_BYTES, Closing, Input, Service, WINDOW_BYTES};
 use bytes::Bytes;
@@ -16,6 +17,7 @@ const READ_BYTES: usize = 128 << 10;
 
 pub(super) struct Sockets {
     inbox: Arc<Inbox>,
+    find_owner: FindOwner,
     accepted: AtomicU32,
     /// The process's limit of file descriptors bounds them.
     open: Mutex<BTreeMap<u32, Socket>>,
@@ -29,8 +31,13 @@ struct Socket {
 }
 
 impl Sockets {
-    pub(super) fn new(inbox: &Arc<Inbox>) -> Arc<Sockets> {
-        Arc::new(Sockets { inbox: inbox.clone(), accepted: AtomicU32::new(1), open: Mutex::default() })
+    pub(super) fn new(inbox: &Arc<Inbox>, find_owner: FindOwner) -> Arc<Sockets> {
+        Arc::new(Sockets {
+            inbox: inbox.clone(),
+            find_owner,
+            accepted: AtomicU32::new(1),
+            open: Mutex::default(),
+        })
     }
 
     pub(super) fn acceptor(self: &Arc<Sockets>, service: Service) -> impl Fn(TcpStream) + use<> {
@@ -60,6 +67,12 @@ impl Sockets {
         let connection = self.accepted.fetch_add(1, Ordering::Relaxed);
         let ((writes, queue), window) = (mpsc::unbounded_channel(), Arc::new(Semaphore::new(WINDOW_BYTES)));
         self.lock().insert(connection, Socket { writes, window: window.clone() });
+        let find = self.find_owner;
+        if let (Ok(from), Ok(to)) = (stream.peer_addr(), stream.local_addr())
+            && let Ok(Some(owner)) = tokio::task::spawn_blocking(move || find(from.port(), to.port())).await
+        {
+            self.inbox.push(Input::Owner(connection, owner));
+        }
         self.inbox.push(Input::Accepted(connection, service));
         let (reader, writer) = stream.split();
         let closing = tokio::select! {

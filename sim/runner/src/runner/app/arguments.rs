@@ -1,14 +1,18 @@
 //! The options of `app`, `serve` and `replay`. The doc comments are the text of `--help`.
 
 use clap::{Args, value_parser};
-use sim_app::fault::{Fault, Kind};
-use sim_app::{Ports, Setup, mix, parse_config};
+use sim_app::fault::{Fault, Kind, MS_MAX};
+use sim_app::plan::Profile;
+use sim_app::{FINDINGS, Finding, Ports, Services, Setup, mix, parse_config};
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
 const DISK_MB: u64 = 512;
 const OUT: &str = "tidemark-sim-reports";
 const TIMEOUT_SECONDS: u32 = 120;
+const INSTANCES: u32 = 2;
+const OUTAGE_MS: u64 = 15_000;
 
 #[derive(Clone, Debug, Args)]
 pub struct ClusterArguments {
@@ -24,6 +28,9 @@ pub struct ClusterArguments {
     /// Create this topic at the start. Can be repeated
     #[arg(long = "topic", value_name = "NAME[:PARTITIONS]", value_parser = parse_topic)]
     topics: Vec<(String, i32)>,
+    /// Set a config of a topic, which is created at the start. Can be repeated
+    #[arg(long = "topic-config", value_name = "NAME:KEY=VALUE", value_parser = parse_topic_config)]
+    topic_configs: Vec<[String; 3]>,
     /// Set a config of all brokers. Can be repeated
     #[arg(long = "config", value_name = "KEY=VALUE", value_parser = parse_config)]
     configs: Vec<(String, String)>,
@@ -36,9 +43,12 @@ pub struct ClusterArguments {
     /// The directory for the report and the input log of a failed run
     #[arg(long, value_name = "DIR", default_value = OUT)]
     pub out: PathBuf,
-    /// Fail a run that has a finding, such as duplicates
+    /// Fail a run that has a finding, such as duplicates, or that has tested nothing
     #[arg(long)]
     pub strict: bool,
+    /// A finding that --strict accepts, in all topics or in one. FINDING may be `all`. Can be repeated
+    #[arg(long = "allow", value_name = "FINDING[:TOPIC]", value_parser = parse_allowed)]
+    allowed: Vec<String>,
     /// Also check the brokers' invariants, which is slower
     #[arg(long)]
     invariants: bool,
@@ -51,6 +61,21 @@ pub struct AppArguments {
     pub runs: Option<u32>,
     #[command(flatten)]
     pub cluster: ClusterArguments,
+    /// A shell command that keeps running beside COMMAND, and whose instances the faults hit. Can be repeated
+    #[arg(long = "service", value_name = "SHELL", conflicts_with_all = ["kill", "pause"])]
+    pub services: Vec<String>,
+    /// The instances of each service. With 1, no seed adds another [default: 2]
+    #[arg(long, value_name = "N", requires = "services", value_parser = value_parser!(u32).range(1..=32))]
+    instances: Option<u32>,
+    /// A shell command that succeeds once the services are ready [default: they have joined their groups]
+    #[arg(long, value_name = "SHELL", requires = "services")]
+    pub ready: Option<String>,
+    /// The time of the long outages, which should outlast the clients' timeouts
+    #[arg(long, value_name = "MS", default_value_t = OUTAGE_MS, value_parser = value_parser!(u64).range(1..=MS_MAX))]
+    outage_ms: u64,
+    /// What the run without faults has shown.
+    #[arg(skip)]
+    pub profile: Option<Profile>,
     /// Also kill the command after a fetch or around a commit, and start it again
     #[arg(long, conflicts_with = "faults")]
     pub kill: bool,
@@ -67,9 +92,9 @@ pub struct AppArguments {
     #[arg(long, value_name = "SECONDS", default_value_t = TIMEOUT_SECONDS)]
     #[arg(value_parser = value_parser!(u32).range(1..))]
     pub timeout: u32,
-    /// The time for running a failed command again with fewer faults
-    #[arg(long, value_name = "SECONDS", default_value_t = 30)]
-    pub shrink_seconds: u32,
+    /// The time for running a failed command again with fewer faults [default: four runs, at least 30]
+    #[arg(long, value_name = "SECONDS")]
+    pub shrink_seconds: Option<u32>,
     /// Do not run a failed command again
     #[arg(long)]
     pub no_shrink: bool,
@@ -115,16 +140,51 @@ fn parse_topic(text: &str) -> Result<(String, i32), String> {
     Ok((name.into(), partitions.ok_or("the number of partitions must be 1 or more")?))
 }
 
+fn parse_topic_config(text: &str) -> Result<[String; 3], String> {
+    let parts = text.split_once(':').and_then(|(topic, config)| Some((topic, config.split_once('=')?)));
+    let (topic, (key, value)) =
+        parts.ok_or("expected NAME:KEY=VALUE, such as users:cleanup.policy=compact")?;
+    Ok([topic, key, value].map(String::from))
+}
+
+fn parse_allowed(text: &str) -> Result<String, String> {
+    match text.split(':').next().unwrap_or_default() {
+        name if name == "all" || FINDINGS.contains(&name) => Ok(text.into()),
+        name => Err(format!("unknown finding {name:?}; expected one of {}, all", FINDINGS.join(", "))),
+    }
+}
+
 impl ClusterArguments {
-    /// `default` stands for a missing `--faults`, and `further` adds kinds.
-    pub fn setup(&self, default: &str, further: &[Kind]) -> Setup {
+    pub fn allows(&self, finding: &Finding) -> bool {
+        self.allowed.iter().any(|allowed| {
+            let (name, topic) =
+                allowed.split_once(':').map_or((&**allowed, None), |(name, it)| (name, Some(it)));
+            (name == "all" || name == finding.name) && (topic.is_none() || topic == finding.topic.as_deref())
+        })
+    }
+
+    /// The kinds that a seed draws from. `default` stands for a missing `--faults`.
+    pub fn drawn_kinds(&self, default: &str) -> Vec<Kind> {
         let names = self.kinds.iter().map(String::as_str).chain(self.kinds.is_empty().then_some(default));
-        let kinds: Vec<Kind> = names.flat_map(mix::kinds).flatten().chain(further.iter().copied()).collect();
-        let seed = self.seed.unwrap_or(0);
+        names.flat_map(mix::kinds).flatten().filter(|_| self.faults.is_empty()).collect()
+    }
+
+    /// The kinds that `--faults` has by their own names.
+    pub fn named_kinds(&self) -> impl Iterator<Item = Kind> {
+        self.kinds.iter().filter(|name| *name != "default").flat_map(|name| mix::kinds(name)).flatten()
+    }
+
+    /// `draw` gives the faults of a seed.
+    pub fn setup(&self, draw: impl FnOnce(u64) -> Vec<Fault>) -> Setup {
+        let (seed, mut topic_configs) = (self.seed.unwrap_or(0), BTreeMap::<_, BTreeMap<_, _>>::new());
+        for [topic, key, value] in self.topic_configs.clone() {
+            topic_configs.entry(topic).or_default().insert(key, value);
+        }
         Setup {
             seed,
-            faults: if self.faults.is_empty() { mix::draw(seed, &kinds) } else { self.faults.clone() },
-            topics: self.topics.iter().cloned().collect(),
+            faults: if self.faults.is_empty() { draw(seed) } else { self.faults.clone() },
+            topics: topic_configs.keys().map(|name| (name.clone(), 1)).chain(self.topics.clone()).collect(),
+            topic_configs,
             configs: self.configs.iter().cloned().collect(),
             disk_mb: self.disk_mb,
             checks_invariants: self.invariants,
@@ -135,11 +195,32 @@ impl ClusterArguments {
 }
 
 impl AppArguments {
+    pub fn all_instances(&self) -> u32 {
+        self.services.len() as u32 * self.instances.unwrap_or(INSTANCES)
+    }
+
+    /// The kinds that a seed draws from.
+    pub fn drawn_kinds(&self) -> Vec<Kind> {
+        let mut kinds = self.cluster.drawn_kinds("default");
+        kinds.retain(|kind| match kind {
+            Kind::AddInstance if self.instances == Some(1) => {
+                self.cluster.named_kinds().any(|it| it == *kind)
+            }
+            _ => !kind.needs_service() || !self.services.is_empty(),
+        });
+        kinds.extend(
+            [self.kill.then_some(Kind::KillApp), self.pause.then_some(Kind::PauseApp)].iter().flatten(),
+        );
+        kinds
+    }
+
     pub fn cluster_setup(&self) -> Setup {
-        let further = [self.kill.then_some(Kind::KillApp), self.pause.then_some(Kind::PauseApp)];
+        let profile = self.profile.clone().unwrap_or_default();
+        let (programs, commit_wait_ms) = (self.services.len() as u32, profile.commit_wait_ms);
         Setup {
             has_command: true,
-            ..self.cluster.setup("default", &Vec::from_iter(further.into_iter().flatten()))
+            services: Services { programs, instances: self.all_instances(), commit_wait_ms },
+            ..self.cluster.setup(|seed| profile.draw(seed, &self.drawn_kinds(), self.outage_ms))
         }
     }
 
@@ -161,6 +242,14 @@ impl AppArguments {
         it.faults.iter().for_each(|fault| add("fault", Some(fault.to_string())));
         it.topics.iter().for_each(|(name, partitions)| add("topic", Some(format!("{name}:{partitions}"))));
         it.configs.iter().for_each(|(key, value)| add("config", Some(format!("{key}={value}"))));
+        for [topic, key, value] in &it.topic_configs {
+            add("topic-config", Some(format!("{topic}:{key}={value}")));
+        }
+        it.allowed.iter().for_each(|finding| add("allow", Some(finding.clone())));
+        self.services.iter().for_each(|line| add("service", Some(line.clone())));
+        add("instances", self.instances.map(|count| count.to_string()));
+        add("ready", self.ready.clone());
+        add("outage-ms", (self.outage_ms != OUTAGE_MS).then(|| self.outage_ms.to_string()));
         add("port", it.port.map(|port| port.to_string()));
         add("disk-mb", (it.disk_mb != DISK_MB).then(|| it.disk_mb.to_string()));
         add("out", (it.out.as_os_str() != OUT).then(|| it.out.display().to_string()));

@@ -17,7 +17,10 @@ fn the_repeated_run_has_the_same_options() {
                 --config num.partitions=4 --disk-mb 9 --out o --timeout 5 --setup s --check c --strict \
                 --invariants -- test --seed 1";
     let all = parse(line.split(' '));
-    for arguments in [all.with_faults(&[]), all.with_faults(&all.cluster_setup().faults), all] {
+    let line = "app --seed 0 --service a --service b --instances 3 --ready r --outage-ms 9 --allow all:t \
+                --topic-config t:cleanup.policy=compact,delete -- test";
+    let (services, fault) = (parse(line.split(' ')), "kill-app@fetch:2:5ms".parse().unwrap());
+    for arguments in [all.with_faults(&[]), all.with_faults(&[fault]), all, services] {
         let again = parse(arguments.words().iter().map(String::as_str));
         assert_eq!(format!("{again:?}"), format!("{arguments:?}"));
     }
@@ -30,4 +33,12 @@ fn a_shell_reads_a_quoted_word_unchanged() {
         let output = std::process::Command::new("sh").args(["-c", &line]).output().unwrap();
         assert_eq!(String::from_utf8(output.stdout).unwrap(), format!("<{word}>"));
     }
+}
+
+#[test]
+fn a_finding_is_allowed_by_its_name_its_topic_or_both() {
+    let finding = Finding { name: "duplicates".into(), topic: Some("t".into()), ..Finding::default() };
+    let allows = |text| parse(["app", "--allow", text, "true"].into_iter()).cluster.allows(&finding);
+    assert_eq!(["duplicates", "duplicates:t", "all:t"].map(allows), [true; 3]);
+    assert_eq!(["lost_records", "duplicates:u", "all:u"].map(allows), [false; 3]);
 }

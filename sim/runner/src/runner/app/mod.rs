@@ -10,11 +10,14 @@ macro_rules! say {
 
 pub(super) mod arguments;
 mod descendants;
+mod ended;
+mod owners;
 mod process_group;
 pub(super) mod report;
 mod run;
 pub(super) mod search;
 pub(super) mod serve;
+mod services;
 pub(super) mod worker;
 
 use std::time::Duration;

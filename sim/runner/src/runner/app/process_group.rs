@@ -1,10 +1,14 @@
 //! Runs the user's command in a process group of its own, and catches the signals that end the simulator.
 
-use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process_group, setrlimit};
+use super::descendants::Candidates;
+use rustix::process::{
+    Pid, Resource, Rlimit, Signal, getrlimit, kill_process, kill_process_group, setrlimit,
+};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use std::collections::{BTreeSet, VecDeque};
 use std::io::{self, Read, Write};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, mpsc};
@@ -51,8 +55,22 @@ pub(super) fn raise_descriptor_limit() {
 pub(super) fn kill(group: u32) {
     // The kernel sends SIGHUP to a stopped group that loses its parent, so the search comes first.
     let mut groups = [group].into();
-    super::descendants::add_groups(&mut groups);
+    Candidates::list().add_groups(&mut groups);
     send(&mut groups, Signal::KILL);
+}
+
+/// The variable with the application's own directory, given that of its run.
+pub(super) fn directory_variable(run: &Path) -> (&'static str, PathBuf) {
+    ("TIDEMARK_SIM_DIR", run.join("application"))
+}
+
+/// Kills the daemons that the commands of the run with this directory have started.
+pub(super) fn kill_daemons(run: &Path) {
+    let (name, value) = directory_variable(run);
+    for pid in Candidates::list().with_variable(name, &value) {
+        // The process may have exited.
+        let _ = Pid::from_raw(pid as i32).map(|pid| kill_process(pid, Signal::KILL));
+    }
 }
 
 /// Signals the groups and those of their descendants, and remembers these too.
@@ -65,7 +83,7 @@ fn send(groups: &mut BTreeSet<u32>, signal: Signal) {
     };
     // The processes must not go on during the search.
     signal_all(groups, Signal::STOP);
-    super::descendants::add_groups(groups);
+    Candidates::list().add_groups(groups);
     signal_all(groups, signal);
 }
 
@@ -118,6 +136,16 @@ impl ProcessGroup {
         send(&mut self.groups, Signal::CONT);
     }
 
+    pub(super) fn terminate(&mut self) {
+        send(&mut self.groups, Signal::TERM);
+        self.resume();
+    }
+
+    /// Whether a process still has the output open, such as a program whose shell SIGTERM has ended.
+    pub(super) fn has_open_output(&self) -> bool {
+        self.output.as_ref().is_some_and(|it| it.try_recv() == Err(mpsc::TryRecvError::Empty))
+    }
+
     /// Kills all processes, and returns whether the first was still running.
     pub(super) fn kill(&mut self) -> bool {
         let Some(output) = self.output.take() else { return false };
@@ -132,10 +160,9 @@ impl ProcessGroup {
     /// Ends all processes, and returns the last lines of their output.
     pub(super) fn end(mut self) -> String {
         if self.status().is_none() {
-            send(&mut self.groups, Signal::TERM);
-            self.resume();
+            self.terminate();
             let began = Instant::now();
-            while self.status().is_none() && began.elapsed() < GRACE_PERIOD {
+            while (self.status().is_none() || self.has_open_output()) && began.elapsed() < GRACE_PERIOD {
                 std::thread::sleep(super::POLL_INTERVAL);
             }
         }

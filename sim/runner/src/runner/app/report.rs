@@ -3,7 +3,7 @@
 //! A run keeps only its input log. The report comes from a replay, whose hash must be that of the run.
 
 use super::arguments::{ReplayArguments, command_line};
-use super::run::Ended;
+use super::ended::Ended;
 use super::worker::{Message, Order, Worker};
 use super::{INTERRUPTED, POLL_INTERVAL, process_group};
 use crate::report::{APPLICATION, Recording, html};
@@ -33,7 +33,12 @@ pub(super) fn print_failure(ended: &Ended, why: &str) {
     print_causes(&ended.outcome);
 }
 
-fn print_causes(Outcome { findings, violations, .. }: &Outcome) {
+/// The hints of a run in which the application has failed.
+fn hints(outcome: &Outcome) -> &[Finding] {
+    if outcome.failure.is_some() { &outcome.hints } else { &[] }
+}
+
+pub(super) fn print_causes(outcome @ Outcome { findings, violations, .. }: &Outcome) {
     for violation in violations {
         say!("  {} ({}): {}", violation.invariant, violation.checker_name(), violation.what);
     }
@@ -41,14 +46,18 @@ fn print_causes(Outcome { findings, violations, .. }: &Outcome) {
     if findings.len() > FINDINGS_MAX {
         say!("  and {} more findings", findings.len() - FINDINGS_MAX);
     }
+    for alike in hints(outcome).chunk_by(|one, next| one.name == next.name) {
+        alike.iter().for_each(|hint| say!("  hint {}: {}", hint.name, hint.what));
+        say!("    remedy: {}", alike[0].remedy);
+    }
 }
 
 /// Stores the input log and the report of a run in `dir`.
 pub(super) fn save(ended: &Ended, dir: &Path, suffix: &str, repeat: Option<&str>) -> Result<(), String> {
     let log = dir.join(format!("seed-{}{suffix}.inputs", ended.seed));
     create(&log)?;
-    let moved = std::fs::rename(ended.input_log(), &log)
-        .or_else(|_| std::fs::copy(ended.input_log(), &log).map(drop));
+    let moved = std::fs::rename(ended.dir.input_log(), &log)
+        .or_else(|_| std::fs::copy(ended.dir.input_log(), &log).map(drop));
     moved.map_err(|why| format!("{}: {why}", log.display()))?;
     say!("  input log: {}", log.display());
     let page = log.with_extension("html");
@@ -138,10 +147,16 @@ fn late_violations(outcome: &Outcome) -> impl Iterator<Item = Violation> {
         what,
     };
     let panics = outcome.violations.iter().filter(|violation| violation.invariant == "panic");
-    let findings = outcome.findings.iter().map(move |Finding { name, what, remedy, at, lane, .. }| {
-        let connection = if lane.is_empty() { String::new() } else { format!("\nConnection: {lane}") };
-        of_application(name, *at, format!("{}\nRemedy: {remedy}{connection}", what.replacen(". ", ".\n", 1)))
-    });
+    let findings = outcome.findings.iter().chain(hints(outcome)).map(
+        move |Finding { name, what, remedy, at, lane, .. }| {
+            let connection = if lane.is_empty() { String::new() } else { format!("\nConnection: {lane}") };
+            of_application(
+                name,
+                *at,
+                format!("{}\nRemedy: {remedy}{connection}", what.replacen(". ", ".\n", 1)),
+            )
+        },
+    );
     let failure = outcome.failure.iter().map(move |(at, why)| of_application("failure", *at, why.clone()));
     panics.map(|panic| Violation { time: u64::MAX, ..panic.clone() }).chain(findings).chain(failure)
 }

@@ -4,16 +4,15 @@ use super::arguments::ServeArguments;
 use super::run::Run;
 use super::{process_group, report};
 use serde_json::json;
-use sim_app::Phase;
+use sim_app::{Phase, mix};
 use std::io;
 
 pub fn run(
     ServeArguments { cluster, json, until_stdin_closes, record }: &ServeArguments,
 ) -> Result<(), String> {
-    let setup = cluster.setup(if cluster.seed.is_some() { "default" } else { "none" }, &[]);
-    if let Some(fault) = setup.faults.iter().find(|fault| fault.kind.needs_command()) {
-        return Err(format!("{} needs `tidemark-sim app`, which runs the application", fault.kind));
-    }
+    let kinds = cluster.drawn_kinds(if cluster.seed.is_some() { "default" } else { "none" });
+    let setup = cluster.setup(|seed| mix::draw(seed, &kinds));
+    cluster.named_kinds().try_for_each(|kind| setup.allows(kind))?;
     process_group::catch_signals()?;
     let (seed, mut run) = (setup.seed, Run::start(setup, *record)?);
     run.enter(Phase::Faults)?;
@@ -39,8 +38,9 @@ pub fn run(
     // A fixture may close stdin and send a signal too.
     process_group::ignore_signals();
     let ended = run.finish(None)?;
-    let Some(why) = ended.failure(cluster.strict) else {
+    let Some(why) = ended.failure(cluster) else {
         ended.outcome.findings.iter().for_each(report::print_finding);
+        ended.unmet(cluster).for_each(|why| say!("  warning: {why}"));
         return Ok(());
     };
     report::print_failure(&ended, &why);

@@ -2,7 +2,7 @@
 //!
 //! A broker's panic aborts only this process. Its parent still ends the user's command and writes the report.
 
-use super::process_group;
+use super::{owners, process_group};
 use crate::runner::worker::{Process, cause_of_exit};
 use serde::{Deserialize, Serialize};
 use sim_app::{Host, Notice, Outcome, Setup, Step, Steps, input_log};
@@ -26,8 +26,8 @@ pub(super) enum Order {
     /// The only order of a replay.
     Replay(OsString),
     Step(Step),
-    /// The process group that the worker kills if its parent dies.
-    Guard(Option<u32>),
+    /// The process group of an instance or of the command. The worker kills it if its parent dies.
+    Guard(u32, Option<u32>),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -45,11 +45,12 @@ pub fn run(broker: Main) -> Result<(), String> {
     process_group::catch_signals()?;
     process_group::raise_descriptor_limit();
     let outcome = match read_order() {
-        Some(Order::Run { setup, dir, log }) => Host::bind(setup, |notice| write(&Message::Notice(notice)))
-            .and_then(|host| {
+        Some(Order::Run { setup, dir, log }) => {
+            Host::bind(setup, |notice| write(&Message::Notice(notice)), owners::find).and_then(|host| {
                 follow_parent(Some((host.steps(), dir)));
                 host.run(broker, log.as_deref().map(Path::new))
-            }),
+            })
+        }
         Some(Order::Replay(log)) => {
             follow_parent(None);
             input_log::replay(log.as_ref(), broker, Timeline::of_lines(|line| write(&Message::Line(line))))
@@ -73,16 +74,19 @@ fn write(message: &Message) {
 /// Passes on the steps of a run. If the parent dies, it removes the command and the run's directory.
 fn follow_parent(run: Option<(Steps, OsString)>) {
     std::thread::spawn(move || {
-        let mut guarded = None;
         while let Some(order) = read_order() {
             match (order, &run) {
                 (Order::Step(step), Some((steps, _))) => steps.send(step),
-                (Order::Guard(group), _) => guarded = group,
+                (Order::Guard(instance, Some(group)), _) => _ = owners::groups().insert(instance, group),
+                (Order::Guard(instance, None), _) => _ = owners::groups().remove(&instance),
                 _ => unreachable!("a worker has one run"),
             }
         }
-        guarded.into_iter().for_each(process_group::kill);
-        let _ = run.map(|(_, dir)| std::fs::remove_dir_all(dir));
+        owners::groups().values().copied().for_each(process_group::kill);
+        if let Some((_, dir)) = run {
+            process_group::kill_daemons(dir.as_ref());
+            let _ = std::fs::remove_dir_all(dir);
+        }
         std::process::exit(1);
     });
 }

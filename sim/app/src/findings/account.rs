@@ -1,0 +1,146 @@
+//! Which process has got and committed which records of a partition.
+//!
+//! A Fetch request names no group. But a consumer asks for its group's offset before it fetches, so a read
+//! belongs to the group for which its process has last done that.
+
+use super::finding::Origin;
+use super::{Analysis, Sent};
+use crate::bridge::{COMMAND, Owner};
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// The reads of one partition.
+#[derive(Default)]
+pub(super) struct Account {
+    /// In the order of their starts.
+    pub reads: Vec<Read>,
+    /// Only connections with a known process count.
+    readers: BTreeMap<Owner, Reader>,
+}
+
+/// Consecutive offsets that one process has got for a group. Its client may not have passed all of them on.
+pub(super) struct Read {
+    pub group: String,
+    /// Its first Fetch request.
+    pub origin: Origin,
+    pub offsets: Range<i64>,
+    /// The group's offset before it, or -1.
+    pub found: i64,
+    /// Whether it starts at an offset from ListOffsets, as after a reset.
+    pub is_listed: bool,
+    /// The offsets that its latest commit has added.
+    pub last_commit: Option<Range<i64>>,
+    /// When its process ended, if this was that process's latest read.
+    pub ended_at: Option<u64>,
+}
+
+#[derive(Default)]
+struct Reader {
+    /// The offset of each group that the process has asked for. With several, its reads are ambiguous.
+    groups: BTreeMap<String, i64>,
+    listed: Option<i64>,
+    /// The offset of its next fetch; `None` before the first.
+    position: Option<i64>,
+    /// The index of its latest read.
+    read: Option<usize>,
+    has_ended: bool,
+}
+
+/// How far the services have read a partition for a group.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Position {
+    /// Where the latest read has started.
+    pub start: Option<i64>,
+    /// The highest position of a running instance.
+    pub fetched: i64,
+}
+
+impl Account {
+    pub fn entries(&self) -> usize {
+        self.reads.len() + self.readers.values().map(|reader| 1 + reader.groups.len()).sum::<usize>()
+    }
+
+    pub fn got_committed(&mut self, group: &str, offset: i64, sent: &Sent) -> Option<()> {
+        self.readers.entry(sent.owner?).or_default().groups.insert(group.into(), offset);
+        Some(())
+    }
+
+    pub fn listed(&mut self, offset: i64, sent: &Sent) -> Option<()> {
+        self.readers.get_mut(&sent.owner?)?.listed = Some(offset);
+        Some(())
+    }
+
+    pub fn fetches_from(&mut self, offset: i64, sent: &Sent) -> Option<()> {
+        let reader = self.readers.get_mut(&sent.owner?)?;
+        if reader.position.replace(offset) == Some(offset) {
+            return None;
+        }
+        reader.read = None;
+        let (group, found) = reader.groups.first_key_value().filter(|_| reader.groups.len() == 1)?;
+        reader.read = Some(self.reads.len());
+        self.reads.push(Read {
+            group: group.clone(),
+            origin: Origin::of(sent),
+            offsets: offset..offset,
+            found: *found,
+            is_listed: reader.listed.take() == Some(offset),
+            last_commit: None,
+            ended_at: None,
+        });
+        Some(())
+    }
+
+    /// Records a response with the records below `end`.
+    pub fn delivered(&mut self, end: i64, sent: &Sent) -> Option<()> {
+        let reader = self.readers.get_mut(&sent.owner?)?;
+        reader.position = Some(end);
+        let offsets = &mut self.reads[reader.read?].offsets;
+        offsets.end = offsets.end.max(end);
+        Some(())
+    }
+
+    pub fn committed(&mut self, group: &str, offset: i64, sent: &Sent) -> Option<()> {
+        let reader = self.readers.get_mut(&sent.owner?)?;
+        let before = std::mem::replace(reader.groups.get_mut(group)?, offset);
+        let read = &mut self.reads[reader.read?];
+        let added = before.max(read.offsets.start)..offset;
+        (!added.is_empty()).then(|| read.last_commit = Some(added))
+    }
+}
+
+impl Analysis {
+    /// Records that all processes of an instance have ended.
+    pub fn instance_ended(&mut self, instance: u32, at: u64) {
+        for Account { reads, readers } in self.partitions.values_mut().map(|it| &mut it.history.account) {
+            for (_, reader) in
+                readers.iter_mut().filter(|(owner, it)| owner.instance == instance && !it.has_ended)
+            {
+                reader.has_ended = true;
+                reader.read.into_iter().for_each(|read| reads[read].ended_at = Some(at));
+            }
+        }
+    }
+
+    /// By group, topic and partition, for each offset that a service has asked for.
+    pub fn service_positions(&self) -> BTreeMap<(String, String, i32), Position> {
+        let mut positions = BTreeMap::<_, Position>::new();
+        for (partition, state) in &self.partitions {
+            let Account { reads, readers } = &state.history.account;
+            for (_, reader) in readers.iter().filter(|(owner, _)| owner.instance != COMMAND) {
+                for group in reader.groups.keys() {
+                    let position = positions
+                        .entry((group.clone(), partition.topic.clone(), partition.index))
+                        .or_default();
+                    position.start = reads.iter().rfind(|it| it.group == *group).map(|it| it.offsets.start);
+                    position.fetched =
+                        position.fetched.max(reader.position.filter(|_| !reader.has_ended).unwrap_or(0));
+                }
+            }
+        }
+        positions
+    }
+}
+
+#[cfg(test)]
+#[path = "account_test.rs"]
+mod tests;

@@ -1,0 +1,147 @@
+//! Draws the faults of a seed from what a run without faults has shown.
+//!
+//! One fault can hide another: the redelivery after a rebalance replaces a record that a kill has lost. So a
+//! seed takes its faults from one row, and most rows have one kind. Consecutive seeds take the rows in turn,
+//! and each spreads its faults over the whole run.
+
+use crate::fault::Fault;
+use crate::fault::Kind::{self, *};
+use crate::fault::Trigger::{self, *};
+use serde::{Deserialize, Serialize};
+use sim_runtime::random::Stream;
+use std::collections::BTreeMap;
+
+/// The longest time that the application gets for a fetch before it is killed.
+const AFTER_FETCH_MS_MAX: u64 = 200;
+/// A run gets a further fault for each such period that it lasts.
+const SECONDS_PER_FAULT: u64 = 30;
+/// It gets a further lost response, which costs little time, for this many requests.
+const REQUESTS_PER_LOST_RESPONSE: u64 = 40;
+
+/// What a run has shown of an application.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Profile {
+    /// How often each trigger has occurred.
+    pub triggers: BTreeMap<Trigger, u32>,
+    pub seconds: u64,
+    /// How long a further run should wait for services that have fetched all records to commit them.
+    pub commit_wait_ms: Option<u64>,
+}
+
+struct Row {
+    /// Each kind with its triggers, of which the most promising is first.
+    kinds: &'static [(Kind, &'static [Trigger])],
+    /// The faults of each kind in a short run.
+    count: u64,
+    /// Whether they should outlast the clients' timeouts.
+    is_long: bool,
+}
+
+const fn row(count: u64, kinds: &'static [(Kind, &'static [Trigger])]) -> Row {
+    Row { kinds, count, is_long: false }
+}
+
+const WRITES: &[Trigger] = &[Produce, EndTxn, OffsetCommit, TxnOffsetCommit, Fetch];
+const COMMITS: &[Trigger] = &[TxnOffsetCommit, OffsetCommit, EndTxn, ShareAcknowledge];
+const BEFORE_COMMIT: &[Trigger] = &[Fetch, TxnOffsetCommit, OffsetCommit, EndTxn, ShareAcknowledge, Produce];
+const AROUND_COMMIT: &[Trigger] =
+    &[OffsetCommitResponse, EndTxnResponse, OffsetCommit, EndTxn, ShareAcknowledge, Fetch, TxnOffsetCommit];
+/// The first of them precedes the group's first commit.
+const DURING_WORK: &[Trigger] =
+    &[OffsetCommit, EndTxn, OffsetCommitResponse, Fetch, Produce, ShareAcknowledge];
+
+/// Ten seeds try all of them.
+const ROWS: [Row; 10] = [
+    row(3, &[(LoseResponse, WRITES)]),
+    row(3, &[(KillInstance, DURING_WORK), (KillApp, AROUND_COMMIT)]),
+    row(2, &[(PowerLoss, &[Produce, EndTxnResponse, OffsetCommit, Fetch])]),
+    row(2, &[(Rebalance, &[Fetch, OffsetCommit, TxnOffsetCommit])]),
+    Row { is_long: true, ..row(1, &[(CutNetwork, WRITES), (RegistryDown, &[Registry])]) },
+    row(2, &[(PauseInstance, BEFORE_COMMIT), (PauseApp, BEFORE_COMMIT), (ExpireMember, BEFORE_COMMIT)]),
+    row(
+        1,
+        &[
+            (StopInstance, &[Fetch, Produce, OffsetCommit]),
+            (AddInstance, BEFORE_COMMIT),
+            (AddPartitions, &[Produce, Fetch]),
+        ],
+    ),
+    row(
+        1,
+        &[
+            (KillBroker, &[Connect, Metadata, InitProducerId]),
+            (MoveCoordinator, &[SyncGroup, JoinGroup, InitProducerId]),
+            (CutNetwork, &[OffsetFetch, Metadata, JoinGroup]),
+            (RegistryDown, &[Registry]),
+        ],
+    ),
+    row(
+        1,
+        &[
+            (MoveLeader, &[Produce, Fetch]),
+            (MoveCoordinator, COMMITS),
+            (CutNetwork, &[EndTxnResponse, ProduceResponse, OffsetCommitResponse, Fetch]),
+            (KillBroker, &[ProduceResponse, EndTxn, Fetch]),
+            (RestartBroker, WRITES),
+            (Throttle, &[Produce]),
+            (SlowNetwork, &[Produce, Fetch]),
+        ],
+    ),
+    row(2, &[(IsolateInstance, WRITES)]),
+];
+
+impl Profile {
+    fn count(&self, trigger: Trigger) -> u64 {
+        self.triggers.get(&trigger).map_or(0, |count| u64::from(*count))
+    }
+
+    /// The kinds of a row that can hit the application, each with the triggers that occur.
+    fn usable(&self, row: &Row, kinds: &[Kind]) -> Vec<(Kind, Vec<Trigger>)> {
+        let has_target = |kind| self.count(JoinGroup) > 0 || !matches!(kind, Rebalance | ExpireMember);
+        let occurs = |kind, on| Fault::new(kind, on, 1).trigger().is_some_and(|it| self.count(it) > 0);
+        let allowed = row.kinds.iter().filter(|(kind, _)| kinds.contains(kind) && has_target(*kind));
+        allowed
+            .map(|&(kind, all)| (kind, Vec::from_iter(all.iter().copied().filter(|on| occurs(kind, *on)))))
+            .filter(|(_, triggers)| !triggers.is_empty())
+            .collect()
+    }
+
+    /// The faults of a seed, from these kinds. The longest lasts `outage_ms`.
+    pub fn draw(&self, seed: u64, kinds: &[Kind], outage_ms: u64) -> Vec<Fault> {
+        let rows = ROWS.iter().map(|row| (row, self.usable(row, kinds)));
+        let rows = Vec::from_iter(rows.filter(|(_, usable)| !usable.is_empty()));
+        let Some(round) = seed.checked_div(rows.len() as u64) else { return Vec::new() };
+        let ((row, usable), mut faults) = (&rows[(seed % rows.len() as u64) as usize], Vec::new());
+        for (kind, triggers) in usable {
+            let mut stream = Stream::new(seed, &format!("application/{kind}"));
+            let further = match kind {
+                LoseResponse => {
+                    (self.count(triggers[0]) / REQUESTS_PER_LOST_RESPONSE).min(5 + self.seconds / 3)
+                }
+                _ if row.is_long => 0,
+                _ => self.seconds / SECONDS_PER_FAULT / usable.len() as u64,
+            };
+            let count = row.count + further;
+            for part in 0..count {
+                let on = triggers[(round.wrapping_add(part) % triggers.len() as u64) as usize];
+                let is_first = part == 0 && round == 0 && (row.count > 1 || on.is_of_start());
+                // Requests merge after a fault, so the last ones may not occur again.
+                let all = self.count(on) - self.count(on) / 20;
+                let (after, last) = (all * part / count, all * (part + 1) / count);
+                let nth = if is_first { 1 } else { stream.between(after + 1, last.max(after + 1)) };
+                let ms = match (kind, on) {
+                    (KillApp | KillInstance | StopInstance, Fetch) => {
+                        Some(stream.between(1, AFTER_FETCH_MS_MAX))
+                    }
+                    _ => row.is_long.then_some(outage_ms),
+                };
+                faults.push(Fault { ms, ..Fault::new(*kind, on, nth as u32) });
+            }
+        }
+        faults
+    }
+}
+
+#[cfg(test)]
+#[path = "plan_prop.rs"]
+mod properties;

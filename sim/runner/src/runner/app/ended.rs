@@ -1,0 +1,87 @@
+//! A run that has ended, and whether it has failed.
+
+use super::arguments::ClusterArguments;
+use super::process_group;
+use sim_app::Outcome;
+use sim_app::fault::Fault;
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::time::Duration;
+use tempfile::TempDir;
+
+pub(super) const NO_CONNECTION: &str =
+    "the command never connected to the brokers in KAFKA_BOOTSTRAP_SERVERS";
+/// In the text of a failure, this precedes the output of each process other than the one that has failed.
+pub(super) const OTHER_OUTPUT: &str = "\n\nThe last output of ";
+
+/// The files of a run. Dropping it deletes them, and kills the run's daemons.
+pub(super) struct RunDir(pub(super) TempDir);
+
+impl RunDir {
+    pub(super) fn input_log(&self) -> PathBuf {
+        self.0.path().join("inputs")
+    }
+}
+
+impl Drop for RunDir {
+    fn drop(&mut self) {
+        process_group::kill_daemons(self.0.path());
+    }
+}
+
+pub(super) struct Ended {
+    pub(super) seed: u64,
+    pub(super) outcome: Outcome,
+    pub(super) time: Duration,
+    pub(super) dir: RunDir,
+}
+
+impl Ended {
+    /// Why the run failed, in one line.
+    pub(super) fn failure(&self, arguments: &ClusterArguments) -> Option<String> {
+        let Outcome { failure, findings, violations, connections, profile, .. } = &self.outcome;
+        if !violations.is_empty() || findings.iter().any(|finding| finding.is_broker_bug) {
+            return Some("the cluster failed, which is no fault of the application".into());
+        }
+        if let Some((_, why)) = failure {
+            return Some(why.lines().next().unwrap_or_default().into());
+        }
+        let finding = findings.iter().find(|it| !arguments.allows(it));
+        let is_unconnected = *connections == 0 && profile.triggers.is_empty();
+        (finding.map(|it| format!("the cluster found {}", it.name)))
+            .or_else(|| is_unconnected.then(|| NO_CONNECTION.into()))
+            .or_else(|| self.unmet(arguments).next())
+            .filter(|_| arguments.strict)
+    }
+
+    /// A sentence for each fault that the user has asked for in vain.
+    pub(super) fn unmet<'a>(&'a self, arguments: &'a ClusterArguments) -> impl Iterator<Item = String> {
+        let chosen = arguments.faults.iter().filter(|it| !self.outcome.injected.contains(it));
+        let describe =
+            |fault: &Fault| format!("{fault} was not injected, for lack of such a request or of a target");
+        chosen.chain(&self.outcome.unmet).map(describe)
+    }
+
+    /// The last output of the process that has failed.
+    pub(super) fn output(&self) -> &str {
+        let text = self.outcome.failure.as_ref().and_then(|(_, text)| text.split(OTHER_OUTPUT).next());
+        text.and_then(|text| text.split_once('\n')).map_or("", |(_, output)| output)
+    }
+}
+
+/// What tells one failure from another with the same exit code: the words of the line that names a failed
+/// test, or else of the last line. Words with digits vary between runs, as do librdkafka's log and a stack.
+pub(super) fn signature(output: &str) -> BTreeSet<&str> {
+    let test = output.lines().find(|line| line.starts_with("FAILED ") || line.starts_with("--- FAIL"));
+    let line = test.or_else(|| output.lines().rfind(|line| !line.starts_with(['%', ' ', '\t'])));
+    let words = line.unwrap_or_default().split_whitespace().filter(|word| !word.contains("tidemark-sim-"));
+    words
+        .filter(|word| !word.contains(char::is_numeric))
+        .map(|word| word.trim_matches(|c: char| !c.is_alphabetic()))
+        .filter(|word| !word.is_empty())
+        .collect()
+}
+
+#[cfg(test)]
+#[path = "ended_test.rs"]
+mod tests;
