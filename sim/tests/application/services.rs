@@ -16,7 +16,7 @@ fn lacks_kcat() -> bool {
     let Err(why) = std::process::Command::new("kcat").arg("-V").output() else { return false };
     assert!(std::env::var("CI").as_deref() != Ok("true"), "cannot run kcat: {why}");
     // The test harness hides the output of `eprintln!`.
-    writeln!(std::io::stderr(), "skipped: cannot run kcat: {why}").unwrap();
+    writeln!(std::io::stderr().lock(), "skipped: cannot run kcat: {why}").unwrap();
     true
 }
 
