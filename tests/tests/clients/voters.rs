@@ -53,7 +53,11 @@ fn replace_the_only_voter(first: Software, joining: Software) {
     create_topic(&cluster, "removed");
     assert_eq!(voters(&cluster), [2, 3]);
     for id in [1, 2, 3] {
-        cluster.kill(id);
+        match first {
+            // Kafka refuses a directory that has a journal.
+            Kafka(_) if id > 1 => cluster.stop(id),
+            _ => cluster.kill(id),
+        }
     }
     cluster.start(&[2, 3], first);
     create_topic(&cluster, "restarted");
