@@ -199,6 +199,8 @@ impl Counts {
             Event::LoggedIn => all.logins.add(1),
             Event::LoginFailed => all.failed_logins.add(1),
             Event::Denied { .. } => all.denied_operations.add(1),
+            Event::DirectoryFailed { why, .. } => self.observe(&Event::Fenced(*why)),
+            Event::Moved { .. } => {}
             Event::Fenced(OfflineReason::SyncFailed) => all.directories_fenced_by_sync.add(1),
             Event::Fenced(OfflineReason::WriteFailed) => all.directories_fenced_by_write.add(1),
             Event::Fenced(OfflineReason::Unreadable) => all.directories_fenced_by_read.add(1),

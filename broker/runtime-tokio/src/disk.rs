@@ -51,6 +51,10 @@ pub struct TokioLock {
 impl TokioDisk {
     pub(crate) fn root_at(platform: &'static dyn Platform, data_dir: &Path) -> io::Result<TokioDisk> {
         create_durably(platform, data_dir)?;
+        TokioDisk::existing_at(platform, data_dir)
+    }
+
+    pub(crate) fn existing_at(platform: &'static dyn Platform, data_dir: &Path) -> io::Result<TokioDisk> {
         let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
         let root = rustix::fs::open(data_dir, flags, Mode::empty())?;
         let file_system = platform.file_system(root.as_fd());

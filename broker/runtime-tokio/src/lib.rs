@@ -64,6 +64,7 @@ pub use sync_strategy::Strategy;
 pub use threads::{Threads, descriptors_max};
 
 use counters::Counts;
+use dir_io::DirIo;
 use lookups::Lookups;
 use model::time::Instant;
 use platform::Platform;
@@ -75,8 +76,8 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, Weak};
 use std::task::{Context, Poll};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use thread_pool::ThreadPool;
@@ -100,6 +101,8 @@ struct Shared {
     lookups: Lookups,
     /// For CPU-bound work, and for files outside the data directory.
     compute: Arc<ThreadPool>,
+    /// The threads of the further data directories that are in use.
+    other_dirs: Mutex<Vec<Weak<DirIo>>>,
 }
 
 impl TokioRuntime {
@@ -122,8 +125,15 @@ impl TokioRuntime {
             counts: Counts::default(),
             lookups: Lookups::new()?,
             compute: Arc::new(ThreadPool::new("tidemark-compute", blocking_max)?),
+            other_dirs: Mutex::default(),
         };
         Ok(TokioRuntime { shared: Arc::new(shared), disk, loggers: None })
+    }
+
+    /// The threads and counters of each data directory.
+    fn dir_ios(&self) -> Vec<Arc<DirIo>> {
+        let others = self.shared.other_dirs.lock().expect("no panic holds the lock");
+        [self.disk.io.clone()].into_iter().chain(others.iter().filter_map(Weak::upgrade)).collect()
     }
 
     /// Attaches the process's loggers to this runtime.
@@ -208,6 +218,20 @@ impl Runtime for TokioRuntime {
         &self.disk
     }
 
+    async fn open_disk(&self, path: &Path, create: bool) -> io::Result<TokioDisk> {
+        let (platform, path) = (self.disk.io.platform, path.to_owned());
+        let open = if create { TokioDisk::root_at } else { TokioDisk::existing_at };
+        let disk = self.compute(move || open(platform, &path)).await?;
+        let mut others = self.shared.other_dirs.lock().expect("no panic holds the lock");
+        others.retain(|io| io.strong_count() > 0);
+        others.push(Arc::downgrade(&disk.io));
+        Ok(disk)
+    }
+
+    fn boot_of(&self, disk: &TokioDisk) -> Option<String> {
+        disk.boot_id.as_deref().map(str::to_owned)
+    }
+
     async fn read_file(&self, path: &str, bytes_max: usize) -> io::Result<Vec<u8>> {
         let path = path.to_owned();
         self.shared.compute.run(move || config_file::read(&path, bytes_max)).await
@@ -235,12 +259,13 @@ impl Runtime for TokioRuntime {
     }
 
     fn disk_metrics(&self) -> Option<DiskMetrics> {
-        let (fsyncs, (read_bytes, write_bytes)) = (&self.disk.io.fsyncs, process_stats::device_bytes());
+        let (dirs, (read_bytes, write_bytes)) = (self.dir_ios(), process_stats::device_bytes());
+        let buckets = Vec::from_iter(dirs.iter().map(|io| io.fsyncs.buckets()));
         Some(DiskMetrics {
-            fsyncs: fsyncs.buckets(),
-            fsync_nanos: fsyncs.nanos(),
-            congested_nanos: self.disk.io.background.congested_nanos(),
-            background_limit: self.disk.io.background.limit(),
+            fsyncs: std::array::from_fn(|bucket| buckets.iter().map(|counts| counts[bucket]).sum()),
+            fsync_nanos: dirs.iter().map(|io| io.fsyncs.nanos()).sum(),
+            congested_nanos: dirs.iter().map(|io| io.background.congested_nanos()).sum(),
+            background_limit: dirs.iter().map(|io| io.background.limit()).fold(0, u64::saturating_add),
             read_bytes,
             write_bytes,
         })

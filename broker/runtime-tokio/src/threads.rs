@@ -50,14 +50,14 @@ impl Threads {
             timeout,
             Box::pin(async {
                 let rt = TokioRuntime::on(platform::NATIVE, data_dir, self.blocking_max)?;
-                pools = Some((rt.disk.io.clone(), rt.shared.compute.clone()));
-                output = Some(main(rt).await);
+                output = Some(main(rt.clone()).await);
+                pools = Some((rt.dir_ios(), rt.shared.compute.clone()));
                 Ok(())
             }),
         )?;
-        if let Some((dir_io, compute)) = pools {
+        if let Some((dir_ios, compute)) = pools {
             let deadline = Instant::now() + timeout;
-            dir_io.shut_down(deadline);
+            dir_ios.iter().for_each(|dir_io| dir_io.shut_down(deadline));
             compute.shut_down(Some(deadline));
         }
         Ok(output.expect("the future has completed"))

@@ -231,8 +231,23 @@ pub enum Event {
         /// One past the last metadata record.
         end: Offset,
     },
-    /// The log directory went offline. It must not be written to or trusted until the next recovery.
+    /// A failure ends the process. Its log directory must not be written to or trusted until the next
+    /// recovery.
     Fenced(OfflineReason),
+    /// A log directory went offline, and the process continues with the others.
+    DirectoryFailed {
+        /// The directory's position in `log.dirs`.
+        directory: usize,
+        /// The cause.
+        why: OfflineReason,
+    },
+    /// A replica's log is now in another log directory of this broker.
+    Moved {
+        /// The partition.
+        partition: PartitionKey,
+        /// The new directory's position in `log.dirs`.
+        directory: usize,
+    },
     /// The controller or a coordinator compared its state with a replay of its records.
     ReplayChecked(Box<ReplayCheck>),
 }

@@ -47,6 +47,7 @@ use model::time::Instant;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::Arc;
 
 /// The environment of one process. Cheap to clone, and all clones share the same state.
@@ -107,8 +108,21 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     /// directory are preserved, synced or not.
     fn boot(&self) -> Option<String>;
 
-    /// The data directory.
+    /// The data directory. On a node with several, it is the one with the metadata log.
     fn disk(&self) -> &Self::Disk;
+
+    /// Opens a further data directory, by its path in the settings. With `create`, a missing one is created
+    /// durably. It may hang indefinitely, so the caller must apply a timeout.
+    #[doc(hidden)]
+    fn open_disk(&self, _path: &Path, _create: bool) -> impl Future<Output = io::Result<Self::Disk>> + Send {
+        std::future::ready(Err(io::ErrorKind::Unsupported.into()))
+    }
+
+    /// As [`Runtime::boot`], for any of the data directories.
+    #[doc(hidden)]
+    fn boot_of(&self, _disk: &Self::Disk) -> Option<String> {
+        self.boot()
+    }
 
     /// Reads a file outside the data directory that a setting names, such as a keystore. It fails if the file
     /// is not a regular file or is longer than `bytes_max`.
