@@ -3,7 +3,7 @@
 use super::page::Page;
 use super::rows::{ROWS, Row};
 use super::workloads::{Case, Kind, Library, System, WORKLOADS, Workload};
-use super::{comparison, everyday, recovery, volume};
+use super::{comparison, everyday, log_dirs, recovery, volume};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{ArgAction, Parser};
 use std::num::NonZeroUsize;
@@ -45,8 +45,8 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 #[command(bin_name = "cargo xtask bench", no_binary_name = true, args_override_self = true)]
 pub(super) struct Options {
     /// Rows or groups to measure, by default all but comparison, everyday, security, registry, files,
-    /// console, consumer-groups, share-groups, recovery, app and builds. sync-many and inline-write must
-    /// stand alone
+    /// console, consumer-groups, share-groups, recovery, log-dirs, app and builds. sync-many and
+    /// inline-write must stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
     /// Number of pairs for the comparison and every paired row, of rounds for everyday, and of runs for
@@ -79,8 +79,8 @@ pub(super) struct Options {
     /// Run only those cases of the selected workloads that the targets need
     #[arg(long)]
     targets_only: bool,
-    /// Duration of each run [default: 30 or 90 in the comparison, 3 to 10 in everyday, 4 for a workload,
-    /// 1 with --quick]
+    /// Duration of each run [default: 30 or 90 in the comparison, 3 to 10 in everyday, 8 in log-dirs, 4 for a
+    /// workload, 1 with --quick]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=600))]
     seconds: Option<u64>,
     /// A prebuilt broker to measure, instead of building one
@@ -113,8 +113,9 @@ fn names() -> PossibleValuesParser {
     let groups =
         [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, FILES, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS]
             .into_iter()
-            .chain([APP, recovery::NAME])
+            .chain([APP, recovery::NAME, log_dirs::NAME])
             .chain(recovery::ROWS)
+            .chain(log_dirs::ROWS)
             .chain(Page::WORKLOADS.map(Page::name));
     let compared = [comparison::NAME].into_iter().chain(comparison::rows::ROWS.iter().map(|row| row.name));
     PossibleValuesParser::new(compared.chain(everyday_names()).chain(groups).chain(rows).chain(DISK_COSTS))
@@ -123,6 +124,10 @@ fn names() -> PossibleValuesParser {
 fn everyday_names() -> impl Iterator<Item = &'static str> {
     let rows = everyday::rows::ROWS.iter().map(|row| row.name);
     [everyday::NAME].into_iter().chain(everyday::rows::PREFIXES).chain(rows)
+}
+
+fn uses_no_stock_client(name: &str) -> bool {
+    [REGISTRY, FILES, CONSOLE, BUILDS, APP, log_dirs::NAME].contains(&name) || log_dirs::ROWS.contains(&name)
 }
 
 /// Accepts a name that fits in a cell of a Markdown table.
@@ -300,6 +305,11 @@ impl Options {
         self.has_name(recovery::NAME) || self.has_name(row)
     }
 
+    /// Whether a row of the group `log-dirs` is selected. They run only if they or the group are named.
+    pub(super) fn selects_log_dirs(&self, row: &str) -> bool {
+        self.has_name(log_dirs::NAME) || self.has_name(row)
+    }
+
     /// The partition count for a row that has only one.
     pub(super) fn partition_count(&self) -> Option<u64> {
         self.partitions.first().copied()
@@ -323,15 +333,14 @@ impl Options {
     /// Whether the selection needs `tidemark-bench`.
     pub(super) fn needs_generator(&self) -> bool {
         let has_other_clients = |name: &String| {
-            [REGISTRY, FILES, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS, APP].contains(&name.as_str())
+            uses_no_stock_client(name) || [CONSUMER_GROUPS, SHARE_GROUPS].contains(&name.as_str())
         };
         self.names.is_empty() || !self.names.iter().all(has_other_clients)
     }
 
     /// Whether the selection needs neither the load generator nor Apache Kafka.
     pub(super) fn brings_its_own_clients(&self) -> bool {
-        !self.names.is_empty()
-            && self.names.iter().all(|name| [REGISTRY, FILES, CONSOLE, BUILDS, APP].contains(&name.as_str()))
+        !self.names.is_empty() && self.names.iter().all(|name| uses_no_stock_client(name))
     }
 
     fn has_name(&self, name: &str) -> bool {

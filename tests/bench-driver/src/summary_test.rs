@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 const README: &str = "README.md";
 
-const SECTIONS: [&str; 10] = [
+const SECTIONS: [&str; 11] = [
     "volume",
     "three-volumes",
     "fast-volume",
@@ -18,6 +18,7 @@ const SECTIONS: [&str; 10] = [
     "recovery",
     "registry",
     "files",
+    "log-dirs",
     "app",
 ];
 

@@ -39,6 +39,11 @@ pub(super) fn resident_peak(pid: u32) -> Result<u64, String> {
     read(pid, "status", parse_peak)
 }
 
+/// The resident bytes of a process.
+pub(super) fn resident(pid: u32) -> Result<u64, String> {
+    read(pid, "status", |status| parse_bytes(status, "VmRSS:"))
+}
+
 /// The sum of the peak resident bytes of a process and its running descendants. Pages that they share count
 /// once for each.
 pub(super) fn resident_peak_with_children(pid: u32) -> Result<u64, String> {
@@ -74,7 +79,11 @@ fn parse_stat(stat: &str) -> Option<Usage> {
 }
 
 fn parse_peak(status: &str) -> Option<u64> {
-    let value = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
+    parse_bytes(status, "VmHWM:")
+}
+
+fn parse_bytes(status: &str, label: &str) -> Option<u64> {
+    let value = status.lines().find_map(|line| line.strip_prefix(label))?;
     Some(value.trim().strip_suffix(" kB")?.parse::<u64>().ok()? * 1024)
 }
 

@@ -42,6 +42,20 @@ pub(super) struct Model {
 }
 
 impl Model {
+    /// The default model with this bandwidth and size.
+    pub(super) fn with_bandwidth(mibs: u32, volume_gib: u32) -> Model {
+        Model {
+            is_selected: true,
+            file_system: "ext4".to_string(),
+            latency_us: 1000,
+            jitter_us: 0,
+            iops: 3000,
+            mibs,
+            read_ahead_kib: 128,
+            volume_gib,
+        }
+    }
+
     /// The disk's name in the manual's results, if they have a section for it.
     pub(super) fn published_name(&self) -> Option<&'static str> {
         match (&*self.file_system, self.latency_us, self.jitter_us, self.read_ahead_kib, self.iops, self.mibs)
@@ -91,6 +105,34 @@ impl Model {
 pub(super) struct Volume {
     script: Child,
     pub(super) path: PathBuf,
+}
+
+impl Volume {
+    /// Blocks all writes to the file system until the result is dropped.
+    pub(super) fn freeze(&self) -> Result<Frozen, String> {
+        // The script thaws when its standard input closes, which also happens if this process is killed.
+        let script = r#"PATH=$PATH:/usr/sbin:/sbin
+            mountpoint -q "$0" && fsfreeze --freeze "$0" || exit
+            trap '' PIPE; echo frozen; read -r _; fsfreeze --unfreeze "$0""#;
+        let mut command = Command::new("sh");
+        command.args(["-c", script]).arg(&self.path);
+        command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut frozen = Frozen(command.spawn().map_err(|why| format!("sh: {why}"))?);
+        match BufReader::new(frozen.0.stdout.take().expect("stdout is a pipe")).lines().next() {
+            Some(Ok(_)) => Ok(frozen),
+            _ => Err(format!("cannot freeze {}", self.path.display())),
+        }
+    }
+}
+
+/// A frozen volume. Dropping it thaws the volume.
+pub(super) struct Frozen(Child);
+
+impl Drop for Frozen {
+    fn drop(&mut self) {
+        // The wait first closes the script's standard input.
+        let _ = self.0.wait();
+    }
 }
 
 impl Drop for Volume {
