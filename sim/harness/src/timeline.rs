@@ -317,6 +317,10 @@ impl Timeline {
             }
             Event::BrokerFenced { broker, sign, .. } => format!("fenced b{broker}: {sign:?}"),
             Event::Fenced(why) => format!("log directory failed: {why:?}"),
+            Event::DirectoryFailed { directory, why } => format!("log directory {directory} failed: {why:?}"),
+            Event::Moved { partition, directory } => {
+                format!("moved {} to log directory {directory}", name(partition))
+            }
             Event::AclsApplied { end } => format!("authorizes with the metadata below {end}"),
             Event::Denied { api } => format!("denied an operation of API {api}"),
             Event::LoginFailed => "rejected a login".to_owned(),

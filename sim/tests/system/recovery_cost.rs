@@ -1,7 +1,7 @@
 //! Tests what a broker writes so that a recovery and many truncations cost little.
 
 use super::retention::{PRODUCE, run, run_with};
-use crate::disk::{DiskView, Removal};
+use crate::disk::{DiskView, DiskViews, Removal};
 use crate::harness::{self, world_params};
 use crate::runtime::{MachineObserver, run_seed};
 use crate::scenario::distribution::Distribution;
@@ -27,7 +27,7 @@ impl MachineObserver for Counts {
         self.0.lock().unwrap().1 += usize::from(path == RECOVERY_POINTS);
     }
 
-    fn reported(&mut self, _now: u64, event: &Event, _disk: DiskView<'_>) {
+    fn reported(&mut self, _now: u64, event: &Event, _disks: DiskViews<'_>) {
         self.0.lock().unwrap().0 += usize::from(matches!(event, Event::Truncated { .. }));
     }
 }

@@ -7,7 +7,7 @@ use runtime::internal::Event;
 use sim_checkers::checkers::Seen;
 use sim_checkers::oracle::data_dir::power_loss::{self, FileKind};
 use sim_checkers::oracle::data_dir::reports::{Reports, Verdict};
-use sim_runtime::disk::{DiskView, Removal};
+use sim_runtime::disk::{DiskView, DiskViews, Removal};
 use sim_runtime::runtime::{MachineObserver, NodeHandle};
 use std::sync::{Arc, Weak};
 
@@ -51,8 +51,8 @@ impl MachineObserver for BrokerObserver {
         self.report_verdicts(Instant(now), verdicts);
     }
 
-    fn reported(&mut self, now: u64, event: &Event, disk: DiskView<'_>) {
-        let verdicts = self.reports.event(event, disk);
+    fn reported(&mut self, now: u64, event: &Event, disks: DiskViews<'_>) {
+        let verdicts = self.reports.event(event, disks);
         self.report_verdicts(Instant(now), verdicts);
     }
 

@@ -33,7 +33,9 @@ pub(super) fn event(event: &Event, text: String, name: impl Fn(PartitionKey) -> 
         Event::BrokerFenced { broker, .. } => {
             return TraceEvent { peers: lanes(&[*broker]), ..TraceEvent::new(Kind::Controller, text) };
         }
-        Event::Fenced(_) => return TraceEvent { error: true, ..TraceEvent::new(Kind::Process, text) },
+        Event::Fenced(_) | Event::DirectoryFailed { .. } => {
+            return TraceEvent { error: true, ..TraceEvent::new(Kind::Process, text) };
+        }
         _ => return TraceEvent::new(Kind::Process, text),
     };
     let (epoch, peers) = match event {

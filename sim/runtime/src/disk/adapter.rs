@@ -3,6 +3,7 @@
 use super::call::DiskCall;
 use super::directory::Inode;
 use super::perform::{DiskRequest, DiskResponse, FileRef};
+use super::state::DiskId;
 use crate::runtime::Process;
 use ::runtime::{
     Disk, DiskError, DiskErrorKind, Entry, File, FileRange, FsyncResults, FsyncTarget, OpenMode,
@@ -12,10 +13,11 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
-/// The disk of a simulated process's machine.
+/// A disk of a simulated process's machine.
 #[derive(Clone)]
 pub struct SimDisk {
-    process: Process,
+    pub(super) process: Process,
+    pub(super) id: DiskId,
     fsync_results: Arc<FsyncResults>,
 }
 
@@ -30,13 +32,14 @@ pub struct SimFile {
 /// A held lock. Released when dropped, or when its process dies.
 pub struct SimLock {
     process: Process,
+    disk: DiskId,
     inode: Inode,
     number: u64,
 }
 
 impl SimDisk {
-    pub(crate) fn new(process: Process) -> SimDisk {
-        SimDisk { process, fsync_results: Arc::default() }
+    pub(super) fn new(process: Process, id: DiskId) -> SimDisk {
+        SimDisk { process, id, fsync_results: Arc::default() }
     }
 
     /// Executes an fsync under the rule that the real disk follows.
@@ -54,7 +57,7 @@ impl SimDisk {
     }
 
     async fn execute(&self, request: DiskRequest) -> Result<(), DiskError> {
-        DiskCall::new(&self.process, request).await.map(DiskResponse::nothing)
+        DiskCall::new(self, request).await.map(DiskResponse::nothing)
     }
 }
 
@@ -64,7 +67,7 @@ impl Disk for SimDisk {
 
     async fn open(&self, path: &Path, mode: OpenMode) -> Result<SimFile, DiskError> {
         let request = DiskRequest::Open { path: path.to_owned(), mode };
-        match DiskCall::new(&self.process, request).await? {
+        match DiskCall::new(self, request).await? {
             DiskResponse::File(file) => {
                 let file = SimFile { disk: self.clone(), file, writable: mode != OpenMode::Read };
                 if matches!(mode, OpenMode::CreateNew | OpenMode::Truncate) {
@@ -77,9 +80,9 @@ impl Disk for SimDisk {
     }
 
     async fn lock(&self, path: &Path) -> Result<SimLock, DiskError> {
-        match DiskCall::new(&self.process, DiskRequest::Lock { path: path.to_owned() }).await? {
+        match DiskCall::new(self, DiskRequest::Lock { path: path.to_owned() }).await? {
             DiskResponse::Lock { inode, number } => {
-                Ok(SimLock { process: self.process.clone(), inode, number })
+                Ok(SimLock { process: self.process.clone(), disk: self.id, inode, number })
             }
             _ => unreachable!("lock returns a lock"),
         }
@@ -90,7 +93,7 @@ impl Disk for SimDisk {
     }
 
     async fn list(&self, path: &Path) -> Result<Vec<Entry>, DiskError> {
-        match DiskCall::new(&self.process, DiskRequest::List { path: path.to_owned() }).await? {
+        match DiskCall::new(self, DiskRequest::List { path: path.to_owned() }).await? {
             DiskResponse::Entries(entries) => Ok(entries),
             _ => unreachable!("list returns entries"),
         }
@@ -121,22 +124,22 @@ impl Disk for SimDisk {
 
     async fn sync_all(&self) -> bool {
         let request = DiskRequest::SyncAll { below: Vec::new() };
-        matches!(DiskCall::new(&self.process, request).await, Ok(DiskResponse::All(true)))
+        matches!(DiskCall::new(self, request).await, Ok(DiskResponse::All(true)))
     }
 
     async fn free(&self) -> Result<u64, DiskError> {
-        match DiskCall::new(&self.process, DiskRequest::Free).await? {
+        match DiskCall::new(self, DiskRequest::Free).await? {
             DiskResponse::Free(bytes) => Ok(bytes),
             _ => unreachable!("free returns a byte count"),
         }
     }
 
     async fn size(&self) -> Result<u64, DiskError> {
-        Ok(self.process.shared.lock().machine(self.process.node).disk.size_bytes.unwrap_or(u64::MAX))
+        Ok(self.process.shared.lock().disk(self.id).size_bytes.unwrap_or(u64::MAX))
     }
 
     async fn inodes(&self) -> Result<Option<(u64, u64)>, DiskError> {
-        Ok(self.process.shared.lock().machine(self.process.node).disk.inodes())
+        Ok(self.process.shared.lock().disk(self.id).inodes())
     }
 }
 
@@ -148,7 +151,7 @@ impl SimFile {
     /// The file as the next process would open it, which does not know of a failed fsync.
     #[cfg(test)]
     pub(super) fn in_next_process(self) -> SimFile {
-        SimFile { disk: SimDisk::new(self.disk.process), ..self }
+        SimFile { disk: SimDisk::new(self.disk.process, self.disk.id), ..self }
     }
 
     async fn execute(&self, request: DiskRequest) -> Result<(), DiskError> {
@@ -172,9 +175,7 @@ impl File for SimFile {
     }
 
     async fn read_at(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
-        match DiskCall::new(&self.disk.process, DiskRequest::Read { file: self.file.clone(), offset, len })
-            .await?
-        {
+        match DiskCall::new(&self.disk, DiskRequest::Read { file: self.file.clone(), offset, len }).await? {
             DiskResponse::Data(data) => Ok(data),
             _ => unreachable!("read returns data"),
         }
@@ -186,14 +187,14 @@ impl File for SimFile {
     }
 
     async fn len(&self) -> Result<u64, DiskError> {
-        match DiskCall::new(&self.disk.process, DiskRequest::Len { file: self.file.clone() }).await? {
+        match DiskCall::new(&self.disk, DiskRequest::Len { file: self.file.clone() }).await? {
             DiskResponse::Len(len) => Ok(len),
             _ => unreachable!("len returns a length"),
         }
     }
 
     async fn modified(&self) -> Result<i64, DiskError> {
-        match DiskCall::new(&self.disk.process, DiskRequest::Modified { file: self.file.clone() }).await? {
+        match DiskCall::new(&self.disk, DiskRequest::Modified { file: self.file.clone() }).await? {
             DiskResponse::Modified(at_ms) => Ok(at_ms),
             _ => unreachable!("modified returns a time"),
         }
@@ -232,7 +233,7 @@ impl Drop for SimLock {
     fn drop(&mut self) {
         let mut state = self.process.shared.lock();
         if state.is_alive(self.process.node, self.process.incarnation) {
-            let locks = &mut state.machine_mut(self.process.node).disk.locks;
+            let locks = &mut state.disk_mut(self.disk).locks;
             if locks.get(&self.inode) == Some(&self.number) {
                 locks.remove(&self.inode);
             }

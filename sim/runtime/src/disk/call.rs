@@ -1,7 +1,8 @@
 //! The future of one disk operation.
 
+use super::adapter::SimDisk;
 use super::perform::{DiskRequest, DiskResponse};
-use super::state::Outcome;
+use super::state::{DiskId, Outcome};
 use crate::runtime::Process;
 use std::future::Future;
 use std::pin::Pin;
@@ -10,6 +11,7 @@ use std::task::{Context, Poll};
 /// An operation that starts at its first poll. Dropping the future does not cancel it, as with a real kernel.
 pub(super) struct DiskCall {
     process: Process,
+    disk: DiskId,
     progress: Progress,
 }
 
@@ -20,8 +22,8 @@ enum Progress {
 }
 
 impl DiskCall {
-    pub(super) fn new(process: &Process, work: DiskRequest) -> DiskCall {
-        DiskCall { process: process.clone(), progress: Progress::Fresh(work) }
+    pub(super) fn new(disk: &SimDisk, work: DiskRequest) -> DiskCall {
+        DiskCall { process: disk.process.clone(), disk: disk.id, progress: Progress::Fresh(work) }
     }
 }
 
@@ -31,19 +33,18 @@ impl Future for DiskCall {
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Outcome> {
         let this = &mut *self;
         let mut state = this.process.shared.lock();
-        let node = this.process.node;
-        if !state.is_alive(node, this.process.incarnation) {
+        if !state.is_alive(this.process.node, this.process.incarnation) {
             return Poll::Pending;
         }
         let outcome = match std::mem::replace(&mut this.progress, Progress::Done) {
-            Progress::Fresh(work) => match state.disk_submit(node, work, cx.waker()) {
+            Progress::Fresh(work) => match state.disk_submit(this.disk, work, cx.waker()) {
                 Ok(number) => {
                     this.progress = Progress::Waiting(number);
                     return Poll::Pending;
                 }
                 Err(outcome) => outcome,
             },
-            Progress::Waiting(number) => match state.disk_poll(node, number, cx.waker()) {
+            Progress::Waiting(number) => match state.disk_poll(this.disk, number, cx.waker()) {
                 Some(outcome) => outcome,
                 None => {
                     this.progress = Progress::Waiting(number);
@@ -61,7 +62,7 @@ impl Drop for DiskCall {
         if let Progress::Waiting(number) = self.progress {
             let mut state = self.process.shared.lock();
             if state.is_alive(self.process.node, self.process.incarnation) {
-                state.disk_abandon(self.process.node, number);
+                state.disk_abandon(self.disk, number);
             }
         }
     }

@@ -3,8 +3,9 @@
 use super::image::Image;
 use super::params::{DiskParams, NextFailure};
 use super::restriction::Restriction;
+use super::state::DiskId;
 use super::tree::Tree;
-use crate::runtime::{NodeId, World};
+use crate::runtime::World;
 use crate::trace::RecordKind;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,10 +13,11 @@ use std::fmt;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-/// A handle that controls and inspects one machine's disk.
+/// A handle that controls and inspects one disk of a machine.
+#[derive(Clone)]
 pub struct DiskControl {
     pub(super) world: World,
-    pub(super) node: NodeId,
+    pub(super) id: DiskId,
 }
 
 /// The files of a disk at one moment. Cheap: it shares its bytes with the disk.
@@ -37,19 +39,19 @@ pub struct Rot {
 }
 
 impl DiskControl {
-    pub(crate) fn new(world: World, node: NodeId) -> DiskControl {
-        DiskControl { world, node }
+    pub(crate) fn new(world: World, id: DiskId) -> DiskControl {
+        DiskControl { world, id }
     }
 
     /// The current parameters.
     pub fn params(&self) -> DiskParams {
-        self.world.shared.lock().machine(self.node).disk.params
+        self.world.shared.lock().disk(self.id).params
     }
 
     /// Replaces the parameters for new operations. Clearing `hung_sync` or `hung_write` resumes the hung
     /// operations.
     pub fn set_params(&self, params: DiskParams) {
-        self.world.shared.lock().disk_set_params(self.node, params);
+        self.world.shared.lock().disk_set_params(self.id, params);
     }
 
     /// Changes some of the parameters.
@@ -62,18 +64,18 @@ impl DiskControl {
     /// Gives the file system a size, which limits its bytes and its inodes.
     #[doc(hidden)]
     pub fn set_size(&self, bytes: u64) {
-        self.world.shared.lock().machine_mut(self.node).disk.size_bytes = Some(bytes);
+        self.world.shared.lock().disk_mut(self.id).size_bytes = Some(bytes);
     }
 
     /// Makes the next matching operation fail, once. If several pending failures match, the oldest is used.
     pub fn fail_next(&self, failure: NextFailure) {
-        self.world.shared.lock().machine_mut(self.node).disk.failures.push(failure);
+        self.world.shared.lock().disk_mut(self.id).failures.push(failure);
     }
 
     /// Cancels a failure if it is still pending.
     pub fn cancel_failure(&self, failure: &NextFailure) {
         let mut state = self.world.shared.lock();
-        let failures = &mut state.machine_mut(self.node).disk.failures;
+        let failures = &mut state.disk_mut(self.id).failures;
         if let Some(index) = failures.iter().position(|next| next == failure) {
             failures.remove(index);
         }
@@ -82,7 +84,16 @@ impl DiskControl {
     /// Begins a restriction, or ends it with `None`.
     #[doc(hidden)]
     pub fn restrict(&self, restriction: Option<Restriction>) {
-        self.world.shared.lock().machine_mut(self.node).disk.restriction = restriction;
+        self.world.shared.lock().disk_mut(self.id).restriction = restriction;
+    }
+
+    /// Sets whether all operations hang, also reads and name operations. They resume when it is cleared.
+    #[doc(hidden)]
+    pub fn set_hung(&self, is_hung: bool) {
+        let mut state = self.world.shared.lock();
+        state.disk_mut(self.id).is_hung = is_hung;
+        let params = state.disk(self.id).params;
+        state.disk_set_params(self.id, params);
     }
 
     /// Drops some of the writes whose fsync has failed from the page cache. They then read as the old data or
@@ -90,21 +101,21 @@ impl DiskControl {
     #[doc(hidden)]
     pub fn evict_failed_writes(&self) {
         let mut state = self.world.shared.lock();
-        let disk = &mut state.machine_mut(self.node).disk;
+        let disk = state.disk_mut(self.id);
         disk.tree.evict_failed_writes(&mut disk.crashes);
     }
 
     /// Makes the next fsync of written data put one sector in the wrong place. The trace gets a note when it
     /// happens.
     pub fn misdirect_next_sync(&self) {
-        self.world.shared.lock().machine_mut(self.node).disk.misdirect = true;
+        self.world.shared.lock().disk_mut(self.id).misdirect = true;
     }
 
     /// Flips a random bit in one of these byte ranges, both in the page cache and on the device. Returns
     /// `None` if there is no such range.
     pub fn rot(&self, ranges: &[(PathBuf, Range<u64>)]) -> Option<Rot> {
         let mut state = self.world.shared.lock();
-        let disk = &mut state.machine_mut(self.node).disk;
+        let disk = state.disk_mut(self.id);
         let (path, bytes) = disk.faults.pick(ranges)?.clone();
         let (offset, bit) = (disk.faults.between(bytes.start, bytes.end - 1), disk.faults.below(8) as u8);
         let inode = disk.tree.find_file(&path).ok()?;
@@ -114,7 +125,7 @@ impl DiskControl {
         file.durable.flip(offset, bit);
         file.live.flip(offset, bit);
         let rot = Rot { path, offset, bit };
-        state.record(self.node, RecordKind::Note(rot.to_string()));
+        state.record(self.id.node, RecordKind::Note(rot.to_string()));
         Some(rot)
     }
 
@@ -123,12 +134,12 @@ impl DiskControl {
     #[doc(hidden)]
     pub fn restore(&self, rot: &Rot) {
         let mut state = self.world.shared.lock();
-        let tree = &mut state.machine_mut(self.node).disk.tree;
+        let tree = &mut state.disk_mut(self.id).tree;
         let Ok(inode) = tree.find_file(&rot.path) else { return };
         let file = tree.file(inode);
         file.durable.flip(rot.offset, rot.bit);
         file.live.flip(rot.offset, rot.bit);
-        state.record(self.node, RecordKind::Note(format!("restored {} from a copy", rot.path.display())));
+        state.record(self.id.node, RecordKind::Note(format!("restored {} from a copy", rot.path.display())));
     }
 
     /// Replaces the disk with an empty one. Panics if a process is running.
@@ -139,7 +150,7 @@ impl DiskControl {
     /// Replaces the disk with one that has these files, all durable. Panics if a process is running.
     pub fn load(&self, snapshot: &Snapshot) {
         let mut state = self.world.shared.lock();
-        let machine = state.machine_mut(self.node);
+        let machine = state.machine_mut(self.id.node);
         assert!(!machine.alive, "cannot replace the disk while {} is running", machine.name);
         let mut tree = Tree::new();
         for dir in snapshot.dirs.iter().filter(|dir| !dir.as_os_str().is_empty()) {
@@ -149,7 +160,7 @@ impl DiskControl {
             tree.load_file(path, image.clone());
         }
         tree.sync_all_names();
-        machine.disk.tree = tree;
+        machine.disks[self.id.index].tree = tree;
     }
 
     /// The state that is guaranteed to survive a power loss: fsynced data under fsynced names. Has no side
@@ -166,19 +177,19 @@ impl DiskControl {
     /// Total size of the live files, in bytes.
     pub fn used_bytes(&self) -> u64 {
         let mut state = self.world.shared.lock();
-        let tree = &mut state.machine_mut(self.node).disk.tree;
+        let tree = &mut state.disk_mut(self.id).tree;
         tree.collect_garbage();
         tree.used_bytes()
     }
 
     /// Number of open file handles.
     pub fn open_files(&self) -> usize {
-        self.world.shared.lock().machine(self.node).disk.tree.open_files()
+        self.world.shared.lock().disk(self.id).tree.open_files()
     }
 
     fn snapshot(&self, durable: bool) -> Snapshot {
         let mut state = self.world.shared.lock();
-        let tree = &mut state.machine_mut(self.node).disk.tree;
+        let tree = &mut state.disk_mut(self.id).tree;
         let (files, dirs) = tree.walk(durable);
         let mut image = |inode| {
             let file = tree.file(inode);

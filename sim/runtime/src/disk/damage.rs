@@ -39,7 +39,7 @@ impl DiskControl {
 
     fn change_durably(&self, path: &Path, change: impl FnOnce(&mut Tree)) {
         let mut state = self.world.shared.lock();
-        let tree = &mut state.machine_mut(self.node).disk.tree;
+        let tree = &mut state.disk_mut(self.id).tree;
         change(tree);
         let dir = path.parent().and_then(|dir| tree.find_dir(dir).ok()).expect("the directory exists");
         tree.dir_synced(dir, u64::MAX, true);

@@ -12,6 +12,7 @@ mod damage;
 mod directory;
 mod file;
 mod image;
+mod mount;
 mod params;
 mod perform;
 mod removal;
@@ -25,9 +26,9 @@ pub use control::{DiskControl, Rot, Snapshot};
 pub use params::{DiskOp, DiskParams, NextFailure};
 pub use removal::Removal;
 pub use restriction::Restriction;
-pub use view::DiskView;
+pub use view::{DiskView, DiskViews};
 
-pub(crate) use state::DiskState;
+pub(crate) use state::{DiskId, DiskState};
 
 /// The device's atomic write unit, in bytes.
 pub const SECTOR_BYTES: u64 = 512;

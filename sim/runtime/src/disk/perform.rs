@@ -4,10 +4,10 @@ use super::SECTOR_BYTES;
 use super::directory::Inode;
 use super::file::Change;
 use super::params::DiskOp;
-use super::state::Outcome;
+use super::state::{DiskId, Outcome};
 use super::tree::{NameError, Tree};
 use crate::random::Stream;
-use crate::runtime::{NodeId, State};
+use crate::runtime::State;
 use crate::trace::RecordKind;
 use ::runtime::{DiskError, DiskErrorKind, Entry, OpenMode};
 use bytes::Bytes;
@@ -21,7 +21,7 @@ const FULL_AT_SYNC_PPM: u32 = 200_000;
 /// A power loss may keep or lose any part of the others.
 const WRITEBACK_DURABLE_PPM: u32 = 300_000;
 
-const INJECTED: &str = "injected input/output error";
+pub(super) const INJECTED: &str = "injected input/output error";
 
 /// A reference that keeps an open file alive even if it is unlinked.
 #[derive(Clone)]
@@ -218,17 +218,17 @@ impl DiskRequest {
 
 impl State {
     /// Executes an operation immediately.
-    pub(super) fn disk_perform(&mut self, node: NodeId, request: DiskRequest) -> Outcome {
+    pub(super) fn disk_perform(&mut self, id: DiskId, request: DiskRequest) -> Outcome {
         let now = self.queue.now();
         self.hasher.mix(now);
-        self.hasher.mix(u64::from(node.0) << 8 ^ request.op() as u64);
-        let disk = &self.machine(node).disk;
+        self.hasher.mix((id.index as u64) << 32 ^ u64::from(id.node.0) << 8 ^ request.op() as u64);
+        let disk = self.disk(id);
         if let Some((kind, detail)) = disk.restriction.and_then(|one| one.rejects(&request, &disk.tree)) {
             return Err(request.error(kind, detail));
         }
-        let fails = self.disk_fails(node, &request);
-        let wall_ms = self.machine(node).clock.wall_ms(now);
-        let disk = &mut self.machine_mut(node).disk;
+        let fails = self.disk_fails(id, &request);
+        let wall_ms = self.machine(id.node).clock.wall_ms(now);
+        let disk = self.disk_mut(id);
         let outcome = match &request {
             DiskRequest::Read { .. } | DiskRequest::Len { .. } | DiskRequest::Modified { .. } if fails => {
                 Err(request.error(DiskErrorKind::Unreadable, INJECTED))
@@ -274,16 +274,16 @@ impl State {
                 disk.tree.resize(file.inode, |file| file.set_len(*len)).modified_ms = wall_ms;
                 Ok(DiskResponse::Nothing)
             }
-            _ if request.op() == DiskOp::Sync => self.disk_fsync(node, &request, fails),
+            _ if request.op() == DiskOp::Sync => self.disk_fsync(id, &request, fails),
             _ if fails => Err(request.error(DiskErrorKind::Io, INJECTED)),
-            _ => self.disk_names(node, &request).map_err(|(kind, detail)| request.error(kind, detail)),
+            _ => self.disk_names(id, &request).map_err(|(kind, detail)| request.error(kind, detail)),
         };
-        outcome.inspect(|_| self.disk_observe(node, &request))
+        outcome.inspect(|_| self.disk_observe(id, &request))
     }
 
     /// Executes an fsync of files, of a directory or of the whole disk.
-    fn disk_fsync(&mut self, node: NodeId, request: &DiskRequest, fails: bool) -> Outcome {
-        let disk = &mut self.machine_mut(node).disk;
+    fn disk_fsync(&mut self, id: DiskId, request: &DiskRequest, fails: bool) -> Outcome {
+        let disk = self.disk_mut(id);
         disk.tree.broke_fsync |= disk.params.lies || disk.misdirect;
         match request {
             DiskRequest::Sync { files, .. } if fails => {
@@ -314,18 +314,18 @@ impl State {
             }
             DiskRequest::Sync { files, below } => {
                 for (file, below) in files.iter().zip(below) {
-                    self.disk_sync_file(node, file, *below);
+                    self.disk_sync_file(id, file, *below);
                 }
                 Ok(DiskResponse::Nothing)
             }
             _ if fails => Err(request.error(DiskErrorKind::Io, INJECTED)),
-            _ => self.disk_names(node, request).map_err(|(kind, detail)| request.error(kind, detail)),
+            _ => self.disk_names(id, request).map_err(|(kind, detail)| request.error(kind, detail)),
         }
     }
 
-    fn disk_names(&mut self, node: NodeId, request: &DiskRequest) -> Result<DiskResponse, NameError> {
-        let wall_ms = self.machine(node).clock.wall_ms(self.queue.now());
-        let disk = &mut self.machine_mut(node).disk;
+    fn disk_names(&mut self, id: DiskId, request: &DiskRequest) -> Result<DiskResponse, NameError> {
+        let wall_ms = self.machine(id.node).clock.wall_ms(self.queue.now());
+        let disk = self.disk_mut(id);
         if request.creates_name(&disk.tree) && disk.is_out_of_names() {
             return Err((DiskErrorKind::NoSpace, "no space left on device"));
         }
@@ -386,8 +386,8 @@ impl State {
     }
 
     /// Whether to inject a failure into the operation.
-    fn disk_fails(&mut self, node: NodeId, request: &DiskRequest) -> bool {
-        let disk = &mut self.machine_mut(node).disk;
+    fn disk_fails(&mut self, id: DiskId, request: &DiskRequest) -> bool {
+        let disk = self.disk_mut(id);
         match request {
             DiskRequest::Read { file, offset, len } => {
                 let (bad, end) = (&disk.tree.file(file.inode).unreadable, offset.saturating_add(*len as u64));
@@ -424,8 +424,8 @@ impl State {
     }
 
     /// Completes a file's fsync, misdirecting one sector if that fault is pending.
-    fn disk_sync_file(&mut self, node: NodeId, file: &FileRef, below: u64) {
-        let disk = &mut self.machine_mut(node).disk;
+    fn disk_sync_file(&mut self, id: DiskId, file: &FileRef, below: u64) {
+        let disk = self.disk_mut(id);
         let node_file = disk.tree.file(file.inode);
         let written =
             node_file.dirty.iter().filter(|dirty| !dirty.sync_failed).find_map(|dirty| match dirty.change {
@@ -455,6 +455,6 @@ impl State {
             }
         }
         let path = file.path.display();
-        self.record(node, RecordKind::Note(format!("misdirected write of {path} at {at}")));
+        self.record(id.node, RecordKind::Note(format!("misdirected write of {path} at {at}")));
     }
 }

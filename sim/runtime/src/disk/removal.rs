@@ -3,9 +3,10 @@
 
 use super::directory::{DirNode, Inode, NameChange, Names, apply};
 use super::perform::DiskRequest;
+use super::state::DiskId;
 use super::tree::Tree;
 use super::view::DiskView;
-use crate::runtime::{NodeId, State};
+use crate::runtime::State;
 use ::runtime::OpenMode;
 use bytes::Bytes;
 use std::borrow::Cow;
@@ -14,6 +15,8 @@ use std::path::Path;
 
 /// A file that was just removed, renamed or truncated, and the disk at that moment.
 pub struct Removal<'a> {
+    /// The disk's position among those of its machine.
+    pub disk: usize,
     /// `removed`, `renamed` or `truncated`.
     pub verb: &'static str,
     /// The file's path before the operation.
@@ -27,7 +30,7 @@ pub struct Removal<'a> {
 
 impl<'a> Removal<'a> {
     /// `None` if the request, which has just succeeded, destroys nothing.
-    fn of(request: &'a DiskRequest, tree: &'a Tree) -> Option<Removal<'a>> {
+    fn of(request: &'a DiskRequest, tree: &'a Tree, disk: usize) -> Option<Removal<'a>> {
         let parent = |path: &Path| tree.find(path.parent()?).ok();
         let (verb, path, renamed_to, changed) = match request {
             DiskRequest::RemoveFile { path } => ("removed", &**path, None, parent(path)?),
@@ -39,7 +42,7 @@ impl<'a> Removal<'a> {
             _ => return None,
         };
         let destroys = tree.as_file(changed).is_none_or(|file| file.live.len() < file.durable.len());
-        destroys.then_some(Removal { verb, path, renamed_to, tree, changed })
+        destroys.then_some(Removal { disk, verb, path, renamed_to, tree, changed })
     }
 
     /// The fsynced contents of the file that has lost its name; empty after a truncation.
@@ -115,17 +118,25 @@ fn with_last_change(dir: &DirNode) -> Names {
 }
 
 impl State {
-    /// Shows a request that has just succeeded to the machine's observer, if it destroys data.
-    pub(super) fn disk_observe(&mut self, node: NodeId, request: &DiskRequest) {
+    /// Shows a request that has just succeeded to the machine's observer, if it changes the disk.
+    pub(super) fn disk_observe(&mut self, id: DiskId, request: &DiskRequest) {
         let now = self.queue.now();
-        let machine = self.machine_mut(node);
+        let machine = self.machine_mut(id.node);
+        let disk = &machine.disks[id.index];
         if machine.alive
-            && !machine.disk.params.lies
             && let Some(observer) = &mut machine.observer
-            && let Some(removal) = Removal::of(request, &machine.disk.tree)
+            && let DiskRequest::Write { file, .. } = request
+        {
+            observer.written(now, id.index, &file.path);
+        }
+        if machine.alive
+            && !disk.params.lies
+            && let Some(observer) = &mut machine.observer
+            && let Some(removal) = Removal::of(request, &disk.tree, id.index)
         {
             observer.removed(now, &removal);
-            if let Some((to, disk)) = removal.renamed_to.zip(DiskView::of(removal.tree, machine.incarnation))
+            if let Some((to, disk)) =
+                removal.renamed_to.zip(DiskView::of(removal.tree, id.index, machine.incarnation))
             {
                 observer.renamed(now, &to.to_string_lossy(), disk);
             }

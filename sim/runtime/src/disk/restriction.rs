@@ -1,6 +1,6 @@
 //! States of a file system in which it rejects some operations, although it has free bytes.
 
-use super::perform::DiskRequest;
+use super::perform::{DiskRequest, INJECTED};
 use super::tree::{NameError, Tree};
 use ::runtime::{DiskErrorKind, OpenMode};
 
@@ -16,6 +16,8 @@ pub enum Restriction {
     NoNewNames,
     /// The file system is read-only, as after an error. Reads work.
     ReadOnly,
+    /// The device has failed, so every operation fails.
+    Failed,
 }
 
 impl Restriction {
@@ -39,6 +41,13 @@ impl Restriction {
                 | DiskRequest::Open { mode: OpenMode::Read, .. },
             ) => None,
             (Restriction::ReadOnly, _) => Some(READ_ONLY),
+            // Only the next fsync reports a failed writeback.
+            (Restriction::Failed, DiskRequest::Writeback { .. }) => None,
+            (
+                Restriction::Failed,
+                DiskRequest::Read { .. } | DiskRequest::Len { .. } | DiskRequest::Modified { .. },
+            ) => Some((DiskErrorKind::Unreadable, INJECTED)),
+            (Restriction::Failed, _) => Some((DiskErrorKind::Io, INJECTED)),
         }
     }
 }

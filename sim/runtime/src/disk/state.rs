@@ -1,7 +1,8 @@
-//! One machine's disk: its directory tree, parameters and in-flight operations.
+//! One disk of a machine: its directory tree, parameters and in-flight operations.
 
 use super::SECTOR_BYTES;
 use super::directory::Inode;
+use super::mount::Mount;
 use super::params::{DiskOp, DiskParams, NextFailure};
 use super::perform::{DiskRequest, DiskResponse};
 use super::restriction::Restriction;
@@ -21,8 +22,19 @@ const CREATE_FAILS_PPM: u32 = 500_000;
 /// A file system has one inode for this many bytes, as ext4 has by default.
 const BYTES_PER_INODE: u64 = 16 << 10;
 
+/// Identifies a disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct DiskId {
+    pub(crate) node: NodeId,
+    /// The position in the machine's `disks`.
+    pub(crate) index: usize,
+}
+
 /// A disk.
 pub(crate) struct DiskState {
+    pub(super) mount: Mount,
+    /// Whether all operations hang.
+    pub(super) is_hung: bool,
     pub(super) params: DiskParams,
     /// The size that the file system reports. If the capacity is lower, other programs use the difference.
     pub(super) size_bytes: Option<u64>,
@@ -61,6 +73,8 @@ impl DiskState {
     pub(crate) fn new(seed: u64, name: &str, params: DiskParams) -> DiskState {
         let stream = |what: &str| Stream::new(seed, &format!("disk/{name}/{what}"));
         DiskState {
+            mount: Mount::default(),
+            is_hung: false,
             params,
             size_bytes: None,
             tree: Tree::new(),
@@ -122,7 +136,7 @@ impl DiskState {
             DiskOp::Sync => &params.sync,
             DiskOp::Name => &params.name,
         };
-        if op != DiskOp::Sync && self.latencies.chance(params.instant_ppm) {
+        if op != DiskOp::Sync && !self.is_hung && self.latencies.chance(params.instant_ppm) {
             return None;
         }
         // Syncing several files costs one flush plus a small amount per file.
@@ -132,29 +146,37 @@ impl DiskState {
 }
 
 impl State {
+    pub(super) fn disk(&self, id: DiskId) -> &DiskState {
+        &self.machine(id.node).disks[id.index]
+    }
+
+    pub(super) fn disk_mut(&mut self, id: DiskId) -> &mut DiskState {
+        &mut self.machine_mut(id.node).disks[id.index]
+    }
+
     /// Starts an operation. Returns its number, or `Err` with its outcome if it completed immediately.
     pub(super) fn disk_submit(
         &mut self,
-        node: NodeId,
+        id: DiskId,
         mut request: DiskRequest,
         waker: &Waker,
     ) -> Result<u64, Outcome> {
         let now = self.queue.now();
-        let disk = &mut self.machine_mut(node).disk;
+        let disk = self.disk_mut(id);
         request.begin(&mut disk.tree);
         let (op, files) = (request.op(), request.files());
-        let Some(wait) = disk.latency(op, files) else { return Err(self.disk_perform(node, request)) };
+        let Some(wait) = disk.latency(op, files) else { return Err(self.disk_perform(id, request)) };
         let number = disk.next_op;
         disk.next_op += 1;
         let op = Op { request: Some(request), outcome: None, waker: Some(waker.clone()), abandoned: false };
         disk.ops.insert(number, op);
-        self.queue.insert(now.saturating_add(wait), ScheduledEvent::Disk(node, number));
+        self.queue.insert(now.saturating_add(wait), ScheduledEvent::Disk(id, number));
         Ok(number)
     }
 
     /// Takes an operation's outcome, or registers `waker` if the operation is still in flight.
-    pub(super) fn disk_poll(&mut self, node: NodeId, number: u64, waker: &Waker) -> Option<Outcome> {
-        let ops = &mut self.machine_mut(node).disk.ops;
+    pub(super) fn disk_poll(&mut self, id: DiskId, number: u64, waker: &Waker) -> Option<Outcome> {
+        let ops = &mut self.disk_mut(id).ops;
         let op = ops.get_mut(&number).expect("an operation exists until its outcome is taken");
         if op.outcome.is_none() {
             op.waker = Some(waker.clone());
@@ -164,8 +186,8 @@ impl State {
     }
 
     /// Records that the caller no longer waits for this operation.
-    pub(super) fn disk_abandon(&mut self, node: NodeId, number: u64) {
-        let ops = &mut self.machine_mut(node).disk.ops;
+    pub(super) fn disk_abandon(&mut self, id: DiskId, number: u64) {
+        let ops = &mut self.disk_mut(id).ops;
         let Some(op) = ops.get_mut(&number) else { return };
         op.abandoned = true;
         op.waker = None;
@@ -174,18 +196,18 @@ impl State {
         }
     }
 
-    pub(crate) fn disk_due(&mut self, node: NodeId, number: u64) {
-        let disk = &mut self.machine_mut(node).disk;
+    pub(crate) fn disk_due(&mut self, id: DiskId, number: u64) {
+        let disk = self.disk_mut(id);
         let Some(op) = disk.ops.get_mut(&number) else { return };
         let request = op.request.take().expect("an operation is due only once");
         let kind = request.op();
-        if disk.params.hangs(kind) {
+        if disk.is_hung || disk.params.hangs(kind) {
             op.request = Some(request);
             disk.hung.push((kind, number));
             return;
         }
-        let outcome = self.disk_perform(node, request);
-        let ops = &mut self.machine_mut(node).disk.ops;
+        let outcome = self.disk_perform(id, request);
+        let ops = &mut self.disk_mut(id).ops;
         let op = ops.get_mut(&number).expect("the operation is still in flight");
         if op.abandoned {
             ops.remove(&number);
@@ -197,41 +219,48 @@ impl State {
     }
 
     /// Replaces the parameters and resumes operations that no longer hang.
-    pub(super) fn disk_set_params(&mut self, node: NodeId, params: DiskParams) {
+    pub(super) fn disk_set_params(&mut self, id: DiskId, params: DiskParams) {
         let now = self.queue.now();
-        let disk = &mut self.machine_mut(node).disk;
+        let disk = self.disk_mut(id);
         if disk.params.lies && !params.lies {
             // The drive flushes the data that it had acknowledged.
             disk.tree.store_all();
         }
         disk.params = params;
-        let (hung, freed) = std::mem::take(&mut disk.hung).into_iter().partition(|(op, _)| params.hangs(*op));
+        let (hung, freed) =
+            std::mem::take(&mut disk.hung).into_iter().partition(|(op, _)| disk.is_hung || params.hangs(*op));
         disk.hung = hung;
         for (op, number) in freed {
-            let disk = &mut self.machine_mut(node).disk;
+            let disk = self.disk_mut(id);
             let wait = disk.latency(op, 1).unwrap_or(0);
-            self.queue.insert(now + wait, ScheduledEvent::Disk(node, number));
+            self.queue.insert(now + wait, ScheduledEvent::Disk(id, number));
         }
     }
 
     /// Handles the end of a process. Each in-flight operation takes effect fully, partly or not at all. A
     /// power loss then discards the page cache. After an exit, the kernel may evict failed writes.
     pub(crate) fn disk_process_ended(&mut self, node: NodeId, life: ProcessEvent) {
-        let disk = &mut self.machine_mut(node).disk;
+        for index in 0..self.machine(node).disks.len() {
+            self.disk_interrupt(DiskId { node, index }, life);
+        }
+    }
+
+    fn disk_interrupt(&mut self, id: DiskId, life: ProcessEvent) {
+        let disk = self.disk_mut(id);
         let ops = std::mem::take(&mut disk.ops);
         disk.hung.clear();
         disk.locks.clear();
         for request in ops.into_values().filter_map(|op| op.request) {
-            let disk = &mut self.machine_mut(node).disk;
+            let disk = self.disk_mut(id);
             let sync = request.op() == DiskOp::Sync;
             let power = life == ProcessEvent::PowerLost;
             if (sync && power) || !disk.crashes.chance(500_000) {
                 continue;
             }
             let request = request.interrupted(&mut disk.crashes);
-            drop(self.disk_perform(node, request));
+            drop(self.disk_perform(id, request));
         }
-        let disk = &mut self.machine_mut(node).disk;
+        let disk = self.disk_mut(id);
         if life == ProcessEvent::PowerLost {
             disk.tree.crash(&mut disk.crashes);
             disk.failures.clear();

@@ -3,6 +3,7 @@
 use super::directory::{DirNode, Inode};
 use super::file::FileNode;
 use super::removal::join;
+use super::state::DiskState;
 use super::tree::Tree;
 use crate::runtime::{NodeId, State};
 use ::runtime::internal::Event;
@@ -14,12 +15,29 @@ use std::path::Path;
 pub struct DiskView<'a> {
     /// The incarnation of the running process.
     pub incarnation: u32,
+    /// The disk's position among those of its machine.
+    pub index: usize,
     tree: &'a Tree,
 }
 
+/// The disks of a machine.
+#[derive(Clone, Copy)]
+pub struct DiskViews<'a> {
+    incarnation: u32,
+    disks: &'a [DiskState],
+}
+
+impl<'a> DiskViews<'a> {
+    /// The disks that are mounted, and have never ignored or misdirected an fsync.
+    pub fn iter(self) -> impl Iterator<Item = DiskView<'a>> + use<'a> {
+        let mounted = self.disks.iter().enumerate().filter(|(_, disk)| disk.mount.is_mounted_disk());
+        mounted.filter_map(move |(index, disk)| DiskView::of(&disk.tree, index, self.incarnation))
+    }
+}
+
 impl<'a> DiskView<'a> {
-    pub(super) fn of(tree: &'a Tree, incarnation: u32) -> Option<DiskView<'a>> {
-        (!tree.broke_fsync).then_some(DiskView { incarnation, tree })
+    pub(super) fn of(tree: &'a Tree, index: usize, incarnation: u32) -> Option<DiskView<'a>> {
+        (!tree.broke_fsync).then_some(DiskView { incarnation, index, tree })
     }
 
     /// The names that the process sees in `dir`, in order.
@@ -77,14 +95,16 @@ impl<'a> DiskView<'a> {
 }
 
 impl State {
-    /// Shows an event of the running process, and the disk, to the machine's observer.
+    /// Shows an event of the running process, and the disks, to the machine's observer.
     pub(crate) fn disk_observe_event(&mut self, node: NodeId, event: &Event) {
         let now = self.queue.now();
         let machine = self.machine_mut(node);
-        if let Some(observer) = &mut machine.observer
-            && let Some(disk) = DiskView::of(&machine.disk.tree, machine.incarnation)
-        {
-            observer.reported(now, event, disk);
+        if let Some(observer) = &mut machine.observer {
+            observer.reported(
+                now,
+                event,
+                DiskViews { incarnation: machine.incarnation, disks: &machine.disks },
+            );
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The simulated world: one clock, one network, a disk per machine, and processes that start and die.
+//! The simulated world: one clock, one network, the disks of each machine, and processes that start and die.
 
 mod event_queue;
 mod observer;

@@ -1,7 +1,8 @@
 //! Shows the harness what a machine does beyond its trace records. Nothing here changes the trace hash.
 
-use crate::disk::{DiskView, Removal};
+use crate::disk::{DiskView, DiskViews, Removal};
 use ::runtime::internal::Event;
+use std::path::Path;
 
 /// Observes one machine. The world is locked during each call, so an observer must not call it. Times are
 /// true nanoseconds.
@@ -12,6 +13,9 @@ pub trait MachineObserver: Send {
     /// The process has given a file the name `path`.
     fn renamed(&mut self, _now: u64, _path: &str, _disk: DiskView<'_>) {}
 
+    /// The process has written to a file of the disk at this position.
+    fn written(&mut self, _now: u64, _disk: usize, _path: &Path) {}
+
     /// The process reports an event.
-    fn reported(&mut self, _now: u64, _event: &Event, _disk: DiskView<'_>) {}
+    fn reported(&mut self, _now: u64, _event: &Event, _disks: DiskViews<'_>) {}
 }

@@ -15,6 +15,7 @@ use model::time::Instant;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
@@ -67,7 +68,7 @@ impl SimRuntime {
             let name = &state.machine(process.node).name;
             Stream::new(state.seed, &format!("process/{name}/{}", process.incarnation))
         };
-        let disk = SimDisk::new(process.clone());
+        let disk = SimDisk::first(process.clone());
         let scheduler = ProcessScheduler::of(&process);
         SimRuntime {
             inner: Arc::new(RuntimeInner { process, spawner, disk, rng: Mutex::new(rng), scheduler }),
@@ -157,6 +158,11 @@ impl Runtime for SimRuntime {
 
     fn disk(&self) -> &SimDisk {
         &self.inner.disk
+    }
+
+    /// A path exists if a disk was added there. `create` makes no other.
+    async fn open_disk(&self, path: &Path, _create: bool) -> io::Result<SimDisk> {
+        SimDisk::at(self.inner.process.clone(), path)
     }
 
     fn observe(&self, event: ::runtime::Event) {

@@ -6,7 +6,7 @@
 use super::world::{NodeId, WorldParams};
 use super::{EventQueue, MachineObserver, Scheduler, Shared};
 use crate::clock::Clock;
-use crate::disk::DiskState;
+use crate::disk::{DiskId, DiskState};
 use crate::net::{Fabric, NetDue};
 use crate::trace::{ProcessEvent, Record, RecordKind, TraceHasher};
 use ::runtime::internal::Event;
@@ -22,16 +22,17 @@ pub(crate) enum ScheduledEvent {
     Wake(Waker),
     /// A network event is due.
     Net(NetDue),
-    /// An operation of this machine's disk takes effect.
-    Disk(NodeId, u64),
+    /// An operation of this disk takes effect.
+    Disk(DiskId, u64),
 }
 
-/// One machine: name, address, clocks, disk, and the process that runs on it.
+/// One machine: name, address, clocks, disks, and the process that runs on it.
 pub(crate) struct Machine {
     pub(crate) name: String,
     pub(crate) ip: IpAddr,
     pub(crate) clock: Clock,
-    pub(crate) disk: DiskState,
+    /// The first is `Runtime::disk`. The mount points of absent disks come last.
+    pub(crate) disks: Vec<DiskState>,
     /// Number of the latest process, from 1; 0 before the first.
     pub(crate) incarnation: u32,
     pub(crate) alive: bool,

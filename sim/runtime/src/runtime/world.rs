@@ -5,7 +5,7 @@ use super::sleep::TrueSleep;
 use super::state::{Locked, Machine};
 use super::{EventQueue, MachineObserver, Process, ScheduledEvent, Scheduler, State};
 use crate::clock::Clock;
-use crate::disk::{DiskControl, DiskParams, DiskState};
+use crate::disk::{DiskControl, DiskId, DiskParams, DiskState};
 use crate::net::{Fabric, NetControl, NetParams};
 use crate::random::Stream;
 use crate::trace::{ProcessEvent, Record, RecordKind, TraceHash, TraceHasher};
@@ -144,7 +144,7 @@ impl World {
             name: name.to_owned(),
             ip,
             clock: Clock::new(Instant(up), state.params.wall_start_ms),
-            disk: DiskState::new(state.seed, name, state.params.disk),
+            disks: vec![DiskState::new(state.seed, name, state.params.disk)],
             incarnation: 0,
             alive: false,
             powered: false,
@@ -292,7 +292,7 @@ impl World {
                 match due {
                     ScheduledEvent::Wake(waker) => state.wakes.push(waker),
                     ScheduledEvent::Net(due) => state.net_due(due),
-                    ScheduledEvent::Disk(node, op) => state.disk_due(node, op),
+                    ScheduledEvent::Disk(disk, op) => state.disk_due(disk, op),
                 }
             }
             state.queue.sleep(cx.waker());
@@ -305,7 +305,7 @@ impl World {
 /// One machine of a world.
 #[derive(Clone)]
 pub struct NodeHandle {
-    world: World,
+    pub(crate) world: World,
     id: NodeId,
 }
 
@@ -460,9 +460,9 @@ impl NodeHandle {
         .await;
     }
 
-    /// The disk's controls and contents.
+    /// The controls and contents of the disk that `Runtime::disk` returns.
     pub fn disk(&self) -> DiskControl {
-        DiskControl::new(self.world.clone(), self.id)
+        DiskControl::new(self.world.clone(), DiskId { node: self.id, index: 0 })
     }
 
     /// The clocks' controls.

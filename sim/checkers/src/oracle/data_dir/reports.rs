@@ -18,7 +18,7 @@ use bytes::Bytes;
 use model::PartitionKey;
 use records::batch::{BatchHeader, split};
 use runtime::internal::Event;
-use sim_runtime::disk::DiskView;
+use sim_runtime::disk::{DiskView, DiskViews};
 use std::collections::BTreeMap;
 
 const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
@@ -34,9 +34,12 @@ const DECODING_COST: i64 = 4;
 /// An evaluated rule, and a description of its violation.
 pub type Verdict = (Rule, Option<String>);
 
-/// The comparisons for one broker.
+/// The comparisons for one broker, by the position of the disk. The first disk has the metadata log.
 #[derive(Default)]
-pub struct Reports {
+pub struct Reports(BTreeMap<usize, DiskReports>);
+
+#[derive(Default)]
+struct DiskReports {
     incarnation: u32,
     /// The logs that this process has opened. Others may be torn or corrupt.
     open: BTreeMap<PartitionKey, OpenLog>,
@@ -55,7 +58,18 @@ struct OpenLog {
 
 impl Reports {
     /// Checks the files that an event describes.
-    pub fn event(&mut self, event: &Event, disk: DiskView<'_>) -> Vec<Verdict> {
+    pub fn event(&mut self, event: &Event, disks: DiskViews<'_>) -> Vec<Verdict> {
+        disks.iter().flat_map(|disk| self.0.entry(disk.index).or_default().event(event, disk)).collect()
+    }
+
+    /// Checks a file that has just got the name `path`.
+    pub fn renamed(&mut self, path: &str, disk: DiskView<'_>) -> Vec<Verdict> {
+        self.0.entry(disk.index).or_default().renamed(path, disk)
+    }
+}
+
+impl DiskReports {
+    fn event(&mut self, event: &Event, disk: DiskView<'_>) -> Vec<Verdict> {
         let mut check = self.begin(disk);
         self.fsync_budget += BYTES_PER_EVENT;
         self.checkpoint_budget += BYTES_PER_EVENT;
@@ -95,8 +109,7 @@ impl Reports {
         check.verdicts
     }
 
-    /// Checks a file that has just got the name `path`.
-    pub fn renamed(&mut self, path: &str, disk: DiskView<'_>) -> Vec<Verdict> {
+    fn renamed(&mut self, path: &str, disk: DiskView<'_>) -> Vec<Verdict> {
         let mut check = self.begin(disk);
         // A journal file is renamed when its contents are no longer needed. The boot file counts only
         // until the kernel restarts.
@@ -128,7 +141,7 @@ impl Reports {
 
     fn begin<'a>(&mut self, disk: DiskView<'a>) -> Check<'a> {
         if self.incarnation != disk.incarnation {
-            *self = Reports { incarnation: disk.incarnation, ..Reports::default() };
+            *self = DiskReports { incarnation: disk.incarnation, ..DiskReports::default() };
         }
         Check { disk, cost: 0, verdicts: Vec::new() }
     }

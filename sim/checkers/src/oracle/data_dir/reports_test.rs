@@ -4,7 +4,7 @@ use super::*;
 use model::{LeaderEpoch, LogEnd, Offset, Timestamp};
 use records::batch::BatchBuilder;
 use runtime::{Disk, File, OpenMode, Runtime};
-use sim_runtime::disk::Removal;
+use sim_runtime::disk::{DiskViews, Removal};
 use sim_runtime::runtime::{MachineObserver, WorldParams, run_seed};
 use std::path::Path;
 use std::sync::mpsc::{Sender, channel};
@@ -14,8 +14,8 @@ struct Violated(Reports, Sender<Vec<Rule>>);
 impl MachineObserver for Violated {
     fn removed(&mut self, _: u64, _: &Removal<'_>) {}
 
-    fn reported(&mut self, _: u64, event: &Event, disk: DiskView<'_>) {
-        let verdicts = self.0.event(event, disk).into_iter();
+    fn reported(&mut self, _: u64, event: &Event, disks: DiskViews<'_>) {
+        let verdicts = self.0.event(event, disks).into_iter();
         self.1.send(verdicts.filter_map(|(rule, text)| text.map(|_| rule)).collect()).unwrap();
     }
 }
