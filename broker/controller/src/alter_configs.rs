@@ -10,6 +10,7 @@
 //! Every prefix of the records is therefore safe. `min.insync.replicas` must be the same on all brokers, or
 //! the controller could not compute the ELR.
 
+use crate::brokers::directories;
 use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::features;
 use crate::image::ClusterImage;
@@ -19,8 +20,8 @@ use crate::partitions::election::Event;
 use crate::settings::Settings;
 use crate::topics::topic_name::check_topic_name;
 use model::config::{
-    self, CleanerSettings, ConfigError, ConnectionLimits, Kind, Layers, Lookup, Overrides, Scope,
-    TopicConfig, lookup,
+    self, BrokerSettings, CleanerSettings, ConfigError, ConnectionLimits, Kind, Layers, Lookup, Overrides,
+    Scope, TopicConfig, lookup,
 };
 use model::{BrokerId, PartitionIndex, PartitionKey, TopicId};
 use records::metadata::{ConfigRecord, MetadataRecord, PartitionChangeRecord};
@@ -69,6 +70,15 @@ impl AlteredConfig {
     const DELETE: i8 = 1;
     const APPEND: i8 = 2;
     const SUBTRACT: i8 = 3;
+
+    /// The value of a broker's config after this change to its `current` configs. `None` if that leaves it
+    /// unset, or if the change is invalid.
+    #[doc(hidden)]
+    pub fn broker_value_after(&self, current: &Overrides) -> Option<Arc<str>> {
+        let mut configs = current.clone();
+        apply(self, Scope::Broker, &mut configs).ok()?;
+        configs.remove(self.name.as_str())
+    }
 }
 
 /// Handles a request. The results are in request order.
@@ -266,6 +276,10 @@ fn check_broker(
     let changed: Overrides = changed.map(|(name, text)| (name.clone(), text.clone())).collect();
     config::check_dynamic(&changed, id.is_none())
         .map_err(|error| ApiError::new(Reason::InvalidRequest, error.to_string()))?;
+    if changed.contains_key(BrokerSettings::CORDONED_LOG_DIRS) && !directories::has_cordons(image) {
+        let message = "cordoned.log.dirs requires metadata.version 4.3-IV0 or later.";
+        return Err(ApiError::new(Reason::InvalidConfig, message));
+    }
     if image.feature_level(features::ELIGIBLE_LEADER_REPLICAS) > 0 {
         let removed = before.contains_key(MIN_INSYNC_REPLICAS) && !after.contains_key(MIN_INSYNC_REPLICAS);
         let touched = removed || named.contains(MIN_INSYNC_REPLICAS);
@@ -371,10 +385,7 @@ fn with_partition_changes(
     if !configs.iter().any(affects_elections) {
         return configs;
     }
-    let mut after = image.clone();
-    for (record, at) in configs.iter().zip(0..) {
-        after.replay(image.end().plus(at), record).expect("generated records can be replayed");
-    }
+    let after = image.after(&configs);
     let leader = |change: &PartitionChangeRecord| {
         let key =
             PartitionKey { topic: TopicId(change.topic_id), index: PartitionIndex(change.partition_id) };

@@ -14,7 +14,7 @@
 use crate::activation;
 use crate::alter_configs::{self, AlterConfigs};
 use crate::alter_quotas::{self, AlterQuotas};
-use crate::brokers::heartbeat::{Heartbeat, HeartbeatReply};
+use crate::brokers::heartbeat::{BrokerHeartbeat, HeartbeatReply};
 use crate::brokers::registration::{BrokerRegistration, ControllerRegistration};
 use crate::brokers::restart_order;
 use crate::brokers::sessions::Sessions;
@@ -24,6 +24,7 @@ use crate::image::ClusterImage;
 use crate::image::acls::AclFilter;
 use crate::image::replay::ReplayError;
 use crate::partitions::alter_partition::{AlterOutcome, AlterPartitions};
+use crate::partitions::assign_directories::{self, AssignDirectories};
 use crate::partitions::elect_leaders::{ElectLeaders, ElectionOutcomes, LeaderBalancer};
 use crate::partitions::lost_replicas::{LoseReplicas, LossOutcome, OpenLogQuery};
 use crate::partitions::reassign_partitions::{ReassignPartitions, ReassignmentOutcomes};
@@ -327,7 +328,9 @@ impl Controller {
 
     /// The log comparisons that a request for unclean elections needs. Empty on a standby.
     pub fn recoveries_for(&self, request: &ElectLeaders) -> Vec<Recovery> {
-        self.ready().map_or(Vec::new(), |image| elect_leaders::recoveries(image, request))
+        let Ok(image) = self.ready() else { return Vec::new() };
+        let recoveries = elect_leaders::recoveries(image, request).into_iter();
+        recoveries.map(|recovery| recovery.without_offline(image, &self.sessions)).collect()
     }
 
     /// The partitions that need only a log comparison to elect a leader. Empty on a standby.
@@ -357,7 +360,7 @@ impl Controller {
         &self,
         request: &AlterPartitions,
     ) -> Result<Decision<Vec<AlterOutcome>>, ApiError> {
-        alter_partition::alter_partitions(self.ready()?, request, &self.settings)
+        alter_partition::alter_partitions(self.ready()?, &self.sessions, request, &self.settings)
     }
 
     /// Handles a broker's report that it has lost replicas. The caller must know that the other available
@@ -383,6 +386,15 @@ impl Controller {
         confirmed: &[OpenLogQuery],
     ) -> Result<Decision<Vec<LossOutcome>>, ApiError> {
         lost_replicas::lose_replicas(self.ready()?, request, confirmed, &self.settings)
+    }
+
+    /// Handles a broker's report of the directories that its replicas are in.
+    #[doc(hidden)]
+    pub fn assign_directories(
+        &self,
+        request: &AssignDirectories,
+    ) -> Result<Decision<Vec<LossOutcome>>, ApiError> {
+        assign_directories::assign_directories(self.ready()?, request, &self.settings)
     }
 
     /// Allocates a block of producer IDs to a broker.
@@ -429,10 +441,11 @@ impl Controller {
     }
 
     /// Handles a broker's heartbeat, which also renews its session.
-    pub fn heartbeat(
+    #[doc(hidden)]
+    pub fn broker_heartbeat(
         &mut self,
         now: Instant,
-        request: &Heartbeat,
+        request: &BrokerHeartbeat,
     ) -> Result<Decision<HeartbeatReply>, ApiError> {
         self.ready()?;
         heartbeat::heartbeat(&self.speculative, &mut self.sessions, now, request, &self.settings)

@@ -10,6 +10,8 @@
 //!       if interrupted, the broker keeps its session with fewer partitions, and is fenced or registers again
 //!   unfence, controlled shutdown:         the broker's record first, then partitions
 //!       if interrupted, its next heartbeat handles the partitions that are leaderless or still led by it
+//!   offline directories:                  partitions first, the broker's record last
+//!       if interrupted, its next heartbeat reports them again
 //!   elections, balancing, reassignments:  partitions in any order, each independent of the others
 //!   configs that affect elections:        ELR removals, then the configs, then elections
 //! ```

@@ -1,7 +1,11 @@
-//! Deprecated aliases for names that release c6f19e4 exported. The documentation hides them.
+//! Deprecated aliases for names that release c6f19e4 exported, and released types that have a successor. The
+//! documentation hides them.
 
-use crate::{ApiError, Broker, Controller, Decision, EntityKind, PartitionChange, Recovery, ReplicaChange};
-use model::{BrokerEpoch, BrokerId, EpochEnd, Instant, LeaderEpoch};
+use crate::{
+    ApiError, Broker, BrokerHeartbeat, Controller, Decision, EntityKind, HeartbeatReply, PartitionChange,
+    Recovery, ReplicaChange,
+};
+use model::{BrokerEpoch, BrokerId, EpochEnd, Instant, LeaderEpoch, Offset};
 use std::sync::Arc;
 
 #[deprecated = "renamed to `ApiError`"]
@@ -68,5 +72,41 @@ impl Controller {
     #[deprecated = "renamed to `fence_dead_broker`"]
     pub fn gone(&mut self, id: BrokerId, epoch: BrokerEpoch) -> Result<Decision<()>, ApiError> {
         self.fence_dead_broker(id, epoch)
+    }
+}
+
+/// A BrokerHeartbeat request without log directories.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Heartbeat {
+    /// The broker ID.
+    pub id: BrokerId,
+    /// The broker epoch from its registration.
+    pub epoch: BrokerEpoch,
+    /// The last metadata offset that the broker has applied, or -1 for none.
+    pub metadata_offset: Offset,
+    /// Whether the broker wants to be or stay fenced.
+    pub want_fence: bool,
+    /// Whether the broker wants to shut down.
+    pub want_shutdown: bool,
+}
+
+impl Controller {
+    /// Handles a broker's heartbeat, which also renews its session.
+    pub fn heartbeat(
+        &mut self,
+        now: Instant,
+        request: &Heartbeat,
+    ) -> Result<Decision<HeartbeatReply>, ApiError> {
+        let &Heartbeat { id, epoch, metadata_offset, want_fence, want_shutdown } = request;
+        let request = BrokerHeartbeat {
+            id,
+            epoch,
+            metadata_offset,
+            want_fence,
+            want_shutdown,
+            offline_directories: Vec::new(),
+            cordoned_directories: None,
+        };
+        self.broker_heartbeat(now, &request)
     }
 }

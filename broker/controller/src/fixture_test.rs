@@ -2,13 +2,17 @@
 
 use crate::brokers::registration;
 use crate::{
-    ApiError, BrokerRegistration, ClusterImage, Controller, CreateTopics, Decision, ElectLeaders,
-    ElectionOutcomes, Heartbeat, HeartbeatReply, NewTopic, NodeEndpoint, Permits, Settings, TimedAction,
+    AlterPartition, AlterPartitions, ApiError, AssignDirectories, BrokerHeartbeat, BrokerRegistration,
+    ClusterImage, Controller, CreateTopics, Decision, ElectLeaders, ElectionOutcomes, HeartbeatReply,
+    LeaderRecovery, NewTopic, NodeEndpoint, Permits, Reason, ReplicaAssignment, Settings, TimedAction,
     TopicDraws, TopicOutcome, features,
 };
 use model::config::Overrides;
 use model::time::Duration;
-use model::{BrokerEpoch, BrokerId, ClusterId, DirectoryId, Instant, LeaderEpoch, Offset, Uuid};
+use model::{
+    BrokerEpoch, BrokerId, ClusterId, DirectoryId, Instant, LeaderEpoch, Offset, PartitionIndex,
+    PartitionKey, Uuid,
+};
 use records::metadata::MetadataRecord;
 use std::sync::Arc;
 
@@ -144,6 +148,77 @@ impl Fixture {
         self.unfence(id);
     }
 
+    /// An active controller with these brokers unfenced, each with the directories `disk(id, 0..3)`.
+    pub fn with_disks(ids: &[i32]) -> Fixture {
+        let mut fixture = Fixture::new();
+        for id in ids {
+            fixture.restart_with(*id, &[0, 1, 2], false);
+        }
+        fixture.commit();
+        fixture
+    }
+
+    /// Registers and unfences a new incarnation with these directories.
+    pub fn restart_with(&mut self, id: i32, disks: &[u64], is_clean: bool) {
+        let mut request = self.registration(id);
+        request.directories = disks.iter().map(|index| disk(id, *index)).collect();
+        request.previous_epoch = is_clean.then(|| self.epoch_of(id));
+        let decision = self.controller.register_broker(&request, self.end, false).unwrap();
+        self.append(decision);
+        self.unfence(id);
+    }
+
+    /// Registers the same incarnation again, with these directories.
+    pub fn amend(&mut self, id: i32, disks: &[u64]) -> BrokerEpoch {
+        let mut request = registration(id, self.image().broker(BrokerId(id)).unwrap().incarnation);
+        request.directories = disks.iter().map(|index| disk(id, *index)).collect();
+        let decision = self.controller.register_broker(&request, self.end, true).unwrap();
+        self.append(decision)
+    }
+
+    /// Sends a heartbeat that reports these directories as offline.
+    pub fn report_offline(&mut self, id: i32, disks: &[u64]) -> HeartbeatReply {
+        let last = Offset(self.end.0 - 1);
+        self.heartbeat_with(id, |request| {
+            request.metadata_offset = last;
+            request.offline_directories = disks.iter().map(|index| disk(id, *index)).collect();
+        })
+    }
+
+    /// Assigns a broker's replica to a directory.
+    pub fn assign(&mut self, id: i32, key: PartitionKey, directory: DirectoryId) -> Result<(), Reason> {
+        let directories = [(key, directory)].into();
+        let request = AssignDirectories { broker: BrokerId(id), epoch: self.epoch_of(id), directories };
+        let decision = self.controller.assign_directories(&request).unwrap();
+        self.append(decision).remove(0).1.map_err(|error| error.reason)
+    }
+
+    /// Creates a topic with one partition on `replicas`.
+    pub fn create_on(&mut self, name: &str, replicas: &[i32], configs: &[(&str, &str)]) -> PartitionKey {
+        let mut topic = self.topic(name);
+        topic.assignments = vec![ReplicaAssignment { partition: 0, brokers: replicas.to_vec() }];
+        topic.configs =
+            configs.iter().map(|(name, value)| (name.to_string(), Some(value.to_string()))).collect();
+        self.create(vec![topic]).unwrap().remove(0).1.unwrap();
+        self.image().topic_named(name).unwrap().key(PartitionIndex(0))
+    }
+
+    /// Asks, as the partition's leader, to add a replica to the ISR.
+    pub fn expand_isr(&mut self, key: PartitionKey, id: i32) -> Result<(), Reason> {
+        let partition = self.image().partition(key).unwrap();
+        let leader = partition.leader.unwrap();
+        let requested = AlterPartition {
+            key,
+            leader_epoch: partition.leader_epoch,
+            partition_epoch: partition.partition_epoch,
+            isr: partition.isr.iter().chain([&BrokerId(id)]).map(|id| (*id, None)).collect(),
+            recovery: LeaderRecovery::Recovered,
+        };
+        let request = AlterPartitions { leader, epoch: self.epoch_of(leader.0), partitions: vec![requested] };
+        let decision = self.controller.alter_partitions(&request).unwrap();
+        self.append(decision).remove(0).1.map(drop).map_err(|error| error.reason)
+    }
+
     pub fn epoch_of(&self, id: i32) -> BrokerEpoch {
         self.image().broker(BrokerId(id)).unwrap().epoch
     }
@@ -169,16 +244,18 @@ impl Fixture {
         self.heartbeat_with(id, |_| {})
     }
 
-    pub fn heartbeat_with(&mut self, id: i32, change: impl FnOnce(&mut Heartbeat)) -> HeartbeatReply {
-        let mut request = Heartbeat {
+    pub fn heartbeat_with(&mut self, id: i32, change: impl FnOnce(&mut BrokerHeartbeat)) -> HeartbeatReply {
+        let mut request = BrokerHeartbeat {
             id: BrokerId(id),
             epoch: self.epoch_of(id),
             metadata_offset: Offset(self.controller.committed().end().0 - 1),
             want_fence: false,
             want_shutdown: false,
+            offline_directories: Vec::new(),
+            cordoned_directories: None,
         };
         change(&mut request);
-        let decision = self.controller.heartbeat(self.now, &request).unwrap();
+        let decision = self.controller.broker_heartbeat(self.now, &request).unwrap();
         self.append(decision)
     }
 
@@ -264,4 +341,9 @@ pub fn registration(id: i32, incarnation: Uuid) -> BrokerRegistration {
 
 pub fn directory(id: i32) -> DirectoryId {
     DirectoryId(Uuid::from_random_bits(id as u64 + 1, 7))
+}
+
+/// One of a broker's several directories.
+pub fn disk(id: i32, index: u64) -> DirectoryId {
+    DirectoryId(Uuid::from_random_bits(id as u64 + 1, 100 + index))
 }

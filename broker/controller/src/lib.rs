@@ -49,7 +49,7 @@ mod update_features;
 
 pub use alter_configs::{AlterConfigs, AlteredConfig, AlteredResource};
 pub use alter_quotas::{AlterQuotas, AlteredQuotas};
-pub use brokers::heartbeat::{Heartbeat, HeartbeatReply};
+pub use brokers::heartbeat::HeartbeatReply;
 pub use brokers::registration::{BrokerRegistration, ControllerRegistration};
 pub use controller::{Controller, TimedAction};
 pub use decision::{ApiError, Atomicity, Decision, RECORDS_MAX, Reason};
@@ -81,6 +81,10 @@ pub use topics::topic_name::{INTERNAL_TOPICS, METADATA_TOPIC, check_topic_name};
 pub use update_features::{Direction, FeatureUpdate, UpdateFeatures};
 
 #[doc(hidden)]
+pub use brokers::heartbeat::BrokerHeartbeat;
+#[doc(hidden)]
 pub use deprecated::*;
+#[doc(hidden)]
+pub use partitions::assign_directories::AssignDirectories;
 #[doc(hidden)]
 pub use partitions::lost_replicas::OpenLogQuery;

@@ -17,6 +17,7 @@ mod broker;
 mod broker_table;
 mod cleaner;
 mod connections;
+mod cordons;
 mod directories;
 mod documentation;
 mod dynamic;

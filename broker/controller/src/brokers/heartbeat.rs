@@ -13,17 +13,22 @@
 //! may stop once every available broker has applied the leader changes, so that clients find the new leaders
 //! from any broker. The controlled shutdown state is in the log, but the offset to wait for is only in the
 //! controller's memory. A new controller uses its log end offset.
+//!
+//! The records for offline and cordoned directories come first, so that a broker which the same heartbeat
+//! unfences leads nothing in them. A broker that reports all its directories as offline keeps them, because
+//! an empty list means that all are online. It is fenced instead.
 
-use super::registration;
 use super::sessions::Sessions;
-use crate::decision::{ApiError, Decision};
+use super::{directories, registration};
+use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
 use crate::settings::Settings;
-use model::{BrokerEpoch, BrokerId, Instant, Offset};
+use model::{BrokerEpoch, BrokerId, DirectoryId, Instant, Offset};
 
 /// A BrokerHeartbeat request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Heartbeat {
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BrokerHeartbeat {
     /// The broker ID.
     pub id: BrokerId,
     /// The broker epoch from its registration.
@@ -34,6 +39,10 @@ pub struct Heartbeat {
     pub want_fence: bool,
     /// Whether the broker wants to shut down.
     pub want_shutdown: bool,
+    /// All of the broker's log directories that are offline now (KIP-858).
+    pub offline_directories: Vec<DirectoryId>,
+    /// The directories that accept no new replicas, or `None` if the broker does not know yet (KIP-1066).
+    pub cordoned_directories: Option<Vec<DirectoryId>>,
 }
 
 /// The response to a heartbeat.
@@ -60,13 +69,21 @@ pub(crate) fn heartbeat(
     image: &ClusterImage,
     sessions: &mut Sessions,
     now: Instant,
-    request: &Heartbeat,
+    request: &BrokerHeartbeat,
     settings: &Settings,
 ) -> Result<Decision<HeartbeatReply>, ApiError> {
-    let &Heartbeat { id, epoch, metadata_offset, .. } = request;
+    let &BrokerHeartbeat { id, epoch, metadata_offset, .. } = request;
     registration::check_epoch(image, id, epoch)?;
+    let (offline, cordoned) = (&request.offline_directories, request.cordoned_directories.as_deref());
+    if offline.len().max(cordoned.map_or(0, <[_]>::len)) > registration::DIRECTORIES_MAX {
+        return Err(ApiError::new(Reason::InvalidRequest, "Too many log directories."));
+    }
     sessions.record_contact(now, id, epoch, Some(metadata_offset));
     let next = next(image, sessions, request);
+    let (start, broker) = (image.end(), image.broker(id).expect("the broker epoch was checked"));
+    let mut records = directories::take_offline(image, broker, offline, settings);
+    records.extend(cordoned.and_then(|cordoned| directories::cordon(image, broker, cordoned)));
+    let image = &*image.after(&records);
     let is_fenced = image.broker(id).is_none_or(|broker| broker.fenced);
     let is_settled = !is_fenced && sessions.get_mut(id, epoch).is_some_and(|session| session.settled);
     let changes = match next {
@@ -76,10 +93,12 @@ pub(crate) fn heartbeat(
         NextState::ControlledShutdown => registration::shut_down(image, id, epoch, settings)?,
     };
     let session = sessions.get_mut(id, epoch).expect("a registered broker has a session");
-    session.settled = matches!(next, NextState::Available) && changes.records.is_empty();
+    records.extend(changes.records);
+    session.offline_directories.clone_from(offline);
+    session.settled = matches!(next, NextState::Available) && records.is_empty();
     match next {
-        NextState::ControlledShutdown if !changes.records.is_empty() || session.shutdown_at.is_none() => {
-            session.shutdown_at = Some(Offset(image.end().0 + changes.records.len() as i64 - 1));
+        NextState::ControlledShutdown if !records.is_empty() || session.shutdown_at.is_none() => {
+            session.shutdown_at = Some(Offset(start.0 + records.len() as i64 - 1));
         }
         NextState::ControlledShutdown => {}
         NextState::Fenced | NextState::Available | NextState::ShutdownNow => session.shutdown_at = None,
@@ -92,15 +111,18 @@ pub(crate) fn heartbeat(
     if reply.should_shut_down {
         sessions.end_session(id, epoch);
     }
-    Ok(Decision::prefixes(changes.records, reply))
+    Ok(Decision::prefixes(records, reply))
 }
 
-fn next(image: &ClusterImage, sessions: &mut Sessions, request: &Heartbeat) -> NextState {
+fn next(image: &ClusterImage, sessions: &mut Sessions, request: &BrokerHeartbeat) -> NextState {
     let broker = image.broker(request.id).expect("the broker epoch was checked");
     let applied = sessions.applied_by_others(image, request.id);
     let session = sessions.get_mut(request.id, request.epoch).expect("a registered broker has a session");
+    let is_offline = |directory| request.offline_directories.contains(directory);
+    let has_no_directory = !broker.directories.is_empty() && broker.directories.iter().all(is_offline);
+    let want_fence = request.want_fence || has_no_directory;
     if broker.fenced {
-        return match (request.want_shutdown, request.want_fence) {
+        return match (request.want_shutdown, want_fence) {
             (true, _) => NextState::ShutdownNow,
             (false, false) if session.is_caught_up(request.metadata_offset) => NextState::Available,
             _ => NextState::Fenced,
@@ -114,7 +136,7 @@ fn next(image: &ClusterImage, sessions: &mut Sessions, request: &Heartbeat) -> N
             NextState::ControlledShutdown
         };
     }
-    match (request.want_fence, request.want_shutdown) {
+    match (want_fence, request.want_shutdown) {
         (false, false) => NextState::Available,
         (true, false) => NextState::Fenced,
         (true, true) => NextState::ShutdownNow,

@@ -9,7 +9,7 @@ const AVAILABLE: HeartbeatReply = HeartbeatReply { caught_up: true, fenced: fals
 const FENCED: HeartbeatReply = HeartbeatReply { caught_up: true, fenced: true, should_shut_down: false };
 const SHUTDOWN_NOW: HeartbeatReply = HeartbeatReply { caught_up: true, fenced: true, should_shut_down: true };
 
-fn want_shutdown(request: &mut Heartbeat) {
+fn want_shutdown(request: &mut BrokerHeartbeat) {
     request.want_shutdown = true;
 }
 
@@ -106,14 +106,16 @@ fn controlled_shutdown_waits_for_retried_leader_changes() {
     topic(&mut fixture, "orders", 2);
     fixture.heartbeat(2);
     // The disk fills up: the registration change is appended, but the partition change is not.
-    let mut request = Heartbeat {
+    let mut request = BrokerHeartbeat {
         id: BrokerId(1),
         epoch: fixture.epoch_of(1),
         metadata_offset: Offset(fixture.end.0 - 1),
         want_fence: false,
         want_shutdown: true,
+        offline_directories: Vec::new(),
+        cordoned_directories: None,
     };
-    let mut decision = fixture.controller.heartbeat(fixture.now, &request).unwrap();
+    let mut decision = fixture.controller.broker_heartbeat(fixture.now, &request).unwrap();
     decision.records.truncate(1);
     fixture.append(decision);
     for name in ["a", "b", "c"] {
@@ -122,7 +124,7 @@ fn controlled_shutdown_waits_for_retried_leader_changes() {
     fixture.commit();
     fixture.heartbeat(2);
     request.metadata_offset = Offset(fixture.end.0 - 1);
-    let moved = fixture.controller.heartbeat(fixture.now, &request).unwrap();
+    let moved = fixture.controller.broker_heartbeat(fixture.now, &request).unwrap();
     assert_eq!((moved.reply, moved.records.is_empty()), (AVAILABLE, false));
     fixture.append(moved);
     fixture.commit();
@@ -186,19 +188,21 @@ fn stale_or_unknown_broker_heartbeat_is_rejected() {
     let mut fixture = Fixture::with_brokers(&[1]);
     let old_epoch = fixture.epoch_of(1);
     fixture.register(1);
-    let mut request = Heartbeat {
+    let mut request = BrokerHeartbeat {
         id: BrokerId(1),
         epoch: old_epoch,
         metadata_offset: Offset(99),
         want_fence: false,
         want_shutdown: false,
+        offline_directories: Vec::new(),
+        cordoned_directories: None,
     };
-    let rejection = fixture.controller.heartbeat(fixture.now, &request).unwrap_err();
+    let rejection = fixture.controller.broker_heartbeat(fixture.now, &request).unwrap_err();
     assert_eq!(rejection.reason, Reason::StaleBrokerEpoch);
     request.id = BrokerId(7);
-    let rejection = fixture.controller.heartbeat(fixture.now, &request).unwrap_err();
+    let rejection = fixture.controller.broker_heartbeat(fixture.now, &request).unwrap_err();
     assert_eq!(rejection.to_string(), "StaleBrokerEpoch: No broker registration found for broker id 7");
     fixture.resign();
-    let rejection = fixture.controller.heartbeat(fixture.now, &request).unwrap_err();
+    let rejection = fixture.controller.broker_heartbeat(fixture.now, &request).unwrap_err();
     assert_eq!(rejection.reason, Reason::NotController);
 }

@@ -11,6 +11,9 @@
 //! Unless it reports that the previous one lost no data, it is also removed from every ELR, because it may
 //! lack committed records. Replicas in a directory that the broker no longer has count as incomplete
 //! (`directories`).
+//!
+//! The registered incarnation may register again with other directories. It keeps its epoch, its state and
+//! its cordons. A new incarnation has no cordons until its heartbeats report them, as in Kafka.
 
 use crate::decision::{ApiError, Decision, Reason};
 use crate::features;
@@ -63,7 +66,7 @@ pub struct ControllerRegistration {
 /// Size limits for a registration. Each name may be up to 32 KB long.
 const ENDPOINTS_MAX: usize = 32;
 const FEATURES_MAX: usize = 32;
-const DIRECTORIES_MAX: usize = 1024;
+pub(crate) const DIRECTORIES_MAX: usize = 1024;
 
 /// Registers a broker. `next` is the offset of the first new record, and becomes the broker epoch of a new
 /// incarnation. `in_session` is whether the currently registered incarnation is known to be alive.
@@ -95,20 +98,14 @@ pub(crate) fn register(
                        this should self-resolve once the heartbeat manager expires the broker's session.";
         return Err(ApiError::new(Reason::DuplicateBrokerRegistration, message));
     }
-    let is_stale = existing.is_some_and(|broker| {
-        broker.directories == request.directories
-            && request.previous_epoch.is_some_and(|last| last < broker.epoch)
-    });
-    if same_incarnation.is_none() && is_stale {
-        // This is probably a delayed request, because the registered incarnation has the same directories and
-        // is newer.
-        let message = "A later incarnation with the same log directories is registered";
-        return Err(ApiError::new(Reason::StaleBrokerEpoch, message));
-    }
+    check_not_delayed(existing.filter(|_| same_incarnation.is_none()).map(AsRef::as_ref), request)?;
     check_directories(image, request)?;
     check_features(image, &request.features)?;
     let mut records = match same_incarnation {
-        Some(_) => Vec::new(),
+        Some(broker) if broker.directories == request.directories => Vec::new(),
+        Some(_) => {
+            election::changes(image, Event::DirectoriesOffline(request.id, &request.directories), settings)
+        }
         None if existing.is_some_and(|broker| request.previous_epoch == Some(broker.epoch)) => {
             election::changes(image, Event::Unavailable(request.id), settings)
         }
@@ -125,11 +122,27 @@ pub(crate) fn register(
         fenced: same_incarnation.is_none_or(|broker| broker.fenced),
         in_controlled_shutdown: same_incarnation.is_some_and(|broker| broker.in_controlled_shutdown),
         directories: request.directories.clone(),
-        cordoned: None,
+        cordoned: same_incarnation.and_then(|broker| broker.cordoned.clone()),
         migrating_zk: false,
     };
     records.push(broker.record().into());
+    if broker.is_active() && same_incarnation.is_some_and(|before| before.directories != broker.directories) {
+        // A directory may have returned.
+        let elections = election::changes(&image.after(&records), Event::Available(request.id), settings);
+        records.extend(elections);
+    }
     Ok(Decision::prefixes(records, epoch))
+}
+
+/// Rejects a request that is probably delayed, because `other` is a newer incarnation with one of its
+/// directories.
+fn check_not_delayed(other: Option<&Broker>, request: &BrokerRegistration) -> Result<(), ApiError> {
+    let is_newer = |broker: &&Broker| request.previous_epoch.is_some_and(|last| last < broker.epoch);
+    if other.filter(is_newer).is_some_and(|broker| broker.has_any_of(&request.directories)) {
+        let message = "A later incarnation with the same log directories is registered";
+        return Err(ApiError::new(Reason::StaleBrokerEpoch, message));
+    }
+    Ok(())
 }
 
 /// Unfences a broker that has caught up with its registration. Leaderless partitions that it can lead get a

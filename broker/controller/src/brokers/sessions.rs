@@ -12,8 +12,9 @@
 //! until brokers report them, so a controlled shutdown waits for a heartbeat from every other broker.
 
 use crate::image::ClusterImage;
+use crate::image::topic::Partition;
 use model::time::Duration;
-use model::{BrokerEpoch, BrokerId, Instant, Offset};
+use model::{BrokerEpoch, BrokerId, DirectoryId, Instant, Offset};
 use records::metadata::MetadataRecord;
 use std::collections::BTreeMap;
 
@@ -50,6 +51,8 @@ pub(crate) struct Session {
     /// The offset of the broker's last leadership change. Other brokers must apply it before this one may
     /// shut down.
     pub(crate) shutdown_at: Option<Offset>,
+    /// The offline directories in the broker's last heartbeat. Unlike a replaced directory, they may return.
+    pub(crate) offline_directories: Vec<DirectoryId>,
     /// Whether it has registered with this controller, and has not been unfenced yet.
     is_starting: bool,
     /// Whether neither it nor a later incarnation has contacted this controller.
@@ -71,6 +74,7 @@ impl Session {
             ended: false,
             settled: false,
             shutdown_at: None,
+            offline_directories: Vec::new(),
             is_starting: false,
             is_absent: false,
             killed_until: None,
@@ -113,7 +117,10 @@ impl Sessions {
             MetadataRecord::RegisterBroker(record) => {
                 let (id, epoch) = (BrokerId(record.broker_id), BrokerEpoch(record.broker_epoch));
                 match self.brokers.get_mut(&id).filter(|session| session.epoch == epoch) {
-                    Some(amended) => amended.registered_at = at,
+                    Some(amended) => {
+                        (amended.registered_at, amended.settled) = (at, false);
+                        amended.offline_directories.retain(|it| !record.log_dirs.contains(&it.0));
+                    }
                     None => {
                         let previous_killed_until = self.brokers.get(&id).and_then(|it| it.killed_until);
                         let session = Session::new(epoch, at);
@@ -183,6 +190,12 @@ impl Sessions {
             let end = session.last_contact.map_or(Instant::default(), |at| at + timeout);
             (session.killed_until, session.is_absent) = (was_killed.then_some(end), false);
         }
+    }
+
+    /// Whether a broker's last heartbeat reported the directory of its replica as offline.
+    pub(crate) fn is_reported_offline(&self, id: BrokerId, partition: &Partition) -> bool {
+        let reported = self.brokers.get(&id).map_or(&[][..], |session| &session.offline_directories);
+        partition.directory(id).is_some_and(|it| !it.is_reserved() && reported.contains(&it))
     }
 
     /// Whether a broker has not contacted this controller.

@@ -89,6 +89,12 @@ impl Broker {
         }
     }
 
+    /// Whether one of `directories` is online. Only one process at a time can lock a directory.
+    #[doc(hidden)]
+    pub fn has_any_of(&self, directories: &[DirectoryId]) -> bool {
+        self.directories.iter().any(|directory| directories.contains(directory))
+    }
+
     /// Whether the broker is in controlled shutdown and not fenced yet.
     pub(crate) fn is_shutting_down(&self) -> bool {
         self.in_controlled_shutdown && !self.fenced

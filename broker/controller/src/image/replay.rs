@@ -21,6 +21,7 @@ use records::metadata::{
     BrokerRegistrationChangeRecord, ClientQuotaRecord, ConfigRecord, FeatureLevelRecord, MetadataRecord,
     PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord, RegisterControllerRecord, TopicRecord,
 };
+use std::borrow::Cow;
 use std::sync::Arc;
 
 /// The value of PartitionChangeRecord's `leader` field that keeps the current leader.
@@ -330,6 +331,15 @@ impl ClusterImage {
             self.quotas.insert(entity, Arc::new(quotas));
         }
         Ok(())
+    }
+
+    /// The image after a decision's `records`, on which its further records are decided.
+    pub(crate) fn after(&self, records: &[MetadataRecord]) -> Cow<'_, ClusterImage> {
+        let mut image = Cow::Borrowed(self);
+        for (record, at) in records.iter().zip(0..) {
+            image.to_mut().replay(self.end().plus(at), record).expect("generated records can be replayed");
+        }
+        image
     }
 
     fn replay_broker(&mut self, record: &RegisterBrokerRecord) {

@@ -2,8 +2,9 @@
 //!
 //! The controller trusts the leader about its followers' progress and checks everything else: the leader
 //! epoch, the partition epoch, and that each ISR member is active with the broker epoch in the request
-//! (KIP-841, KIP-903). A broker that is fenced or in controlled shutdown cannot be in an ISR. The response
-//! contains the partition's new state.
+//! (KIP-841, KIP-903). A broker that is fenced or in controlled shutdown cannot be in an ISR. Nor can a
+//! replica in a directory that its broker reports as offline. The response contains the partition's new
+//! state.
 //!
 //! Nothing else changes unless the new ISR completes a reassignment. The old replicas are then removed,
 //! possibly including the leader, which learns its new role from the metadata.
@@ -11,6 +12,7 @@
 use super::election::{ElectionRulesCache, may_lead};
 use super::partition_change;
 use super::partition_change::{Election, ElectionRules, Target};
+use crate::brokers::sessions::Sessions;
 use crate::brokers::{directories, registration};
 use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
@@ -67,6 +69,7 @@ pub type AlterOutcome = (PartitionKey, Result<AlteredPartition, ApiError>);
 /// Handles a request partition by partition. A stale broker epoch fails the whole request.
 pub(crate) fn alter_partitions(
     image: &ClusterImage,
+    sessions: &Sessions,
     request: &AlterPartitions,
     settings: &Settings,
 ) -> Result<Decision<Vec<AlterOutcome>>, ApiError> {
@@ -78,7 +81,7 @@ pub(crate) fn alter_partitions(
     for requested in &request.partitions {
         let key = requested.key;
         let checked = match altered.insert(key) {
-            true => check(image, request.leader, requested),
+            true => check(image, sessions, request.leader, requested),
             false => reject(
                 Reason::InvalidUpdateVersion,
                 format!("Partition {key} appears more than once in the request."),
@@ -153,6 +156,7 @@ fn bump_partition_epoch(key: PartitionKey) -> PartitionChangeRecord {
 /// Validates the requested change and returns the partition's current state.
 fn check<'a>(
     image: &'a ClusterImage,
+    sessions: &Sessions,
     leader: BrokerId,
     requested: &AlterPartition,
 ) -> Result<&'a Partition, ApiError> {
@@ -201,7 +205,9 @@ fn check<'a>(
         return reject(Reason::InvalidRequest, message);
     }
     for (id, epoch) in &requested.isr {
-        ineligible(image, *id, *epoch).map_or(Ok(()), |why| {
+        let is_offline = !partition.isr.contains(id) && sessions.is_reported_offline(*id, partition);
+        let offline = || is_offline.then(|| "its log directory is offline".to_owned());
+        ineligible(image, *id, *epoch).or_else(offline).map_or(Ok(()), |why| {
             reject(
                 Reason::IneligibleReplica,
                 format!("Broker {id} is ineligible for the ISR of {key}: {why}."),

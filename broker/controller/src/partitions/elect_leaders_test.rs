@@ -148,8 +148,16 @@ fn unclean_election_accepts_replica_with_replaced_disk() {
     assign(&mut fixture, "a", &[&[1]]);
     fixture.fence(1);
     fixture.replace_disk(1);
-    assert_eq!(leaders(&fixture, "a"), [None]);
-    assert_eq!(elect(&mut fixture, ElectionKind::Unclean, None), ["a-0 elected"]);
+    let request = ElectLeaders { kind: ElectionKind::Unclean, partitions: None };
+    fixture.elect(&request);
+    assert_eq!(leaders(&fixture, "a"), [None], "a replica that does not respond may have no open log");
+    let mut recoveries = fixture.controller.recoveries_for(&request);
+    let (epoch, empty) = (
+        recoveries[0].epoch,
+        model::EpochEnd { epoch: model::LeaderEpoch::UNKNOWN, end: model::Offset::ZERO },
+    );
+    recoveries[0].record_epoch_end(BrokerId(1), epoch, empty);
+    fixture.append(fixture.controller.elect_leaders(&request, &recoveries).unwrap());
     assert_eq!(leaders(&fixture, "a"), [Some(1)]);
     fixture.fence(1);
     fixture.unfence(1);

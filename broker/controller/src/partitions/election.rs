@@ -3,6 +3,7 @@
 //! ```text
 //!   broker unavailable ─► it leaves every ISR; its partitions elect a leader or become leaderless
 //!   broker unavailable, possibly with data loss ─► it also leaves every ELR
+//!   directories offline ─► as for an unavailable broker, but only for the replicas in them
 //!   broker available ─► leaderless partitions elect it, if it is eligible
 //!   configs changed ─► ELRs are recomputed; leaderless partitions elect a leader if they now can;
 //!                      reassignments may complete
@@ -24,11 +25,13 @@ use std::collections::BTreeSet;
 
 /// An event that can change partitions. The image still shows the broker's previous state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Event {
+pub(crate) enum Event<'a> {
     /// The broker became unavailable and has lost no records.
     Unavailable(BrokerId),
     /// The broker became unavailable and may have lost records.
     UnavailableWithLoss(BrokerId),
+    /// The broker's directories went offline, except for these.
+    DirectoriesOffline(BrokerId, &'a [DirectoryId]),
     /// The broker became available.
     Available(BrokerId),
     /// Topic configs changed. The image already contains the new values.
@@ -36,7 +39,7 @@ pub(crate) enum Event {
 }
 
 /// The partition changes that `event` causes. `settings` supplies the defaults for topic configs.
-pub(crate) fn changes(image: &ClusterImage, event: Event, settings: &Settings) -> Vec<MetadataRecord> {
+pub(crate) fn changes(image: &ClusterImage, event: Event<'_>, settings: &Settings) -> Vec<MetadataRecord> {
     let mut rules = ElectionRulesCache::new(image, settings);
     let affected: Vec<PartitionKey> = match event {
         // An ELR may remain after the feature was disabled.
@@ -44,11 +47,24 @@ pub(crate) fn changes(image: &ClusterImage, event: Event, settings: &Settings) -
             image.partitions_in_sync_on(broker).chain(image.partitions_eligible_on(broker)).collect()
         }
         Event::Unavailable(broker) => image.partitions_in_sync_on(broker).collect(),
+        Event::DirectoriesOffline(broker, online) => {
+            let is_offline = |key: &PartitionKey| {
+                let directory = image.partition(*key).and_then(|partition| partition.directory(broker));
+                directory.is_some_and(|it| !it.is_reserved() && !online.contains(&it))
+            };
+            image.partitions_in_sync_on(broker).filter(is_offline).collect()
+        }
         Event::Available(_) => image.partitions_without_leader().collect(),
         Event::ConfigsChanged => {
             let affected = image.partitions_without_leader().chain(image.partitions_with_eligible());
             affected.chain(image.partitions_moving()).collect::<BTreeSet<_>>().into_iter().collect()
         }
+    };
+    let unavailable = match event {
+        Event::Unavailable(id) | Event::UnavailableWithLoss(id) | Event::DirectoriesOffline(id, _) => {
+            Some(id)
+        }
+        Event::Available(_) | Event::ConfigsChanged => None,
     };
     let mut records = Vec::new();
     for key in affected {
@@ -57,18 +73,12 @@ pub(crate) fn changes(image: &ClusterImage, event: Event, settings: &Settings) -
         let rules = rules.for_topic(topic);
         let election = if rules.unclean { Election::Unclean } else { Election::Online };
         let mut target = Target::of_partition(partition, election);
-        if let Event::Unavailable(unavailable) | Event::UnavailableWithLoss(unavailable) = event {
-            target.isr.retain(|member| *member != unavailable);
-        }
+        target.isr.retain(|member| Some(*member) != unavailable);
         if let Event::UnavailableWithLoss(unavailable) = event {
             target.lost = Some(unavailable);
         }
         let may_lead = |id| match event {
-            Event::Unavailable(unavailable) | Event::UnavailableWithLoss(unavailable)
-                if unavailable == id =>
-            {
-                false
-            }
+            _ if unavailable == Some(id) => false,
             Event::Available(returned) if returned == id => image.broker(id).is_some_and(|broker| {
                 !broker.in_controlled_shutdown && broker.has_online(partition.directory(id))
             }),

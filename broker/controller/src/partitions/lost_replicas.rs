@@ -24,7 +24,7 @@
 //! positions. Otherwise the leader could add it to the ISR, with a new or an in-flight request, based on
 //! records that it no longer has.
 //!
-//! Only Apache Kafka's brokers have several directories. Any other directory assignment is rejected.
+//! `assign_directories` handles assignments to other directories.
 
 use super::election::{ElectionRulesCache, may_lead};
 use super::partition_change;
@@ -35,7 +35,7 @@ use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
 use crate::image::broker::Broker;
 use crate::image::replay::LEADER_UNCHANGED;
-use crate::image::topic::Partition;
+use crate::image::topic::{Partition, Topic};
 use crate::settings::Settings;
 use model::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, PartitionKey};
 use records::metadata::PartitionChangeRecord;
@@ -130,6 +130,25 @@ pub(crate) fn lose_replicas(
     Ok(Decision::prefixes(records, outcomes))
 }
 
+/// A partition, with its topic and the position of `broker` among its replicas.
+pub(super) fn find_replica(
+    image: &ClusterImage,
+    broker: BrokerId,
+    key: PartitionKey,
+) -> Result<(&Topic, &Partition, usize), ApiError> {
+    let reject = |reason, message: String| Err(ApiError::new(reason, message));
+    let Some(topic) = image.topic(key.topic) else {
+        return reject(Reason::UnknownTopicId, format!("There is no topic {}.", key.topic));
+    };
+    let Some(partition) = topic.partition(key.index) else {
+        return reject(Reason::UnknownTopicOrPartition, format!("There is no partition {key}."));
+    };
+    let Some(position) = partition.replicas.iter().position(|id| *id == broker) else {
+        return reject(Reason::InvalidRequest, format!("Broker {broker} has no replica of {key}."));
+    };
+    Ok((topic, partition, position))
+}
+
 /// The record that marks `broker`'s replica of a partition as lost, and the response. `is_confirmed` returns
 /// the result of a replica's query.
 fn lose(
@@ -139,15 +158,9 @@ fn lose(
     is_confirmed: &dyn Fn(BrokerId) -> bool,
     rules: &mut ElectionRulesCache<'_>,
 ) -> (Option<PartitionChangeRecord>, Result<(), ApiError>) {
-    let reject = |reason, message: String| (None, Err(ApiError::new(reason, message)));
-    let Some(topic) = image.topic(key.topic) else {
-        return reject(Reason::UnknownTopicId, format!("There is no topic {}.", key.topic));
-    };
-    let Some(partition) = topic.partition(key.index) else {
-        return reject(Reason::UnknownTopicOrPartition, format!("There is no partition {key}."));
-    };
-    let Some(position) = partition.replicas.iter().position(|id| *id == broker) else {
-        return reject(Reason::InvalidRequest, format!("Broker {broker} has no replica of {key}."));
+    let (topic, partition, position) = match find_replica(image, broker, key) {
+        Ok(found) => found,
+        Err(error) => return (None, Err(error)),
     };
     let mut target = Target::of_partition(partition, Election::Online);
     target.isr.retain(|member| *member != broker);

@@ -1,6 +1,7 @@
 //! ISR changes, leader elections, reassignment and unclean recovery.
 
 pub(crate) mod alter_partition;
+pub(crate) mod assign_directories;
 pub(crate) mod elect_leaders;
 pub(crate) mod election;
 pub(crate) mod lost_replicas;

@@ -20,6 +20,11 @@
 //! one of the others has all committed records, and the best log is safe if it contains all that may be that
 //! one. In any other case, only an unclean election chooses a leader.
 //!
+//! A directory may be offline only for a time. Its replica then does not respond, or is not queried because
+//! its broker reports the directory, and it cannot win. If it is in the ISR or the ELR, it may return with
+//! all committed records, so the partition waits for it as for a fenced broker. After a disk is replaced, the
+//! replica responds from a new log, which ends that wait.
+//!
 //! An *outdated* last leader was discarded or rolled back, and may have records that were truncated since.
 //! Its log takes part as any other. Once all replicas have responded, a log that contains them all is safe.
 //!
@@ -31,6 +36,7 @@
 //! No replica appends during the comparison, because each responds in the leaderless epoch. The server sends
 //! the queries and sets their timeout.
 
+use super::assign_directories::AssignDirectories;
 use super::election::{ElectionRulesCache, may_lead};
 use super::partition_change;
 use super::partition_change::{Election, ElectionRules, LogComparison, Target};
@@ -75,6 +81,8 @@ pub struct Recovery {
     candidates: Vec<Candidate>,
     /// The replicas that must respond before a copying replica can win. Empty for a requested election.
     sources: Vec<BrokerId>,
+    /// The members of the ISR and the ELR in offline directories. Empty for a requested election.
+    offline_members: Vec<BrokerId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,6 +103,8 @@ struct Candidate {
     is_copying: bool,
     /// Whether it has responded for a corrupt log that it could not open.
     is_closed: bool,
+    /// Whether its broker reports its directory as offline.
+    is_offline: bool,
 }
 
 impl Recovery {
@@ -113,6 +123,7 @@ impl Recovery {
             is_adding: partition.adding.contains(&broker.id),
             is_copying: partition.is_copying(broker.id),
             is_closed: false,
+            is_offline: false,
         };
         // Without the ELR feature, the last leader stays in the ISR.
         let last_leader = partition.isr.first().or(partition.last_known_elr.first());
@@ -128,7 +139,17 @@ impl Recovery {
             last_leader: last_leader.and_then(active).map(|broker| broker.id),
             candidates: partition.replicas.iter().filter_map(active).map(candidate).collect(),
             sources: Vec::new(),
+            offline_members: Vec::new(),
         })
+    }
+
+    /// Excludes from the queries the replicas whose directories their brokers report as offline.
+    pub(crate) fn without_offline(mut self, image: &ClusterImage, sessions: &Sessions) -> Recovery {
+        let partition = image.partition(self.key).expect("the recovery was started from this image");
+        for it in &mut self.candidates {
+            it.is_offline = it.is_incomplete && sessions.is_reported_offline(it.broker.id, partition);
+        }
+        self
     }
 
     /// The time from which to stop waiting for unavailable replicas, if the last leader was killed and no
@@ -147,6 +168,9 @@ impl Recovery {
     }
 
     fn next_queries(&self, candidate: &Candidate) -> BTreeSet<LeaderEpoch> {
+        if candidate.is_offline {
+            return BTreeSet::new();
+        }
         if candidate.tip.is_none() {
             return [self.epoch].into();
         }
@@ -183,7 +207,7 @@ impl Recovery {
     /// Whether the responses so far allow an election. An incomplete last leader can prevent one.
     #[doc(hidden)]
     pub fn can_elect(&self) -> bool {
-        if self.awaits_source() || self.lacks_intact_log() {
+        if self.awaits_source() || self.lacks_intact_log() || self.awaits_directory() {
             return false;
         }
         let (Some(copies), Some(last), Some(best)) = (self.copies_min, self.last(), self.best()) else {
@@ -218,10 +242,19 @@ impl Recovery {
             && !self.candidates.iter().any(is_source)
     }
 
+    /// Whether the election needs a replica that may be in an offline directory and has not responded.
+    fn awaits_directory(&self) -> bool {
+        self.best().is_some_and(|best| best.is_incomplete && best.tip.is_none())
+            || (self.copies_min.is_some() && !self.offline_members.iter().all(|id| self.has_responded(*id)))
+    }
+
+    fn has_responded(&self, id: BrokerId) -> bool {
+        self.candidates.iter().any(|it| it.broker.id == id && it.tip.is_some())
+    }
+
     fn may_win(&self, candidate: &Candidate) -> bool {
-        let has_responded =
-            |id: &BrokerId| self.candidates.iter().any(|it| it.broker.id == *id && it.tip.is_some());
-        !candidate.is_copying || self.sources.iter().all(has_responded)
+        let mut sources = self.sources.iter().chain(&self.offline_members);
+        !candidate.is_copying || sources.all(|id| self.has_responded(*id))
     }
 
     /// Whether a copying replica that cannot win yet has records that the best replica has lost. The election
@@ -271,8 +304,9 @@ impl Recovery {
         }
     }
 
-    fn incarnations(&self) -> impl Iterator<Item = (BrokerId, BrokerEpoch)> {
-        self.candidates.iter().map(|candidate| (candidate.broker.id, candidate.broker.epoch))
+    /// The candidates, each with its broker epoch and whether its directory is offline.
+    fn incarnations(&self) -> impl Iterator<Item = (BrokerId, BrokerEpoch, bool)> {
+        self.candidates.iter().map(|it| (it.broker.id, it.broker.epoch, it.is_incomplete))
     }
 }
 
@@ -297,7 +331,8 @@ impl Candidate {
 pub(crate) fn due(image: &ClusterImage, sessions: &Sessions, settings: &Settings) -> Vec<Recovery> {
     let mut rules = ElectionRulesCache::new(image, settings);
     let due = image.partitions_without_leader().filter_map(|key| due_for(image, key, &mut rules));
-    due.map(|recovery| Recovery { awaits_until: awaits_until(image, sessions, &recovery), ..recovery })
+    due.map(|recovery| recovery.without_offline(image, sessions))
+        .map(|recovery| Recovery { awaits_until: awaits_until(image, sessions, &recovery), ..recovery })
         .collect()
 }
 
@@ -309,11 +344,15 @@ fn awaits_until(image: &ClusterImage, sessions: &Sessions, recovery: &Recovery) 
 
 fn due_for(image: &ClusterImage, key: PartitionKey, rules: &mut ElectionRulesCache<'_>) -> Option<Recovery> {
     let (rules, partition) = (rules.for_topic(image.topic(key.topic)?), image.partition(key)?);
-    let recovery = Recovery { sources: image.copy_sources(partition), ..Recovery::of(image, key)? };
-    recovery.best()?;
     let is_incomplete =
         |id: &BrokerId| image.broker(*id).is_some_and(|it| !it.has_online(partition.directory(*id)));
-    let awaits_member = !partition.isr.iter().chain(&partition.elr).all(is_incomplete);
+    let members = || partition.isr.iter().chain(&partition.elr);
+    let is_unmarked = |id: &BrokerId| partition.directory(*id).is_some_and(AssignDirectories::is_assignable);
+    let offline_members = members().copied().filter(|id| is_incomplete(id) && is_unmarked(id)).collect();
+    let sources = image.copy_sources(partition);
+    let recovery = Recovery { sources, offline_members, ..Recovery::of(image, key)? };
+    recovery.best()?;
+    let awaits_member = !members().all(is_incomplete);
     // A failover between the records of one decision can leave an eligible replica without the leadership.
     let is_free = rules.unclean || has_eligible_leader(image, partition);
     let is_unavailable = |id: &BrokerId| image.broker(*id).is_some_and(|broker| !broker.is_active());
@@ -367,8 +406,10 @@ pub(crate) fn recover(
         let key = recovery.key;
         let (Some(topic), Some(partition)) = (image.topic(key.topic), image.partition(key)) else { continue };
         // The topic's configs may have changed since the queries.
-        let Some(Recovery { copies_min, sources, .. }) = due_for(image, key, &mut rules) else { continue };
-        let compared = Recovery { copies_min, sources, ..recovery.clone() }.comparison(image);
+        let Some(due) = due_for(image, key, &mut rules) else { continue };
+        let Recovery { copies_min, sources, offline_members, .. } = due;
+        let compared =
+            Recovery { copies_min, sources, offline_members, ..recovery.clone() }.comparison(image);
         let Some(record) = elect(image, key, partition, rules.for_topic(topic), compared) else { continue };
         let leader = BrokerId(record.leader);
         others.extend((recovery.last_leader != Some(leader)).then_some((key, leader)));

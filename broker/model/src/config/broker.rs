@@ -380,6 +380,9 @@ impl BrokerSettings {
             let name = &self.inter_broker_listener;
             return conflict(format!("inter.broker.listener.name {name} must be one of the listeners"));
         }
+        if let Some(cordoned) = self.given.get(Self::CORDONED_LOG_DIRS).filter(|_| self.roles.broker) {
+            Self::check_cordoned(cordoned, &self.log_dirs)?;
+        }
         let voter = self.quorum_voters.iter().any(|voter| voter.id == self.node_id);
         if !self.quorum_voters.is_empty() && self.roles.controller != voter {
             let id = self.node_id;

@@ -78,9 +78,9 @@ fn later_pairs_override_earlier_ones() {
 
 #[test]
 fn kafka_only_and_unknown_names_get_different_notices() {
-    let (_, notices) = settings("num.partition=3\nlog.dir.failure.timeout.ms=9\nmin.insync.replicas=2");
+    let (_, notices) = settings("num.partition=3\ncontroller.socket.timeout.ms=9\nmin.insync.replicas=2");
     let expected = [
-        Notice::KafkaOnly("log.dir.failure.timeout.ms".to_owned()),
+        Notice::KafkaOnly("controller.socket.timeout.ms".to_owned()),
         Notice::Unknown("num.partition".to_owned()),
     ];
     assert_eq!(notices, expected);

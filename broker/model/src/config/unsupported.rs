@@ -153,9 +153,9 @@ static TABLE: &[(Origin, Treatment, &[&str])] = &[
     // Which broker or member gets a partition or a task, and by which protocol.
     (Kafka, Ignored, &[
         "alter.log.dirs.replication.quota.window.num", "alter.log.dirs.replication.quota.window.size.seconds",
-        "cordoned.log.dirs", "group.consumer.regex.refresh.interval.ms",
+        "group.consumer.regex.refresh.interval.ms",
         "group.coordinator.rebalance.protocols", "group.share.assignors",
-        "group.share.initialize.retry.interval.ms", "num.replica.alter.log.dirs.threads",
+        "group.share.initialize.retry.interval.ms",
     ]),
     // Threads, buffers, timeouts and sizes. Tidemark has its own limits.
     (Kafka, Ignored, &[
@@ -164,7 +164,7 @@ static TABLE: &[(Origin, Treatment, &[&str])] = &[
         "group.coordinator.background.threads", "group.coordinator.cached.buffer.max.bytes",
         "group.coordinator.threads", "initial.broker.registration.timeout.ms",
         "internal.metadata.delete.delay.millis", "internal.metadata.log.segment.bytes",
-        "internal.metadata.max.batch.size.in.bytes", "log.dir.failure.timeout.ms",
+        "internal.metadata.max.batch.size.in.bytes",
         "max.request.partition.size.limit", "metadata.max.idle.interval.ms", "offsets.load.buffer.size",
         "producer.purgatory.purge.interval.requests", "replica.fetch.backoff.ms", "replica.socket.timeout.ms",
         "server.max.startup.time.ms", "share.coordinator.append.linger.ms",

@@ -3,29 +3,30 @@
 //!
 //! * The broker reads no file for a client that may not alter its configs (CVE-2026-112375).
 //! * As in Kafka, the request must be sent to the broker that it names. Admin clients do that.
-//! * If the stores are rejected, the request changes none of its resources.
+//! * A change of `cordoned.log.dirs` is validated here too (`controller::cordons`).
+//! * If the stores or the cordons are rejected, the request changes none of its resources.
 //! * The broker has reloaded the stores when it responds, even if no value has changed.
 
 use super::api_spec::ApiSpec;
 use super::common::{Outcome, RequestError, decode, encode};
 use super::connection_state::ConnectionState;
-use super::controller::{alter_configs, incremental_alter_configs};
+use super::controller::{alter_configs, cordons, incremental_alter_configs};
 use super::forward;
 use super::parsed_request::Request;
 use crate::context::Context;
 use crate::security::reload::StoreChange;
 use controller::{AlterConfigs, AlteredConfig, AlteredResource, ConfigResource, ResourceKind};
-use model::config::{Change, Overrides, listener_entry};
+use model::config::{BrokerSettings, Change, Overrides, listener_entry};
 use model::security::AclOperation;
 use protocol::messages::{alter_configs as replacing, incremental_alter_configs as incremental};
 use protocol::{ApiKey, ErrorCode};
 use std::sync::Arc;
 
-/// Whether the request may change a store. This does not decode it.
+/// Whether the request may change a store or the cordons. This does not decode it.
 pub(super) fn may_apply(api: ApiKey, body: &[u8]) -> bool {
-    const PREFIX: &[u8] = b"listener.name.";
+    let contains = |text: &str| body.windows(text.len()).any(|bytes| bytes == text.as_bytes());
     matches!(api, ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs)
-        && body.windows(PREFIX.len()).any(|bytes| bytes == PREFIX)
+        && (contains("listener.name.") || contains(BrokerSettings::CORDONED_LOG_DIRS))
 }
 
 pub(super) async fn apply(
@@ -43,11 +44,16 @@ pub(super) async fn apply(
         ApiKey::AlterConfigs => alter_configs::controller_request(decode(body, version)?),
         _ => incremental_alter_configs::controller_request(decode(body, version)?),
     };
+    let mut configs = altered.resources.iter().flat_map(|resource| &resource.configs);
+    let may_change_store = configs.any(|config| config.name.starts_with("listener.name."));
     let me = context.settings.node_id;
     let current = context.image().overrides(&ConfigResource::broker(me)).clone();
     // The controller rejects a repeated resource, so the stores are loaded only once.
     let mut is_validated = false;
     for (at, resource) in altered.resources.iter().enumerate() {
+        if let Err(message) = cordons::check(&context.settings, &context.image(), resource) {
+            return Ok(reject(&request, altered, at, &message, "cordoned.log.dirs"));
+        }
         let Some(change) = store_change(resource, altered.replaces, &current) else { continue };
         let validated = match resource.name.parse() == Ok(me.0) {
             true if std::mem::replace(&mut is_validated, true) => Ok(()),
@@ -55,11 +61,13 @@ pub(super) async fn apply(
             false => Err(format!("Unexpected broker id, expected {me}, but received {}", resource.name)),
         };
         if let Err(message) = validated {
-            return Ok(reject(&request, altered, at, &message));
+            return Ok(reject(&request, altered, at, &message, "keystore or truststore"));
         }
     }
     let outcome = forward::apply(context, connection, api, request).await;
-    context.logins.reloads.reload().await;
+    if may_change_store {
+        context.logins.reloads.reload().await;
+    }
     outcome
 }
 
@@ -85,12 +93,11 @@ fn store_change(resource: &AlteredResource, replaces: bool, current: &Overrides)
 }
 
 /// The response that fails resource number `rejected` with `message`, and applies no other.
-fn reject(request: &Request, altered: AlterConfigs, rejected: usize, message: &str) -> Outcome {
-    const NOT_APPLIED: &str =
-        "Not applied, because the request has an invalid keystore or truststore change.";
+fn reject(request: &Request, altered: AlterConfigs, rejected: usize, message: &str, what: &str) -> Outcome {
+    let not_applied = &format!("Not applied, because the request has an invalid {what} change.");
     let error_code = ErrorCode::InvalidRequest as i16;
     let results = altered.resources.into_iter().enumerate().map(|(at, resource)| {
-        (Some(if at == rejected { message } else { NOT_APPLIED }.to_owned()), resource.kind, resource.name)
+        (Some(if at == rejected { message } else { not_applied }.to_owned()), resource.kind, resource.name)
     });
     Outcome::Ready(if altered.replaces {
         let responses = results.map(|(error_message, resource_type, resource_name)| {

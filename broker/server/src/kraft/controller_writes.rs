@@ -235,7 +235,7 @@ impl<R: Runtime> KraftDriver<R> {
 
 impl WriteContext<'_> {
     /// Decides a broker's registration. While the registered incarnation may be alive, a new one is accepted
-    /// only with the same data directory. One process at a time can lock that, so the old incarnation is
+    /// only with one of its log directories. One process at a time can lock that, so the old incarnation is
     /// dead. If instead this is a late request from a dead incarnation, the live one registers again
     /// (`lifecycle`).
     pub fn register_broker(
@@ -244,7 +244,7 @@ impl WriteContext<'_> {
     ) -> Result<Decision<BrokerEpoch>, ApiError> {
         self.controller.record_lookup(request);
         let known = self.controller.speculative().broker(request.id);
-        let same_directory = known.is_some_and(|known| known.directories == request.directories);
+        let same_directory = known.is_some_and(|known| known.has_any_of(&request.directories));
         let in_session = self.controller.in_session(self.now, request.id) && !same_directory;
         let must_wait = in_session || self.controller.delays_registration(request);
         self.controller.register_broker(request, self.next, must_wait)

@@ -14,11 +14,11 @@ use super::unclean_recovery::ElectionRequest;
 use super::voter_changes::ChangeAttempt;
 use crate::quotas::{Mutations, Mutator};
 use controller::{
-    AlterConfigs, AlterOutcome, AlterPartitions, AlterQuotas, ApiError, BrokerRegistration, ClusterImage,
-    Controller, ControllerRegistration, CreatePartitions, CreateTopics, Decision, DeletedTopic, ElectLeaders,
-    ElectionKind, ElectionOutcomes, Heartbeat, HeartbeatReply, LoseReplicas, LossOutcome, PartitionsOutcome,
-    ProducerIdBlock, Reason, ReassignPartitions, ReassignmentOutcomes, TopicDraws, TopicOutcome,
-    TopicToDelete,
+    AlterConfigs, AlterOutcome, AlterPartitions, AlterQuotas, ApiError, AssignDirectories, BrokerHeartbeat,
+    BrokerRegistration, ClusterImage, Controller, ControllerRegistration, CreatePartitions, CreateTopics,
+    Decision, DeletedTopic, ElectLeaders, ElectionKind, ElectionOutcomes, HeartbeatReply, LoseReplicas,
+    LossOutcome, PartitionsOutcome, ProducerIdBlock, Reason, ReassignPartitions, ReassignmentOutcomes,
+    TopicDraws, TopicOutcome, TopicToDelete,
 };
 use model::config::SecuritySettings;
 use model::time::Duration;
@@ -297,8 +297,8 @@ impl Handle {
     }
 
     /// Handles a broker's heartbeat.
-    pub async fn heartbeat(&self, heartbeat: Heartbeat) -> Result<Committed<HeartbeatReply>, ApiError> {
-        self.decide(move |context| context.controller.heartbeat(context.now, &heartbeat)).await
+    pub async fn heartbeat(&self, heartbeat: BrokerHeartbeat) -> Result<Committed<HeartbeatReply>, ApiError> {
+        self.decide(move |context| context.controller.broker_heartbeat(context.now, &heartbeat)).await
     }
 
     /// Reports that a broker's heartbeat connection has closed, so that the failure detector probes it.
@@ -323,6 +323,11 @@ impl Handle {
         let queries = self.read(move |view| view.controller.open_log_queries(&reported)).await;
         let open = (self.open_logs)(queries.unwrap_or_default()).await;
         Ok(self.decide(move |context| context.controller.lose_replicas_with(&request, &open)).await?.value)
+    }
+
+    /// Records the directories that a broker's replicas are in.
+    pub async fn assign_directories(&self, request: AssignDirectories) -> Result<Vec<LossOutcome>, ApiError> {
+        Ok(self.decide(move |context| context.controller.assign_directories(&request)).await?.value)
     }
 
     /// Allocates a block of producer IDs to a broker.

@@ -164,8 +164,8 @@ impl<R: Runtime> UncleanRecoveryManager<R> {
             partitions = blocked.len(),
             first = %format_args!("{}-{}", first.topic, first.key.index),
             "cannot elect a leader: the last one is corrupt, discarded, rolled back or on a new disk, and no \
-             other replica is known to have all committed records. Start the brokers that are down. If that does not help, run `tidemark \
-             cluster elect-leaders --unclean --topic TOPIC:PARTITION`, which elects the most complete replica and can \
+             other replica is known to have all committed records, or a log directory is offline. Start the brokers that are down \
+             and restore their offline log directories. If that does not help, run `tidemark cluster elect-leaders --unclean --topic TOPIC:PARTITION`, which elects the most complete replica and can \
              lose records"
         );
     }

@@ -4,7 +4,8 @@
 //! * From version 3 on, the broker sends the epoch of its last clean shutdown (KIP-966). After an unclean
 //!   shutdown its logs may lack records.
 //! * While the previous incarnation may be alive, the result is DUPLICATE_BROKER_REGISTRATION, unless the
-//!   data directory is the same.
+//!   two have a log directory in common.
+//! * The registered incarnation may register again with other log directories.
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode_controller_response};
