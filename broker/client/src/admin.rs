@@ -12,6 +12,7 @@ mod acls;
 mod brokers;
 mod configs;
 mod dead_letters;
+mod directories;
 mod disks;
 mod group_offsets;
 mod groups;
@@ -33,13 +34,16 @@ mod transactions;
 mod users;
 
 pub use acls::AclFilter;
-pub(crate) use brokers::log_dirs;
 pub use brokers::{
     BrokerDescription, Feature, LogDir, LogDirsByBroker, QuorumDescription, QuorumReplica, ReplicaLog,
 };
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource, ConfigSource};
 #[doc(hidden)]
 pub use dead_letters::DEAD_LETTER_TOPIC_CONFIG;
+#[doc(hidden)]
+pub use directories::{
+    DirectoryAssignment, DirectoryMove, LogDirDescription, LogDirDescriptions, PerReplica,
+};
 #[doc(hidden)]
 pub use disks::{DiskState, RepairState, StorageStatus, copy_headroom};
 pub use group_offsets::{OffsetChange, ResetTarget, TopicSelection};

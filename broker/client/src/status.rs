@@ -5,14 +5,12 @@
 //! reported as such and does not prevent the others from being reported.
 
 use crate::admin::{
-    Admin, AdminError, LogDirsByBroker, PartitionDescription, QuorumDescription, TopicDescription, TotalLag,
-    log_dirs,
+    Admin, AdminError, LogDirDescription, LogDirDescriptions, PartitionDescription, QuorumDescription,
+    TopicDescription, TotalLag,
 };
 use crate::endpoint::Endpoint;
 use crate::error::CallError;
 use futures_util::future::join3;
-use model::CollectByInsert;
-use protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -78,7 +76,7 @@ pub struct StatusDetails {
     /// Which lags are unknown or incomplete.
     pub lags: GroupLags,
     /// The log directories of the live brokers.
-    pub directories: LogDirsByBroker,
+    pub directories: LogDirDescriptions,
     /// The number of partitions that are being reassigned.
     pub moving_partitions: usize,
 }
@@ -112,9 +110,8 @@ impl<R: Runtime> Admin<R> {
         let metadata = self.metadata(Some(Vec::new()), false).await?;
         // A broker handles the requests of one connection in order, so each query has its own client.
         let mut for_sizes = self.connect_again().await?;
-        let all_logs = DescribeLogDirsRequest { topics: None };
         let (quorum, logs, topics_and_groups) =
-            join3(self.quorum(), for_sizes.call_all_brokers(&all_logs), self.topics_and_groups()).await;
+            join3(self.quorum(), for_sizes.log_dirs_of(None), self.topics_and_groups()).await;
         let (logs, (topics, moving_partitions, groups, lags)) = (logs?, topics_and_groups?);
         let quorum = match quorum {
             Ok(quorum) => quorum,
@@ -133,11 +130,9 @@ impl<R: Runtime> Admin<R> {
         let brokers = ids.into_iter().map(|id| {
             let live = metadata.brokers.iter().find(|live| live.node_id == id);
             let endpoint = live.and_then(|live| Endpoint::from_response(&live.host, live.port));
-            BrokerStatus {
-                id,
-                endpoint,
-                bytes: logs.get(&id).and_then(|logs| logs.as_ref().ok()).map(log_bytes),
-            }
+            let directories = logs.get(&id).and_then(|logs| logs.as_ref().ok());
+            let bytes = directories.map(|all| all.iter().map(LogDirDescription::stored_bytes).sum());
+            BrokerStatus { id, endpoint, bytes }
         });
         let brokers = brokers.collect();
         let status = ClusterStatus {
@@ -149,8 +144,7 @@ impl<R: Runtime> Admin<R> {
             topics,
             groups,
         };
-        let directories = logs.into_iter().map(|(broker, logs)| (broker, logs.and_then(log_dirs)));
-        Ok(StatusDetails { status, lags, directories: directories.collect_by_insert(), moving_partitions })
+        Ok(StatusDetails { status, lags, directories: logs, moving_partitions })
     }
 
     /// Fetches `min.insync.replicas` for topics with offline or under-replicated partitions.
@@ -191,11 +185,6 @@ impl<R: Runtime> Admin<R> {
         let totals = lags.into_iter().map(|(id, lag)| (id, lag.map_or(TotalLag::Unknown, |lag| lag.total())));
         Ok((topics, moving_partitions, groups, totals.collect()))
     }
-}
-
-fn log_bytes(response: &DescribeLogDirsResponse) -> u64 {
-    let topics = response.results.iter().flat_map(|directory| &directory.topics);
-    topics.flat_map(|topic| &topic.partitions).map(|log| log.partition_size.max(0).unsigned_abs()).sum()
 }
 
 #[cfg(test)]

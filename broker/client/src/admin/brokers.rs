@@ -1,5 +1,6 @@
 //! Describes the brokers, their log directories, the controller quorum and the feature levels.
 
+use super::directories::convert;
 use super::{Admin, AdminError, TopicDescription, TopicPartition, check};
 use crate::endpoint::Endpoint;
 use crate::error::CallError;
@@ -7,9 +8,6 @@ use model::CollectByInsert;
 use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::describe_cluster::DescribeClusterRequest;
-use protocol::messages::describe_log_dirs::{
-    DescribableLogDirTopic, DescribeLogDirsRequest, DescribeLogDirsResponse,
-};
 use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, ReplicaState, RequestedPartitionData, RequestedTopicData,
 };
@@ -49,7 +47,7 @@ pub struct LogDir {
     pub total_bytes: Option<u64>,
     /// The free space of its file system.
     pub usable_bytes: Option<u64>,
-    /// The replicas in the directory, sorted.
+    /// The replicas in the directory, sorted. A replica that is moving counts in the directory that it leaves.
     pub replicas: Vec<ReplicaLog>,
 }
 
@@ -167,24 +165,7 @@ impl<R: Runtime> Admin<R> {
         &mut self,
         topic: Option<&TopicDescription>,
     ) -> Result<LogDirsByBroker, AdminError> {
-        self.log_dirs_of(topic.map(all_partitions)).await
-    }
-
-    /// Like [`Admin::log_dirs`], for the fenced brokers. One with a full disk still responds. Each gets
-    /// `timeout` for its connection and for its response.
-    #[doc(hidden)]
-    pub async fn fenced_log_dirs(
-        &mut self,
-        topic: Option<&TopicDescription>,
-        timeout: Duration,
-    ) -> LogDirsByBroker {
-        let endpoints = self.fenced_endpoints().await;
-        let request = DescribeLogDirsRequest { topics: topic.map(all_partitions) };
-        let responses = self.call_endpoints(endpoints, &request, timeout).await;
-        responses
-            .into_iter()
-            .map(|(broker, response)| (broker, response.and_then(log_dirs)))
-            .collect_by_insert()
+        self.describe_log_dirs(topic).await.map(convert)
     }
 
     pub(super) async fn fenced_endpoints(&mut self) -> BTreeMap<i32, Endpoint> {
@@ -194,17 +175,6 @@ impl<R: Runtime> Admin<R> {
         let own =
             fenced.into_iter().filter(|broker| live.iter().all(|other| other.endpoint != broker.endpoint));
         own.filter_map(|broker| Some((broker.id, broker.endpoint?))).collect_by_insert()
-    }
-
-    pub(super) async fn log_dirs_of(
-        &mut self,
-        topics: Option<Vec<DescribableLogDirTopic>>,
-    ) -> Result<LogDirsByBroker, AdminError> {
-        let responses = self.call_all_brokers(&DescribeLogDirsRequest { topics }).await?;
-        Ok(responses
-            .into_iter()
-            .map(|(broker, response)| (broker, response.and_then(log_dirs)))
-            .collect_by_insert())
     }
 
     /// Describes the quorum. With no active controller, the broker delays this response and all later ones on
@@ -286,33 +256,4 @@ fn quorum_replica(state: &ReplicaState) -> QuorumReplica {
         last_fetch_ms: known(state.last_fetch_timestamp),
         last_caught_up_ms: known(state.last_caught_up_timestamp),
     }
-}
-
-fn all_partitions(topic: &TopicDescription) -> Vec<DescribableLogDirTopic> {
-    let partitions = topic.partitions.iter().map(|partition| partition.index).collect();
-    vec![DescribableLogDirTopic { topic: topic.name.clone(), partitions }]
-}
-
-pub(crate) fn log_dirs(response: DescribeLogDirsResponse) -> Result<Vec<LogDir>, AdminError> {
-    check(response.error_code, None)?;
-    let mut directories = Vec::new();
-    // A failed directory reports no replicas and no sizes.
-    for directory in response.results {
-        let mut replicas = Vec::new();
-        for topic in directory.topics {
-            replicas.extend(topic.partitions.iter().map(|log| ReplicaLog {
-                partition: TopicPartition::new(&topic.name, log.partition_index),
-                bytes: log.partition_size.max(0).unsigned_abs(),
-                offset_lag: log.offset_lag,
-            }));
-        }
-        replicas.sort_by(|a, b| a.partition.cmp(&b.partition));
-        directories.push(LogDir {
-            path: directory.log_dir,
-            total_bytes: directory.total_bytes.try_into().ok(),
-            usable_bytes: directory.usable_bytes.try_into().ok(),
-            replicas,
-        });
-    }
-    Ok(directories)
 }

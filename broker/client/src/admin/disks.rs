@@ -1,9 +1,11 @@
 //! Finds the disks that are full and the replicas whose logs are corrupt or not open, from DescribeLogDirs.
 
-use super::{Admin, LogDir, LogDirsByBroker, TopicDescription, TopicPartition};
+use super::directories::convert;
+use super::{Admin, AdminError, LogDirDescription, LogDirDescriptions, TopicDescription, TopicPartition};
 use model::time::Duration;
 use protocol::messages::describe_corrupt_logs::{DescribeCorruptLogsRequest, obstacle};
 use runtime::Runtime;
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The time that a broker gets to open the log of a new replica.
@@ -49,20 +51,12 @@ pub fn copy_headroom(total: u64) -> u64 {
     (total / 20).clamp(8 << 20, 10 << 30).min(total / 8)
 }
 
-impl LogDir {
-    /// The state of its disk, if the broker reported the sizes.
-    #[doc(hidden)]
-    pub fn disk_state(&self) -> Option<DiskState> {
-        Some(DiskState::of(self.total_bytes?, self.usable_bytes?))
-    }
-}
-
 /// What the brokers report about their disks and logs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct StorageStatus {
     /// The log directories of the registered brokers, including the fenced ones.
-    pub directories: LogDirsByBroker,
+    pub directories: LogDirDescriptions,
     /// The brokers that have a replica of a partition and have not opened its log.
     pub not_open: BTreeMap<TopicPartition, Vec<i32>>,
     /// The open logs that are known to be corrupt, by partition and broker.
@@ -119,14 +113,32 @@ impl StorageStatus {
         self.directories.iter().filter_map(|(broker, directories)| {
             let disks =
                 directories.iter().flatten().filter_map(|it| Some((it.disk_state()?, it.usable_bytes?)));
-            disks.max_by_key(|(state, _)| *state).map(|(state, usable)| (*broker, state, usable))
+            disks
+                .max_by_key(|(state, usable)| (*state, Reverse(*usable)))
+                .map(|(state, usable)| (*broker, state, usable))
         })
     }
 
-    /// Whether no disk is full and all logs are open and intact.
+    /// Each directory that a broker has reported, with the broker's ID.
+    pub fn all_directories(&self) -> impl Iterator<Item = (i32, &LogDirDescription)> {
+        self.directories.iter().flat_map(|(broker, own)| own.iter().flatten().map(move |it| (*broker, it)))
+    }
+
+    /// Whether a broker has reported more than one directory.
+    pub fn has_several_directories(&self, broker: i32) -> bool {
+        matches!(self.directories.get(&broker), Some(Ok(own)) if own.len() > 1)
+    }
+
+    /// Whether a broker has an offline directory. The replicas in it count as not open.
+    pub fn has_offline_directory(&self, broker: i32) -> bool {
+        matches!(self.directories.get(&broker), Some(Ok(own)) if own.iter().any(|it| it.is_offline))
+    }
+
+    /// Whether no directory is offline or full, and all logs are open and intact.
     pub fn is_healthy(&self) -> bool {
         self.not_open.is_empty()
             && self.corrupt.is_empty()
+            && self.all_directories().all(|(_, directory)| !directory.is_offline)
             && self.disks().all(|(_, state, _)| state != DiskState::Full)
     }
 }
@@ -138,14 +150,15 @@ impl<R: Runtime> Admin<R> {
     pub async fn storage_status(
         &mut self,
         topics: &[TopicDescription],
-        live: LogDirsByBroker,
+        live: BTreeMap<i32, Result<Vec<impl Into<LogDirDescription>>, AdminError>>,
         fenced_timeout: Duration,
     ) -> StorageStatus {
+        let live: LogDirDescriptions = convert(live);
         let mut not_open = replicas_without_log(topics, &live);
         if !not_open.is_empty() {
             // A topic may have been created, moved or deleted between the two requests.
             self.runtime.sleep_until(self.runtime.now() + OPENING_TIMEOUT).await;
-            if let (Ok(directories), Ok(topics)) = (self.log_dirs(None).await, self.topics().await) {
+            if let (Ok(directories), Ok(topics)) = (self.describe_log_dirs(None).await, self.topics().await) {
                 let again = replicas_without_log(&topics, &directories);
                 not_open.retain(|replica| again.contains(replica));
             }
@@ -187,7 +200,7 @@ impl<R: Runtime> Admin<R> {
 /// The replicas that the metadata assigns to a broker that has responded without their logs.
 fn replicas_without_log(
     topics: &[TopicDescription],
-    directories: &LogDirsByBroker,
+    directories: &LogDirDescriptions,
 ) -> BTreeSet<(TopicPartition, i32)> {
     let mut open = BTreeSet::new();
     for (broker, directories) in directories {

@@ -1,7 +1,7 @@
 //! Tests of the states of disks, and of the search for replicas without an open log.
 
 use super::*;
-use crate::admin::{AdminError, PartitionDescription, ReplicaLog};
+use crate::admin::{PartitionDescription, ReplicaLog};
 
 #[test]
 fn large_disk_is_low_at_a_smaller_share() {
@@ -19,10 +19,11 @@ fn only_a_broker_that_has_responded_can_lack_a_log() {
         TopicDescription { name: "t".to_owned(), id: Default::default(), internal: false, partitions };
     let with_log_of = |topic| {
         let log = ReplicaLog { partition: TopicPartition::new(topic, 0), bytes: 0, offset_lag: 0 };
-        Ok(vec![LogDir { path: String::new(), total_bytes: None, usable_bytes: None, replicas: vec![log] }])
+        Ok(vec![LogDirDescription { replicas: vec![log], ..Default::default() }])
     };
     let silent = Err(AdminError::Unreachable(String::new()));
-    let directories = LogDirsByBroker::from([(1, with_log_of("t")), (2, with_log_of("other")), (3, silent)]);
+    let directories =
+        LogDirDescriptions::from([(1, with_log_of("t")), (2, with_log_of("other")), (3, silent)]);
     assert_eq!(
         replicas_without_log(&[topic], &directories),
         BTreeSet::from([(TopicPartition::new("t", 0), 2)])

@@ -2,9 +2,7 @@
 
 use super::routing::by_topic;
 use super::throttle_lists::ThrottleLists;
-use super::{
-    Admin, AdminError, Assignment, LogDir, PartitionDescription, Reassignment, TopicPartition, copy_headroom,
-};
+use super::{Admin, AdminError, Assignment, PartitionDescription, Reassignment, TopicPartition};
 use model::CollectByInsert;
 use model::time::Instant;
 use protocol::messages::describe_log_dirs::DescribableLogDirTopic;
@@ -75,6 +73,8 @@ pub struct MoveSample {
     sizes: BTreeMap<TopicPartition, BTreeMap<i32, u64>>,
     /// The bytes that new replicas may use, on each broker that has reported its disks.
     room: BTreeMap<i32, u64>,
+    /// Those bytes in the directory that has a replica, by partition and broker.
+    directory_room: BTreeMap<(TopicPartition, i32), u64>,
     lists: BTreeMap<String, ThrottleLists>,
     /// The throttle of each broker as a leader and as a follower.
     rates: BTreeMap<i32, [Option<u64>; 2]>,
@@ -99,7 +99,8 @@ impl MoveSample {
             }
         }
         let lacks_space = |at: &Reassignment, broker: i32| {
-            let room = *self.room.get(&broker)?;
+            let room =
+                *self.directory_room.get(&(at.partition.clone(), broker)).or(self.room.get(&broker))?;
             (self.missing_bytes(&at.partition, broker) > room).then(|| Blocker::NoSpace {
                 broker,
                 needed: needed[&broker],
@@ -237,12 +238,14 @@ impl<R: Runtime> Admin<R> {
         for (broker, directories) in self.log_dirs_of(Some(topics)).await? {
             sample.live.insert(broker);
             let Ok(directories) = directories else { continue };
-            let room = |it: &LogDir| Some(it.usable_bytes?.saturating_sub(copy_headroom(it.total_bytes?)));
-            sample.room.extend(
-                directories.iter().filter_map(room).reduce(u64::saturating_add).map(|room| (broker, room)),
-            );
-            for log in directories.into_iter().flat_map(|directory| directory.replicas) {
-                sample.sizes.entry(log.partition).or_default().insert(broker, log.bytes);
+            let rooms = directories.iter().filter(|it| !it.is_cordoned).filter_map(|it| it.room());
+            sample.room.extend(rooms.reduce(u64::saturating_add).map(|room| (broker, room)));
+            for directory in directories {
+                let room = directory.room();
+                for log in directory.replicas {
+                    sample.directory_room.extend(room.map(|room| ((log.partition.clone(), broker), room)));
+                    sample.sizes.entry(log.partition).or_default().insert(broker, log.bytes);
+                }
             }
         }
         Ok(sample)

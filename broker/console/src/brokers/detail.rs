@@ -1,19 +1,27 @@
 //! One broker: its log directories, its replicas and its configs.
 
-use super::{Counts, LIST, all_log_dirs, disk_usage, disk_warning, log_bytes, state};
+use super::{Counts, LIST, all_log_dirs, disk_usage, disk_warning, state};
 use crate::partial::{self, SessionAdmin};
 use crate::prelude::*;
-use client::admin::{AdminError, BrokerDescription, ConfigEntry, ConfigResource, ConfigSource, LogDir};
+use client::admin::{
+    AdminError, BrokerDescription, ConfigEntry, ConfigResource, ConfigSource, DirectoryMove,
+    LogDirDescription,
+};
 use futures_util::future::join;
 use model::CollectByInsert;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+const MOVES_SHOWN_MAX: usize = 10;
+
 #[derive(Template)]
 #[template(path = "brokers/replicas.html")]
 struct Replicas<'a> {
     counts: Counts,
-    directories: &'a [LogDir],
+    directories: &'a [LogDirDescription],
+    /// The first moves between the directories, those that have copied the most first.
+    moves: Vec<DirectoryMove>,
+    further_moves: usize,
     rows: Vec<Replica<'a>>,
     pager: Pager,
 }
@@ -25,6 +33,7 @@ struct Replica<'a> {
     is_in_sync: bool,
     is_adding: bool,
     bytes: Option<u64>,
+    directory: Option<&'a str>,
     /// Whether the broker has responded without this log.
     is_not_open: bool,
 }
@@ -44,9 +53,10 @@ pub(super) async fn replicas(cx: Context, paging: Paging, Path(id): Path<i32>) -
     let directories = log_dirs?.remove(&id).unwrap_or(Err(AdminError::Unreachable("fenced".to_owned())));
     let ((topics, moves), error) = (topics?, directories.as_ref().err());
     let directories = directories.as_deref().unwrap_or_default();
-    let logs = directories.iter().flat_map(|directory| &directory.replicas);
-    let bytes: BTreeMap<_, _> =
-        logs.map(|log| ((&log.partition.topic, log.partition.partition), log.bytes)).collect_by_insert();
+    let logs = directories.iter().flat_map(|it| it.replicas.iter().map(|log| (log, it.path.as_str())));
+    let logs: BTreeMap<_, _> = logs
+        .map(|(log, path)| ((&log.partition.topic, log.partition.partition), (log.bytes, path)))
+        .collect_by_insert();
     let mut rows = Vec::new();
     for topic in topics.iter().filter(|topic| paging.matches(&topic.name)) {
         rows.extend(topic.partitions.iter().filter(|at| at.replicas.contains(&id)).map(|at| Replica {
@@ -55,13 +65,19 @@ pub(super) async fn replicas(cx: Context, paging: Paging, Path(id): Path<i32>) -
             is_leader: at.leader == Some(id),
             is_in_sync: at.in_sync.contains(&id),
             is_adding: moves.adding(&topic.name, at.index, &at.replicas).contains(&id),
-            bytes: bytes.get(&(&topic.name, at.index)).copied(),
-            is_not_open: error.is_none() && !bytes.contains_key(&(&topic.name, at.index)),
+            bytes: logs.get(&(&topic.name, at.index)).map(|(bytes, _)| *bytes),
+            directory: logs.get(&(&topic.name, at.index)).map(|(_, path)| *path),
+            is_not_open: error.is_none() && !logs.contains_key(&(&topic.name, at.index)),
         }));
     }
     rows.sort_by_key(|row| (row.is_in_sync && !row.is_not_open, Reverse(row.bytes)));
     let (rows, pager) = paging.cut(rows);
-    let content = Replicas { counts: Counts::of(id, &topics, &moves), directories, rows, pager };
+    let counts = Counts::of(id, &topics, &moves);
+    let mut moves = DirectoryMove::of_broker(id, directories);
+    moves.sort_by_key(|at| Reverse(at.progress.copied_bytes));
+    let further_moves = moves.len().saturating_sub(MOVES_SHOWN_MAX);
+    moves.truncate(MOVES_SHOWN_MAX);
+    let content = Replicas { counts, directories, moves, further_moves, rows, pager };
     let page = frame(&broker, &content, false, error).live();
     Ok(partial::warn(page, "log directories", error.map(|error| (&id, error))))
 }

@@ -1,9 +1,9 @@
 //! The list of brokers, with the replicas and the disk usage of each.
 
-use super::{Counts, all_log_dirs, disk_usage, disk_warning, log_bytes, state};
+use super::{Counts, all_log_dirs, disk_usage, disk_warning, offline_count, state};
 use crate::partial;
 use crate::prelude::*;
-use client::admin::{BrokerDescription, LogDir};
+use client::admin::{BrokerDescription, LogDirDescription};
 use futures_util::future::join3;
 
 #[derive(Template)]
@@ -19,7 +19,7 @@ struct Row {
     state: (&'static str, &'static str),
     counts: Counts,
     /// Empty if the broker did not report them.
-    directories: Vec<LogDir>,
+    directories: Vec<LogDirDescription>,
 }
 
 pub(super) async fn show(cx: Context, paging: Paging) -> Result<Page> {

@@ -6,7 +6,9 @@ mod quorum;
 
 use crate::partial::{self, SessionAdmin};
 use crate::prelude::*;
-use client::admin::{BrokerDescription, DiskState, LogDir, LogDirsByBroker, Moves, TopicDescription};
+use client::admin::{
+    BrokerDescription, DiskState, LogDirDescription, LogDirDescriptions, Moves, TopicDescription,
+};
 
 const LIST: &str = "/console/brokers";
 
@@ -51,19 +53,19 @@ fn state(broker: &BrokerDescription, is_silent: bool) -> (&'static str, &'static
     }
 }
 
-/// The size of all logs in a directory.
-fn log_bytes(directory: &LogDir) -> u64 {
-    directory.replicas.iter().map(|log| log.bytes).sum()
+/// The number of offline directories.
+fn offline_count(directories: &[LogDirDescription]) -> usize {
+    directories.iter().filter(|directory| directory.is_offline).count()
 }
 
 /// The used bytes and the size of a directory's file system.
-fn disk_usage(directory: &LogDir) -> Option<(u64, u64)> {
+fn disk_usage(directory: &LogDirDescription) -> Option<(u64, u64)> {
     let total = directory.total_bytes?;
     Some((total.saturating_sub(directory.usable_bytes?), total))
 }
 
 /// The text and the tone of the badge for a disk that lacks space.
-fn disk_warning(directory: &LogDir) -> Option<(&'static str, &'static str)> {
+fn disk_warning(directory: &LogDirDescription) -> Option<(&'static str, &'static str)> {
     match directory.disk_state()? {
         DiskState::Ok => None,
         DiskState::Low => Some(("Disk almost full", "warn")),
@@ -72,9 +74,9 @@ fn disk_warning(directory: &LogDir) -> Option<(&'static str, &'static str)> {
 }
 
 /// The log directories of the live brokers, and of the fenced ones that respond.
-async fn all_log_dirs(admin: &mut SessionAdmin) -> Result<LogDirsByBroker> {
+async fn all_log_dirs(admin: &mut SessionAdmin) -> Result<LogDirDescriptions> {
     let mut all = admin.fenced_log_dirs(None, partial::FENCED_TIMEOUT).await;
     all.retain(|_, directories| directories.is_ok());
-    all.extend(admin.log_dirs(None).await?);
+    all.extend(admin.describe_log_dirs(None).await?);
     Ok(all)
 }

@@ -13,9 +13,11 @@ pub(super) struct Health {
     pub offline_partitions: usize,
     pub under_replicated: usize,
     pub has_controller: bool,
+    /// The broker and the path of each offline log directory.
+    pub offline_directories: Vec<(i32, String)>,
     pub full_disks: Vec<i32>,
     pub low_disks: Vec<i32>,
-    /// The brokers that have not opened the logs of all their replicas.
+    /// The brokers that have not opened the logs of all their replicas, and have no offline directory.
     pub with_logs_not_open: Vec<i32>,
     pub with_corrupt_logs: Vec<i32>,
 }
@@ -38,7 +40,11 @@ impl Health {
             })
         });
         let has_corrupt_log = |id: &i32| storage.corrupt.keys().any(|(_, broker)| broker == id);
-        let has_log_not_open = |id: &i32| storage.not_open.values().any(|brokers| brokers.contains(id));
+        let has_log_not_open = |id: &i32| {
+            !storage.has_offline_directory(*id)
+                && storage.not_open.values().any(|brokers| brokers.contains(id))
+        };
+        let offline = storage.all_directories().filter(|(_, directory)| directory.is_offline);
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
         Health {
             brokers: brokers.len(),
@@ -54,6 +60,9 @@ impl Health {
                 + leaders_not_open.count(),
             under_replicated: partitions().filter(|it| it.in_sync.len() < it.replicas.len()).count(),
             has_controller,
+            offline_directories: offline
+                .map(|(broker, directory)| (broker, directory.path.clone()))
+                .collect(),
             full_disks: disks(DiskState::Full),
             low_disks: disks(DiskState::Low),
             with_logs_not_open: brokers.iter().map(|broker| broker.id).filter(has_log_not_open).collect(),
@@ -66,6 +75,7 @@ impl Health {
         if !self.has_controller || self.offline_partitions > 0 || !self.full_disks.is_empty() {
             ("Unhealthy", "bad")
         } else if !self.offline_brokers.is_empty()
+            || !self.offline_directories.is_empty()
             || self.under_replicated > 0
             || !self.with_logs_not_open.is_empty()
             || !self.with_corrupt_logs.is_empty()

@@ -1,7 +1,7 @@
 //! Tests the counts and the badge of the overview.
 
 use super::*;
-use client::admin::{LogDir, PartitionDescription, TopicPartition};
+use client::admin::{LogDirDescription, PartitionDescription, TopicPartition};
 use model::TopicId;
 
 fn broker(id: i32, is_fenced: bool) -> BrokerDescription {
@@ -46,7 +46,7 @@ fn badge_names_the_worst_problem() {
 #[test]
 fn full_disk_or_log_that_is_not_open_is_not_healthy() {
     let badge = |usable_bytes, not_open: &[i32]| {
-        let disk = LogDir { path: String::new(), total_bytes: Some(100), usable_bytes, replicas: Vec::new() };
+        let disk = LogDirDescription { total_bytes: Some(100), usable_bytes, ..Default::default() };
         let storage = StorageStatus {
             directories: [(1, Ok(vec![disk]))].into(),
             not_open: [(TopicPartition::new("a", 0), not_open.to_vec())].into(),
@@ -58,4 +58,17 @@ fn full_disk_or_log_that_is_not_open_is_not_healthy() {
     assert_eq!(badge(Some(0), &[]), "Unhealthy");
     assert_eq!(badge(Some(50), &[2]), "Degraded");
     assert_eq!(badge(Some(50), &[1]), "Unhealthy");
+}
+
+#[test]
+fn offline_directory_is_named_and_its_logs_are_not_called_corrupt() {
+    let offline = LogDirDescription { path: "/b".to_owned(), is_offline: true, ..Default::default() };
+    let storage = StorageStatus {
+        directories: [(2, Ok(vec![LogDirDescription::default(), offline]))].into(),
+        not_open: [(TopicPartition::new("a", 0), vec![2])].into(),
+        ..StorageStatus::default()
+    };
+    let health = Health::of(&[broker(1, false), broker(2, false)], &[topic("a", &[1, 2])], &storage, true);
+    assert_eq!(health.summary().0, "Degraded");
+    assert_eq!((health.offline_directories, health.with_logs_not_open), (vec![(2, "/b".to_owned())], vec![]));
 }

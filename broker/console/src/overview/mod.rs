@@ -38,7 +38,7 @@ async fn overview(cx: Context) -> Result<Page> {
     let with_storage = async {
         let (mut topics, moves) = admin.topics_and_moves().await?;
         let moving = moves.exclude_adding(&mut topics);
-        let directories = partial::optional(&cx, admin.log_dirs(None)).await;
+        let directories = partial::optional(&cx, admin.describe_log_dirs(None)).await;
         let storage = match directories {
             Some(live) => admin.storage_status(&topics, live, partial::FENCED_TIMEOUT).await,
             None => StorageStatus::default(),

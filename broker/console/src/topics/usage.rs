@@ -70,7 +70,7 @@ async fn sizes(cx: &Context, topics: &[MetadataResponseTopic]) -> BTreeMap<Topic
     let dirs = responses.into_iter().filter_map(|(_, response)| response.ok()).flat_map(|it| it.results);
     let mut sizes = BTreeMap::new();
     for topic in dirs.flat_map(|dir| dir.topics) {
-        for log in topic.partitions {
+        for log in topic.partitions.iter().filter(|log| !log.is_future_key) {
             sizes.insert(
                 TopicPartition::new(&topic.name, log.partition_index),
                 log.partition_size.max(0) as u64,
