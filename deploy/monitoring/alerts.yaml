@@ -78,12 +78,34 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The last stable offset of {{ $labels.topic }}-{{ $labels.partition }} does not advance."
+      - alert: TidemarkLogDirectoryOffline
+        expr: tidemark_log_dir_offline > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.directory }} is offline. Repair or replace its disk, and restart the node."
+      - alert: TidemarkLogDirectoryStalled
+        expr: tidemark_log_dir_stalled > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: writes to {{ $labels.directory }} do not complete."
+      - alert: TidemarkLogDirectoryFillingUp
+        # TidemarkDiskAlmostFull predicts only the sum of a node's directories.
+        expr: |-
+          predict_linear(tidemark_log_dir_usable_bytes[1h], 4 * 3600) < 0
+          unless (tidemark_log_dir_low > 0 or tidemark_log_dir_full > 0 or tidemark_log_dir_offline > 0)
+          unless ignoring (directory) predict_linear(tidemark_disk_usable_bytes[1h], 4 * 3600) < 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.directory }} is full within four hours at the current rate."
       - alert: TidemarkDiskFull
         expr: tidemark_disk_full > 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: disk full. The broker rejects records."
+          summary: "{{ $labels.instance }}: disk full. The broker rejects records for the partitions on it."
       - alert: TidemarkDiskAlmostFull
         expr: |-
           (tidemark_disk_low > 0 or predict_linear(tidemark_disk_usable_bytes[1h], 4 * 3600) < 0)

@@ -40,6 +40,26 @@ tests:
         eval_time: 8m
         exp_samples: [{ labels: '{alertname="TidemarkPartitionsAtMinIsr",job="bad"}', value: 1 }]
 
+  - name: a log directory is offline or stalled, or fills up while its node has space
+    interval: 1m
+    input_series:
+      - { series: 'tidemark_log_dir_offline{job="bad",directory="/a"}', values: 1x20 }
+      - { series: 'tidemark_log_dir_offline{job="good",directory="/a"}', values: 0x20 }
+      - { series: 'tidemark_log_dir_usable_bytes{job="bad",directory="/a"}', values: 10000x2 0x17 }
+      - { series: 'tidemark_log_dir_stalled{job="bad",directory="/b"}', values: 1x20 }
+      - { series: 'tidemark_log_dir_usable_bytes{job="bad",directory="/c"}', values: 10000-100x20 }
+      - { series: 'tidemark_disk_usable_bytes{job="bad"}', values: 900000-100x20 }
+      - { series: 'tidemark_log_dir_usable_bytes{job="single",directory="/a"}', values: 10000-100x20 }
+      - { series: 'tidemark_disk_usable_bytes{job="single"}', values: 10000-100x20 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TidemarkLogDirectoryOffline",job="bad"}', value: 1 }
+          - { labels: '{alertname="TidemarkLogDirectoryStalled",job="bad"}', value: 1 }
+          - { labels: '{alertname="TidemarkLogDirectoryFillingUp",job="bad"}', value: 1 }
+          - { labels: '{alertname="TidemarkDiskAlmostFull",job="single"}', value: 1 }
+
   - name: a disk is full, almost full or filling up, or a log stays closed or is corrupt
     interval: 1m
     input_series:

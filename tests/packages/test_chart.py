@@ -124,6 +124,19 @@ class Chart(unittest.TestCase):
         pods[2].stop()
         self.assertEqual(eventually(lambda: pods[0].consume(*admin)), ["high"])
 
+    def test_each_replaced_volume_of_several_is_formatted(self):
+        pods = self.install("replicas=4", "storage.extraVolumes[0].name=b")
+        self.start(pods)
+        pods[0].produce("high", "-b", f"{SERVICE}:9092")
+        for pod, volume in [(pods[1], "data-b"), (pods[2], "data"), (pods[3], "data")]:
+            pod.kill()
+            shutil.rmtree(self.network.volume(f"{volume}-{pod.name}") / "log")
+            self.start([pod])
+            self.wait_until_healthy(pods[0])
+        directories = json.loads(pods[0].run("tidemark", "cluster", "log-dirs", "--output=json", *AS_NODE))
+        self.assertEqual([it["offline"] for it in directories], [False] * 8)
+        self.assertEqual(eventually(lambda: pods[0].consume("-b", f"{SERVICE}:9092")), ["high"])
+
     def test_a_controller_that_loses_its_volume_while_all_are_down_waits_for_both_others(self):
         pods = self.install()
         self.start(pods)

@@ -37,8 +37,10 @@ POD_VALUES = [
     "networkPolicy.clients[0].podSelector.matchLabels.app=shop,image.pullSecrets[0].name=pull",
     "podSecurityContext.supplementalGroups[0]=7,containerSecurityContext.readOnlyRootFilesystem=false",
 ]
+VOLUMES = '--set-json=storage.extraVolumes=[{"name":"b"},{"name":"c","size":"1Ti","className":"slow"}]'
 COMBINATIONS = [
     [],
+    [VOLUMES],
     ["replicas=1", "controllers=1", "networkPolicy.enabled=false", "userId=auto", "groupId=auto"],
     ["replicas=7", "controllers=5", "sasl.enabled=true", "stopped=true", *MONITOR],
     ["tls.enabled=true", "tls.secretName=own", "serviceMonitor.enabled=true", "racks.enabled=true"],
@@ -107,6 +109,29 @@ class Objects(unittest.TestCase):
         ]:
             resources = pod_spec(render(*values))["containers"][0]["resources"]
             self.assertEqual((resources["requests"]["memory"], resources.get("limits", {}).get("memory")), expected)
+
+    def test_each_volume_has_a_claim_a_mount_and_a_log_directory(self):
+        objects = render(VOLUMES, "storage.className=fast")
+        claims = objects["StatefulSet", "tidemark"]["spec"]["volumeClaimTemplates"]
+        self.assertEqual(
+            [(it["spec"]["storageClassName"], it["spec"]["resources"]["requests"]["storage"]) for it in claims],
+            [("fast", "20Gi"), ("fast", "20Gi"), ("slow", "1Ti")],
+        )
+        mounts = {it["name"]: it["mountPath"] for it in pod_spec(objects)["containers"][0]["volumeMounts"]}
+        directories = [f"{mounts[it['metadata']['name']]}/log" for it in claims]
+        self.assertEqual(settings(objects)["log.dirs"].split(","), directories)
+        for values, formats_volumes in [([VOLUMES], True), ([], False)]:
+            script = render(*values)["ConfigMap", "tidemark"]["data"]["start.sh"]
+            self.assertEqual("--ignore-formatted" in script, formats_volumes)
+
+    def test_volumes_that_collide_are_rejected(self):
+        for values, message in [
+            (["storage.extraVolumes[0].name=b,storage.extraVolumes[1].name=b"], "the name b twice"),
+            ([VOLUMES, "extraVolumeMounts[0].name=x,extraVolumeMounts[0].mountPath=/var/lib/kafka/data-b"], "hide"),
+            ([VOLUMES, r"settings.log\.dirs=/var/lib/kafka/data/log"], "must not change log.dirs"),
+        ]:
+            with self.subTest(values), self.assertRaisesRegex(AssertionError, message):
+                render(*values)
 
     def test_platform_may_choose_the_user(self):
         context = pod_spec(render("userId=auto", "groupId=auto"))["securityContext"]

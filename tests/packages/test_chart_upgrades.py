@@ -63,6 +63,12 @@ class Upgrades(unittest.TestCase):
             ]:
                 self.assert_rejected(message, installed, "replicas=5", value)
 
+    def test_change_of_the_volumes_is_rejected_with_the_steps(self):
+        volume = "storage.extraVolumes[0].name=b"
+        self.assert_rejected("delete statefulset tidemark --cascade=orphan", self.plain, volume)
+        self.assert_rejected("Move all replicas off", render(volume))
+        self.assertIn(("StatefulSet", "tidemark"), render_upgrade(render(volume), volume))
+
     def test_upgrade_from_the_release_keeps_secrets_and_immutable_fields(self):
         values = [*SECURE, "storage.className=fast"]
         before = with_pods(render(*values, chart=RELEASED_CHART), True, True, True)

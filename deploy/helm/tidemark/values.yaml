@@ -29,6 +29,9 @@ storage:
   size: 20Gi
   # The default is the cluster's default storage class.
   className: ""
+  # Further volumes of each pod, each with its own log directory. The first volume keeps the metadata log. size
+  # and className default to those above. For example: [{name: b}, {name: c, size: 100Gi}]
+  extraVolumes: []
 
 tls:
   enabled: false

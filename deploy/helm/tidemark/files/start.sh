@@ -56,6 +56,19 @@ responds() {
     --command-config /etc/tidemark/config/client.properties >/dev/null 2>&1
 }
 
+# BEGIN extraVolumes
+# The chart includes these sections only if a pod has several volumes.
+has_used_volume=
+has_empty_volume=
+for volume in "$data"-*; do
+  if [ -f "$volume/log/meta.properties" ]; then has_used_volume=yes; else has_empty_volume=yes; fi
+done
+if [ ! -f $data/log/meta.properties ] && [ -n "$has_used_volume" ] && [ "$CONTROLLERS" = 1 ] && [ "$id" = 0 ]; then
+  fail "the only controller's first volume is empty, but another one has data:" \
+    "restore the volume, or delete all volumes to start a new cluster"
+fi
+
+# END extraVolumes
 # The only controller has no voter to fetch the metadata from, so on an empty volume it would make the brokers
 # forget all topics. A new broker waits for the controller. So a broker that runs before it has data.
 brokers=/etc/tidemark/config/brokers-of-only-controller
@@ -84,6 +97,10 @@ if [ ! -f $data/log/meta.properties ]; then
     echo "the volume is empty: formatting a replacement, which waits for the other controllers"
     set -- "$@" --replacement
   fi
+  # BEGIN extraVolumes
+  if [ "$id" -ge "$CONTROLLERS" ] && [ -n "$has_used_volume" ]; then set -- "$@" --replacement; fi
+  has_empty_volume=
+  # END extraVolumes
   (node "$@")
   rm -f $data/controllers
 fi
@@ -100,4 +117,10 @@ else
   # A node must also start on a full volume.
   echo "$CONTROLLERS" >$data/controllers || true
 fi
+# BEGIN extraVolumes
+# Kubernetes starts no pod without its mounts, so an empty volume is new. A volume that fails stays offline.
+if [ -n "$has_empty_volume" ]; then
+  (node format --ignore-formatted) || echo "starting without the volumes that cannot be formatted" >&2
+fi
+# END extraVolumes
 node

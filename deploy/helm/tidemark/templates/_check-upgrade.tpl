@@ -16,7 +16,7 @@ objects, so they also see what an older chart or kubectl has written.
   "isRunning" (gt (add (dig "spec" "replicas" 1 .) (dig "status" "replicas" 0 .)) 0)
   "before" (dig "data" "server.properties" $new $files | include "tidemark.parseProperties" | fromJson)
   "after" (include "tidemark.parseProperties" $new | fromJson) -}}
-{{- range list "Identity" "Protocols" "NodeSettings" "Secrets" "ScaleDown" "User" "UnreadyPods" -}}
+{{- range list "Identity" "Protocols" "NodeSettings" "Secrets" "ScaleDown" "User" "Volumes" "UnreadyPods" -}}
 {{- include (print "tidemark.check" .) $context -}}
 {{- end -}}
 {{- with $context.problems }}{{ fail (print "unsafe upgrade:\n- " (join "\n- " .)) }}{{ end -}}
@@ -140,6 +140,16 @@ objects, so they also see what an older chart or kubectl has written.
 {{- $after := include "tidemark.podSecurityContext" .root | fromJson -}}
 {{- if and (ne (int $before.runAsUser) (int $after.runAsUser)) (eq (int $before.fsGroup) (int $after.fsGroup)) (ne $after.fsGroupChangePolicy "Always") -}}
 {{- include "tidemark.rejectUnconfirmed" (list . "userId" "A new userId cannot write the existing files. Also change groupId, or set podSecurityContext.fsGroupChangePolicy=Always.") -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Kubernetes would reject the StatefulSet only after the pods' settings have changed. */}}
+{{- define "tidemark.checkVolumes" -}}
+{{- $before := list }}{{ $after := list "data" -}}
+{{- range .old.set.spec.volumeClaimTemplates }}{{ $before = append $before .metadata.name }}{{ end -}}
+{{- range .root.Values.storage.extraVolumes }}{{ $after = append $after (print "data-" .name) }}{{ end -}}
+{{- if ne (join ", " $before) (join ", " $after) -}}
+{{- include "tidemark.reject" (list . (printf "storage.extraVolumes changes the volumes from [%s] to [%s], which a StatefulSet does not allow. Move all replicas off a volume that you remove. Then run `kubectl delete statefulset %s --cascade=orphan`, and upgrade with no other change." (join ", " $before) (join ", " $after) .old.set.metadata.name)) -}}
 {{- end -}}
 {{- end -}}
 

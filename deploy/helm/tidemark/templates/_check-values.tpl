@@ -7,13 +7,19 @@
 {{- fail "replicas must be at least controllers; for one node, set both to 1" -}}
 {{- end -}}
 
-{{- range list "log.dirs" "metadata.log.dir" -}}
-{{- if and (hasKey $settings .) (ne (get $settings . | clean) "/var/lib/kafka/data/log") -}}
-{{- fail (printf "settings must not change %s: the chart formats and keeps only /var/lib/kafka/data/log" .) -}}
+{{- range $name, $own := dict "log.dirs" (include "tidemark.logDirs" .) "metadata.log.dir" "/var/lib/kafka/data/log" -}}
+{{- if and (hasKey $settings $name) (ne (get $settings $name | clean) $own) -}}
+{{- fail (printf "settings must not change %s: the chart formats and keeps only %s. storage.extraVolumes adds directories" $name $own) -}}
 {{- end -}}
+{{- end -}}
+{{- $volumes := list "data" -}}
+{{- range .Values.storage.extraVolumes -}}
+{{- if has (print "data-" .name) $volumes }}{{ fail (printf "storage.extraVolumes has the name %s twice" .name) }}{{ end -}}
+{{- $volumes = append $volumes (print "data-" .name) -}}
 {{- end -}}
 {{- range .Values.extraVolumeMounts -}}
-{{- if hasPrefix "/var/lib/kafka/data/" (printf "%s/" (clean .mountPath)) -}}
+{{- $path := printf "%s/" (clean .mountPath) -}}
+{{- if or (hasPrefix "/var/lib/kafka/data/" $path) (and (rest $volumes) (hasPrefix "/var/lib/kafka/data-" $path)) -}}
 {{- fail (printf "extraVolumeMounts: %s would hide the node's data" .mountPath) -}}
 {{- end -}}
 {{- end -}}

@@ -8,7 +8,7 @@
 {{- $factor := min 3 .Values.replicas -}}
 {{- $chosenFactor := get .Values.settings "default.replication.factor" | int | default $factor -}}
 {{- $external := .Values.external.enabled -}}
-log.dirs=/var/lib/kafka/data/log
+log.dirs={{ include "tidemark.logDirs" . }}
 controller.quorum.voters={{ join "," $voters }}
 controller.listener.names=CONTROLLER
 inter.broker.listener.name=INTERNAL
@@ -41,6 +41,11 @@ sasl.mechanism.controller.protocol=PLAIN
 listener.name.{{ . }}.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="${env:NODE_PASSWORD}" user_node="${env:NODE_PASSWORD}";
 {{- end }}
 {{- end }}
+{{- end -}}
+
+{{/* One log directory on each volume. The first has the metadata log. */}}
+{{- define "tidemark.logDirs" -}}
+/var/lib/kafka/data/log{{ range .Values.storage.extraVolumes }},/var/lib/kafka/data-{{ .name }}/log{{ end }}
 {{- end -}}
 
 {{/* The chart's settings, with the user's in place of those that have the same name. */}}

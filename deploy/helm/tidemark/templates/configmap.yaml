@@ -21,7 +21,11 @@ server.properties: |
 client.properties: |
   {{- include "tidemark.clientProperties" . | nindent 2 }}
 start.sh: |
-  {{- .Files.Get "files/start.sh" | trim | nindent 2 }}
+  {{- $start := .Files.Get "files/start.sh" }}
+  {{- if not .Values.storage.extraVolumes }}
+  {{- $start = regexReplaceAll `(?ms)^ *# BEGIN extraVolumes$.*?# END extraVolumes\n` $start "" }}
+  {{- end }}
+  {{- $start | trim | nindent 2 }}
 before-stop.sh: |
   {{- .Files.Get "files/before-stop.sh" | trim | nindent 2 }}
 {{- end }}

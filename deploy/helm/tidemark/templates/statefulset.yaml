@@ -34,6 +34,18 @@ spec:
         resources:
           requests:
             storage: {{ .Values.storage.size }}
+    {{- range .Values.storage.extraVolumes }}
+    - metadata:
+        name: data-{{ .name }}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .className | default $.Values.storage.className }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .size | default $.Values.storage.size }}
+    {{- end }}
 
 {{- define "tidemark.pod" -}}
 {{- $scheme := ternary "HTTPS" "HTTP" .Values.tls.enabled -}}
@@ -163,6 +175,9 @@ spec:
       securityContext: {{ include "tidemark.containerSecurityContext" . }}
       volumeMounts:
         - { name: data, mountPath: /var/lib/kafka/data }
+        {{- range .Values.storage.extraVolumes }}
+        - { name: data-{{ .name }}, mountPath: /var/lib/kafka/data-{{ .name }} }
+        {{- end }}
         {{- include "tidemark.configMounts" . | nindent 8 }}
         {{- if and $external.enabled .Values.tls.enabled }}
         - { name: external-tls, mountPath: /etc/tidemark/external-tls, readOnly: true }
