@@ -30,7 +30,7 @@ pub fn broker(
 pub fn run_broker(runtime: SimRuntime, spec: BrokerSpec, stop: Stop) -> Boxed<Result<(), String>> {
     match spec.log_commands.is_empty() {
         true => Box::pin(serve(runtime, spec, stop)),
-        false => Box::pin(log_commands::run(runtime, spec.log_commands)),
+        false => Box::pin(log_commands::run(runtime, spec)),
     }
 }
 
@@ -72,10 +72,12 @@ async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<
     pairs.insert("listeners".into(), listeners);
     let scram = scram_between_nodes(&pairs);
     let (settings, _) = BrokerSettings::from_pairs(pairs).map_err(|e| e.to_string())?;
+    // With several directories, the harness asks for the format only while one of them needs it.
+    let ignore_formatted = settings.directories().len() > 1;
     if let Some(format) = spec.format
-        && server::identity(&runtime).await.map_err(|e| e.to_string())?.is_none()
+        && (ignore_formatted || server::identity(&runtime).await.map_err(|e| e.to_string())?.is_none())
     {
-        let formatting = Formatting { replacement: format == Format::Replacement, ..Formatting::default() };
+        let formatting = Formatting { replacement: format == Format::Replacement, ignore_formatted };
         let users = Vec::from_iter(scram.map(node_user));
         server::format_with_quorum(&runtime, &settings, formatting, &users, initial.as_ref())
             .await

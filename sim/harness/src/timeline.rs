@@ -260,9 +260,8 @@ impl Timeline {
         Some(match event {
             Event::Started { .. } => "serves".to_string(),
             Event::Stopped { .. } => "shut down cleanly".to_string(),
-            Event::Recovered { partition, start, end, truncated_bytes, clean } => {
-                let how = recovery(*clean, *truncated_bytes);
-                format!("recovered {} [{start}, {end}), {how}", name(partition))
+            Event::Recovered { partition, start, end, truncated_bytes: cut, clean } => {
+                format!("recovered {} [{start}, {end}), {}", name(partition), recovery(*clean, *cut))
             }
             Event::BecameLeader { partition, epoch } => {
                 format!("became leader of {} in epoch {epoch}", name(partition))
@@ -317,10 +316,8 @@ impl Timeline {
             }
             Event::BrokerFenced { broker, sign, .. } => format!("fenced b{broker}: {sign:?}"),
             Event::Fenced(why) => format!("log directory failed: {why:?}"),
-            Event::DirectoryFailed { directory, why } => format!("log directory {directory} failed: {why:?}"),
-            Event::Moved { partition, directory } => {
-                format!("moved {} to log directory {directory}", name(partition))
-            }
+            Event::DirectoryFailed { directory, why } => format!("log.dirs[{directory}] failed: {why:?}"),
+            Event::Moved { partition, directory: n } => format!("moved {} to log.dirs[{n}]", name(partition)),
             Event::AclsApplied { end } => format!("authorizes with the metadata below {end}"),
             Event::Denied { api } => format!("denied an operation of API {api}"),
             Event::LoginFailed => "rejected a login".to_owned(),

@@ -3,23 +3,33 @@
 use log::PartitionName;
 use log::offline::DataDir;
 use model::Uuid;
-use runtime::Runtime;
-use sim_harness::harness::LogCommand;
+use runtime::{Disk, Runtime};
+use sim_harness::harness::{BrokerSpec, LogCommand};
+use sim_runtime::disk::SimDisk;
 use sim_runtime::runtime::SimRuntime;
 use std::error::Error;
+use std::path::Path;
 
-pub(super) async fn run(runtime: SimRuntime, commands: Vec<LogCommand>) -> Result<(), String> {
-    for command in commands {
-        execute(&runtime, &command).await.map_err(|error| format!("{command:?}: {error}"))?;
+pub(super) async fn run(runtime: SimRuntime, spec: BrokerSpec) -> Result<(), String> {
+    let log_dirs = spec.configs.get("log.dirs").map_or("", String::as_str);
+    for command in &spec.log_commands {
+        execute(&runtime, log_dirs, command).await.map_err(|error| format!("{command:?}: {error}"))?;
     }
     Ok(())
 }
 
-async fn execute(runtime: &SimRuntime, command: &LogCommand) -> Result<(), Box<dyn Error + Send + Sync>> {
+async fn execute(
+    runtime: &SimRuntime,
+    log_dirs: &str,
+    command: &LogCommand,
+) -> Result<(), Box<dyn Error + Send + Sync>> {
     let (LogCommand::Salvage(dir) | LogCommand::Discard(dir)) = command;
     let name = PartitionName::from_dir(dir).ok_or("not a partition's directory")?;
     let mut data = DataDir::open(runtime.disk().clone(), runtime.boot().as_deref()).await?;
     let replicas = data.replicas().await?;
+    if let Some(disk) = further_disk_with(runtime, log_dirs, dir).await {
+        data = DataDir::open(disk, runtime.boot().as_deref()).await?;
+    }
     if let LogCommand::Discard(_) = command {
         data.discard(&name, &replicas, Uuid(std::array::from_fn(|_| runtime.draw() as u8))).await?;
         return Ok(());
@@ -32,4 +42,16 @@ async fn execute(runtime: &SimRuntime, command: &LogCommand) -> Result<(), Box<d
         data.salvage(&name, &mut check, &replicas).await?;
     }
     Ok(())
+}
+
+/// The disk that has the directory `dir`, unless that is the disk with the metadata log.
+async fn further_disk_with(runtime: &SimRuntime, log_dirs: &str, dir: &str) -> Option<SimDisk> {
+    for path in log_dirs.split(',') {
+        if let Ok(disk) = runtime.open_disk(Path::new(path), false).await
+            && disk.list(Path::new(dir)).await.is_ok()
+        {
+            return Some(disk);
+        }
+    }
+    None
 }

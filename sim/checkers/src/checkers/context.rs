@@ -5,6 +5,7 @@ use super::support::conditions::Conditions;
 use super::support::epoch_starts::EpochStarts;
 use super::support::leaders::{Leaders, Leadership};
 use super::support::page_cache_loss::Exposure;
+use super::support::placement::Placement;
 use super::support::unclean_elections::UncleanElections;
 use super::transactions::tracker::Tracker;
 use crate::checkers::Operation;
@@ -46,6 +47,7 @@ pub struct Context {
     unclean_eras: BTreeMap<TopicPartition, u32>,
     pub(super) conditions: Conditions,
     pub(super) leaders: Leaders,
+    pub(super) placement: Placement,
     pub(super) epoch_starts: EpochStarts,
     pub(super) transactions: Tracker,
     pub(super) security: super::security::tracker::Tracker,
@@ -210,14 +212,15 @@ impl Context {
         }
     }
 
-    /// Records that a broker has lost, or may have lost, its page cache.
-    pub(super) fn cache_lost(&mut self, broker: BrokerId) {
-        let Context { names, durable, replicated, exposure, unclean, .. } = self;
+    /// Records that a broker has lost, or may have lost, the page cache of one disk, or of all.
+    pub(super) fn cache_lost(&mut self, broker: BrokerId, disk: Option<usize>) {
+        let Context { names, durable, replicated, exposure, unclean, placement, .. } = self;
+        let is_affected = |key| disk.is_none_or(|disk| placement.may_be_on(disk, broker, key));
         let min = |topic| names.get(&topic).and_then(|name| replicated.get(name)).copied();
-        exposure.cache_lost(broker, |topic| min(topic).unwrap_or(1));
+        exposure.cache_lost(broker, is_affected, |topic| min(topic).unwrap_or(1));
         if let Some(unclean) = unclean {
             let is_durable = |topic| names.get(&topic).and_then(|name| durable.get(name)) != Some(&false);
-            unclean.cache_lost(broker, is_durable);
+            unclean.cache_lost(broker, |key| is_durable(key.topic) || !is_affected(key));
         }
     }
 

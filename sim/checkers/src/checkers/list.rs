@@ -15,8 +15,8 @@ use super::quorum::{
 use super::replication::{complete_leader, idle_logs, in_sync, log_matching, one_leader, partition_epochs};
 use super::support::allowed_starts::AllowedStarts;
 use super::{
-    Checker, Checkers, Expected, RegisteredChecker, admin, audits, durability, membership, quorum, registry,
-    security, share, transactions,
+    Checker, Checkers, Expected, RegisteredChecker, admin, audits, durability, log_dirs, membership, quorum,
+    registry, security, share, transactions,
 };
 
 /// Registers a checker that receives broker events.
@@ -183,6 +183,8 @@ fn of_features() -> Vec<RegisteredChecker> {
         without_events(admin::share_reads::ShareReads),
         without_events(admin::offset_writes::OffsetWrites::default()),
         without_events(admin::conformance::Conformance),
+        with_events(log_dirs::replica_dirs::ReplicaDirs::default()),
+        with_events(log_dirs::offline_dirs::OfflineDirs::default()),
         without_events(registry::schema_ids::SchemaIds::default()),
         without_events(registry::subject_versions::SubjectVersions::default()),
         without_events(membership::one_owner::OneOwner::default()),

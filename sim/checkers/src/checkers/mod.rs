@@ -22,6 +22,8 @@ mod list;
 pub(crate) mod liveness;
 pub(crate) mod log;
 #[doc(hidden)]
+pub mod log_dirs;
+#[doc(hidden)]
 pub mod membership;
 #[doc(hidden)]
 pub mod quorum;
@@ -349,6 +351,11 @@ impl Checkers {
         self.context.security.latest()
     }
 
+    /// The disk on which a replica was last opened, if its broker has several.
+    pub fn disk_of(&self, broker: BrokerId, partition: PartitionKey) -> Option<usize> {
+        self.context.placement.disk(broker, partition)
+    }
+
     /// Registers the name of a topic ID.
     pub fn learn(&mut self, id: TopicId, name: &str) {
         if self.context.names.insert(id, name.to_string()).is_none() {
@@ -386,7 +393,7 @@ impl Checkers {
             Step::Note { note } => {
                 if let Note::PowerLost { broker } = note {
                     self.context.power_losses += 1;
-                    self.context.cache_lost(BrokerId(*broker));
+                    self.context.cache_lost(BrokerId(*broker), None);
                 }
                 self.see(&Seen::Note(note));
             }
@@ -427,14 +434,11 @@ impl Checkers {
                 let members = members.iter().copied();
                 context.exposure.in_sync(*partition, *broker, *epoch, *partition_epoch, members);
             }
-            Seen::Event {
-                broker,
-                event:
-                    Event::Fenced(
-                        OfflineReason::SyncFailed | OfflineReason::WriteFailed | OfflineReason::Unreadable,
-                    ),
-            } => {
-                context.cache_lost(*broker);
+            Seen::Event { broker, event: Event::Fenced(why) } if loses_cache(*why) => {
+                context.cache_lost(*broker, None);
+            }
+            Seen::Event { broker, event: Event::DirectoryFailed { directory, why } } if loses_cache(*why) => {
+                context.cache_lost(*broker, Some(context.conditions.settings.disk_of(*directory)));
             }
             Seen::Event { event: Event::IsrWritten { partition, partition_epoch, .. }, .. } => {
                 context.exposure.decided(*partition, *partition_epoch);
@@ -460,7 +464,8 @@ impl Checkers {
     fn see(&mut self, seen: &Seen<'_>) {
         self.report.now = self.context.now();
         self.context.conditions.observe(self.context.now(), seen);
-        self.context.leaders.observe(self.context.now(), seen);
+        self.context.placement.observe(seen);
+        self.context.leaders.observe(self.context.now(), seen, &self.context.placement);
         self.context.epoch_starts.observe(self.context.now(), seen);
         if self.context.conditions.tracks_security {
             self.context.security.observe(self.context.now(), seen);
@@ -481,6 +486,11 @@ impl Checkers {
             }
         }
     }
+}
+
+/// Whether it is unknown what part of the page cache reaches the disk after this failure.
+fn loses_cache(why: OfflineReason) -> bool {
+    matches!(why, OfflineReason::SyncFailed | OfflineReason::WriteFailed | OfflineReason::Unreadable)
 }
 
 #[cfg(test)]

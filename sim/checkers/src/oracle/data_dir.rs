@@ -17,6 +17,7 @@ use super::cleanup::{LogSummary, SegmentSummary};
 use super::journal::Journal;
 use super::metadata::DIR as METADATA;
 use super::producers::ProducerEntry;
+use super::replica_dirs::FUTURE;
 use super::{metadata, producers};
 use crate::checkers::{Batch, Metadata, Replayed, Sequenced, Stored};
 use crate::history::COMPACTED;
@@ -280,7 +281,7 @@ fn logs<'a>(files: &'a Files, starts: &BTreeMap<String, i64>) -> Vec<Log<'a>> {
             dirs.entry(dir).or_default();
         }
         let Some((dir, stem, base)) = segment(path, "") else { continue };
-        if !dir.ends_with("-delete") && !dir.ends_with("-stray") {
+        if !["-delete", "-stray", FUTURE].iter().any(|suffix| dir.ends_with(suffix)) {
             dirs.entry(dir).or_default().push((base, stem, bytes));
         }
     }

@@ -12,5 +12,7 @@ pub mod leftovers;
 pub mod metadata;
 #[doc(hidden)]
 pub mod producers;
+#[doc(hidden)]
+pub mod replica_dirs;
 mod transactions;
 pub mod voters;

@@ -87,6 +87,11 @@ impl Counter {
         self.fired.insert(fault.to_owned());
     }
 
+    /// Counts a step of a move between log directories.
+    pub(crate) fn move_step(&mut self, kind: EventKind) {
+        self.events.entry((kind, None)).or_default().add(None, &mut self.stream);
+    }
+
     /// Stops sampling, because no later occurrence can trigger a fault.
     pub(crate) fn end_fault_phase(&mut self) {
         self.machines.values_mut().for_each(|machine| machine.last_event = None);
@@ -127,6 +132,9 @@ impl Counter {
             }
             let count = match event {
                 Event::Fenced(reason) => self.rare_events.entry(format!("fenced/{reason:?}")).or_default(),
+                Event::DirectoryFailed { why, .. } => {
+                    self.rare_events.entry(format!("directory_failed/{why:?}")).or_default()
+                }
                 _ => self.events.entry((kind, topic(event))).or_default(),
             };
             count.add(machine.occurrence(now, None), &mut self.stream);
@@ -213,6 +221,7 @@ fn topic(event: &Event) -> Option<TopicId> {
     match event {
         Event::Recovered { partition, .. }
         | Event::Left { partition }
+        | Event::Moved { partition, .. }
         | Event::BecameLeader { partition, .. }
         | Event::BecameFollower { partition, .. }
         | Event::Truncated { partition, .. }

@@ -67,10 +67,10 @@ impl Run {
         for broker in &self.brokers {
             let undone = || {
                 let cleaned = |partition| self.recorder.cleaned(BrokerId(broker.id), partition);
-                data_dir::summaries(&broker.files(), cleaned).iter().find_map(|log| {
+                broker.all_files().flat_map(|files| data_dir::summaries(&files, cleaned)).find_map(|log| {
                     let (topic, _) = log.dir.rsplit_once('-')?;
                     let (_, rules) = rules.iter().find(|(name, _)| *name == topic)?;
-                    Some(format!("on broker {}, in {}, {}", broker.id, log.dir, rules.undone(log)?))
+                    Some(format!("on broker {}, in {}, {}", broker.id, log.dir, rules.undone(&log)?))
                 })
             };
             while let Some(what) = undone() {

@@ -1,27 +1,26 @@
 //! Supervises broker processes: starts, stops and restarts each one as an init system would.
 
 mod corruption;
+mod disks;
+
+pub(super) use disks::FaultyDisks;
 
 use crate::recorder::{MachineInspector, Recorder};
 use model::time::{Duration, Instant};
 use model::{BrokerId, PartitionKey};
-use sim_checkers::history::Note;
-use sim_checkers::oracle::data_dir::{
-    Files, LOG_STARTS, is_of, replay, replay_with_topics, scrub_at, stored,
-};
+use sim_checkers::checkers::Metadata;
+use sim_checkers::oracle::data_dir::{Files, LOG_STARTS, is_of, replay, stored};
 use sim_checkers::oracle::metadata::{DIR as METADATA_DIR, records_at};
 use sim_checkers::oracle::voters::{self, META_PROPERTIES};
 use sim_checkers::time::START;
-use sim_runtime::disk::Rot;
+use sim_runtime::disk::{DiskControl, Rot};
 use sim_runtime::runtime::{Boxed, NodeHandle, SimRuntime, World};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Notify, watch};
 
-/// The file that marks a clean shutdown.
-const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 /// Delay before restarting a process that exited by itself.
 const RESTART_MS: u64 = 500;
 /// Shutdown timeout, after which the process is killed.
@@ -92,6 +91,8 @@ pub struct Broker {
     pub id: i32,
     /// Its machine.
     pub node: NodeHandle,
+    /// The machine's disks. The first has the metadata log.
+    pub(super) disks: Vec<DiskControl>,
     inner: Arc<Inner>,
 }
 
@@ -112,16 +113,15 @@ struct State {
     down_ms: Option<u64>,
     /// Faults that count as healed at the next start.
     heals: Vec<String>,
-    /// Whether the disk was replaced.
-    wiped: bool,
-    /// Whether power was lost while the disk ignored fsyncs.
-    disk_lied: bool,
-    /// Whether the last process exited with an error.
+    /// The disks that were replaced.
+    wiped: BTreeSet<usize>,
+    /// The disks that ignored fsyncs when power was lost.
+    lied: BTreeSet<usize>,
+    /// Whether the last process exited with an error, or had an offline directory.
     needs_operator: bool,
-    /// Whether the disk has the fault `corrupt_journal`.
-    corrupts_journal: bool,
-    /// The last corruption of the journal, unless the file was restored.
-    corrupt_journal: Option<Rot>,
+    faulty: FaultyDisks,
+    /// The last corruption of a journal and its disk, unless the file was restored.
+    corrupt_journal: Option<(usize, Rot)>,
     /// Configs that replace the scenario's.
     overrides: &'static [(&'static str, &'static str)],
     /// Whether the operator formats the disk as a replacement, even if the first one was not formatted.
@@ -140,18 +140,20 @@ impl Broker {
         spec: BrokerSpec,
         main: SharedMain,
     ) -> Broker {
-        let (metadata_node, records_node, log_node) = (node.clone(), node.clone(), node.clone());
-        let voters_node = node.clone();
+        let (metadata_disk, records_disk, voters_disk) = (node.disk(), node.disk(), node.disk());
+        let log_node = node.clone();
         let inspector = MachineInspector {
-            metadata: Arc::new(move || replay(&files(&metadata_node, is_metadata)).metadata),
+            metadata: Arc::new(move || replay(&files(&metadata_disk, is_metadata)).metadata),
             metadata_records: Arc::new(move |offsets| {
-                records_at(&files(&records_node, |path| is_metadata(path) && path.ends_with(".log")), offsets)
+                records_at(&files(&records_disk, |path| is_metadata(path) && path.ends_with(".log")), offsets)
             }),
             log: Arc::new(move |partition| {
-                (stored(&log_of(&log_node, partition)), log_node.clock().latest_wall_ms())
+                let mut logs = log_node.disks().into_iter().map(|disk| log_of(&disk, partition));
+                let log = logs.find(|files| !files.is_empty()).unwrap_or_default();
+                (stored(&log), log_node.clock().latest_wall_ms())
             }),
             voter_files: Arc::new(move || {
-                voters::read(&files(&voters_node, |path| {
+                voters::read(&files(&voters_disk, |path| {
                     path.starts_with(METADATA_DIR) || path == META_PROPERTIES
                 }))
             }),
@@ -169,9 +171,13 @@ impl Broker {
             state: Mutex::default(),
             changed: Notify::new(),
         };
-        let broker = Broker { id, node, inner: Arc::new(inner) };
+        let broker = Broker { id, disks: node.disks(), node, inner: Arc::new(inner) };
         let supervised = broker.clone();
         world.spawn(async move { supervised.supervise().await });
+        if broker.has_several_disks() {
+            let operated = broker.clone();
+            world.spawn(async move { operated.restart_when_repaired().await });
+        }
         broker
     }
 
@@ -197,39 +203,38 @@ impl Broker {
     /// Cuts the power and restarts the broker after `down_ms`, which heals `fault`.
     pub fn power_loss(&self, down_ms: u64, fault: &str) {
         self.down(Some(down_ms), Some(fault));
+        let (lying, honest): (Vec<_>, Vec<_>) =
+            (0..self.disks.len()).partition(|it| self.disks[*it].params().lies);
+        let before = Vec::from_iter(lying.iter().map(|disk| self.logs_on(*disk)));
         self.node.power_loss();
-        if self.node.disk().params().lies {
-            self.inner.recorder.note(Note::DiskLied { broker: self.id });
-            self.lock().disk_lied = true;
-        } else {
-            self.corrupt_journal();
+        for (disk, logs) in lying.into_iter().zip(before) {
+            // A log that had left the disk may be back.
+            self.report_lost(logs.zip(self.logs_on(disk)).map(|(before, after)| &before | &after), true);
+            self.lock().lied.insert(disk);
         }
+        honest.into_iter().for_each(|disk| self.corrupt_journal(disk));
     }
 
-    /// Replaces the disk, as an operator would, if it has ignored fsyncs and the broker has since needed
-    /// one.
-    fn replace_lying_disk(&self) {
+    /// Replaces the disks, as an operator would, that have ignored fsyncs if the broker has since needed one.
+    fn replace_lying_disks(&self) {
         let mut state = self.lock();
-        if std::mem::take(&mut state.needs_operator) && std::mem::take(&mut state.disk_lied) {
-            self.node.disk().wipe();
-            state.wiped = true;
+        if std::mem::take(&mut state.needs_operator) {
+            let disks = Vec::from_iter(std::mem::take(&mut state.lied));
             drop(state);
-            self.inner.recorder.note(Note::Wiped { broker: self.id });
+            self.wipe_disks(&disks);
         }
     }
 
-    /// Cuts the power, wipes the disk and restarts the broker after `down_ms`, which heals `fault`.
-    pub fn wipe(&self, down_ms: u64, fault: &str) {
+    /// Cuts the power, wipes these disks and restarts the broker after `down_ms`, which heals `fault`.
+    pub fn wipe(&self, disks: &[usize], down_ms: u64, fault: &str) {
         self.power_loss(down_ms, fault);
-        self.node.disk().wipe();
-        self.lock().wiped = true;
-        self.inner.recorder.note(Note::Wiped { broker: self.id });
+        self.wipe_disks(disks);
     }
 
     /// Follows the manual's "Replace a lost disk".
     pub(super) fn replace_disk(&self) {
         self.lock().formats_replacement = true;
-        self.wipe(RESTART_MS, "replacement");
+        self.wipe(&[0], RESTART_MS, "replacement");
     }
 
     /// Runs a command while the node is down, before its next start.
@@ -238,7 +243,7 @@ impl Broker {
         self.lock().log_commands.push(command);
     }
 
-    /// Whether a process has exited with an error since the last call.
+    /// Whether a process has exited with an error, or had an offline directory, since the last call.
     pub(super) fn take_failure(&self) -> bool {
         std::mem::take(&mut self.lock().needs_operator)
     }
@@ -272,9 +277,9 @@ impl Broker {
         stopped
     }
 
-    /// The files as a process would read them now, without those of the reserve, which are large and unused.
-    pub fn files(&self) -> Files {
-        files(&self.node, |path| !path.starts_with(".tidemark-reserve-"))
+    /// The cluster metadata on its disk.
+    pub(super) fn metadata(&self) -> Metadata {
+        replay(&files(&self.disks[0], is_metadata)).metadata
     }
 
     /// Schedules a downtime of `down_ms`, or until `start` if `None`.
@@ -349,36 +354,24 @@ impl Broker {
         }
     }
 
-    /// Passes the files of a broker that is down to the checkers.
-    pub(super) fn check_files(&self) {
-        let files = self.files();
-        if files.contains_key(CLEAN_SHUTDOWN) {
-            // After a clean shutdown, every file must be consistent.
-            self.inner.recorder.scrubbed(BrokerId(self.id), &scrub_at(&files, self.node.clock().wall_ms()));
-        }
-        let replay = replay_with_topics(&files, &self.inner.recorder.topic_ids());
-        self.inner.recorder.replayed(BrokerId(self.id), &replay);
-    }
-
     fn boot(&self) {
         self.restore_journal();
-        self.replace_lying_disk();
+        self.replace_lying_disks();
         if self.inner.recorder.has_checkers() {
             self.check_files();
         }
         let (stop, stop_requested) = watch::channel(false);
-        let (heals, wiped) = {
+        let heals = {
             let mut state = self.lock();
             state.stop = Some(stop);
-            (std::mem::take(&mut state.heals), state.wiped)
+            std::mem::take(&mut state.heals)
         };
         let Inner { spec, main, recorder, .. } = &*self.inner;
         let (mut spec, main, broker) = (spec.clone(), main.clone(), self.clone());
         spec.configs.extend(self.lock().overrides.iter().map(|&(key, value)| (key.into(), value.into())));
         spec.log_commands = self.lock().log_commands.clone();
-        if wiped && (spec.format.is_some() || self.lock().formats_replacement) {
-            spec.format = Some(Format::Replacement);
-        }
+        spec.format = self.format(spec.format);
+        self.mount_disks(spec.format.is_some());
         self.node.boot(move |runtime| async move {
             let commands = spec.log_commands.len();
             let result = main(runtime, spec, Stop(stop_requested)).await;
@@ -389,6 +382,7 @@ impl Broker {
                 broker.lock().needs_operator = true;
             }
         });
+        self.report_absent_disks();
         self.watch_for_closed_logs();
         for fault in heals {
             recorder.healed(&fault);
@@ -400,9 +394,9 @@ impl Broker {
     }
 }
 
-/// The live contents of a machine's files whose paths match `wanted`.
-fn files(node: &NodeHandle, wanted: impl Fn(&str) -> bool) -> Files {
-    let snapshot = node.disk().live();
+/// The live contents of a disk's files whose paths match `wanted`.
+fn files(disk: &DiskControl, wanted: impl Fn(&str) -> bool) -> Files {
+    let snapshot = disk.live();
     let paths: Vec<String> = snapshot.files().map(|(path, _)| path.to_string_lossy().into_owned()).collect();
     let read = |path: String| {
         let bytes = snapshot.read(path.as_ref()).unwrap_or_default();
@@ -412,8 +406,8 @@ fn files(node: &NodeHandle, wanted: impl Fn(&str) -> bool) -> Files {
 }
 
 /// The segments of a partition's log as a process would read them now.
-fn log_of(node: &NodeHandle, partition: PartitionKey) -> Files {
-    let snapshot = node.disk().live();
+fn log_of(disk: &DiskControl, partition: PartitionKey) -> Files {
+    let snapshot = disk.live();
     let own = |path: &Path| {
         let name = path.parent().and_then(Path::to_str).unwrap_or_default();
         name.ends_with(&format!("-{}", partition.index))

@@ -3,11 +3,12 @@
 //! Disk, clock and link faults may overlap. The effective parameters are always recomputed from the healthy
 //! ones plus all active faults, so faults can heal in any order.
 
-use super::broker::Broker;
+use super::broker::{Broker, FaultyDisks};
 use crate::recorder::Recorder;
 use model::BrokerId;
 use model::time::Duration;
-use sim_runtime::disk::DiskParams;
+use sim_checkers::checkers::log_dirs::Observed;
+use sim_runtime::disk::{DiskParams, Restriction};
 use sim_runtime::net::{LinkParams, Traffic};
 use sim_runtime::runtime::{NodeHandle, NodeId, World};
 use sim_scenario::scenario::partition::{Endpoint, Partition};
@@ -18,6 +19,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// Limit on the sum of overlapping drifts: a clock runs at 0.5 to 1.5 times the true rate.
 const DRIFT_PPM_MAX: i32 = 500_000;
+
+/// The downtime before a node starts without one of its disks.
+const REBOOT_MS: u64 = 500;
 
 /// The fault injector.
 pub struct Chaos {
@@ -45,8 +49,8 @@ type Blocked = (NodeId, NodeId, Traffic);
 struct ActiveFault {
     broker: i32,
     action: Action,
-    /// For a full-disk fault: the capacity, in bytes.
-    capacity_bytes: u64,
+    /// The disks of a disk fault, each with its capacity in bytes if the fault is a full disk.
+    disks: BTreeMap<usize, u64>,
 }
 
 impl ActiveFault {
@@ -54,7 +58,9 @@ impl ActiveFault {
     fn begin(&self, broker: &Broker) {
         match &self.action {
             Action::Clock { fault: ClockFault::Jump(by_ms), .. } => broker.node.clock().jump_wall_ms(*by_ms),
-            Action::Fail { next, .. } => broker.node.disk().fail_next(next.clone()),
+            Action::Fail { next, .. } => {
+                self.disks.keys().for_each(|it| broker.disks[*it].fail_next(next.clone()))
+            }
             _ => {}
         }
     }
@@ -63,7 +69,9 @@ impl ActiveFault {
     fn end(&self, broker: &Broker) {
         match &self.action {
             Action::Clock { fault: ClockFault::Jump(by_ms), .. } => broker.node.clock().jump_wall_ms(-by_ms),
-            Action::Fail { next, .. } => broker.node.disk().cancel_failure(next),
+            Action::Fail { next, .. } => {
+                self.disks.keys().for_each(|it| broker.disks[*it].cancel_failure(next))
+            }
             _ => {}
         }
     }
@@ -118,7 +126,11 @@ impl Chaos {
     pub fn apply(self: &Arc<Chaos>, fault: &Fault) {
         let Some(broker) = self.brokers.iter().find(|b| b.id == fault.broker) else { return };
         let controller = self.recorder.last_controller().map(|id| id.0);
+        let has_disks =
+            matches!(fault.action, Action::Disk { .. } | Action::Fail { .. } | Action::Wipe { .. });
+        let disks = if has_disks { broker.choose_disks(fault) } else { Vec::new() };
         let what = match &fault.action {
+            action if has_disks && broker.has_several_disks() => format!("{action:?} on the disks {disks:?}"),
             Action::Partition { partition, .. } => {
                 format!("Partition {{ {} }}", partition.placed(fault.broker, controller))
             }
@@ -133,7 +145,7 @@ impl Chaos {
         match &fault.action {
             Action::Kill { down_ms } => broker.kill(*down_ms, &fault.name),
             Action::PowerLoss { down_ms } => broker.power_loss(*down_ms, &fault.name),
-            Action::Wipe { down_ms } => broker.wipe(*down_ms, &fault.name),
+            Action::Wipe { down_ms } => broker.wipe(&disks, *down_ms, &fault.name),
             Action::Stop { down_ms } => broker.stop(*down_ms, &fault.name),
             Action::Pause { for_ms } => {
                 broker.node.pause();
@@ -163,26 +175,38 @@ impl Chaos {
                 self.end_connections(broker, self.peers_of(broker).collect(), *how);
                 self.recorder.healed(&fault.name);
             }
-            action @ (Action::Disk { for_ms, .. }
+            Action::Disk { for_ms, .. }
             | Action::Clock { for_ms, .. }
             | Action::Fail { for_ms, .. }
             | Action::Link { for_ms, .. }
-            | Action::Peers { for_ms, .. }) => {
-                let capacity_bytes = match action {
-                    Action::Disk { fault: DiskFault::Full(left), .. } => {
-                        broker.node.disk().used_bytes() + left
-                    }
-                    _ => 0,
-                };
-                let active = ActiveFault { broker: fault.broker, action: action.clone(), capacity_bytes };
-                self.set(&fault.name, Some(active), broker);
-                let broker = broker.clone();
-                self.heal_after(fault, *for_ms, move |chaos, name| {
-                    chaos.recorder.remark(format!("fault {name} healed"));
-                    chaos.set(name, None, &broker);
-                });
+            | Action::Peers { for_ms, .. } => {
+                self.activate(fault, *for_ms, &disks, broker);
             }
         }
+    }
+
+    /// Begins a disk, clock or link fault.
+    fn activate(self: &Arc<Chaos>, fault: &Fault, for_ms: u64, disks: &[usize], broker: &Broker) {
+        let with_capacity = |disk: &usize| match fault.action {
+            Action::Disk { fault: DiskFault::Full(left), .. } => {
+                (*disk, broker.disks[*disk].used_bytes() + left)
+            }
+            _ => (*disk, 0),
+        };
+        let disks = disks.iter().map(with_capacity).collect();
+        self.set(
+            &fault.name,
+            Some(ActiveFault { broker: broker.id, action: fault.action.clone(), disks }),
+            broker,
+        );
+        if let Action::Disk { fault: DiskFault::Absent, .. } = fault.action {
+            broker.power_loss(REBOOT_MS, &format!("{}.reboot", fault.name));
+        }
+        let broker = broker.clone();
+        self.heal_after(fault, for_ms, move |chaos, name| {
+            chaos.recorder.remark(format!("fault {name} healed"));
+            chaos.set(name, None, &broker);
+        });
     }
 
     /// Calls `heal` with the fault's name after `ms` milliseconds.
@@ -282,17 +306,12 @@ impl Chaos {
     }
 
     fn apply_active_faults(&self, broker: &Broker) {
-        let (mut disk, mut drift_ppm, mut corrupts_journal) = (self.disk, 0, false);
-        for ActiveFault { action, capacity_bytes, .. } in self.active_at(broker) {
-            match action {
-                Action::Disk { fault: DiskFault::CorruptJournal, .. } => corrupts_journal = true,
-                Action::Disk { fault, .. } => apply_disk_fault(&mut disk, fault, capacity_bytes),
-                Action::Clock { fault: ClockFault::Drift(ppm), .. } => drift_ppm += ppm,
-                _ => {}
-            }
-        }
-        broker.node.disk().set_params(disk);
-        broker.set_corrupts_journal(corrupts_journal);
+        self.apply_disk_faults(broker);
+        let drift = |active: ActiveFault| match active.action {
+            Action::Clock { fault: ClockFault::Drift(ppm), .. } => ppm,
+            _ => 0,
+        };
+        let drift_ppm: i32 = self.active_at(broker).into_iter().map(drift).sum();
         broker.node.clock().set_drift_ppm(drift_ppm.clamp(-DRIFT_PPM_MAX, DRIFT_PPM_MAX));
         let own = self.link_faults(broker);
         for client in &self.clients {
@@ -301,6 +320,34 @@ impl Chaos {
         for other in self.brokers.iter().filter(|other| other.id != broker.id) {
             let theirs = self.link_faults(other).brokers.mirrored();
             self.set_links(broker.node.id(), other.node.id(), &own.brokers.with(&theirs, &self.link));
+        }
+    }
+
+    fn apply_disk_faults(&self, broker: &Broker) {
+        let (active, mut faulty) = (self.active_at(broker), FaultyDisks::default());
+        for (index, disk) in broker.disks.iter().enumerate() {
+            let (mut params, mut restriction, mut is_hung) = (self.disk, None, false);
+            for ActiveFault { action, disks, .. } in &active {
+                let (Action::Disk { fault, .. }, Some(capacity_bytes)) = (action, disks.get(&index)) else {
+                    continue;
+                };
+                faulty.has_errors |= fault.fails();
+                match fault {
+                    DiskFault::CorruptJournal => _ = faulty.corrupt_journals.insert(index),
+                    DiskFault::Absent => _ = faulty.absent.insert(index),
+                    DiskFault::Failed => restriction = Some(Restriction::Failed),
+                    DiskFault::Hung => is_hung = true,
+                    _ => apply_disk_fault(&mut params, *fault, *capacity_bytes),
+                }
+            }
+            disk.set_params(params);
+            disk.restrict(restriction);
+            disk.set_hung(is_hung);
+        }
+        broker.set_faulty_disks(faulty);
+        if broker.has_several_disks() {
+            let disk = active.iter().find_map(|it| it.disks.keys().next().copied());
+            self.recorder.log_dirs(Observed::DiskFault { broker: BrokerId(broker.id), disk });
         }
     }
 
@@ -422,6 +469,8 @@ fn apply_disk_fault(disk: &mut DiskParams, fault: DiskFault, capacity_bytes: u64
         DiskFault::HungWrite => disk.hung_write = true,
         DiskFault::Lies => disk.lies = true,
         DiskFault::Rots => disk.rots = true,
-        DiskFault::CorruptJournal => unreachable!("the fault changes no disk parameter"),
+        DiskFault::CorruptJournal | DiskFault::Failed | DiskFault::Hung | DiskFault::Absent => {
+            unreachable!("the fault changes no disk parameter")
+        }
     }
 }

@@ -9,6 +9,7 @@ use sim_checkers::checkers::Usage;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::history::Note;
 use sim_checkers::oracle::data_dir;
+use sim_runtime::disk::DiskControl;
 use sim_runtime::runtime::NodeHandle;
 use sim_scenario::scenario::{ClientKind, Scenario};
 use std::sync::Arc;
@@ -161,8 +162,10 @@ impl Run {
             if !broker.stopped().await {
                 return Err(self.stuck(format!("broker {} did not shut down", broker.id)));
             }
-            let inconsistent = data_dir::scrub_at(&broker.files(), broker.node.clock().wall_ms());
-            self.recorder.scrubbed(BrokerId(broker.id), &inconsistent);
+            for files in broker.all_files() {
+                let inconsistent = data_dir::scrub_at(&files, broker.node.clock().wall_ms());
+                self.recorder.scrubbed(BrokerId(broker.id), &inconsistent);
+            }
         }
         Ok(())
     }
@@ -177,12 +180,12 @@ impl Run {
                 let tasks = madsim::runtime::Handle::current().metrics().num_tasks_by_node();
                 let (memory_bytes, connections) = (crate::memory::in_use(), world.net().connections());
                 for broker in &brokers {
-                    let disk = broker.node.disk();
+                    let open_files: usize = broker.disks.iter().map(DiskControl::open_files).sum();
                     let usage = Usage {
                         memory_bytes,
-                        descriptors: (disk.open_files() + connections) as u64,
+                        descriptors: (open_files + connections) as u64,
                         tasks: tasks.get(&broker.node.name()).copied().unwrap_or(0) as u64,
-                        disk_bytes: disk.used_bytes(),
+                        disk_bytes: broker.disks.iter().map(DiskControl::used_bytes).sum(),
                     };
                     recorder.usage(BrokerId(broker.id), &usage);
                 }

@@ -15,7 +15,7 @@ use sim_checkers::checkers::Rule;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::durability::damage::{FILES, HEALED, SERVED};
 use sim_checkers::oracle::{data_dir, metadata};
-use sim_runtime::disk::Snapshot;
+use sim_runtime::disk::{DiskControl, Snapshot};
 use sim_runtime::random::Stream;
 use sim_scenario::scenario::settings::{Damage, DamagedFile};
 use std::path::PathBuf;
@@ -53,8 +53,12 @@ pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
     Ok(())
 }
 
-fn copy_disks(brokers: &[Broker]) -> Vec<Snapshot> {
-    brokers.iter().map(|broker| broker.node.disk().live()).collect()
+fn copy_disks(brokers: &[Broker]) -> Vec<Vec<Snapshot>> {
+    brokers.iter().map(copy).collect()
+}
+
+fn copy(broker: &Broker) -> Vec<Snapshot> {
+    broker.disks.iter().map(DiskControl::live).collect()
 }
 
 struct DamagePhase<'a> {
@@ -65,8 +69,8 @@ struct DamagePhase<'a> {
     done: Vec<String>,
     /// Set from the damage to all copies of a batch until the salvage.
     last_copies: Option<LastCopies>,
-    /// The ID of the broker that has last got a bad sector, and the file.
-    unreadable: Option<(i32, PathBuf)>,
+    /// The ID of the broker that has last got a bad sector, the disk and the file.
+    unreadable: Option<(i32, usize, PathBuf)>,
 }
 
 impl DamagePhase<'_> {
@@ -110,7 +114,7 @@ impl DamagePhase<'_> {
         voters.len() >= 3 || !voters.contains(&self.run.brokers[node].id)
     }
 
-    /// Replaces one disk with a copy, while the other nodes are intact and running.
+    /// Replaces one node's disks with a copy, while the other nodes are intact and running.
     async fn roll_back(&mut self) -> PhaseResult {
         let run = self.run;
         let nodes = Vec::from_iter((0..run.brokers.len()).filter(|node| self.is_dispensable(*node)));
@@ -118,16 +122,18 @@ impl DamagePhase<'_> {
         let broker = &run.brokers[node];
         let (copy, age) = match run.kept.backups.get().filter(|_| self.stream.below(2) == 0) {
             Some(backups) => (backups[node].clone(), "the fault phase"),
-            None => (broker.node.disk().live(), "its last process"),
+            None => (copy(broker), "its last process"),
         };
         // This appends records that the copy lacks.
         self.wait_until_healed(None).await?;
         self.interrupt(broker).await;
-        broker.node.disk().load(&copy);
+        broker.disks.iter().zip(&copy).for_each(|(disk, copy)| disk.load(copy));
         self.note(format!("b{} was rolled back to a copy from {age}", broker.id));
         if run.scenario.settings.discard_after_damage {
             let compacted = self.logs.iter().filter(|(_, log)| log.is_compacted()).map(|(dir, _)| dir);
-            for dir in compacted.filter(|dir| copy.dirs().any(|it| it.as_os_str() == dir.as_str())) {
+            for dir in compacted
+                .filter(|dir| copy.iter().flat_map(Snapshot::dirs).any(|it| it.as_os_str() == dir.as_str()))
+            {
                 broker.run_before_start(LogCommand::Discard(dir.clone()));
             }
         }
@@ -173,14 +179,15 @@ impl DamagePhase<'_> {
             self.logs.get(dir).is_some_and(|log| !log.is_compacted())
                 && run.scenario.topology.topics.iter().any(|it| it.name == topic)
         };
-        let segments = |it: &Broker| files::list(&it.node.disk().live(), None, DamagedFile::ClosedSegment);
+        let segments = |it: &Broker| files::list(&it.disks, None, DamagedFile::ClosedSegment);
         let all = run.brokers.iter().flat_map(segments).filter(|it| is_plain(&it.dir)).collect();
         let chosen = files::choose(all, &mut self.stream)?;
         let (offset, mut damaged) = (self.stream.pick(&chosen.batches())?.0.start, Vec::new());
         for (node, broker) in run.brokers.iter().enumerate() {
-            let how = (&broker.node.disk(), run.scenario.settings.damage);
+            let how = |it: &Target| (&broker.disks[it.disk], run.scenario.settings.damage);
             let mut own = segments(broker).into_iter().filter(|it| it.dir == chosen.dir);
-            if let Some((what, lost)) = own.find_map(|it| it.damage_batch(offset, how, &mut self.stream)) {
+            if let Some((what, lost)) = own.find_map(|it| it.damage_batch(offset, how(&it), &mut self.stream))
+            {
                 self.note(format!("{what} on b{}", broker.id));
                 damaged.push((node, lost));
             }
@@ -203,8 +210,8 @@ impl DamagePhase<'_> {
     /// The files of a node that may be damaged.
     fn targets(&self, node: usize) -> Vec<Target> {
         let (run, settings) = (self.run, self.run.scenario.settings);
-        let backup = run.kept.backups.get().map(|backups| &backups[node]);
-        let mut targets = files::list(&run.brokers[node].node.disk().live(), backup, settings.damaged_file);
+        let backup = run.kept.backups.get().map(|backups| &backups[node][..]);
+        let mut targets = files::list(&run.brokers[node].disks, backup, settings.damaged_file);
         targets.retain(|target| match settings.damaged_file {
             DamagedFile::Checkpoint => true,
             // The harness does not replace a voter of a dynamic quorum.
@@ -216,9 +223,10 @@ impl DamagePhase<'_> {
 
     fn damage_one_of(&mut self, node: usize, targets: Vec<Target>) -> Option<Target> {
         let (broker, target) = (&self.run.brokers[node], files::choose(targets, &mut self.stream)?);
-        let what = target.damage(&broker.node.disk(), self.run.scenario.settings.damage, &mut self.stream);
+        let what =
+            target.damage(&broker.disks[target.disk], self.run.scenario.settings.damage, &mut self.stream);
         if self.run.scenario.settings.damage == Damage::BadSector {
-            self.unreadable = Some((broker.id, target.path.clone()));
+            self.unreadable = Some((broker.id, target.disk, target.path.clone()));
         }
         let state = if broker.node.is_up() { "running" } else { "stopped" };
         self.note(format!("{what} on the {state} b{}", broker.id));
@@ -288,7 +296,9 @@ impl DamagePhase<'_> {
     }
 
     fn check_files(&self, broker: &Broker) -> Result<(), String> {
-        let found = data_dir::scrub_at(&broker.files(), broker.node.clock().wall_ms());
+        let found = Vec::from_iter(
+            broker.all_files().flat_map(|files| data_dir::scrub_at(&files, broker.node.clock().wall_ms())),
+        );
         // The manual lists the files that the scrub skips.
         let is_skipped = |path: &str| match self.run.scenario.settings.damaged_file {
             DamagedFile::ProducerSnapshot => path.ends_with(".snapshot"),

@@ -96,7 +96,7 @@ impl DegradedPhase<'_> {
         }
         run.world.note("the degraded state ends");
         self.rule = Some(RESUMED);
-        self.faulty.iter().for_each(|broker| broker.node.disk().set_params(run.scenario.disk));
+        self.faulty.iter().flat_map(|it| &it.disks).for_each(|disk| disk.set_params(run.scenario.disk));
         run.start_brokers();
         // InitProducerId aborts the first transaction if it is still open.
         self.demand([ACKS_ALL, Operation::BeginTransaction, Operation::EndTransaction { commits: true }])
@@ -133,10 +133,10 @@ impl DegradedPhase<'_> {
             .await?;
         self.demand([Operation::AwaitFullIsrs]).await?;
         self.begin(FULL_DISK).await;
-        for broker in &self.faulty {
+        for disk in self.faulty.iter().flat_map(|it| &it.disks) {
             // Another program takes all free space, or all but 1 MiB.
-            let capacity = broker.node.disk().used_bytes() + (self.stream.below(2) << 20);
-            broker.node.disk().adjust(|disk| disk.capacity_bytes = capacity);
+            let capacity = disk.used_bytes() + (self.stream.below(2) << 20);
+            disk.adjust(|disk| disk.capacity_bytes = capacity);
         }
         run.world.sleep(NOTICE_TIME).await;
         if self.state == Degraded::FullDisks {
@@ -192,7 +192,9 @@ impl DegradedPhase<'_> {
     /// The liveness phase has fsyncs that hang, but no writes that do, and no transactions.
     async fn hang_disk(&mut self) -> PhaseResult {
         self.begin(HUNG_DISK).await;
-        self.faulty[0].node.disk().adjust(|disk| (disk.hung_write, disk.hung_sync) = (true, true));
+        for disk in &self.faulty[0].disks {
+            disk.adjust(|disk| (disk.hung_write, disk.hung_sync) = (true, true));
+        }
         self.demand([ACKS_ALL]).await?;
         // With fewer replicas, a coordinator may be below `min.insync.replicas`.
         self.serve(self.progress.coordinator_replicas >= REPLICAS_MAX).await
@@ -272,7 +274,8 @@ impl DegradedPhase<'_> {
 
 /// The path of the first segment of [`OLD_TOPIC`], also if the broker has renamed it for deletion.
 fn first_old_segment(broker: &Broker) -> Option<String> {
-    let disk = broker.node.disk().live();
-    let mut paths = disk.files().map(|(path, _)| path.to_string_lossy().into_owned());
+    let disks = Vec::from_iter(broker.disks.iter().map(|disk| disk.live()));
+    let mut paths =
+        disks.iter().flat_map(|disk| disk.files()).map(|(path, _)| path.to_string_lossy().into_owned());
     paths.find(|path| path.starts_with(OLD_TOPIC) && path.contains(FIRST_SEGMENT))
 }

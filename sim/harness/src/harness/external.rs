@@ -65,7 +65,7 @@ impl Nodes {
 
     /// Injects a fault now.
     pub fn inject(&self, name: String, broker: i32, action: Action) {
-        self.chaos.apply(&Fault { name, broker, trigger: Trigger::At(0), action });
+        self.chaos.apply(&Fault { name, broker, trigger: Trigger::At(0), action, disk: Default::default() });
     }
 
     /// Resets all connections of a broker.

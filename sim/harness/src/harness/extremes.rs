@@ -27,7 +27,8 @@ impl Run {
         if first == 0 {
             return Ok(());
         }
-        let logs = |broker: &Broker| log_dirs(&broker.files(), topics).len();
+        let logs =
+            |broker: &Broker| broker.all_files().map(|files| log_dirs(&files, topics).len()).sum::<usize>();
         let replicas: usize =
             topics.iter().map(|topic| topic.partitions as usize * topic.replicas as usize).sum();
         let deadline = self.now() + self.limit();
@@ -40,9 +41,7 @@ impl Run {
         self.stop_and_scrub().await?;
         self.world.note(format!("moving the logs to offset {first}"));
         for broker in &self.brokers {
-            let mut disk = broker.node.disk().live();
-            disk.set_files(moved(broker.files(), topics, first));
-            broker.node.disk().load(&disk);
+            broker.change_files(|files| moved(files, topics, first));
         }
         for topic in topics {
             for partition in 0..topic.partitions {

@@ -1,11 +1,12 @@
 //! Waits until the nodes have removed the files that nothing accounts for. It reads the disks, because a
 //! broker cannot report a file that it has forgotten. It runs before the final restarts, which clean up.
 
-use super::{Broker, Phase, PhaseResult, Run};
+use super::{Phase, PhaseResult, Run};
 use crate::workload::Session;
 use model::time::Duration;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::oracle::leftovers;
+use sim_runtime::disk::DiskControl;
 use std::collections::BTreeSet;
 
 const CHECK_EVERY: Duration = Duration::from_secs(5);
@@ -50,14 +51,15 @@ impl Run {
                 let own = topic.partitions.iter().filter(|it| it.replica_nodes.contains(&broker.id));
                 replicas.extend(own.map(|it| format!("{name}-{}", it.partition_index)));
             }
-            found.extend(leftovers::find(&paths(broker), &replicas).into_iter().map(|it| (broker.id, it)));
+            let left = broker.disks.iter().flat_map(|disk| leftovers::find(&paths(disk), &replicas));
+            found.extend(left.map(|it| (broker.id, it)));
         }
         Some(found)
     }
 }
 
-fn paths(broker: &Broker) -> BTreeSet<String> {
-    let disk = broker.node.disk().live();
+fn paths(disk: &DiskControl) -> BTreeSet<String> {
+    let disk = disk.live();
     let dirs = disk.dirs().filter(|dir| dir.parent().is_some()).map(|dir| format!("{}/", dir.display()));
     dirs.chain(disk.files().map(|(path, _)| path.display().to_string())).collect()
 }

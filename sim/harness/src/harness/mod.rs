@@ -14,6 +14,7 @@ mod groups;
 mod heartbeat_groups;
 mod leftovers;
 mod liveness;
+mod log_dirs;
 mod lost_link;
 mod node_configs;
 mod phases;
@@ -166,8 +167,8 @@ struct Kept {
     rebalancing: Mutex<heartbeat_groups::Rebalancing>,
     /// The voters of a dynamic quorum after its last change.
     final_voters: OnceLock<Vec<i32>>,
-    /// Each node's disk at one moment of the fault phase.
-    backups: Arc<OnceLock<Vec<Snapshot>>>,
+    /// Each node's disks at one moment of the fault phase.
+    backups: Arc<OnceLock<Vec<Vec<Snapshot>>>>,
 }
 
 impl Run {
@@ -182,9 +183,7 @@ impl Run {
         let nodes: Vec<NodeHandle> = ids.iter().map(|id| world.node(&format!("b{id}"))).collect();
         let broker = |(id, node): (&i32, &NodeHandle)| {
             node.set_scheduler(scenario.scheduler);
-            if scenario.settings.disk_mib > 0 {
-                node.disk().set_size(scenario.settings.disk_mib << 20);
-            }
+            node_configs::add_disks(&scenario, *id, node);
             let spec = node_configs::spec(&scenario, &nodes, *id, node.ip());
             Broker::new(&world, &recorder, node.clone(), spec, main.clone())
         };

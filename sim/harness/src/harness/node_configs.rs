@@ -6,6 +6,7 @@ use model::config::{Entry, Scope, table};
 use sim_runtime::runtime::NodeHandle;
 use sim_scenario::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
 use sim_scenario::scenario::Scenario;
+use sim_scenario::scenario::log_dirs::METADATA_PATH;
 use sim_scenario::scenario::security::{listener_name, scram_between_nodes};
 use std::net::{IpAddr, SocketAddr};
 
@@ -13,6 +14,18 @@ const RACK_SELECTOR: &str = "org.apache.kafka.common.replica.RackAwareReplicaSel
 /// A broker's file descriptor limit, the default on most systems. It is raised if the scenario's budget
 /// exceeds a quarter of it.
 const DESCRIPTORS_MAX: u64 = 1024;
+
+/// Gives the machine of node `id` its disks. A node that is only a controller has one.
+pub(super) fn add_disks(scenario: &Scenario, id: i32, node: &NodeHandle) {
+    let settings = scenario.settings;
+    if scenario.broker_ids().contains(&id) {
+        let paths = settings.log_dir_paths().iter().skip(usize::from(!settings.separate_metadata_dir));
+        paths.for_each(|path| _ = node.add_disk(path));
+    }
+    if settings.disk_mib > 0 {
+        node.disks().iter().for_each(|disk| disk.set_size(settings.disk_mib << 20));
+    }
+}
 
 /// The inputs of node `id`. `nodes` has the machines of all nodes.
 pub(super) fn spec(scenario: &Scenario, nodes: &[NodeHandle], id: i32, ip: IpAddr) -> BrokerSpec {
@@ -40,6 +53,12 @@ pub(super) fn spec(scenario: &Scenario, nodes: &[NodeHandle], id: i32, ip: IpAdd
             set("controller.quorum.bootstrap.servers", &list(controllers, &|_, at| at));
         } else {
             set("controller.quorum.voters", &list(voters, &|id, at| format!("{id}@{at}")));
+        }
+    }
+    if scenario.settings.has_several_disks() && scenario.broker_ids().contains(&id) {
+        set("log.dirs", &scenario.settings.log_dir_paths().join(","));
+        if scenario.settings.separate_metadata_dir {
+            set("metadata.log.dir", METADATA_PATH);
         }
     }
     if params.unreachable.contains(&id) {

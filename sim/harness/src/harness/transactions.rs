@@ -47,9 +47,7 @@ impl Run {
         self.stop_and_scrub().await?;
         self.world.note(format!("setting the producer epochs to {first_epoch}"));
         for broker in &self.brokers {
-            let mut disk = broker.node.disk().live();
-            disk.set_files(with_epoch(broker.files(), first_epoch));
-            broker.node.disk().load(&disk);
+            broker.change_files(|files| with_epoch(files, first_epoch));
         }
         self.start_brokers();
         self.read_records(Round::Setup).await

@@ -9,6 +9,7 @@ mod client_errors;
 mod connections;
 mod faults;
 mod leader_appends;
+mod log_dirs;
 mod quorum_leaders;
 mod security;
 pub(crate) mod triggers;
@@ -68,6 +69,8 @@ struct Inner {
     topic_ids: BTreeMap<String, TopicId>,
     /// The offset below which the security checkers have got the committed metadata records.
     metadata_read: Offset,
+    /// The brokers whose latest process has an offline log directory.
+    with_offline_dir: BTreeSet<BrokerId>,
     completions: Completions,
     peak: Usage,
     /// Called with the faults that an event triggers, outside the lock.
@@ -131,6 +134,7 @@ impl Recorder {
             cleaned: BTreeMap::new(),
             topic_ids: BTreeMap::new(),
             metadata_read: Offset::ZERO,
+            with_offline_dir: BTreeSet::new(),
             completions: Completions::default(),
             peak: Usage::default(),
             inject: None,
@@ -277,8 +281,9 @@ impl Recorder {
     /// The new segment files that compactions on the machine at `ip` have not put in place yet.
     pub(crate) fn compaction_files(&self, ip: std::net::IpAddr) -> Vec<std::path::PathBuf> {
         let node = self.world.nodes().into_iter().find(|node| node.ip() == ip);
-        let disk = node.expect("a machine has the address").disk().live();
-        let paths = disk.files().map(|(path, _)| path.to_owned());
+        let disks =
+            Vec::from_iter(node.expect("a machine has the address").disks().iter().map(|it| it.live()));
+        let paths = disks.iter().flat_map(|disk| disk.files()).map(|(path, _)| path.to_owned());
         paths.filter(|path| path.extension().is_some_and(|it| it == "cleaned" || it == "swap")).collect()
     }
 
@@ -511,7 +516,10 @@ impl Inner {
     /// Reports a change of a broker's process to the checkers.
     fn process_event(&mut self, now: Instant, broker: BrokerId, event: ProcessEvent) {
         let what = match event {
-            ProcessEvent::Booted => return self.note(now, Note::Starting { broker: broker.0 }),
+            ProcessEvent::Booted => {
+                self.with_offline_dir.remove(&broker);
+                return self.note(now, Note::Starting { broker: broker.0 });
+            }
             ProcessEvent::Exited => return self.note(now, Note::Stopped { broker: broker.0 }),
             ProcessEvent::Killed => return self.note(now, Note::Killed { broker: broker.0 }),
             ProcessEvent::PowerLost => return self.note(now, Note::PowerLost { broker: broker.0 }),
@@ -533,6 +541,9 @@ impl Inner {
             RecordKind::Event(event) => {
                 if let Event::Cleaned { partition, to } = event {
                     self.cleaned.insert((broker, *partition), *to);
+                }
+                if let Event::DirectoryFailed { .. } = event {
+                    self.with_offline_dir.insert(broker);
                 }
                 self.checkers.observe(now, &Seen::Event { broker, event });
                 self.show_violations();

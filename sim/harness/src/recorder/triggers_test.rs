@@ -15,7 +15,13 @@ fn fault(name: &str, since: Option<&str>, nth: u32) -> Fault {
         nth,
         after_us: 0,
     };
-    Fault { name: name.into(), broker: 1, trigger, action: Action::Kill { down_ms: 1 } }
+    Fault {
+        name: name.into(),
+        broker: 1,
+        trigger,
+        action: Action::Kill { down_ms: 1 },
+        disk: Default::default(),
+    }
 }
 
 fn names(faults: Vec<Fault>) -> Vec<String> {

@@ -33,6 +33,11 @@ const SENTENCES: &[(&str, &str)] = &[
         "A replica found that its leader lacks committed records, although nothing permits a loss.",
     ),
     ("damage", "A damaged file caused a wrong response or was never repaired, although a copy was intact."),
+    (
+        "offline_dirs",
+        "A broker used an offline log directory, or a fault of one directory affected the others.",
+    ),
+    ("replica_dirs", "A replica is not in the one log directory that the metadata and the last move name."),
     ("paused_leaders", "A leader that was replaced during its pause acknowledged a record afterwards."),
     ("isolated_leaders", "A broker kept acting as a leader after it was cut off."),
     ("degraded_service", "An operation kept failing in a state in which the manual says that it works."),

@@ -11,6 +11,7 @@ pub(super) const RUNTIME_METHODS: &[&str] = &[
     "Disk::write_many",
     "File::read_once",
     "File::write_durably",
+    "Runtime::boot_of",
     "Runtime::compute",
     "Runtime::disk_metrics",
     "Runtime::latencies",

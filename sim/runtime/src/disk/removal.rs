@@ -5,7 +5,7 @@ use super::directory::{DirNode, Inode, NameChange, Names, apply};
 use super::perform::DiskRequest;
 use super::state::DiskId;
 use super::tree::Tree;
-use super::view::DiskView;
+use super::view::DiskViews;
 use crate::runtime::State;
 use ::runtime::OpenMode;
 use bytes::Bytes;
@@ -118,26 +118,19 @@ fn with_last_change(dir: &DirNode) -> Names {
 }
 
 impl State {
-    /// Shows a request that has just succeeded to the machine's observer, if it changes the disk.
+    /// Shows a request that has just succeeded to the machine's observer, if it destroys data.
     pub(super) fn disk_observe(&mut self, id: DiskId, request: &DiskRequest) {
         let now = self.queue.now();
         let machine = self.machine_mut(id.node);
         let disk = &machine.disks[id.index];
-        if machine.alive
-            && let Some(observer) = &mut machine.observer
-            && let DiskRequest::Write { file, .. } = request
-        {
-            observer.written(now, id.index, &file.path);
-        }
+        let disks = DiskViews { incarnation: machine.incarnation, disks: &machine.disks };
         if machine.alive
             && !disk.params.lies
             && let Some(observer) = &mut machine.observer
             && let Some(removal) = Removal::of(request, &disk.tree, id.index)
         {
             observer.removed(now, &removal);
-            if let Some((to, disk)) =
-                removal.renamed_to.zip(DiskView::of(removal.tree, id.index, machine.incarnation))
-            {
+            if let Some((to, disk)) = removal.renamed_to.zip(disks.get(id.index)) {
                 observer.renamed(now, &to.to_string_lossy(), disk);
             }
         }

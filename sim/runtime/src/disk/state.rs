@@ -162,6 +162,12 @@ impl State {
         waker: &Waker,
     ) -> Result<u64, Outcome> {
         let now = self.queue.now();
+        let machine = self.machine_mut(id.node);
+        if let DiskRequest::Write { file, .. } = &request
+            && let Some(observer) = &mut machine.observer
+        {
+            observer.writes(now, machine.incarnation, id.index, &file.path);
+        }
         let disk = self.disk_mut(id);
         request.begin(&mut disk.tree);
         let (op, files) = (request.op(), request.files());

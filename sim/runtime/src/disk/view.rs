@@ -17,29 +17,33 @@ pub struct DiskView<'a> {
     pub incarnation: u32,
     /// The disk's position among those of its machine.
     pub index: usize,
+    /// All disks of its machine.
+    pub machine: DiskViews<'a>,
     tree: &'a Tree,
 }
 
 /// The disks of a machine.
 #[derive(Clone, Copy)]
 pub struct DiskViews<'a> {
-    incarnation: u32,
-    disks: &'a [DiskState],
+    /// The incarnation of the running process.
+    pub incarnation: u32,
+    pub(super) disks: &'a [DiskState],
 }
 
 impl<'a> DiskViews<'a> {
     /// The disks that are mounted, and have never ignored or misdirected an fsync.
     pub fn iter(self) -> impl Iterator<Item = DiskView<'a>> + use<'a> {
-        let mounted = self.disks.iter().enumerate().filter(|(_, disk)| disk.mount.is_mounted_disk());
-        mounted.filter_map(move |(index, disk)| DiskView::of(&disk.tree, index, self.incarnation))
+        (0..self.disks.len()).filter_map(move |index| self.get(index))
+    }
+
+    /// The disk at this position, if it is one of those.
+    pub fn get(self, index: usize) -> Option<DiskView<'a>> {
+        let disk = self.disks.get(index).filter(|it| it.mount.is_mounted_disk() && !it.tree.broke_fsync)?;
+        Some(DiskView { incarnation: self.incarnation, index, machine: self, tree: &disk.tree })
     }
 }
 
 impl<'a> DiskView<'a> {
-    pub(super) fn of(tree: &'a Tree, index: usize, incarnation: u32) -> Option<DiskView<'a>> {
-        (!tree.broke_fsync).then_some(DiskView { incarnation, index, tree })
-    }
-
     /// The names that the process sees in `dir`, in order.
     pub fn live_names(self, dir: &str) -> impl Iterator<Item = &'a str> + use<'a> {
         self.live_dir(dir).into_iter().flat_map(|dir| dir.live.keys()).map(String::as_str)

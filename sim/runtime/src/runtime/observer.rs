@@ -13,8 +13,8 @@ pub trait MachineObserver: Send {
     /// The process has given a file the name `path`.
     fn renamed(&mut self, _now: u64, _path: &str, _disk: DiskView<'_>) {}
 
-    /// The process has written to a file of the disk at this position.
-    fn written(&mut self, _now: u64, _disk: usize, _path: &Path) {}
+    /// The process begins a write. A position beyond those of the disks is the mount point of an absent one.
+    fn writes(&mut self, _now: u64, _incarnation: u32, _disk: usize, _path: &Path) {}
 
     /// The process reports an event.
     fn reported(&mut self, _now: u64, _event: &Event, _disks: DiskViews<'_>) {}

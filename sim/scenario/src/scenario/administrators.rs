@@ -28,6 +28,7 @@ pub enum AdminTask {
     AlterQuotas,
     CommitOffsets,
     ShareReads,
+    MoveReplicas,
 }
 
 impl AdminTask {

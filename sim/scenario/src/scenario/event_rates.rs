@@ -3,7 +3,7 @@
 //! The estimates are rough and low. A hunt prints the triggers that did not fire, which shows a wrong one.
 
 use super::transactions::TransactionalClient;
-use super::{ClientKind, ClientSpec, EventKind, Scenario, TopicSpec};
+use super::{AdminTask, ClientKind, ClientSpec, EventKind, Scenario, TopicSpec};
 use std::collections::BTreeMap;
 
 /// The most operations per second to expect of a client, which also waits for responses.
@@ -30,6 +30,8 @@ pub(super) fn of(scenario: &Scenario) -> Vec<(EventKind, f64)> {
         matches!(kind, ClientKind::Reassigner { .. } | ClientKind::Creator { deletes_percent: 1.., .. })
     });
     let deletions = rate_of(|kind| matches!(kind, ClientKind::Deleter)).min(batches);
+    let movers = rate_of(|kind| *kind == ClientKind::Administrator(AdminTask::MoveReplicas));
+    let moves = if scenario.settings.log_dir_paths().len() > 1 { movers / 3.0 } else { 0.0 };
 
     let topics = &scenario.topology.topics;
     let bytes: f64 = scenario.clients.iter().filter_map(|it| Some(rate(it) * batch_bytes(&it.kind)?)).sum();
@@ -74,6 +76,9 @@ pub(super) fn of(scenario: &Scenario) -> Vec<(EventKind, f64)> {
         (EventKind::TransactionAppended, transactions / 4.0),
         (EventKind::CommitAppended, transactions / 16.0),
         (EventKind::OffsetsAppended, offset_commits / 16.0),
+        (EventKind::Copied, moves * 3.0),
+        (EventKind::Switching, moves),
+        (EventKind::Moved, moves),
     ];
     rates.retain(|(_, per_s)| *per_s > 0.0);
     rates

@@ -3,6 +3,7 @@
 //! Every fault includes its own duration, so it is a single item that can be removed from a scenario without
 //! leaving anything half done.
 
+use super::DiskChoice;
 use super::partition::Partition;
 use serde::{Deserialize, Serialize};
 use sim_runtime::disk::NextFailure;
@@ -20,6 +21,9 @@ pub struct Fault {
     pub trigger: Trigger,
     /// What the fault does.
     pub action: Action,
+    /// The disks that a disk fault or a wipe affects.
+    #[serde(default, skip_serializing_if = "DiskChoice::is_default")]
+    pub disk: DiskChoice,
 }
 
 impl Fault {
@@ -114,6 +118,12 @@ pub enum EventKind {
     OffsetsAppended,
     /// A transaction coordinator made the first append to `__transaction_state` since a client sent a commit.
     CommitAppended,
+    /// A move wrote to its copy of a replica.
+    Copied,
+    /// A move gave its copy the replica's name. The original still has that name too.
+    Switching,
+    /// A replica was opened in the log directory to which it was moved.
+    Moved,
 }
 
 impl EventKind {
@@ -132,7 +142,8 @@ impl EventKind {
             Event::Rolled { .. } => EventKind::Rolled,
             Event::Acknowledged { .. } => EventKind::Acknowledged,
             Event::Served { .. } => EventKind::Served,
-            Event::Fenced(_) => EventKind::Fenced,
+            Event::Fenced(_) | Event::DirectoryFailed { .. } => EventKind::Fenced,
+            Event::Moved { .. } => EventKind::Moved,
             Event::Left { .. } => EventKind::Left,
             Event::BecameLeader { .. } => EventKind::BecameLeader,
             Event::BecameFollower { .. } => EventKind::BecameFollower,
@@ -281,9 +292,22 @@ pub enum DiskFault {
     Rots,
     /// Each power loss flips a bit in a journal frame whose records no segment has.
     CorruptJournal,
+    /// Every operation fails.
+    Failed,
+    /// Every operation hangs.
+    Hung,
+    /// The machine loses power, and starts with an empty mount point in place of the disk. The disk with the
+    /// metadata log is never absent.
+    Absent,
 }
 
 impl DiskFault {
+    /// Whether the fault may take a log directory offline until a restart.
+    pub fn fails(self) -> bool {
+        use DiskFault::{Absent, Failed, ReadErrors, SyncErrors, WriteErrors};
+        matches!(self, SyncErrors(_) | WriteErrors(_) | ReadErrors(_) | Failed | Absent)
+    }
+
     /// Whether the disk may lose or change fsynced data.
     pub fn corrupts(self) -> bool {
         matches!(self, DiskFault::Lies | DiskFault::Rots | DiskFault::CorruptJournal)

@@ -1,5 +1,6 @@
 //! Samples a scenario's faults: their kinds, counts, triggers and targets.
 
+use super::DiskChoice;
 use super::distribution::{PERCENT, Range, range};
 use super::fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};
 use super::limits::FAULTS_MAX;
@@ -19,6 +20,9 @@ pub(super) struct FaultDistribution {
     #[serde(default = "range::<1, 3>")]
     count: Range,
     action: ActionDistribution,
+    /// The disks that a disk fault or a wipe affects, if the target has several.
+    #[serde(default)]
+    disk: DiskChoice,
     /// The events that may trigger it. If empty, it is triggered by time.
     #[serde(default)]
     events: Vec<EventKind>,
@@ -118,6 +122,12 @@ enum ActionDistribution {
     HungSync { for_ms: Range },
     /// Disk writes hang.
     HungWrite { for_ms: Range },
+    /// Every disk operation fails.
+    FailedDisk { for_ms: Range },
+    /// Every disk operation hangs.
+    HungDisk { for_ms: Range },
+    /// Cuts the power, and restarts the node with an empty mount point in place of a disk.
+    AbsentDisk { for_ms: Range },
     /// Fsyncs succeed but persist nothing.
     Lie { for_ms: Range },
     /// Each kill of the process corrupts one bit of a record written since the last recovery point.
@@ -239,6 +249,7 @@ impl FaultDistribution {
                     broker: *broker,
                     trigger: trigger.clone(),
                     action: action.clone(),
+                    disk: self.disk,
                 };
                 into.extend(targets.brokers.iter().map(fault_on));
                 continue;
@@ -248,11 +259,11 @@ impl FaultDistribution {
                 for (n, broker) in (0..).zip(targets.brokers) {
                     let (name, trigger) = (format!("{name}.b{broker}"), Trigger::At(from_ms + n * every_ms));
                     let action = self.action.sample(stream, &targets, *broker);
-                    into.push(Fault { name, broker: *broker, trigger, action });
+                    into.push(Fault { name, broker: *broker, trigger, action, disk: self.disk });
                 }
                 continue;
             }
-            into.push(Fault { name: name.clone(), broker, trigger, action });
+            into.push(Fault { name: name.clone(), broker, trigger, action, disk: self.disk });
             self.sample_dependents(stream, &name, &targets, broker, into);
         }
         Ok(())
@@ -309,7 +320,7 @@ impl FaultDistribution {
                     *waits_for = Some(parent.to_string());
                 }
                 let action = dependent.action.sample(stream, targets, broker);
-                into.push(Fault { name: name.clone(), broker, trigger, action });
+                into.push(Fault { name: name.clone(), broker, trigger, action, disk: dependent.disk });
                 dependent.sample_dependents(stream, &name, targets, broker, into);
             }
         }
@@ -349,6 +360,9 @@ impl ActionDistribution {
             Self::Slow { times, for_ms } => disk(DiskFault::Slow(log(times) as u32), log(for_ms)),
             Self::HungSync { for_ms } => disk(DiskFault::HungSync, log(for_ms)),
             Self::HungWrite { for_ms } => disk(DiskFault::HungWrite, log(for_ms)),
+            Self::FailedDisk { for_ms } => disk(DiskFault::Failed, log(for_ms)),
+            Self::HungDisk { for_ms } => disk(DiskFault::Hung, log(for_ms)),
+            Self::AbsentDisk { for_ms } => disk(DiskFault::Absent, log(for_ms)),
             Self::Lie { for_ms } => disk(DiskFault::Lies, log(for_ms)),
             Self::Rot { for_ms } => disk(DiskFault::Rots, log(for_ms)),
             Self::CorruptJournal { for_ms } => disk(DiskFault::CorruptJournal, log(for_ms)),

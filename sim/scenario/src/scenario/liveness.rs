@@ -98,6 +98,10 @@ impl LivenessPhase {
             broker: *broker,
             trigger: Trigger::At(0),
             action: self.action(*broker, &self.healthy(brokers)),
+            disk: match self.outage {
+                Outage::HungSync | Outage::Full => super::DiskChoice::All,
+                _ => super::DiskChoice::Any,
+            },
         };
         self.faulty.iter().map(fault).collect()
     }

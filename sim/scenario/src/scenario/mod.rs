@@ -21,6 +21,7 @@ mod heartbeat_groups;
 mod limits;
 pub mod liveness;
 pub(crate) mod load;
+pub mod log_dirs;
 pub mod old_keys;
 pub mod partition;
 mod partition_shapes;
@@ -45,6 +46,7 @@ pub use audits::RECREATED;
 pub use extremes::Extremes;
 pub use fault::{Action, ClockFault, DiskFault, EventKind, Fault, LinkFault, Trigger};
 pub use heartbeat_groups::{Group, MEMBER_SESSION_MS_MIN};
+pub use log_dirs::DiskChoice;
 pub use transactions::Transactions;
 pub use workload::{ClientKind, ClientSpec, Codec, Hostility, Stall, StartAt};
 
@@ -153,13 +155,7 @@ impl Scenario {
         let healthy = read_error_ppm.max(write_error_ppm).max(sync_error_ppm) == 0 && !lies && !rots;
         healthy
             && self.faults.iter().all(|fault| match fault.action {
-                Action::Disk { fault: disk, .. } => {
-                    !disk.corrupts()
-                        && !matches!(
-                            disk,
-                            DiskFault::SyncErrors(_) | DiskFault::WriteErrors(_) | DiskFault::ReadErrors(_)
-                        )
-                }
+                Action::Disk { fault: disk, .. } => !disk.corrupts() && !disk.fails(),
                 Action::Fail { .. } => false,
                 _ => true,
             })

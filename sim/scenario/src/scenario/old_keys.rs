@@ -87,6 +87,7 @@ fn corrupt_journal_instead(scenario: &mut Scenario) {
     }
     if std::mem::take(&mut scenario.disk.rots) {
         scenario.faults.extend(scenario.topology.brokers.iter().map(|&broker| Fault {
+            disk: Default::default(),
             name: format!("corrupt-journal-{broker}"),
             broker,
             trigger: Trigger::At(0),

@@ -37,6 +37,7 @@ impl QuietPeriod {
         let all = &scenario.topology.brokers;
         let nodes = if stream.chance(70 * PERCENT) { all.clone() } else { some_of(stream, all) };
         scenario.faults.extend(nodes.into_iter().map(|broker| Fault {
+            disk: Default::default(),
             name: format!("quiet-restart-{broker}"),
             broker,
             trigger: Trigger::At(ms),

@@ -16,6 +16,7 @@ fn scenario_round_trips_through_json() {
 #[test]
 fn names_are_unique_and_brokers_exist() {
     let fault = |name: &str, broker| Fault {
+        disk: Default::default(),
         name: name.into(),
         broker,
         trigger: Trigger::At(1),
@@ -49,6 +50,7 @@ fn manual_assignment_must_match_topic_and_brokers() {
 #[test]
 fn disk_losing_fault_needs_fixed_target() {
     let fault = |name: &str, after: Option<&str>, any_broker, action| Fault {
+        disk: Default::default(),
         name: name.into(),
         broker: 1,
         trigger: Trigger::Event {

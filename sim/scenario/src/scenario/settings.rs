@@ -4,6 +4,7 @@
 //! serde. Its default must have no effect, and a lower number must give a simpler run.
 
 use super::Scenario;
+use super::log_dirs::LogDirCount;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use sim_runtime::random::Stream;
@@ -147,8 +148,12 @@ pub struct RunSettings {
     pub conformance: bool,
     /// Whether clients draw the optional fields of their requests.
     pub vary_requests: bool,
-    /// The size of each node's disk. With 0 the size is unknown, and a broker has no reserve by default.
+    /// The size of each disk. With 0 the size is unknown, and a broker has no reserve by default.
     pub disk_mib: u64,
+    /// The number of each broker's log directories, from 1 to 3. Each has a disk of its own.
+    pub log_dirs: LogDirCount,
+    /// Whether a broker keeps the metadata log on a further disk.
+    pub separate_metadata_dir: bool,
     /// Whether the idle nodes must remove each file that neither the metadata nor a documented rule needs.
     pub account_for_files: bool,
     /// The state of the degraded phase. Full disks need `disk_mib`.

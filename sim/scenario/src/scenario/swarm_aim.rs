@@ -259,7 +259,7 @@ fn stops_progress(action: &Action) -> bool {
             )
         }
         Action::Disk { fault, .. } => {
-            matches!(fault, DiskFault::HungSync | DiskFault::HungWrite | DiskFault::Full(_))
+            matches!(fault, DiskFault::HungSync | DiskFault::HungWrite | DiskFault::Hung | DiskFault::Full(_))
         }
         Action::Clock { .. } | Action::Fail { .. } => false,
         _ => true,

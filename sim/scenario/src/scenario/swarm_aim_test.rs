@@ -45,8 +45,13 @@ fn chained_fault_does_not_wait_for_a_restart_after_the_fault_phase() {
 #[test]
 fn outages_are_limited_to_the_fault_phase() {
     let action = Action::Kill { down_ms: 4_000 };
-    let kill =
-        |n| Fault { name: format!("f0.{n}"), broker: 1, trigger: Trigger::At(0), action: action.clone() };
+    let kill = |n| Fault {
+        name: format!("f0.{n}"),
+        broker: 1,
+        trigger: Trigger::At(0),
+        action: action.clone(),
+        disk: Default::default(),
+    };
     let mut faults: Vec<Fault> = (0..12).map(kill).collect();
     limit_outages(&mut faults, 20_000, &mut Stream::new(0, "test"));
     assert_eq!(faults.len(), 5);

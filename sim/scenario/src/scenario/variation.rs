@@ -133,6 +133,7 @@ pub fn vary(
         _ => vec![broker],
     };
     scenario.faults.extend(targets.into_iter().map(|broker| Fault {
+        disk: Default::default(),
         name: format!("{label}.b{broker}"),
         broker,
         trigger: trigger.clone(),

@@ -85,6 +85,8 @@ pub enum Observation {
     Security(super::security::observed::Observed),
     /// An administrator has got a response.
     Admin(super::admin::Observed),
+    /// The harness or an administrator has observed the disks of a broker that has several.
+    LogDirs(super::log_dirs::Observed),
     /// A member of a classic group has reset its position, or an administrator deletes the group's offsets.
     ClassicGroup(super::groups::Observed),
     /// The schema registry has responded.

@@ -8,6 +8,7 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
+use crate::checkers::support::placement::LostDisk;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use crate::oracle::data_dir::power_loss::{FileKind, SurvivingLog};
@@ -63,6 +64,9 @@ impl Checker for FileRemovals {
     identify!("file_removals", "I106", [SEGMENTS, JOURNAL, SNAPSHOTS, KEYS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        if let Some(disk) = LostDisk::of(seen).filter(|disk| disk.has_lied) {
+            self.replicas.retain(|(id, partition), _| !disk.had(*id, *partition));
+        }
         match seen {
             Seen::Event { broker, event } => self.event(*broker, event, report),
             Seen::FileRemoved { broker, operation, kind, log } => {
@@ -82,7 +86,6 @@ impl Checker for FileRemovals {
                 *replica = Replica { start, synced, ..Replica::default() };
                 true
             }),
-            Seen::Note(Note::DiskLied { broker }) => self.replicas.retain(|(id, _), _| id.0 != *broker),
             Seen::Note(Note::RestBegins) => self.idle_since = context.now(),
             Seen::Note(Note::RestEnds) => {
                 let losses =

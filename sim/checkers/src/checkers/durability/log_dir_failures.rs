@@ -33,10 +33,13 @@ impl Checker for LogDirFailures {
             self.sound && matches!(seen, Seen::Event { event: Event::Started { .. }, .. }),
             NO_FAILURE,
         );
-        let Seen::Event { broker, event: Event::Fenced(why) } = seen else { return };
+        let Seen::Event { broker, event: Event::Fenced(why) | Event::DirectoryFailed { why, .. } } = seen
+        else {
+            return;
+        };
         if self.sound && !matches!(why, OfflineReason::MetadataFailed | OfflineReason::Displaced) {
             report.violation(format!(
-                "the log directory of broker {broker} failed ({why:?}), but its disk is healthy"
+                "a log directory of broker {broker} failed ({why:?}), but its disk is healthy"
             ));
         }
     }

@@ -4,12 +4,15 @@
 //! the result. After a clean shutdown, every other file must be consistent with the segments: offset indexes,
 //! time indexes, and epoch and offset checkpoints. Disks that have ignored fsyncs are exempt from the second
 //! check, because each of their files may be arbitrarily stale.
+//!
+//! A move to another log directory opens the log again. It must then have the offsets that it had before.
 
 use crate::checkers::context::Context;
+use crate::checkers::log_dirs::{self, Observed};
 use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::support::faults::FaultKind;
+use crate::checkers::support::placement::LostDisk;
 use crate::checkers::{Batch, Checker, Report, Rule, Seen, Sequenced};
-use crate::history::Note;
 use crate::time::START;
 use model::{BrokerId, LogEnd, Offset, PartitionKey};
 use runtime::internal::Event;
@@ -17,7 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const OFFSETS: Rule = Rule::new(
     "offsets",
-    "A recovered log has the start and the end that its files have. A new topic's logs are empty.",
+    "A recovered log has the start and the end that its files have. A new topic's logs are empty, and a \
+     move to another log directory changes neither offset.",
 );
 const DERIVED_FILES: Rule = Rule::new(
     "derived_files",
@@ -49,10 +53,12 @@ pub struct InconsistentFile {
 /// The state of the `recovered` checker.
 #[derive(Default)]
 pub struct Recovered {
-    /// Each log's start and end offsets on disk.
+    /// Each log's start and end offsets on disk. With several disks, they follow the open log.
     expected: BTreeMap<(BrokerId, PartitionKey), (Offset, LogEnd)>,
     /// Brokers whose disks have ignored fsyncs.
     lying_disks: BTreeSet<BrokerId>,
+    /// Those of them whose directories are offline.
+    offline: BTreeSet<(BrokerId, PartitionKey)>,
     /// Replicas that were given up after a disk fault. They may continue from a prefix, which I108 checks.
     repaired: BTreeSet<(BrokerId, PartitionKey)>,
 }
@@ -61,18 +67,34 @@ impl Checker for Recovered {
     identify!("recovered", "I19", [OFFSETS, DERIVED_FILES]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        self.lying_disks.extend(LostDisk::of(seen).filter(|disk| disk.has_lied).map(|disk| disk.broker));
+        if let Some(&Observed::Offline { broker, disk }) = log_dirs::observed(seen) {
+            // A replica that is removed and added again meanwhile begins in another directory.
+            let offline = self
+                .expected
+                .keys()
+                .filter(|(id, key)| *id == broker && context.placement.may_be_on(disk, broker, *key));
+            self.offline.extend(offline);
+        }
         match seen {
-            Seen::Note(Note::DiskLied { broker }) => _ = self.lying_disks.insert(BrokerId(*broker)),
             Seen::Scrubbed { broker, .. } if self.lying_disks.contains(broker) => {}
             Seen::Replayed { broker, logs, .. } => {
                 self.expected.retain(|(id, _), _| id != broker);
+                self.offline.retain(|(id, _)| id != broker);
                 self.expected.extend(logs.iter().map(|(key, log)| ((*broker, *key), (log.start, log.end))));
             }
             Seen::Event { broker, event: Event::Recovered { partition, start, end, clean, .. } } => {
-                // With nothing on disk, the log is new. Each log is opened once per start.
+                // With nothing on disk, the log is new. Only a move opens a log again.
                 let new = (*partition != METADATA).then_some((Offset::ZERO, LogEnd(Offset::ZERO)));
                 let new = new.filter(|_| !self.repaired.remove(&(*broker, *partition)));
-                let Some(expected) = self.expected.remove(&(*broker, *partition)).or(new) else { return };
+                let replica = (*broker, *partition);
+                let stored = match context.conditions.settings.has_several_disks() && *partition != METADATA {
+                    true => self.expected.insert(replica, (*start, *end)),
+                    false => self.expected.remove(&replica),
+                };
+                let Some(expected) = stored.filter(|_| !self.offline.remove(&replica)).or(new) else {
+                    return;
+                };
                 report.evaluated(OFFSETS);
                 if expected != (*start, *end) {
                     report.violation(format!(
@@ -94,12 +116,34 @@ impl Checker for Recovered {
                     self.repaired.insert((*broker, *partition));
                 }
             }
+            Seen::Event { broker, event } if context.conditions.settings.has_several_disks() => {
+                self.follow(*broker, event);
+            }
             Seen::Scrubbed { broker, inconsistent } => {
                 report.evaluated(DERIVED_FILES);
                 for InconsistentFile { path, why } in *inconsistent {
                     report.violation(format!("broker {broker}: {path}: {why}"));
                 }
             }
+            _ => {}
+        }
+    }
+}
+
+impl Recovered {
+    fn follow(&mut self, broker: BrokerId, event: &Event) {
+        let (Event::Appended { partition, .. }
+        | Event::Truncated { partition, .. }
+        | Event::Trimmed { partition, .. }) = event
+        else {
+            return;
+        };
+        let Some((start, end)) = self.expected.get_mut(&(broker, *partition)) else { return };
+        match *event {
+            Event::Trimmed { start: to, .. } => (*start, *end) = (to, LogEnd(end.0.max(to))),
+            // A follower also reports a truncation when it replaces its log with an empty one.
+            Event::Truncated { end: to, .. } if to.0 < *start || to > *end => (*start, *end) = (to.0, to),
+            Event::Appended { end: to, .. } | Event::Truncated { end: to, .. } => *end = to,
             _ => {}
         }
     }

@@ -6,6 +6,7 @@
 //! power loss or a disk failure counts as damage.
 
 use crate::checkers::context::Context;
+use crate::checkers::support::placement::{LostDisk, LostReplicas};
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use runtime::internal::Event;
@@ -21,23 +22,29 @@ const HAS_CAUSE: Rule = Rule::new(
 pub struct SetAside {
     /// Whether a broker may have lost records that were not fsynced.
     has_lost_cache: bool,
-    /// Whether a broker has lost fsynced records.
-    has_lost_disk: bool,
+    /// The replicas that have lost fsynced records.
+    lost: LostReplicas,
 }
 
 impl Checker for SetAside {
     identify!("set_aside", "I127", [HAS_CAUSE]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        if let Some(disk) = LostDisk::of(seen) {
+            self.lost.add(disk);
+        }
         match *seen {
-            Seen::Note(Note::PowerLost { .. }) | Seen::Event { event: Event::Fenced(_), .. } => {
+            Seen::Note(Note::PowerLost { .. })
+            | Seen::Event { event: Event::Fenced(_) | Event::DirectoryFailed { .. }, .. } => {
                 self.has_lost_cache = true;
             }
-            Seen::Note(Note::Wiped { .. } | Note::DiskLied { .. }) => self.has_lost_disk = true,
             Seen::Event { broker, event: &Event::LeaderLacksCommitted { partition, from, end } } => {
                 report.evaluated(HAS_CAUSE);
                 let may_lose_cache = self.has_lost_cache && context.durable_by_id(partition) != Some(true);
-                if !(self.has_lost_disk || may_lose_cache || context.had_unclean_election(partition)) {
+                if !(self.lost.has_any_of(partition)
+                    || may_lose_cache
+                    || context.had_unclean_election(partition))
+                {
                     report.violation(format!(
                         "{}: broker {broker} found that the leader lacks its committed records {from}..{end}, \
                          but there was no unclean election and no damage",

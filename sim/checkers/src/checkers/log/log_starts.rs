@@ -6,6 +6,7 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::quorum::committed::METADATA;
+use crate::checkers::support::placement::LostDisk;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::{Call, Note};
 use model::{BrokerId, Offset, PartitionEpoch, PartitionKey};
@@ -44,10 +45,10 @@ impl Checker for LogStarts {
     identify!("log_starts", "I28", [COMMITTED, ELIGIBLE, DURABLE]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        if let Some(disk) = LostDisk::of(seen) {
+            self.reported.retain(|(id, partition), _| !disk.had(*id, *partition));
+        }
         match seen {
-            Seen::Note(Note::Wiped { broker } | Note::DiskLied { broker }) => {
-                self.reported.retain(|(id, _), _| id.0 != *broker);
-            }
             Seen::Invoked(operation) => {
                 if let Call::MovePartition { topic, partition, brokers } = &operation.call {
                     let is_removed = |(broker, key): &&(BrokerId, PartitionKey)| {

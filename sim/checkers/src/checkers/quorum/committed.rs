@@ -17,8 +17,8 @@ use super::voter_files::{VoterFiles, list};
 use super::voter_sets::Observed;
 use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::context::Context;
+use crate::checkers::support::placement::LostDisk;
 use crate::checkers::{Checker, Report, Rule, Seen};
-use crate::history::Note;
 use model::{BrokerId, LeaderEpoch, Offset, PartitionIndex, PartitionKey, TopicId, Uuid};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
@@ -166,12 +166,14 @@ impl Checker for Committed {
                 self.logs.entry(*broker).or_default().voters = Some(files.clone());
                 return;
             }
-            Seen::Note(Note::Wiped { broker } | Note::DiskLied { broker }) => {
-                self.replaced
-                    .extend(self.logs.remove(&BrokerId(*broker)).map(|log| (BrokerId(*broker), log)));
+            _ => {
+                if let Some(LostDisk { broker, .. }) =
+                    LostDisk::of(seen).filter(|it| it.had(it.broker, METADATA))
+                {
+                    self.replaced.extend(self.logs.remove(&broker).map(|log| (broker, log)));
+                }
                 return;
             }
-            _ => return,
         };
         let log = self.logs.entry(*broker).or_default();
         match event {

@@ -3,6 +3,7 @@
 use super::*;
 use crate::checkers::support::history_builder::{B1, HistoryBuilder};
 use crate::checkers::{Checkers, Metadata};
+use crate::history::Note;
 use model::{DurableEnd, LogEnd};
 
 /// A quorum of three.

@@ -8,8 +8,8 @@
 
 use super::committed::METADATA;
 use crate::checkers::context::Context;
+use crate::checkers::support::placement::LostDisk;
 use crate::checkers::{Checker, Report, Rule, Seen};
-use crate::history::Note;
 use model::{BrokerId, LeaderEpoch, Offset};
 use runtime::internal::Event;
 use std::collections::BTreeMap;
@@ -43,6 +43,9 @@ impl Checker for QuorumEpochs {
     identify!("quorum_epochs", "I11", [INCREASING, PERSISTED, HIGH_WATERMARK]);
 
     fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+        if let Some(disk) = LostDisk::of(seen).filter(|it| it.had(it.broker, METADATA)) {
+            self.nodes.remove(&disk.broker);
+        }
         match seen {
             Seen::Replayed { broker, metadata, .. } => {
                 let node = self.nodes.entry(*broker).or_default();
@@ -61,9 +64,6 @@ impl Checker for QuorumEpochs {
                     has_state_file: metadata.epoch.is_some(),
                     leading: None,
                 };
-            }
-            Seen::Note(Note::Wiped { broker } | Note::DiskLied { broker }) => {
-                _ = self.nodes.remove(&BrokerId(*broker))
             }
             Seen::Event { broker, event } => self.event(*broker, event, report),
             _ => {}

@@ -4,6 +4,7 @@
 use super::*;
 use crate::checkers::support::history_builder::HistoryBuilder;
 use crate::checkers::{Checkers, Metadata};
+use crate::history::Note;
 
 fn starts(builder: HistoryBuilder, broker: i32, epoch: Option<i32>) -> HistoryBuilder {
     let metadata = Metadata { epoch: epoch.map(LeaderEpoch), ..Metadata::default() };

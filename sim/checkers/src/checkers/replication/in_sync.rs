@@ -15,6 +15,7 @@
 //! from earlier epochs refer to its old log.
 
 use crate::checkers::context::Context;
+use crate::checkers::support::placement::{LostDisk, LostReplicas};
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{BrokerId, LeaderEpoch, Offset, PartitionEpoch, PartitionKey};
@@ -50,8 +51,8 @@ pub struct InSync {
     left: BTreeSet<(BrokerId, PartitionKey)>,
     /// Replicas that have been recreated since, and the leader epoch in which they were.
     recreated: BTreeMap<(BrokerId, PartitionKey), LeaderEpoch>,
-    /// Brokers that have lost fsynced data, because their disk ignored fsyncs or was replaced.
-    lost_synced_data: BTreeSet<BrokerId>,
+    /// Replicas that have lost fsynced data, because their disk ignored fsyncs or was replaced.
+    lost_synced_data: LostReplicas,
 }
 
 /// The ISR as reported by the leader of the latest epoch. Late reports from earlier leaders are ignored.
@@ -76,8 +77,8 @@ impl Checker for InSync {
     identify!("in_sync", "I13", [MEMBERS, COMMIT, PENDING_MEMBERS, TRUNCATION, RECREATED_LOG]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
-        if let Seen::Note(Note::DiskLied { broker } | Note::Wiped { broker }) = seen {
-            self.lost_synced_data.insert(BrokerId(*broker));
+        if let Some(disk) = LostDisk::of(seen) {
+            self.lost_synced_data.add(disk);
         }
         match seen {
             Seen::Note(Note::PowerLost { broker } | Note::Wiped { broker }) => {
@@ -254,7 +255,8 @@ impl InSync {
         // A power loss discards the page cache, but fsynced data survives unless the disk ignored fsyncs.
         let counts = |member: &&BrokerId| {
             self.refers_to_current_log(**member, partition, isr.epoch)
-                && (durable && !self.lost_synced_data.contains(*member) || !isr.lost_data.contains(*member))
+                && (durable && !self.lost_synced_data.contains(**member, partition)
+                    || !isr.lost_data.contains(*member))
         };
         for member in isr.members.iter().filter(counts) {
             report.evaluated(COMMIT);

@@ -8,6 +8,7 @@ use super::faults::{FaultKind, Faults};
 use super::round::Round;
 use super::snapshot_downloads::SnapshotDownloads;
 use crate::checkers::Seen;
+use crate::checkers::log_dirs::{self, Observed};
 use crate::history::Note;
 use crate::time::{Duration, Instant, START, earlier_by};
 use model::BrokerId;
@@ -46,6 +47,8 @@ pub struct Conditions {
     /// The brokers' static configs.
     pub configs: BTreeMap<String, String>,
     pub settings: RunSettings,
+    /// See [`Scenario::isolates_one_disk`].
+    pub(crate) isolates_one_disk: bool,
     pub administrators: BTreeSet<AdminTask>,
     pub faults: Faults,
     /// The epoch in which each broker has last started.
@@ -83,6 +86,7 @@ impl Conditions {
             dynamic_controllers: scenario.dynamic_controllers(),
             configs: scenario.brokers.configs.clone(),
             settings: scenario.settings,
+            isolates_one_disk: scenario.isolates_one_disk(),
             administrators: scenario.clients.iter().filter_map(ClientSpec::admin_task).collect(),
             ..Conditions::default()
         }
@@ -116,12 +120,17 @@ impl Conditions {
     /// Follows the processes, the leader changes and the phases.
     pub(crate) fn observe(&mut self, now: Instant, seen: &Seen<'_>) {
         let down = |broker: &i32| format!("b{broker} is down");
+        let offline = |broker: &i32| format!("b{broker} has an offline directory");
+        if let Some(Observed::Offline { broker, .. }) = log_dirs::observed(seen) {
+            self.faults.begin(&offline(&broker.0), FaultKind::DiskError, Some(*broker), now);
+        }
         if let (Some(downloads), Seen::Event { broker, event }) = (&mut self.downloads, seen) {
             downloads.observe(now, *broker, event, &mut self.faults);
         }
         match seen {
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
                 self.faults.begin(&down(broker), FaultKind::Process, Some(BrokerId(*broker)), now);
+                self.faults.heal(&offline(broker), now);
             }
             Seen::Note(Note::Starting { broker }) if !self.brokers.contains(&BrokerId(*broker)) => {
                 self.faults.heal(&down(broker), now)
@@ -137,6 +146,8 @@ impl Conditions {
                 event: Event::BecameLeader { epoch, .. } | Event::BecameFollower { epoch, .. },
                 ..
             } if epoch.0 > 0 => self.leader_changed_at = now,
+            // A replica is unavailable during its switch to another log directory.
+            Seen::Event { event: Event::Moved { .. }, .. } => self.leader_changed_at = now,
             Seen::Note(Note::RestEnds) => self.recovered_at = now,
             // The fault phase and its clients have ended.
             Seen::Note(Note::ReadAll { round }) if *round == Round::Healing as u32 => {

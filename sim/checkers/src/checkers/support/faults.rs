@@ -170,10 +170,12 @@ fn classify(action: &Action) -> (FaultKind, u64) {
                 (FaultKind::DataLoss, UNTIL_RECOVERED)
             }
             DiskFault::Slow(times) => (FaultKind::Delay, u64::from(*times) * DISK_OPERATION_MS_MAX),
-            DiskFault::HungSync | DiskFault::HungWrite => (FaultKind::Delay, 0),
+            DiskFault::HungSync | DiskFault::HungWrite | DiskFault::Hung => (FaultKind::Delay, 0),
             DiskFault::SyncErrors(_)
             | DiskFault::WriteErrors(_)
             | DiskFault::ReadErrors(_)
+            | DiskFault::Failed
+            | DiskFault::Absent
             | DiskFault::Full(_) => (FaultKind::DiskError, 0),
         },
         Action::Link { fault, .. } | Action::Peers { fault, .. } => match fault {

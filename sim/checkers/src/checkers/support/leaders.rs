@@ -2,7 +2,9 @@
 //!
 //! A *replaced* leader still acts in its epoch although a later one has begun. It responds from an old state.
 
+use super::placement::Placement;
 use crate::checkers::Seen;
+use crate::checkers::log_dirs::{self, Observed};
 use crate::history::Note;
 use model::{BrokerId, Instant, LeaderEpoch, PartitionIndex, PartitionKey, TopicId};
 use runtime::internal::Event;
@@ -29,7 +31,11 @@ pub(crate) struct Leadership {
 }
 
 impl Leaders {
-    pub(crate) fn observe(&mut self, now: Instant, seen: &Seen<'_>) {
+    pub(crate) fn observe(&mut self, now: Instant, seen: &Seen<'_>, placement: &Placement) {
+        if let Some(&Observed::Offline { broker, disk }) = log_dirs::observed(seen) {
+            let offline = self.0.iter_mut().filter(|(key, _)| placement.disk(broker, **key) == Some(disk));
+            offline.for_each(|(_, leadership)| leadership.remove(broker, now));
+        }
         match *seen {
             Seen::Event { broker, event } => {
                 let (partition, epoch) = match *event {

@@ -9,6 +9,7 @@ pub mod faults;
 pub(crate) mod history_builder;
 pub(crate) mod leaders;
 pub(crate) mod page_cache_loss;
+pub(crate) mod placement;
 pub(crate) mod read_back;
 pub mod round;
 pub(crate) mod snapshot_downloads;

@@ -66,10 +66,17 @@ impl Exposure {
 
     /// Records that a broker has lost, or may have lost, its page cache. `min` returns a topic's
     /// `min.insync.replicas`.
-    pub(crate) fn cache_lost(&mut self, broker: BrokerId, min: impl Fn(TopicId) -> usize) {
-        self.partitions.values_mut().for_each(|copies| _ = copies.lost_at.insert(broker, copies.decided));
-        let of_broker = |(_, copies): &(&PartitionKey, &mut Copies)| copies.in_sync.contains(&broker);
-        for (key, copies) in self.partitions.iter_mut().filter(of_broker) {
+    pub(crate) fn cache_lost(
+        &mut self,
+        broker: BrokerId,
+        is_affected: impl Fn(PartitionKey) -> bool,
+        min: impl Fn(TopicId) -> usize,
+    ) {
+        for (key, copies) in self.partitions.iter_mut().filter(|(key, _)| is_affected(**key)) {
+            copies.lost_at.insert(broker, copies.decided);
+            if !copies.in_sync.contains(&broker) {
+                continue;
+            }
             copies.lost_data.insert(broker);
             if copies.lost_data == copies.in_sync || copies.lost_data.len() >= min(key.topic) {
                 *self.losses.entry(key.topic).or_default() += 1;

@@ -15,7 +15,7 @@ fn losses(steps: &[Result<&[i32], i32>], expected: u32) {
                 let ids = members.iter().copied().map(BrokerId);
                 exposure.in_sync(T0, BrokerId(members[0]), LeaderEpoch(1), PartitionEpoch(at), ids);
             }
-            Err(broker) => exposure.cache_lost(BrokerId(*broker), |_| 2),
+            Err(broker) => exposure.cache_lost(BrokerId(*broker), |_| true, |_| 2),
         }
     }
     assert_eq!(exposure.losses(T0.topic), expected, "{steps:?}");
@@ -55,7 +55,7 @@ fn isr_from_earlier_leader_epoch_is_ignored() {
         let mut exposure = Exposure::default();
         exposure.in_sync(T0, B1, LeaderEpoch(1), PartitionEpoch(0), [1].map(BrokerId));
         exposure.in_sync(T0, BrokerId(2), late, PartitionEpoch(1), [2].map(BrokerId));
-        exposure.cache_lost(B1, |_| 1);
+        exposure.cache_lost(B1, |_| true, |_| 1);
         assert_eq!(exposure.losses(T0.topic), expected, "{late:?}");
     }
 }
@@ -66,9 +66,9 @@ fn isr_decided_before_loss_does_not_restore_copy() {
         let mut exposure = Exposure::default();
         exposure.in_sync(T0, B1, LeaderEpoch(1), PartitionEpoch(0), [1].map(BrokerId));
         exposure.decided(T0, PartitionEpoch(1));
-        exposure.cache_lost(BrokerId(2), |_| 2);
+        exposure.cache_lost(BrokerId(2), |_| true, |_| 2);
         exposure.in_sync(T0, B1, LeaderEpoch(1), decided, [1, 2].map(BrokerId));
-        exposure.cache_lost(B1, |_| 2);
+        exposure.cache_lost(B1, |_| true, |_| 2);
         assert_eq!(exposure.losses(T0.topic), expected, "{decided:?}");
     }
 }

@@ -97,11 +97,11 @@ impl UncleanElections {
         may_lose.then_some(*key)
     }
 
-    /// Records that a broker has lost, or may have lost, its page cache. Durable topics lose nothing.
-    pub(crate) fn cache_lost(&mut self, broker: BrokerId, is_durable: impl Fn(TopicId) -> bool) {
+    /// Records that a broker has lost, or may have lost, its page cache. A safe partition loses nothing.
+    pub(crate) fn cache_lost(&mut self, broker: BrokerId, is_safe: impl Fn(PartitionKey) -> bool) {
         for (key, partition) in &mut self.partitions {
             let is_member = partition.isrs.values().next_back().is_some_and(|(_, isr)| isr.contains(&broker));
-            if is_member && !is_durable(key.topic) {
+            if is_member && !is_safe(*key) {
                 partition.lost_cache.insert(broker);
             }
         }

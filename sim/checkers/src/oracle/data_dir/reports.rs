@@ -13,13 +13,14 @@ use crate::checkers::durability::stored_files::{
 };
 use crate::checkers::quorum::committed;
 use crate::oracle::journal::{Journal, is_part};
+use crate::oracle::replica_dirs::replica_of;
 use crate::oracle::{compaction, metadata, transactions};
 use bytes::Bytes;
 use model::PartitionKey;
 use records::batch::{BatchHeader, split};
 use runtime::internal::Event;
 use sim_runtime::disk::{DiskView, DiskViews};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 const CLEANER_OFFSETS: &str = "cleaner-offset-checkpoint";
@@ -34,13 +35,19 @@ const DECODING_COST: i64 = 4;
 /// An evaluated rule, and a description of its violation.
 pub type Verdict = (Rule, Option<String>);
 
-/// The comparisons for one broker, by the position of the disk. The first disk has the metadata log.
+/// The comparisons for one broker. Its first disk has the metadata log.
 #[derive(Default)]
-pub struct Reports(BTreeMap<usize, DiskReports>);
+pub struct Reports {
+    incarnation: u32,
+    disks: BTreeMap<usize, DiskReports>,
+    /// The disks that the running process has reported as offline.
+    offline: BTreeSet<usize>,
+    /// The disk on which each log was last opened.
+    placed: BTreeMap<PartitionKey, usize>,
+}
 
 #[derive(Default)]
 struct DiskReports {
-    incarnation: u32,
     /// The logs that this process has opened. Others may be torn or corrupt.
     open: BTreeMap<PartitionKey, OpenLog>,
     fsync_budget: i64,
@@ -59,18 +66,56 @@ struct OpenLog {
 impl Reports {
     /// Checks the files that an event describes.
     pub fn event(&mut self, event: &Event, disks: DiskViews<'_>) -> Vec<Verdict> {
-        disks.iter().flat_map(|disk| self.0.entry(disk.index).or_default().event(event, disk)).collect()
+        self.begin(disks.incarnation);
+        let online = disks.iter().filter(|disk| !self.offline.contains(&disk.index));
+        if let Event::Recovered { partition, .. } = *event {
+            // After an interrupted move, two disks have the log.
+            let found = Vec::from_iter(online.filter(|disk| dir_of(*disk, partition).is_some()));
+            let last = self.placed.remove(&partition);
+            self.disks.values_mut().for_each(|reports| _ = reports.open.remove(&partition));
+            let Some(disk) = found.iter().find(|it| Some(it.index) == last).or(found.first()) else {
+                return Vec::new();
+            };
+            self.placed.insert(partition, disk.index);
+            return self.disks.entry(disk.index).or_default().event(event, *disk);
+        }
+        let mut verdicts = Vec::new();
+        for disk in online {
+            if let Some(reports) = self.disks.get_mut(&disk.index) {
+                verdicts.extend(reports.event(event, disk));
+            }
+        }
+        verdicts
     }
 
-    /// Checks a file that has just got the name `path`.
+    /// Checks a file or a directory that has just got the name `path`.
     pub fn renamed(&mut self, path: &str, disk: DiskView<'_>) -> Vec<Verdict> {
-        self.0.entry(disk.index).or_default().renamed(path, disk)
+        self.begin(disk.incarnation);
+        self.disks.entry(disk.index).or_default().renamed(path, disk, &self.offline)
+    }
+
+    /// Stops the comparisons for a disk until the next start.
+    pub fn set_offline(&mut self, incarnation: u32, disk: usize) {
+        self.begin(incarnation);
+        self.offline.insert(disk);
+    }
+
+    /// The disk on which a log was last opened, unless that disk ignores fsyncs.
+    pub fn disk_of(&self, partition: PartitionKey) -> Option<usize> {
+        self.placed.get(&partition).copied()
+    }
+
+    fn begin(&mut self, incarnation: u32) {
+        if self.incarnation != incarnation {
+            let (placed, disks) = (std::mem::take(&mut self.placed), [(0, DiskReports::default())].into());
+            *self = Reports { incarnation, disks, offline: BTreeSet::new(), placed };
+        }
     }
 }
 
 impl DiskReports {
     fn event(&mut self, event: &Event, disk: DiskView<'_>) -> Vec<Verdict> {
-        let mut check = self.begin(disk);
+        let mut check = Check::on(disk);
         self.fsync_budget += BYTES_PER_EVENT;
         self.checkpoint_budget += BYTES_PER_EVENT;
         self.swap_budget += BYTES_PER_EVENT;
@@ -97,6 +142,8 @@ impl DiskReports {
                     check.log_start(&log.dir, start.0);
                 }
             }
+            Event::Voted { .. } | Event::SnapshotTaken { .. } | Event::SnapshotInstalled { .. }
+                if disk.index > 0 => {}
             Event::Voted { .. } => check.vote(),
             Event::SnapshotTaken { end, .. } => check.snapshot(end.0),
             Event::SnapshotInstalled { partition, end, .. } => {
@@ -109,8 +156,20 @@ impl DiskReports {
         check.verdicts
     }
 
-    fn renamed(&mut self, path: &str, disk: DiskView<'_>) -> Vec<Verdict> {
-        let mut check = self.begin(disk);
+    fn renamed(&mut self, path: &str, disk: DiskView<'_>, offline: &BTreeSet<usize>) -> Vec<Verdict> {
+        let mut check = Check::on(disk);
+        // A move gives up the original only when a power loss would leave the whole copy.
+        if let Some(dir) = replica_of(path, "-delete")
+            && let Some(log) = self.open.values().find(|log| log.dir == dir)
+            && let Some(target) = disk
+                .machine
+                .iter()
+                .find(|it| !offline.contains(&it.index) && belongs_to(*it, dir, log.partition))
+        {
+            check = Check::on(target);
+            check.fsynced(dir, log.end);
+            return check.verdicts;
+        }
         // A journal file is renamed when its contents are no longer needed. The boot file counts only
         // until the kernel restarts.
         if !path.contains(".journal") && path != ".tidemark-boot" {
@@ -139,18 +198,10 @@ impl DiskReports {
         check.verdicts
     }
 
-    fn begin<'a>(&mut self, disk: DiskView<'a>) -> Check<'a> {
-        if self.incarnation != disk.incarnation {
-            *self = DiskReports { incarnation: disk.incarnation, ..DiskReports::default() };
-        }
-        Check { disk, cost: 0, verdicts: Vec::new() }
-    }
-
     fn recovered(&mut self, partition: PartitionKey, end: i64, check: &mut Check<'_>) {
         check.clean_shutdown_file(false);
-        let (disk, suffix) = (check.disk, format!("-{}", partition.index));
-        let is_own = |dir: &&str| dir.ends_with(&suffix) && belongs_to(disk, dir, partition);
-        let Some(dir) = disk.live_names("").find(is_own) else { return };
+        let disk = check.disk;
+        let Some(dir) = dir_of(disk, partition) else { return };
         let has_stale_high_watermark = check.offset(HIGH_WATERMARKS, dir) > end;
         if !disk.has_failed_fsync(dir) {
             check.fsynced(dir, end);
@@ -171,6 +222,11 @@ impl OpenLog {
     }
 }
 
+fn dir_of(disk: DiskView<'_>, partition: PartitionKey) -> Option<&str> {
+    let suffix = format!("-{}", partition.index);
+    disk.live_names("").find(|dir| dir.ends_with(&suffix) && belongs_to(disk, dir, partition))
+}
+
 fn belongs_to(disk: DiskView<'_>, dir: &str, partition: PartitionKey) -> bool {
     if partition == committed::METADATA {
         return dir.starts_with(METADATA);
@@ -187,6 +243,10 @@ struct Check<'a> {
 }
 
 impl<'a> Check<'a> {
+    fn on(disk: DiskView<'a>) -> Check<'a> {
+        Check { disk, cost: 0, verdicts: Vec::new() }
+    }
+
     fn fsynced(&mut self, dir: &str, end: i64) {
         let files = self.log_files(dir);
         let mut log = only_log(&files, dir);

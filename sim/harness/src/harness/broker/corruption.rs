@@ -2,6 +2,7 @@
 //! `corrupt_journal` flips one in the journal after a power loss.
 
 use super::Broker;
+use super::disks::used_files;
 use model::BrokerId;
 use model::time::Duration;
 use sim_checkers::checkers::Audited;
@@ -15,39 +16,34 @@ const RESTORE_AFTER: Duration = Duration::from_secs(8);
 const REPLACE_AFTER: Duration = Duration::from_secs(30);
 
 impl Broker {
-    /// Sets whether a power loss corrupts the journal.
-    pub(crate) fn set_corrupts_journal(&self, corrupts: bool) {
-        self.lock().corrupts_journal = corrupts;
-    }
-
     /// The time within which the operator may still replace the disk.
     pub(crate) fn replacement_delay(&self) -> Duration {
-        if self.lock().disk_lied { REPLACE_AFTER } else { Duration::ZERO }
+        if self.lock().lied.is_empty() { Duration::ZERO } else { REPLACE_AFTER }
     }
 
     pub(super) fn corrupt_segment(&self) {
-        if self.node.disk().params().rots {
-            self.node.disk().rot(&unproven(&self.files()));
+        for disk in self.disks.iter().filter(|disk| disk.params().rots) {
+            disk.rot(&unproven(&used_files(disk)));
         }
     }
 
     /// Corrupts a frame that a log needs, unless the journal is still corrupt.
-    pub(super) fn corrupt_journal(&self) {
-        if !self.lock().corrupts_journal {
+    pub(super) fn corrupt_journal(&self, index: usize) {
+        if !self.lock().faulty.corrupt_journals.contains(&index) {
             return;
         }
-        let files = self.files();
+        let (disk, files) = (&self.disks[index], used_files(&self.disks[index]));
         if self
             .lock()
             .corrupt_journal
             .as_ref()
-            .is_some_and(|rot| files.contains_key(&*rot.path.to_string_lossy()))
+            .is_some_and(|(disk, rot)| self.disks[*disk].live().read(&rot.path).is_some())
         {
             return;
         }
-        let Some(rot) = self.node.disk().rot(&journal_frames::needed(&files)) else { return };
-        self.lock().corrupt_journal = Some(rot);
-        let (after, began) = (replay(&self.files()).logs, self.inner.world.now());
+        let Some(rot) = disk.rot(&journal_frames::needed(&files)) else { return };
+        self.lock().corrupt_journal = Some((index, rot));
+        let (after, began) = (replay(&used_files(disk)).logs, self.inner.world.now());
         for (partition, before) in replay(&files).logs {
             if after[&partition].end != before.end {
                 let what =
@@ -65,17 +61,18 @@ impl Broker {
             .corrupt_journal
             .as_ref()
             .map(|_| RESTORE_AFTER)
-            .or(state.disk_lied.then_some(REPLACE_AFTER))
+            .or((!state.lied.is_empty()).then_some(REPLACE_AFTER))
         else {
             return;
         };
         let (broker, incarnation) = (self.clone(), self.node.incarnation());
         self.inner.world.spawn(async move {
             broker.inner.world.sleep(delay).await;
-            let boot_file = broker.node.disk().live().read(Path::new(".tidemark-boot")).unwrap_or_default();
+            let mut boot_files =
+                broker.disks.iter().filter_map(|disk| disk.live().read(Path::new(".tidemark-boot")));
             if broker.node.is_up()
                 && broker.node.incarnation() == incarnation
-                && boot_file.ends_with(b"recovered=false\n")
+                && boot_files.any(|file| file.ends_with(b"recovered=false\n"))
             {
                 broker.inner.recorder.remark(format!("b{} has a log that is not open", broker.id));
                 broker.lock().needs_operator = true;
@@ -88,10 +85,10 @@ impl Broker {
     pub(super) fn restore_journal(&self) {
         let mut state = self.lock();
         if state.needs_operator
-            && let Some(rot) = state.corrupt_journal.take()
+            && let Some((disk, rot)) = state.corrupt_journal.take()
         {
             drop(state);
-            self.node.disk().restore(&rot);
+            self.disks[disk].restore(&rot);
         }
     }
 }

@@ -14,6 +14,8 @@ const PAGE: usize = 4096;
 
 /// A file that can be damaged.
 pub(super) struct Target {
+    /// The position of its disk.
+    pub(super) disk: usize,
     /// Empty for a file of the log directory itself.
     pub(super) dir: String,
     pub(super) path: PathBuf,
@@ -24,7 +26,12 @@ pub(super) struct Target {
 }
 
 /// The files of one kind, in order. With a backup, those of its files that the disk no longer has unchanged.
-pub(super) fn list(disk: &Snapshot, backup: Option<&Snapshot>, kind: DamagedFile) -> Vec<Target> {
+pub(super) fn list(disks: &[DiskControl], backups: Option<&[Snapshot]>, kind: DamagedFile) -> Vec<Target> {
+    let on_disk = |index: usize| list_on(index, &disks[index].live(), backups.map(|it| &it[index]), kind);
+    (0..disks.len()).flat_map(on_disk).collect()
+}
+
+fn list_on(index: usize, disk: &Snapshot, backup: Option<&Snapshot>, kind: DamagedFile) -> Vec<Target> {
     let segments =
         disk.files().filter_map(|(path, _)| split(path)).filter(|(_, name)| name.ends_with(".log"));
     let segments = Vec::from_iter(segments.filter_map(|(dir, name)| Some((dir, base_offset(name)?))));
@@ -39,6 +46,7 @@ pub(super) fn list(disk: &Snapshot, backup: Option<&Snapshot>, kind: DamagedFile
         let is_restorable =
             || disk.dirs().any(|it| it == Path::new(dir)) && disk.read(path).as_ref() != Some(&contents);
         (backup.is_none() || is_restorable()).then(|| Target {
+            disk: index,
             dir: dir.into(),
             path: path.into(),
             contents,

@@ -25,7 +25,7 @@ impl LastCopies {
         mut damaged: Vec<(usize, Range<i64>)>,
         nodes: &[Broker],
     ) -> Option<LastCopies> {
-        let has_log = |broker: &&Broker| broker.node.disk().live().dirs().any(|it| it == Path::new(dir));
+        let has_log = |broker: &&Broker| broker.roots().iter().any(|root| root.dirs.contains(dir));
         damaged.sort_by_key(|(_, offsets)| offsets.end - offsets.start);
         (damaged.len() == nodes.iter().filter(has_log).count())
             .then(|| LastCopies { dir: dir.into(), damaged })
@@ -68,14 +68,15 @@ impl DamagePhase<'_> {
     /// Does what the error of a node with such a file says.
     pub(super) async fn remove_unreadable_checkpoint(&mut self, broker: &Broker) {
         let is_needed = |path: &Path| NEEDED_CHECKPOINTS.iter().any(|name| path == Path::new(name));
-        let Some((_, path)) = self.unreadable.take_if(|(id, path)| *id == broker.id && is_needed(path))
+        let Some((_, disk, path)) =
+            self.unreadable.take_if(|(id, _, path)| *id == broker.id && is_needed(path))
         else {
             return;
         };
         self.run.world.note(format!("the operator removes {} on b{}", path.display(), broker.id));
         broker.stopped().await;
         broker.take_failure();
-        broker.node.disk().delete(&path);
+        broker.disks[disk].delete(&path);
         broker.start();
     }
 

@@ -160,6 +160,10 @@ async fn log_dirs(client: &mut Client, session: &mut Session) -> Option<()> {
     verify_all(client, &request, &dir.topics, |it| {
         it.name == name && it.partitions.iter().all(|it| it.partition_index == index)
     });
+    if client.settings().has_several_disks() {
+        // The request could redirect a move, or find its directory offline.
+        return Some(());
+    }
     let topics = vec![AlterReplicaLogDirTopic { name, partitions: vec![index] }];
     let request = AlterReplicaLogDirsRequest { dirs: vec![AlterReplicaLogDir { path: dir.log_dir, topics }] };
     let moved = call(client, session, 0, &request).await?.results.pop()?.partitions.pop()?;

@@ -6,6 +6,7 @@ mod cluster;
 mod deletions;
 mod filters;
 mod groups;
+mod moves;
 mod offset_member;
 mod offset_writer;
 mod quotas;
@@ -17,6 +18,7 @@ mod topics;
 
 pub(crate) use cluster::unregister;
 pub(super) use groups::describe_group;
+pub(crate) use moves::remove_move_limits;
 pub(crate) use racks::check_racks;
 pub(crate) use targets::Targets;
 
@@ -94,6 +96,7 @@ async fn operate(
         AdminTask::DeleteOffsets => deletions::delete(client, targets).await,
         AdminTask::AlterQuotas => quotas::alter(client, session, targets).await,
         AdminTask::ShareReads => share_reader::read(client, session).await,
+        AdminTask::MoveReplicas => moves::operate(client, session).await,
         AdminTask::CommitOffsets => unreachable!("the task has its own loop"),
         AdminTask::Describe => {
             if let Some(group) = client.stream.pick(&targets.heartbeat_groups) {
