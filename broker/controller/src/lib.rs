@@ -81,7 +81,7 @@ pub use topics::topic_name::{INTERNAL_TOPICS, METADATA_TOPIC, check_topic_name};
 pub use update_features::{Direction, FeatureUpdate, UpdateFeatures};
 
 #[doc(hidden)]
-pub use brokers::heartbeat::BrokerHeartbeat;
+pub use brokers::{directories::marks_incomplete_replica, heartbeat::BrokerHeartbeat};
 #[doc(hidden)]
 pub use deprecated::*;
 #[doc(hidden)]

@@ -11,6 +11,7 @@ mod batch_scanner;
 mod checkpoint;
 pub mod cleaner;
 mod config;
+mod copy;
 mod corruption;
 mod deprecated;
 mod detach;
@@ -64,12 +65,17 @@ pub use append::Preparation;
 pub use append::{AppendBatch, AppendError, SPAN_MAX};
 pub use checkpoint::{CheckpointError, OffsetCheckpoint, read_text, read_whole, replace};
 pub use config::{LogConfig, Recovery};
+#[doc(hidden)]
+pub use copy::{LogCopy, LogCopyError, has_journal_token};
 pub use dir::clean_shutdown::CleanShutdown;
 #[doc(hidden)]
 pub use dir::clock_file::ClockJump;
 pub use dir::{Directory, DirectoryError, Predecessor, lock_existing};
 #[doc(hidden)]
-pub use dir::{incomplete::IncompleteReplicas, registrations::Registrations};
+pub use dir::{
+    incomplete::{IncompleteReplicas, record_incomplete},
+    registrations::Registrations,
+};
 
 pub use batch_scanner::InvalidBatch;
 pub use dir::meta_properties::MetaProperties;

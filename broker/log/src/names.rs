@@ -28,6 +28,9 @@ pub(crate) const SWAP: &str = ".swap";
 pub(crate) const DELETED_DIR: &str = "-delete";
 /// A stray directory, which is unused but kept for the operator. Apache Kafka also ignores it.
 pub(crate) const STRAY_DIR: &str = "-stray";
+/// The unfinished copy of a replica that is moving to this log directory.
+const FUTURE_DIR: &str = "-future";
+
 /// Maximum length of a file name in bytes.
 const FILE_NAME_MAX: usize = 255;
 
@@ -162,6 +165,19 @@ impl PartitionName {
         PathBuf::from(self.dir_with(&format!("{:032x}", u128::from_be_bytes(unique.0)), suffix))
     }
 
+    /// The directory of its copy while it moves to another log directory:
+    /// `topic-0.<32 hexadecimal digits>-future`.
+    #[doc(hidden)]
+    pub fn future_dir(&self, unique: Uuid) -> PathBuf {
+        PathBuf::from(self.dir_with(&format!("{:032x}", u128::from_be_bytes(unique.0)), FUTURE_DIR))
+    }
+
+    /// Parses the name that [`PartitionName::future_dir`] returns.
+    #[doc(hidden)]
+    pub fn from_future_dir(name: &str) -> Option<PartitionName> {
+        PartitionName::from_dir(name.strip_suffix(FUTURE_DIR)?.rsplit_once('.')?.0)
+    }
+
     /// The name `topic-0.<unique><suffix>`, with the topic's name shortened as necessary.
     pub(crate) fn dir_with(&self, unique: &str, suffix: &str) -> String {
         let rest = format!("-{}.{unique}{suffix}", self.index);
@@ -173,7 +189,7 @@ impl PartitionName {
     /// Parses a partition's directory name. Returns `None` for other directories, including deleted, future
     /// and stray ones.
     pub fn from_dir(name: &str) -> Option<PartitionName> {
-        if is_deleted_dir(name) || name.ends_with("-future") || name.ends_with(STRAY_DIR) {
+        if is_deleted_dir(name) || name.ends_with(FUTURE_DIR) || name.ends_with(STRAY_DIR) {
             return None;
         }
         let (topic, index) = name.rsplit_once('-')?;

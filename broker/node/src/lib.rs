@@ -12,6 +12,7 @@ use cli::{Exit, Node, READY, Signals, console_url};
 use model::config::BrokerSettings;
 use runtime_tokio::{Threads, TokioRuntime, descriptors_max};
 use server::{Broker, StartError, Stopped};
+use std::path::PathBuf;
 use std::pin::Pin;
 use systemd::State;
 use tracing::{info, warn};
@@ -23,7 +24,7 @@ pub fn run(Node { settings, supervised, loggers }: Node) -> Result<(), Exit> {
     if !cfg!(target_os = "linux") {
         warn!("Tidemark on {} is for development only: use Linux in production", std::env::consts::OS);
     }
-    let data_dir = settings.log_dirs[0].clone();
+    let data_dir = settings.metadata_dir().to_owned();
     let serve = |rt: TokioRuntime| serve(rt.with_loggers(loggers), settings, supervised);
     let served = Threads::default().run(&data_dir, serve);
     served.map_err(|error| Exit::Directory { path: data_dir, why: error.to_string() })?
@@ -41,7 +42,7 @@ pub fn start(
 }
 
 async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> Result<(), Exit> {
-    let data_dir = settings.log_dirs[0].clone();
+    let data_dir = settings.metadata_dir().to_owned();
     let mut signals = if supervised { Signals::listen_with_stdin() } else { Signals::listen() };
     // The nodes of `tidemark local` inherit its socket, but are not the service.
     let notify: fn(State) = if supervised { |_| () } else { systemd::notify };
@@ -54,8 +55,9 @@ async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> 
         }
         started = starting => started.map_err(|error| Exit::start(&error, &data_dir))?,
     };
-    let absolute_dir = std::path::absolute(&data_dir).unwrap_or(data_dir);
-    info!("listening on {}, storing in {}", broker.addr(), absolute_dir.display());
+    let absolute = |dir: PathBuf| std::path::absolute(&dir).unwrap_or(dir).display().to_string();
+    let directories = Vec::from_iter(settings.directories().into_iter().map(absolute));
+    info!("listening on {}, storing in {}", broker.addr(), directories.join(", "));
     if supervised {
         println!("{}", READY);
     } else if let Some(url) = console_url(&settings, broker.addr()) {

@@ -1,6 +1,7 @@
 //! One running node, and the order of its shutdown. [`startup`] has the order of its start.
 
 mod bound_listeners;
+mod directories;
 mod metadata_tasks;
 mod replication_tasks;
 mod request_tasks;
@@ -8,14 +9,13 @@ mod startup;
 mod storage_tasks;
 
 use crate::cluster::broker_lifecycle::Leave;
+use crate::cluster::log_dirs::mover::MoversStop;
 use crate::context::Context;
 use crate::network::acceptor::Acceptors;
 use crate::network::http::HttpServer;
 use crate::shard::messages::Message;
 use crate::shard::produce::handover::{DRAIN_MAX, PlannedChange};
-use crate::storage::checkpoints::Checkpoints;
-use crate::storage::dir_failure::LogDirFailure;
-use crate::storage::journal::Journal;
+use crate::storage::log_dirs::DirHandles;
 use model::time::Duration;
 use model::{BrokerEpoch, PartitionKey};
 use runtime::internal::Event;
@@ -49,9 +49,7 @@ pub struct Broker<R: Runtime> {
     force_close: Arc<SetOnce<()>>,
     /// Stops the transaction coordinators.
     stop_transactions: Arc<Notify>,
-    checkpoints: Checkpoints,
-    journal: Journal,
-    dir_failure: LogDirFailure,
+    movers: MoversStop,
 }
 
 /// How a broker stopped.
@@ -62,7 +60,7 @@ pub enum Stopped {
     /// The broker shut down but could not write the clean-shutdown files. No data is lost; the next start
     /// runs recovery.
     Unclean,
-    /// The log directory failed. The next start runs recovery.
+    /// The metadata directory or every log directory failed. The next start runs recovery.
     Fenced(OfflineReason),
 }
 
@@ -74,7 +72,7 @@ impl<R: Runtime> Broker<R> {
 
     /// Waits until a log directory failure stops the broker.
     pub async fn stopped(&self) -> Stopped {
-        let why = self.dir_failure.wait().await;
+        let why = self.context.dirs.metadata.failure.wait().await;
         self.wait_marked_unclean().await;
         Stopped::Fenced(why)
     }
@@ -82,15 +80,22 @@ impl<R: Runtime> Broker<R> {
     /// Waits until the next start will treat the replicas as possibly incomplete, since a failed fsync may
     /// have lost data. The wait has a timeout because the disk may hang.
     async fn wait_marked_unclean(&self) {
+        let dirs = &self.context.dirs;
+        let marked = async {
+            let opened = dirs.data.iter().filter_map(|dir| dir.opened.as_ref()).chain([&dirs.metadata]);
+            for dir in opened.filter(|dir| dir.failure.has_failed()) {
+                dir.checkpoints.marked_unclean().await;
+            }
+        };
         tokio::select! { biased;
-            () = self.checkpoints.marked_unclean() => {}
+            () = marked => {}
             () = self.rt.sleep_until(self.rt.now() + MARK_UNCLEAN_TIMEOUT) => {}
         }
     }
 
     /// Shuts down cleanly: stops accepting requests, responds to those that took effect, then fsyncs and
     /// closes all logs.
-    pub async fn stop(self) -> Stopped {
+    pub async fn stop(mut self) -> Stopped {
         self.controlled_shutdown().await;
         self.acceptors.iter().for_each(Acceptors::close);
         self.http.stop().await;
@@ -116,28 +121,54 @@ impl<R: Runtime> Broker<R> {
         // The next coordinator writes the markers that are still missing.
         self.stop_transactions.notify_one();
         self.context.shares.stop();
-        let mut closed = self.context.metadata.stop().await;
-        tokio::select! { biased;
-            () = self.context.metadata.stop_applying() => {}
-            () = self.rt.sleep_until(self.rt.now() + DRAIN_TIMEOUT) => {}
+        let dirs = self.context.dirs.clone();
+        if dirs.data.len() > 1 {
+            // A copy that is left is discarded at the next start.
+            within_drain_timeout(&self.rt, self.movers.stop()).await;
         }
-        for shard in 0..self.context.shards.count() {
-            let (done, stopped) = oneshot::channel();
-            if self.context.shards.send(shard, Message::Stop(done)).await {
-                // An error means that the shard has ended, which happens only after a log directory failure.
-                closed &= stopped.await.unwrap_or(false);
-            }
-        }
-        let closed = closed && self.journal.close().await && self.checkpoints.close(*self.epoch.load()).await;
-        if self.dir_failure.has_failed() {
+        let is_metadata_closed = self.context.metadata.stop().await;
+        let has_stopped = within_drain_timeout(&self.rt, self.context.metadata.stop_applying()).await;
+        // A switch between two directories may still be running.
+        let closed = self.close_dirs(is_metadata_closed, has_stopped || dirs.data.len() == 1).await;
+
+        if dirs.metadata.failure.has_failed() {
             self.wait_marked_unclean().await;
-            return Stopped::Fenced(self.dir_failure.wait().await);
+            return Stopped::Fenced(dirs.metadata.failure.wait().await);
         }
         if !closed {
             return Stopped::Unclean;
         }
         self.rt.report(Event::Stopped { broker: self.context.settings.node_id });
         Stopped::Clean
+    }
+
+    /// Closes the logs of every directory, and writes the clean-shutdown files. Returns whether all have one.
+    async fn close_dirs(&self, is_metadata_closed: bool, may_be_clean: bool) -> bool {
+        let (dirs, mut are_all_clean) = (&self.context.dirs, true);
+        let own =
+            dirs.data.iter().position(|dir| dir.opened.as_ref().is_some_and(|it| it.failure.ends_process()));
+        for (index, data) in dirs.data.iter().enumerate() {
+            let Some(dir) = &data.opened else { continue };
+            let is_own = own == Some(index);
+            if !is_own && (dir.failure.has_failed() || dir.stall.is_stalled(self.rt.now())) {
+                warn!(dir = data.path, "not closing a log directory that has failed or does not respond");
+                are_all_clean = false;
+                continue;
+            }
+            let (shards, mut closed) = (self.context.shards.of_dir(index), may_be_clean);
+            for shard in 0..shards.count() {
+                let (done, stopped) = oneshot::channel();
+                // An error means that the shard has ended, which happens only after a log directory failure.
+                shards.send(shard, Message::Stop(done)).await;
+                closed &= stopped.await.unwrap_or(false);
+            }
+            are_all_clean &= closed && (is_metadata_closed || !is_own) && self.mark_clean(dir).await;
+        }
+        are_all_clean & (own.is_some() || (is_metadata_closed && self.mark_clean(&dirs.metadata).await))
+    }
+
+    async fn mark_clean(&self, dir: &DirHandles) -> bool {
+        dir.journal.close().await && dir.checkpoints.close(*self.epoch.load()).await
     }
 
     /// Waits briefly for the followers of the partitions that a controller can give another leader.
@@ -175,5 +206,13 @@ impl<R: Runtime> Broker<R> {
                 warn!("controlled shutdown timed out; stopping anyway");
             }
         }
+    }
+}
+
+/// Returns whether `work` has completed within [`DRAIN_TIMEOUT`].
+async fn within_drain_timeout<R: Runtime>(rt: &R, work: impl Future<Output = ()>) -> bool {
+    tokio::select! { biased;
+        () = work => true,
+        () = rt.sleep_until(rt.now() + DRAIN_TIMEOUT) => false,
     }
 }

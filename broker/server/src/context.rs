@@ -17,9 +17,7 @@ use crate::security::logins::Logins;
 use crate::security::{Audit, Authorizer};
 use crate::shard::handle::Shards;
 use crate::share::Shares;
-use crate::storage::disk_space::DiskSpaceMonitor;
-use crate::storage::set_aside::SetAside;
-use crate::storage::unopened_logs::UnopenedLogs;
+use crate::storage::log_dirs::LogDirs;
 use crate::support::client_pools::Pools;
 use crate::support::decompression::DecompressionPool;
 use crate::support::frame_pool::FrameMemory;
@@ -31,7 +29,7 @@ use model::config::{BrokerSettings, RequestSettings};
 use model::time::Duration;
 use model::{Instant, PartitionKey, Timestamp};
 use runtime::internal::Event;
-use runtime::{Disk, DiskMetrics, Loggers, Runtime};
+use runtime::{DiskMetrics, Loggers, Runtime};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -58,12 +56,8 @@ pub struct Context {
     pub settings: BrokerSettings,
     /// The shards, which own the partitions.
     pub shards: Shards,
-    /// The state of the disk's space.
-    pub space: DiskSpaceMonitor,
-    /// The replicas without an open log.
-    pub unopened: UnopenedLogs,
-    /// The records that replicas have set aside.
-    pub set_aside: SetAside,
+    /// The log directories.
+    pub dirs: Arc<LogDirs>,
     /// The handle for metadata queries and changes.
     pub metadata: kraft::Handle,
     /// Memory for frames that are still arriving.
@@ -127,12 +121,8 @@ pub struct Context {
 pub struct TaskHandles {
     /// The shards, which own the partitions.
     pub shards: Shards,
-    /// The state of the disk's space.
-    pub space: DiskSpaceMonitor,
-    /// The replicas without an open log.
-    pub unopened: UnopenedLogs,
-    /// The records that replicas have set aside.
-    pub set_aside: SetAside,
+    /// The log directories.
+    pub dirs: Arc<LogDirs>,
     /// The metadata task.
     pub metadata: kraft::Handle,
     /// Forwards requests to the active controller when that is another node.
@@ -182,9 +172,7 @@ impl Context {
         Context {
             settings,
             shards: handles.shards,
-            space: handles.space,
-            unopened: handles.unopened,
-            set_aside: handles.set_aside,
+            dirs: handles.dirs,
             metadata: handles.metadata,
             frames,
             replicas,
@@ -326,11 +314,6 @@ impl Context {
         self.runtime.sleep_until(deadline).await;
     }
 
-    /// The total and free bytes of the disk that holds the data directory; `u64::MAX` if unknown.
-    pub async fn disk_bytes(&self) -> (u64, u64) {
-        self.runtime.disk_bytes().await
-    }
-
     /// The process's disk I/O, if the runtime measures it.
     pub fn disk_metrics(&self) -> Option<DiskMetrics> {
         self.runtime.disk_metrics()
@@ -384,8 +367,6 @@ pub trait DynRuntime: Send + Sync + 'static {
     fn report(&self, event: Event);
     /// Completes at `deadline`.
     fn sleep_until(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
-    /// As [`Context::disk_bytes`].
-    fn disk_bytes(&self) -> Pin<Box<dyn Future<Output = (u64, u64)> + Send + '_>>;
     /// As [`Context::disk_metrics`].
     fn disk_metrics(&self) -> Option<DiskMetrics>;
     /// The process's loggers, if it has any.
@@ -410,13 +391,6 @@ impl<R: Runtime> DynRuntime for RuntimeAdapter<R> {
 
     fn sleep_until(&self, deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
         Box::pin(self.0.sleep_until(deadline))
-    }
-
-    fn disk_bytes(&self) -> Pin<Box<dyn Future<Output = (u64, u64)> + Send + '_>> {
-        Box::pin(async {
-            let disk = self.0.disk();
-            (disk.size().await.unwrap_or(u64::MAX), disk.free().await.unwrap_or(u64::MAX))
-        })
     }
 
     fn disk_metrics(&self) -> Option<DiskMetrics> {

@@ -21,7 +21,7 @@
 //! cluster/              broker lifecycle, metadata publishing, forwarding, producer ids
 //! kraft/                the Raft driver, controller writes, snapshots, failure detection
 //! shard/                the tasks that own partitions: append, fsync, fetch, purgatory, cleanup
-//! storage/              the log directory: format, checkpoints, deletion, disk failures
+//! storage/              the log directories: format, checkpoints, deletion, disk failures
 //! quotas/               token buckets and quota accounting
 //! diagnostics/          what a node records for the console: samples, connections, the timeline
 //! support/              memory pools, descriptor budget, timers, counters, the client to other nodes
@@ -60,4 +60,6 @@ pub use storage::format::{
 };
 pub use storage::initial_voters::{InitialController, InitialControllers};
 #[doc(hidden)]
-pub use storage::{format::format_with_features, initial_features::InitialFeatures};
+pub use storage::{
+    format::format_with_features, format_all::format_directories, initial_features::InitialFeatures,
+};

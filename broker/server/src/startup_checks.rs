@@ -5,30 +5,52 @@ use crate::error::StartError;
 use crate::kraft;
 use crate::kraft::Inspection;
 use crate::network::listeners;
+use crate::storage::dir_survey::{self, Surveyed};
 use crate::storage::format;
 use crate::support::node_security::NodeSecurity;
 use model::config::BrokerSettings;
 use runtime::Runtime;
 
-/// Checks the data directory. `invalid_settings` is the result of [`invalid_settings`]: any of those fails
+/// Checks the data directories. `invalid_settings` is the result of [`invalid_settings`]: any of those fails
 /// the check too, and is reported first.
 pub async fn check<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
     security: &NodeSecurity,
     invalid_settings: Vec<String>,
-) -> Result<Inspection, StartError> {
+) -> Result<(Inspection, Vec<Surveyed<R::Disk>>), StartError> {
     let mut errors: Vec<StartError> = invalid_settings.into_iter().map(StartError::Settings).collect();
     let mut inspection = Inspection::default();
+    let others = dir_survey::survey(rt, settings).await;
     match log::lock_existing(rt.disk()).await {
         Ok(_lock) => {
-            errors.extend(format::check_identity(rt.disk(), settings).await.err());
+            errors.extend(check_identities(rt, settings, &others).await);
             inspection = kraft::inspect(rt, settings, security).await;
             errors.extend(inspection.errors.drain(..).map(StartError::Metadata));
         }
         Err(error) => errors.push(StartError::Directory(error)),
     }
-    combined(errors).map_or(Ok(inspection), Err)
+    combined(errors).map_or(Ok((inspection, others)), Err)
+}
+
+async fn check_identities<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    others: &[Surveyed<R::Disk>],
+) -> Vec<StartError> {
+    let (mut errors, mut lost) = (Vec::new(), None);
+    if !others.is_empty()
+        && let Ok(own) = format::identity(rt).await
+    {
+        errors = dir_survey::conflicts(settings, own.as_ref(), others);
+        lost = dir_survey::lost_metadata(others).filter(|_| own.is_none());
+    }
+    match lost {
+        // A conflict is the more likely cause, such as a new order of `log.dirs`.
+        Some(lost) => errors.extend(errors.is_empty().then_some(lost)),
+        None => errors.extend(format::check_identity(rt.disk(), settings).await.err()),
+    }
+    errors
 }
 
 /// One error that lists all of `errors`. The first one decides the kind, and with it the exit code.

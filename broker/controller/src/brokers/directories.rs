@@ -24,6 +24,11 @@ use std::collections::BTreeSet;
 /// not be a prefix of what it had. No broker has this ID, so Kafka and earlier releases see a replaced disk.
 pub(crate) const OUTDATED: DirectoryId = DirectoryId(Uuid(*b"tidemark-old-log"));
 
+/// Whether a recorded directory is a mark that has replaced the real one.
+pub fn marks_incomplete_replica(directory: DirectoryId) -> bool {
+    directory == DirectoryId::LOST || directory == OUTDATED
+}
+
 /// A partition's directories, with each missing one replaced by its broker's default. Only brokers that
 /// `broker` returns are considered. Returns `None` if nothing changes.
 pub(crate) fn current_directories<'a>(

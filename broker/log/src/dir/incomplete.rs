@@ -46,12 +46,17 @@ async fn read<D: Disk>(disk: &D) -> Result<Option<IncompleteReplicas>, DiskError
 
 /// Durably adds a partition.
 pub(crate) async fn add<D: Disk>(disk: &D, name: &PartitionName) -> Result<(), DiskError> {
+    record_incomplete(disk, std::slice::from_ref(name)).await
+}
+
+/// Durably adds partitions to the incomplete replicas of the log directory `disk`.
+pub async fn record_incomplete<D: Disk>(disk: &D, added: &[PartitionName]) -> Result<(), DiskError> {
     let mut names = match read(disk).await? {
         Some(IncompleteReplicas::All) => return Ok(()),
         Some(IncompleteReplicas::Listed(names)) => names,
         None => BTreeSet::new(),
     };
-    names.insert(name.clone());
+    names.extend(added.iter().cloned());
     let content: String = names.iter().map(|name| name.to_string() + "\n").collect();
     replace(disk, Path::new(""), FILE, Bytes::from(content)).await
 }

@@ -199,7 +199,7 @@ impl<D: Disk> Log<D> {
     /// Durably appends the batches that only the journal has, up to the first that is torn or corrupt. Call
     /// it first after [`Log::open`]. After an error, drop the log; opening and replaying can be repeated.
     pub async fn replay_journal(&mut self, journal: &JournalReplay) -> Result<Replayed, DiskError> {
-        let applied = self.apply_entries(journal, identity).await?;
+        let applied = self.apply_entries(&self.disk.clone(), journal, identity).await?;
         self.finish_replay(journal, applied).await
     }
 
@@ -212,9 +212,21 @@ impl<D: Disk> Log<D> {
         journal: &JournalReplay,
         was_killed: bool,
     ) -> Result<Replayed, RestoreError> {
-        let applied = self.apply_entries(journal, identity).await?;
+        self.restore_from_journal_on(&self.disk.clone(), journal, was_killed).await
+    }
+
+    /// As [`Log::restore_from_journal`], with the journal of the log directory `disk`, from which the log
+    /// was moved.
+    #[doc(hidden)]
+    pub async fn restore_from_journal_on(
+        &mut self,
+        disk: &D,
+        journal: &JournalReplay,
+        was_killed: bool,
+    ) -> Result<Replayed, RestoreError> {
+        let applied = self.apply_entries(disk, journal, identity).await?;
         if let Some(evidence) = self.find_loss(journal, &applied, was_killed) {
-            removal::request_quarantine(&self.disk).await?;
+            removal::request_quarantine(disk).await?;
             return Err(RestoreError::Loss(format!("the log ends at offset {}, but {evidence}", self.end)));
         }
         Ok(self.finish_replay(journal, applied).await?)
@@ -225,7 +237,7 @@ impl<D: Disk> Log<D> {
     /// the journal's files.
     #[doc(hidden)]
     pub async fn replay_and_leave_journal(&mut self, journal: &JournalReplay) -> Result<Replayed, DiskError> {
-        let applied = self.apply_entries(journal, frames::or_unreadable).await?;
+        let applied = self.apply_entries(&self.disk.clone(), journal, frames::or_unreadable).await?;
         let is_short = self.journal_entries(journal).iter().any(|stored| stored.entry.to > self.end.0);
         if is_short || self.find_loss(journal, &applied, false).is_some() {
             removal::request_quarantine(&self.disk).await?;
@@ -265,6 +277,7 @@ impl<D: Disk> Log<D> {
     /// Durably appends the entries that continue the log. `on_read` may replace the result of a read.
     async fn apply_entries(
         &mut self,
+        disk: &D,
         journal: &JournalReplay,
         on_read: fn(EntryData) -> EntryData,
     ) -> Result<Applied, DiskError> {
@@ -278,7 +291,7 @@ impl<D: Disk> Log<D> {
             }
             let file = match open.take_if(|(open, _)| open == index) {
                 Some((_, file)) => file,
-                None => self.disk.open(&journal.files[*index].path(), OpenMode::Read).await?,
+                None => disk.open(&journal.files[*index].path(), OpenMode::Read).await?,
             };
             applied.corrupt = Some(journal.location(stored)).filter(|at| journal.integrity.was_fsynced(*at));
             if let Some(bytes) = on_read(frames::read_data(&file, *position, entry).await)? {

@@ -1,13 +1,16 @@
 //! Starts the tasks that replicate the metadata log and publish its images.
 
+use super::directories::Incarnation;
 use super::storage_tasks::StorageTasks;
-use crate::cluster::local_replicas::LocalReplicas;
+use crate::cluster::log_dirs::assignments::Unreported;
+use crate::cluster::log_dirs::mover::{Movers, MoversStop};
+use crate::cluster::log_dirs::{DirsHandles, ReplicaDirs};
 use crate::cluster::metadata_publisher::MetadataPublisher;
 use crate::diagnostics::Diagnostics;
 use crate::kraft::{Handle, QuorumMembers, RecoveredQuorum, committed_image};
-use crate::storage::log_dir::LogDir;
+use crate::storage::log_dirs::DirHandles;
+use crate::support::topic_stats::TopicStatsRegistry;
 use controller::ClusterImage;
-use log::MetaProperties;
 use model::config::{BrokerSettings, RequestSettings};
 use runtime::Runtime;
 use std::sync::Arc;
@@ -22,15 +25,17 @@ pub(super) struct MetadataTasks {
     pub image: Arc<Snapshot<ClusterImage>>,
     pub request_settings: Arc<Snapshot<RequestSettings>>,
     pub image_changed: ImageSubscribers,
+    pub unreported: Arc<Unreported>,
 }
 
-/// One notification of new images for each type of coordinator, and one for the fetcher manager.
+/// One notification of new images for each type of coordinator, and one for the fetcher manager of each
+/// log directory.
 pub(super) struct ImageSubscribers {
     pub groups: Arc<Notify>,
     pub transactions: Arc<Notify>,
     pub registry: Arc<Notify>,
     pub shares: Arc<Notify>,
-    pub fetchers: Arc<Notify>,
+    pub fetchers: Vec<Arc<Notify>>,
 }
 
 impl MetadataTasks {
@@ -38,32 +43,47 @@ impl MetadataTasks {
     pub fn start<R: Runtime>(
         rt: &R,
         settings: &BrokerSettings,
-        meta: &MetaProperties,
+        Incarnation { meta, previous, .. }: &Incarnation,
         quorum: RecoveredQuorum<R>,
         storage: &StorageTasks<R::Disk>,
-    ) -> (MetadataTasks, Diagnostics) {
-        let shards = &storage.shards;
-        let LogDir { checkpoints, failure: dir_failure, set_aside, .. } = &*storage.dir;
+    ) -> (MetadataTasks, Diagnostics, MoversStop) {
+        let DirHandles { checkpoints, failure: dir_failure, set_aside, .. } = &storage.dirs.metadata;
         let members = quorum.replicas.clone();
-        let local_replicas = LocalReplicas::new(rt, settings, shards, storage.dir.clone());
-        let diagnostics = Diagnostics::new(rt.clone(), &local_replicas.traffic);
+        let unreported =
+            Arc::new(Unreported::new(settings.node_id, storage.dirs.clone(), meta.cluster.clone()));
+        let (traffic, (movers, movers_stop)) = (TopicStatsRegistry::default(), Movers::new());
+        let diagnostics = Diagnostics::new(rt.clone(), &traffic);
+        let handles = DirsHandles {
+            dirs: storage.dirs.clone(),
+            disks: storage.disks.clone(),
+            shards: storage.shards.clone(),
+            have_changed: previous.have_dirs_changed(),
+            unreported: unreported.clone(),
+            movers,
+            traffic,
+        };
         let (committed, images) = committed_image::channel(
             ClusterImage::new(meta.cluster.clone()),
             diagnostics.timeline.clone(),
             set_aside.accepted_losses.clone(),
         );
-        let mut publisher = MetadataPublisher::new(settings.node_id, local_replicas, images);
+        let mut publisher =
+            MetadataPublisher::new(settings.node_id, ReplicaDirs::new(rt, settings, handles), images);
         let (image, request_settings) = (publisher.published(), publisher.request_settings());
         let image_changed = ImageSubscribers {
             groups: publisher.image_changed(),
             transactions: publisher.image_changed(),
             registry: publisher.image_changed(),
             shares: publisher.image_changed(),
-            fetchers: publisher.image_changed(),
+            fetchers: storage.disks.iter().map(|_| publisher.image_changed()).collect(),
         };
         let (handle, controller_tasks) = quorum.start(rt, settings, committed, checkpoints, dir_failure);
         rt.spawn_detached("metadata-publisher", publisher.run());
         controller_tasks.start(rt, settings);
-        (MetadataTasks { handle, members, image, request_settings, image_changed }, diagnostics)
+        (
+            MetadataTasks { handle, members, image, request_settings, image_changed, unreported },
+            diagnostics,
+            movers_stop,
+        )
     }
 }

@@ -1,16 +1,20 @@
 //! Starts the tasks that only a node with the broker role has. Most of them send its broker epoch.
 
+use super::directories::Incarnation;
+use super::metadata_tasks::MetadataTasks;
 use super::startup::Startup;
-use super::storage_tasks::{Incarnation, ShardOutputs};
+use super::storage_tasks::ShardOutputs;
 use crate::cluster::broker_lifecycle::{Identity, Lifecycle, LifecycleHandles};
 use crate::cluster::controller_channel::ControllerChannel;
+use crate::cluster::log_dirs::{assignments, health};
 use crate::cluster::producer_id_manager::{self, ProducerIdReceiver};
 use crate::context::Context;
 use crate::network::listeners;
 use crate::replication::fetcher::Cluster;
 use crate::replication::{alter_partition, fetcher, removed_replicas, replica_repair, segment_repair};
-use crate::shard::cleanup::log_cleaner;
+use crate::shard::cleanup::log_cleaner::{self, AllInSyncAt};
 use crate::shard::scrub;
+use crate::storage::log_dirs::DataDir;
 use model::BrokerEpoch;
 use model::time::Duration;
 use runtime::Runtime;
@@ -34,66 +38,86 @@ impl<R: Runtime> Startup<R> {
         let handles = LifecycleHandles {
             metadata: metadata.handle.clone(),
             published: metadata.image.clone(),
-            dir_failure: storage.dir.failure.clone(),
-            space: storage.dir.space.clone(),
-            stall: storage.dir.stall.state(),
-            checkpoints: storage.dir.checkpoints.clone(),
+            dirs: storage.dirs.clone(),
         };
         Lifecycle::new(rt.clone(), settings, identity, &metadata.members, handles)
     }
 
-    /// Starts AlterPartition, the allocation of producer IDs, the cleaner, the detection of pauses, replica
-    /// repair, the comparison of removed replicas and the fetchers.
+    /// Starts the allocation of producer IDs, the detection of pauses, and the tasks of each log directory.
     pub(super) fn start_replication_tasks(
         &self,
         context: &Arc<Context>,
         epoch: Arc<Snapshot<BrokerEpoch>>,
-        from_shards: ShardOutputs,
+        from_shards: Vec<ShardOutputs>,
         id_requests: ProducerIdReceiver,
     ) {
-        let Startup { rt, settings, security, storage, metadata } = self;
-        let (me, shards) = (settings.node_id, &storage.shards);
-        let [for_isr, for_ids, for_repair, for_handovers] =
-            ["alterations", "producer-ids", "damage", "repair"].map(|purpose| {
-                let client_id = format!("broker-{me}-{purpose}");
-                ControllerChannel::new(rt.clone(), me, metadata.handle.clone(), &metadata.members, client_id)
-            });
-        let (handle, proposals) = (metadata.handle.clone(), from_shards.proposals);
-        alter_partition::start(rt, me, epoch.clone(), for_isr, handle, shards.clone(), proposals);
-        producer_id_manager::start(rt, me, epoch.clone(), for_ids, id_requests);
-        self.start_log_cleaner(context.clone());
-        scrub::start(
+        let Startup { rt, settings, storage, metadata, .. } = self;
+        producer_id_manager::start(
             rt,
-            storage.dir.disk.clone(),
-            &self.settings,
-            shards.clone(),
-            self.storage.corruption.clone(),
+            settings.node_id,
+            epoch.clone(),
+            self.channel("producer-ids"),
+            id_requests,
         );
         self.start_pause_detection(context.clone());
+        if storage.disks.len() > 1 {
+            assignments::start(rt, metadata.unreported.clone(), epoch.clone(), self.channel("assignments"));
+        }
+        from_shards.into_iter().for_each(|outputs| self.start_dir_tasks(context, epoch.clone(), outputs));
+    }
+
+    fn channel(&self, purpose: &str) -> ControllerChannel<R> {
+        let (me, MetadataTasks { handle, members, .. }) = (self.settings.node_id, &self.metadata);
+        ControllerChannel::new(self.rt.clone(), me, handle.clone(), members, format!("broker-{me}-{purpose}"))
+    }
+
+    /// Starts AlterPartition, the cleaner, the scrub, the repairs, the comparison of removed replicas and the
+    /// fetchers. Each directory has its own, so that a hung one stops no other.
+    fn start_dir_tasks(
+        &self,
+        context: &Arc<Context>,
+        epoch: Arc<Snapshot<BrokerEpoch>>,
+        outputs: ShardOutputs,
+    ) {
+        let Startup { rt, settings, security, storage, metadata } = self;
+        let ShardOutputs { index, assignments, proposals, corruption: (corruption, reports) } = outputs;
+        let (dir, shards) =
+            (storage.disks[index].as_ref().expect("it has shards"), storage.shards.of_dir(index));
+        let (for_isr, handle) = (self.channel("alterations"), metadata.handle.clone());
+        alter_partition::start(
+            rt,
+            settings.node_id,
+            epoch.clone(),
+            for_isr,
+            handle,
+            shards.clone(),
+            proposals,
+        );
+        let (image, for_cleaner) = (metadata.image.clone(), context.clone());
+        let all_in_sync_at: AllInSyncAt =
+            Box::new(move |key| Box::pin(for_cleaner.clone().all_in_sync_at(key)));
+        log_cleaner::start(rt, settings, image.clone(), shards.clone(), corruption.clone(), all_in_sync_at);
+        scrub::start(rt, dir, settings, shards.clone(), corruption.clone());
+        if storage.dirs.are_several() {
+            health::watch(rt, settings, storage.dirs.clone(), (index, dir.clone()), image.clone());
+        }
 
         let cluster = Cluster {
             settings: Arc::new(settings.clone()),
             security: security.clone(),
             epoch,
-            image: metadata.image.clone(),
+            image,
             request_settings: metadata.request_settings.clone(),
-            space: storage.dir.space.clone(),
+            space: dir.space.clone(),
+            directories: storage.dirs.data.iter().filter_map(DataDir::id).collect(),
         };
-        let failure = storage.dir.failure.clone();
-        removed_replicas::start(rt, cluster.clone(), &storage.dir);
-        segment_repair::start(rt, cluster.clone(), shards.clone(), for_handovers, storage.corruption.clone());
-        replica_repair::start(
-            rt,
-            cluster.clone(),
-            shards.clone(),
-            failure,
-            storage.dir.space.clone(),
-            for_repair,
-            from_shards.corruption,
-        );
+        removed_replicas::start(rt, cluster.clone(), dir);
+        segment_repair::start(rt, cluster.clone(), shards.clone(), self.channel("repair"), corruption);
+        let (failure, space, for_repair) = (dir.failure.clone(), dir.space.clone(), self.channel("damage"));
+        replica_repair::start(rt, cluster.clone(), shards.clone(), failure, space, for_repair, reports);
         let (suspect_leaders, quotas) = (context.suspect_leaders.clone(), context.quotas.clone());
-        let (assignments, changed) = (from_shards.assignments, metadata.image_changed.fetchers.clone());
-        fetcher::start(rt, cluster, shards.clone(), suspect_leaders, quotas, assignments, changed);
+        let changed = metadata.image_changed.fetchers[index].clone();
+        fetcher::start(rt, cluster, shards, suspect_leaders, quotas, assignments, changed);
     }
 
     fn start_pause_detection(&self, context: Arc<Context>) {
@@ -108,16 +132,5 @@ impl<R: Runtime> Startup<R> {
             }
             pauses.watch(&rt, |since| context.is_current(since), context.closing()).await;
         });
-    }
-
-    fn start_log_cleaner(&self, context: Arc<Context>) {
-        log_cleaner::start(
-            &self.rt,
-            &self.settings,
-            self.metadata.image.clone(),
-            self.storage.shards.clone(),
-            self.storage.corruption.clone(),
-            Box::new(move |key| Box::pin(context.clone().all_in_sync_at(key))),
-        );
     }
 }

@@ -54,7 +54,7 @@ impl<R: Runtime> Startup<R> {
         });
         login_tasks.start(rt, metadata.image.clone(), security.clone());
         // The transaction coordinators write markers through a handler, so they need the context.
-        let clock = storage.dir.checkpoints.retention_clock();
+        let clock = storage.dirs.metadata.checkpoints.retention_clock();
         let stop_transactions =
             transactions.start(rt, settings, clock, storage.shards.clone(), local_marker_writer(&context));
         RequestTasks { context, stop_transactions }
@@ -72,7 +72,7 @@ impl<R: Runtime> Startup<R> {
         let coordinators = crate::groups::start(
             rt,
             settings,
-            storage.dir.checkpoints.retention_clock(),
+            storage.dirs.metadata.checkpoints.retention_clock(),
             storage.shards.clone(),
             metadata.image.clone(),
             metadata.image_changed.groups.clone(),
@@ -89,9 +89,7 @@ impl<R: Runtime> Startup<R> {
             replicas: Duration::from_secs(settings.throttle_window_seconds),
         };
         TaskHandles {
-            space: storage.dir.space.clone(),
-            unopened: storage.dir.unopened.clone(),
-            set_aside: storage.dir.set_aside.clone(),
+            dirs: storage.dirs.clone(),
             shards: storage.shards.clone(),
             coordinators,
             transactions: transactions.coordinators(),

@@ -2,12 +2,14 @@
 
 use super::Broker;
 use super::bound_listeners::{Listeners, with_ports};
+use super::directories::open_all;
 use super::metadata_tasks::MetadataTasks;
 use super::request_tasks::RequestTasks;
-use super::storage_tasks::{StorageTasks, open_directory};
+use super::storage_tasks::{StorageTasks, shard_count};
 use crate::cluster::auto_join::AutoJoin;
 use crate::cluster::broker_lifecycle::Lifecycle;
 use crate::cluster::controller_registration::ControllerRegistrar;
+use crate::cluster::log_dirs::mover::MoversStop;
 use crate::cluster::producer_id_manager::ProducerIds;
 use crate::error::StartError;
 use crate::handlers::ListenerType;
@@ -17,7 +19,8 @@ use crate::network::connection::Port;
 use crate::network::http::HttpServer;
 use crate::security::logins::{LoginTasks, Logins};
 use crate::startup_checks;
-use crate::storage::log_dir::LogDir;
+use crate::storage::dir_survey::Surveyed;
+use crate::storage::log_dirs::DirHandles;
 use crate::support::fd_budget::FdBudget;
 use crate::support::node_security::NodeSecurity;
 use model::BrokerEpoch;
@@ -56,21 +59,20 @@ impl<R: Runtime> Broker<R> {
         descriptors_max: u64,
         lacks_controller: fn(),
     ) -> Result<Broker<R>, StartError> {
-        let Checked { listeners, logins, login_tasks, security, inspection } = check(&rt, &settings).await?;
-
-        let (directory, incarnation) = open_directory(&rt, &settings).await?;
+        let Checked { listeners, logins, login_tasks, security, inspection, others } =
+            check(&rt, &settings).await?;
+        let (directories, incarnation) = open_all(&rt, &settings, others).await?;
         let descriptors = allocate_descriptors(&settings, descriptors_max);
-        let (storage, from_shards) = StorageTasks::start(&rt, &settings, directory, &descriptors);
+        let (storage, from_shards) = StorageTasks::start(&rt, &settings, directories, &descriptors);
+        storage.complete_moves().await?;
 
-        let meta = &incarnation.meta;
-        let LogDir { checkpoints, space, .. } = &*storage.dir;
+        let (meta, DirHandles { checkpoints, space, boot, .. }) = (&incarnation.meta, &storage.dirs.metadata);
         let quorum = kraft::open(&rt, &settings, meta, &inspection, &security, checkpoints, space).await;
         let quorum = quorum.map_err(|error| StartError::Metadata(error.0))?;
-        let (metadata, diagnostics) = MetadataTasks::start(&rt, &settings, meta, quorum, &storage);
-        if !settings.roles.broker
-            && let Some(boot) = incarnation.boot.clone()
-        {
-            storage.dir.checkpoints.record_boot(boot, incarnation.id).await;
+        let (metadata, diagnostics, movers) =
+            MetadataTasks::start(&rt, &settings, &incarnation, quorum, &storage);
+        if let Some(boot) = boot.clone().filter(|_| !settings.roles.broker) {
+            checkpoints.record_boot(boot, incarnation.id).await;
         }
 
         let startup = Startup { rt, settings, security, storage, metadata };
@@ -83,7 +85,7 @@ impl<R: Runtime> Broker<R> {
         let over_limit =
             descriptors.over_limit_per_listener(clients.len() + http_only.len() + controllers.len());
         let permits = ConnectionPermits::new(descriptors.connections_max);
-        let mut broker = startup.broker(*addr, tasks, permits.clone());
+        let mut broker = startup.broker(*addr, tasks, permits.clone(), movers);
         if let Some((_, addr)) = controllers.first() {
             info!(%addr, "listening for controllers and brokers");
             let permits = ConnectionPermits::new(descriptors.controllers_max);
@@ -121,7 +123,7 @@ impl<R: Runtime> Broker<R> {
             std::future::pending().await
         };
         tokio::select! { biased;
-            why = self.dir_failure.wait() => {
+            why = self.context.dirs.metadata.failure.wait() => {
                 self.wait_marked_unclean().await;
                 return Err(StartError::Metadata(format!("the data directory has failed: {why:?}")));
             }
@@ -153,16 +155,18 @@ impl<R: Runtime> Broker<R> {
 }
 
 /// What [`check`] has loaded and bound.
-struct Checked<L> {
-    listeners: Listeners<L>,
+struct Checked<R: Runtime> {
+    listeners: Listeners<R::Listener>,
     logins: Logins,
     login_tasks: LoginTasks,
     security: NodeSecurity,
     inspection: Inspection,
+    /// The directories other than the metadata directory.
+    others: Vec<Surveyed<R::Disk>>,
 }
 
-/// Runs every step that can reject the start, without a write to the log directory.
-async fn check<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Result<Checked<R::Listener>, StartError> {
+/// Runs every step that can reject the start, without a write to a log directory.
+async fn check<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Result<Checked<R>, StartError> {
     let mut rejected = startup_checks::invalid_settings(settings);
     let logins = Logins::load(rt, settings).await.map_err(|errors| rejected.extend(errors));
     let security =
@@ -171,16 +175,16 @@ async fn check<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Result<Checked<
         true => Listeners::bind(rt, settings).await?,
         false => Listeners::none(),
     };
-    let inspection = startup_checks::check(rt, settings, &security, rejected).await?;
+    let (inspection, others) = startup_checks::check(rt, settings, &security, rejected).await?;
     let (mut logins, login_tasks) = logins.expect("the check fails if a listener was rejected");
     logins.stored_credentials = inspection.credentials.clone();
-    Ok(Checked { listeners, logins, login_tasks, security, inspection })
+    Ok(Checked { listeners, logins, login_tasks, security, inspection, others })
 }
 
 fn allocate_descriptors(settings: &BrokerSettings, descriptors_max: u64) -> FdBudget {
     let has_quorum = settings.roles.controller && !settings.controller_listeners.is_empty();
-    let descriptors =
-        FdBudget::new(descriptors_max, settings.connections_max, has_quorum).with_shards(settings.shards);
+    let descriptors = FdBudget::new(descriptors_max, settings.connections_max, has_quorum)
+        .with_shards(shard_count(settings));
     if let Some(warning) = descriptors.warning(settings.connections_max) {
         warn!("{warning}");
     }
@@ -210,7 +214,13 @@ impl<R: Runtime> Startup<R> {
     }
 
     /// The node before it accepts connections and registers.
-    fn broker(&self, addr: SocketAddr, tasks: RequestTasks, permits: ConnectionPermits) -> Broker<R> {
+    fn broker(
+        &self,
+        addr: SocketAddr,
+        tasks: RequestTasks,
+        permits: ConnectionPermits,
+        movers: MoversStop,
+    ) -> Broker<R> {
         let RequestTasks { context, stop_transactions } = tasks;
         let force_close = Arc::new(SetOnce::new());
         let http = HttpServer::new(&self.rt, &context, self.security.clone(), permits, force_close.clone());
@@ -224,9 +234,7 @@ impl<R: Runtime> Startup<R> {
             http: Arc::new(http),
             force_close,
             stop_transactions,
-            checkpoints: self.storage.dir.checkpoints.clone(),
-            journal: self.storage.dir.journal.clone(),
-            dir_failure: self.storage.dir.failure.clone(),
+            movers,
         }
     }
 }

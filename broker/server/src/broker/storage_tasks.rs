@@ -1,128 +1,140 @@
-//! Opens the log directory, and starts the tasks that write to it: checkpoints, the journal and the shards.
+//! Starts the tasks that write to each log directory: checkpoints, the journal and the shards.
 
-use crate::cluster::broker_lifecycle::PreviousRun;
+use super::directories::{Opened, data_dirs};
+use crate::cluster::log_dirs::Disks;
 use crate::error::StartError;
 use crate::shard::corruption::{CorruptionReceiver, CorruptionReporter};
 use crate::shard::fetch::tail_cache::TailCache;
 use crate::shard::handle::Shards;
+use crate::shard::messages::Message;
 use crate::shard::outbox::{AssignmentReceiver, AssignmentSender, ProposalReceiver, ProposalSender};
 use crate::shard::produce::pauses::Pauses;
 use crate::shard::{INBOX_MAX, Shard, ShardHandles};
-use crate::storage::dir_failure::LogDirFailure;
-use crate::storage::disk_space::DiskSpaceMonitor;
-use crate::storage::format::identify;
-use crate::storage::log_dir::{LogDir, OpenDirectory};
+use crate::storage::log_dir::LogDir;
+use crate::storage::log_dirs::{DataDir, DirHandles, LogDirs, absolute};
+use crate::storage::moved_by_hand;
+use crate::storage::set_aside::accepted_losses::AcceptedLosses;
 use crate::support::fd_budget::FdBudget;
 use crate::support::fd_permits::FdPermits;
 use crate::support::file_records::FileRangeLimit;
-use log::{Directory, MetaProperties, Predecessor};
-use model::Uuid;
 use model::config::BrokerSettings;
-use runtime::{Disk, DiskError, Runtime};
+use runtime::{Disk, Runtime};
 use std::sync::Arc;
 use sync::Budget;
 use tokio::sync::mpsc;
-use tracing::warn;
 
-/// This run of the node on its log directory.
-pub(super) struct Incarnation {
-    pub id: Uuid,
-    pub meta: MetaProperties,
-    /// The kernel's boot ID.
-    pub boot: Option<String>,
-    /// Empty on a node that is only a controller.
-    pub previous: PreviousRun,
-}
-
-/// Opens the log directory, formats it if necessary, starts to monitor its space, and records that a new
-/// incarnation has begun.
-pub(super) async fn open_directory<R: Runtime>(
-    rt: &R,
-    settings: &BrokerSettings,
-) -> Result<(OpenDirectory<R::Disk>, Incarnation), StartError> {
-    let disk = rt.disk().clone();
-    let mut directory = Directory::open(disk.clone()).await.map_err(StartError::Directory)?;
-    let meta = identify(rt, &mut directory, settings).await?;
-    let dir_failure = LogDirFailure::new();
-    let space = DiskSpaceMonitor::start(rt, &disk, settings, &dir_failure).await;
-    let (id, boot) = (Uuid::from_random_bits(rt.draw(), rt.draw()), rt.boot());
-    if directory.has_stale_shutdown() {
-        warn!(
-            "ignoring .kafka_cleanshutdown, because the directory has changed since it was written; \
-             recovering all logs, and keeping any journal as *.journal-corrupt"
-        );
-    }
-    let failed = |error: DiskError| StartError::Directory(error.into());
-    let mut previous = PreviousRun::default();
-    if settings.roles.broker {
-        previous.registrations = directory.record_start(id).await.map_err(failed)?;
-        previous.incomplete = directory.incomplete_replicas().await.map_err(failed)?;
-        previous.was_killed = matches!(
-            directory.predecessor(boot.as_deref()),
-            Some(Predecessor::Killed { incarnation, .. }) if previous.registrations.unclean == Some(incarnation)
-        );
-    }
-    directory.begin(boot.as_deref(), id).await.map_err(failed)?;
-    Ok((
-        OpenDirectory { disk, directory, failure: dir_failure, space },
-        Incarnation { id, meta, boot, previous },
-    ))
-}
-
-/// The log directory and its shards.
+/// The log directories and their shards.
 pub(super) struct StorageTasks<D: Disk> {
-    pub dir: Arc<LogDir<D>>,
+    pub dirs: Arc<LogDirs>,
+    pub disks: Disks<D>,
     pub shards: Shards,
-    pub corruption: CorruptionReporter,
     pub pauses: Pauses,
 }
 
-/// What the shards send to the replication tasks, which start later.
+/// What the shards of one directory send to the replication tasks, which start later.
 pub(super) struct ShardOutputs {
+    /// The directory's position in `log.dirs`.
+    pub index: usize,
     pub assignments: AssignmentReceiver,
     pub proposals: ProposalReceiver,
-    pub corruption: CorruptionReceiver,
+    pub corruption: (CorruptionReporter, CorruptionReceiver),
 }
 
 impl<D: Disk> StorageTasks<D> {
     pub fn start<R: Runtime<Disk = D>>(
         rt: &R,
         settings: &BrokerSettings,
-        directory: OpenDirectory<D>,
+        opened: Vec<Opened<D>>,
         descriptors: &FdBudget,
-    ) -> (StorageTasks<D>, ShardOutputs) {
-        let dir = Arc::new(LogDir::start(rt, settings, directory, FdPermits::new(descriptors.transient_max)));
-        let (assignment_sender, assignments) = AssignmentSender::new();
-        let (proposal_sender, proposals) = ProposalSender::new();
-        let (corruption, corruption_reports) = CorruptionReporter::new();
-        let pauses = Pauses::default();
-        let handles = ShardHandles {
-            assignments: assignment_sender,
-            proposals: proposal_sender,
-            file_ranges: FileRangeLimit::default(),
-            open_files_max: descriptors.segment_files_per_shard(settings.shards),
-            corruption: corruption.clone(),
-            pauses: pauses.clone(),
+    ) -> (StorageTasks<D>, Vec<ShardOutputs>) {
+        let (dirs, disks) = start_dirs(rt, settings, opened, descriptors);
+        let (pauses, file_ranges) = (Pauses::default(), FileRangeLimit::default());
+        let (tail_cache, mut outputs) = (Arc::new(Budget::new(settings.tail_cache_bytes)), Vec::new());
+        let start = |(index, dir): (usize, &Option<Arc<LogDir<D>>>)| {
+            let (dir, (corruption, reports)) = (dir.as_ref()?, CorruptionReporter::new());
+            let (assignment_sender, assignments) = AssignmentSender::new();
+            let (proposal_sender, proposals) = ProposalSender::new();
+            let handles = ShardHandles {
+                assignments: assignment_sender,
+                proposals: proposal_sender,
+                file_ranges: file_ranges.clone(),
+                open_files_max: descriptors.segment_files_per_shard(shard_count(settings)),
+                corruption: corruption.clone(),
+                pauses: pauses.clone(),
+            };
+            outputs.push(ShardOutputs { index, assignments, proposals, corruption: (corruption, reports) });
+            Some(
+                (0..settings.shards).map(|_| start_shard(rt, settings, dir, &handles, &tail_cache)).collect(),
+            )
         };
-        let shards = start_shards(rt, settings, &dir, &handles);
-        let tasks = StorageTasks { dir, shards, corruption, pauses };
-        (tasks, ShardOutputs { assignments, proposals, corruption: corruption_reports })
+        let shards = Shards::of_dirs(disks.iter().enumerate().map(start).collect(), dirs.placements.clone());
+        (StorageTasks { dirs: Arc::new(dirs), disks, shards, pauses }, outputs)
+    }
+
+    /// Completes the moves that an operator has made by hand. No log may have been opened yet.
+    pub async fn complete_moves(&self) -> Result<(), StartError> {
+        if !self.dirs.are_several() {
+            return Ok(());
+        }
+        let all = self.dirs.data.iter().zip(&self.disks);
+        let opened = Vec::from_iter(all.filter_map(|(dir, disk)| Some((&*dir.path, &**disk.as_ref()?))));
+        moved_by_hand::complete(&opened).await.map_err(StartError::Identity)
     }
 }
 
-fn start_shards<R: Runtime>(
+/// The number of shards of all directories.
+pub(super) fn shard_count(settings: &BrokerSettings) -> u32 {
+    settings.shards.saturating_mul(data_dirs(settings) as u32)
+}
+
+fn start_dirs<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    opened: Vec<Opened<R::Disk>>,
+    descriptors: &FdBudget,
+) -> (LogDirs, Disks<R::Disk>) {
+    let (losses, count) = (AcceptedLosses::new(settings.node_id), data_dirs(settings));
+    let (mut data, mut disks, mut metadata) = (Vec::new(), Vec::new(), None);
+    for (index, (path, opened)) in opened.into_iter().enumerate() {
+        let started = opened.map(|opened| {
+            let (id, boot) = (opened.directory.meta().and_then(|it| it.directory), rt.boot_of(&opened.disk));
+            // Each directory has its own share, which a hung one keeps.
+            let permits = FdPermits::new(descriptors.transient_max / count as u64);
+            let mut settings = settings.clone();
+            settings.journal_bytes = if index < count { opened.space.journal_bytes() } else { 0 };
+            let dir = LogDir::start(rt, &settings, opened, permits, losses.clone());
+            (DirHandles::new(&dir, id, boot), Arc::new(dir))
+        });
+        let (handles, dir) = started.unzip();
+        if path == settings.metadata_dir() {
+            metadata = metadata.or(handles.clone());
+        }
+        if index < count {
+            data.push(DataDir { path: absolute(&path), opened: handles });
+            disks.push(dir);
+        }
+    }
+    (LogDirs::new(data, metadata.expect("a node does not start without it")), disks)
+}
+
+fn start_shard<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
     dir: &Arc<LogDir<R::Disk>>,
     handles: &ShardHandles,
-) -> Shards {
-    let budget = Arc::new(Budget::new(settings.tail_cache_bytes));
-    let start = |_| {
-        let (sender, inbox) = mpsc::channel(INBOX_MAX);
-        let tail = TailCache::new(budget.clone());
-        let shard = Shard::new(rt.clone(), settings, tail, dir.clone(), handles.clone());
-        rt.spawn_detached("shard", shard.run(inbox));
-        sender
+    tail_cache: &Arc<Budget>,
+) -> mpsc::Sender<Message> {
+    let (sender, inbox) = mpsc::channel(INBOX_MAX);
+    let (own, settings, dir, handles, budget) =
+        (rt.clone(), settings.clone(), dir.clone(), handles.clone(), tail_cache.clone());
+    let new = move || {
+        Shard::new(own.clone(), &settings, TailCache::new(budget.clone()), dir.clone(), handles.clone())
     };
-    Shards::new((0..settings.shards).map(start).collect())
+    let mut next = Some((new(), inbox));
+    rt.spawn_detached("shard", async move {
+        while let Some((shard, inbox)) = next {
+            next = shard.run(inbox).await.map(|inbox| (new(), inbox));
+        }
+    });
+    sender
 }

@@ -86,6 +86,12 @@ impl AddedReplicas {
         false
     }
 
+    /// Records that the replica is not in this log directory.
+    pub(super) fn forget(&mut self, key: PartitionKey) {
+        self.outdated.remove(&key);
+        self.is_dirty |= self.epochs.remove(&key).is_some();
+    }
+
     /// Records that the replica has no log from before this change.
     pub(super) fn starts_empty(&mut self, change: &PartitionChange) {
         self.set_epoch(change);

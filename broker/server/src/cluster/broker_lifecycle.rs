@@ -9,12 +9,14 @@
 //!
 //! If this node is the active controller, the calls need no connection.
 //!
-//! A restarted broker is registered at once, even within its last incarnation's session, because it has the
-//! same directory. A late request from that dead incarnation is accepted for the same reason, and displaces
+//! A restarted broker is registered at once, even within its last incarnation's session, because it has a
+//! directory in common with it. A late request from that dead incarnation is accepted for the same reason, and displaces
 //! the live one. The live broker notices that its epoch is rejected and registers again. A Kafka controller
 //! accepts a new incarnation only after the last one's session has expired.
 
+mod directories;
 mod previous_run;
+mod requests;
 
 pub use previous_run::PreviousRun;
 
@@ -22,18 +24,13 @@ use super::controller_channel::{ControllerChannel, ControllerTarget};
 use super::lifecycle_error::LifecycleError;
 use crate::cluster::lifecycle_error::{AttemptError, check, from_link_error, from_rejection, no_controller};
 use crate::kraft::{Handle, QuorumMembers};
-use crate::storage::checkpoints::Checkpoints;
-use crate::storage::dir_failure::LogDirFailure;
-use crate::storage::disk_fencing;
-use crate::storage::disk_space::DiskSpaceMonitor;
-use crate::storage::disk_stall::DiskStall;
-use controller::{BrokerRegistration, ClusterImage, Heartbeat, HeartbeatReply, NodeEndpoint, features};
+use crate::storage::log_dirs::LogDirs;
+use controller::{BrokerHeartbeat, BrokerRegistration, ClusterImage, HeartbeatReply, NodeEndpoint, features};
 use log::MetaProperties;
-use model::config::{BrokerSettings, Overrides};
+use model::config::BrokerSettings;
 use model::time::{Duration, controller_backoff};
 use model::{BrokerEpoch, BrokerId, Instant, Offset, Uuid};
-use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
-use protocol::messages::broker_registration::{BrokerRegistrationRequest, Feature, Listener};
+use requests::{heartbeat_request, registration};
 use runtime::internal::Event;
 use runtime::{OfflineReason, Runtime};
 use std::ops::RangeInclusive;
@@ -64,15 +61,14 @@ const DISPLACED_MAX: u32 = 16;
 /// Versions of BrokerRegistration. Version 3 is the first with the previous broker epoch.
 const REGISTRATION: RangeInclusive<i16> = 3..=4;
 /// Versions of BrokerHeartbeat.
-const HEARTBEAT: RangeInclusive<i16> = 0..=1;
+const HEARTBEAT: RangeInclusive<i16> = 0..=2;
 
 /// The task's state.
 pub struct Lifecycle<R: Runtime> {
     rt: R,
     heartbeat_interval: Duration,
     timeout: Duration,
-    /// The configs from the broker's properties file.
-    given: Overrides,
+    settings: Arc<BrokerSettings>,
     registration: BrokerRegistration,
     /// What is left to check and to report about earlier processes.
     previous: PreviousRun,
@@ -81,10 +77,7 @@ pub struct Lifecycle<R: Runtime> {
     /// Whether the quorum has at most one voter.
     alone: bool,
     channel: ControllerChannel<R>,
-    dir_failure: LogDirFailure,
-    space: DiskSpaceMonitor,
-    stall: DiskStall,
-    checkpoints: Checkpoints,
+    dirs: Arc<LogDirs>,
     /// This incarnation's broker epoch; -1 before it is registered.
     epoch: Arc<Snapshot<BrokerEpoch>>,
     /// Number of times that the registration was displaced.
@@ -109,10 +102,7 @@ pub type Leave = oneshot::Sender<()>;
 pub struct LifecycleHandles {
     pub metadata: Handle,
     pub published: Arc<Snapshot<ClusterImage>>,
-    pub dir_failure: LogDirFailure,
-    pub space: DiskSpaceMonitor,
-    pub stall: DiskStall,
-    pub checkpoints: Checkpoints,
+    pub dirs: Arc<LogDirs>,
 }
 
 impl<R: Runtime> Lifecycle<R> {
@@ -124,7 +114,7 @@ impl<R: Runtime> Lifecycle<R> {
         replicas: &QuorumMembers,
         handles: LifecycleHandles,
     ) -> Lifecycle<R> {
-        let LifecycleHandles { metadata, published, dir_failure, space, stall, checkpoints } = handles;
+        let LifecycleHandles { metadata, published, dirs } = handles;
         let registration = BrokerRegistration {
             id: settings.node_id,
             cluster_id: identity.meta.cluster,
@@ -132,7 +122,7 @@ impl<R: Runtime> Lifecycle<R> {
             endpoints: identity.endpoints,
             features: features::supported(),
             rack: settings.rack.clone(),
-            directories: identity.meta.directory.into_iter().collect(),
+            directories: Vec::new(),
             previous_epoch: None,
         };
         let id = settings.node_id;
@@ -147,17 +137,14 @@ impl<R: Runtime> Lifecycle<R> {
             rt,
             heartbeat_interval: Duration::from_millis(settings.heartbeat_interval_ms),
             timeout: Duration::from_millis(settings.quorum.request_timeout_ms),
-            given: settings.given.clone(),
+            settings: Arc::new(settings.clone()),
             registration,
             previous: identity.previous,
             metadata,
             published,
             alone: replicas.has_one_voter(),
             channel,
-            dir_failure,
-            space,
-            stall,
-            checkpoints,
+            dirs,
             epoch: Arc::new(Snapshot::new(BrokerEpoch(-1))),
             displaced: 0,
         }
@@ -188,7 +175,7 @@ impl<R: Runtime> Lifecycle<R> {
             leave = leaving.recv() => leave,
             why = self.heartbeat_loop() => {
                 error!(%why, "this broker has lost its registration; stopping");
-                if self.dir_failure.fail(OfflineReason::Displaced) {
+                if self.dirs.metadata.failure.fail(OfflineReason::Displaced) {
                     self.rt.report(Event::Fenced(OfflineReason::Displaced));
                 }
                 return;
@@ -220,9 +207,12 @@ impl<R: Runtime> Lifecycle<R> {
 
     /// Registers the broker, retrying without a time limit.
     async fn register_with_retries(&mut self) -> Result<(), LifecycleError> {
+        self.registration.directories = self.report_directories(HeartbeatPhase::Join).online;
         let registration = self.registration.clone();
-        if let Some(boot) = self.rt.boot() {
-            self.checkpoints.record_boot(boot, registration.incarnation).await;
+        for dir in self.dirs.all_online() {
+            if let Some(boot) = dir.boot.clone() {
+                dir.checkpoints.record_boot(boot, registration.incarnation).await;
+            }
         }
         let mut accepted = self.check_previous_run().await?;
         let epoch = loop {
@@ -232,7 +222,9 @@ impl<R: Runtime> Lifecycle<R> {
             }
         };
         self.epoch.publish(epoch);
-        self.checkpoints.record_registered(registration.incarnation, epoch).await;
+        for dir in self.dirs.all_online() {
+            dir.checkpoints.record_registered(registration.incarnation, epoch).await;
+        }
         info!(%epoch, "registered");
         Ok(())
     }
@@ -332,7 +324,7 @@ impl<R: Runtime> Lifecycle<R> {
         loop {
             let space_changed = tokio::select! { biased;
                 () = self.rt.sleep_until(next) => false,
-                () = self.space.changed() => true,
+                () = self.dirs.changed() => true,
             };
             if space_changed {
                 // Disks with the same load fill up together. The jitter lets the second broker see that the
@@ -341,10 +333,15 @@ impl<R: Runtime> Lifecycle<R> {
                 self.rt.sleep_until(self.rt.now() + jitter).await;
             }
             let result = self.heartbeat(self.applied(), HeartbeatPhase::Stay).await;
+            if result.is_ok() {
+                self.register_returned_directories().await;
+            }
             failing_since = failing_since.filter(|_| result.is_err());
             let pause = match result {
                 // Another broker may be fenced at any moment, and then this one is needed again.
-                Ok(_) if self.space.is_short() => DISK_FULL_HEARTBEAT_INTERVAL.min(self.heartbeat_interval),
+                Ok(_) if self.dirs.online().any(|(_, dir)| dir.space.is_short()) => {
+                    DISK_FULL_HEARTBEAT_INTERVAL.min(self.heartbeat_interval)
+                }
                 Ok(_) => self.heartbeat_interval,
                 Err(AttemptError::Stale(why)) => match self.registered_epoch() {
                     // An administrator has unregistered the broker. That stands until a restart.
@@ -419,21 +416,6 @@ impl<R: Runtime> Lifecycle<R> {
         self.published.load().broker(self.registration.id).map(|broker| broker.epoch)
     }
 
-    /// Whether the broker should ask to be fenced because its disk is full or stalled. Without new metadata
-    /// it does not know what it leads, and a broker that cannot write should not lead partitions that others
-    /// can.
-    fn wants_fence(&self, phase: HeartbeatPhase) -> bool {
-        let now = self.rt.now();
-        // The active controller first resigns from the quorum, if there is another voter.
-        let stuck = !self.channel.is_local() && self.metadata.is_stuck(now);
-        let (image, me, space) = (self.published.load(), self.registration.id, self.space.state());
-        let should_resign = || disk_fencing::should_resign(&image, me);
-        let is_needed =
-            || space.rejects_only_records() && disk_fencing::coordinators_need(&image, me, &self.given);
-        let can_write = (!space.is_short() || is_needed()) && !self.stall.is_stalled(now);
-        stuck || (phase == HeartbeatPhase::Stay && !can_write && should_resign())
-    }
-
     async fn register(&mut self, mut request: BrokerRegistration) -> Result<BrokerEpoch, AttemptError> {
         let alone = self.alone;
         let link = match self.channel.controller().ok_or_else(no_controller)? {
@@ -467,12 +449,15 @@ impl<R: Runtime> Lifecycle<R> {
         applied: Offset,
         phase: HeartbeatPhase,
     ) -> Result<HeartbeatReply, AttemptError> {
-        let heartbeat = Heartbeat {
+        let report = self.report_directories(phase);
+        let heartbeat = BrokerHeartbeat {
             id: self.registration.id,
             epoch: *self.epoch.load(),
             metadata_offset: applied,
-            want_fence: self.wants_fence(phase),
+            want_fence: report.wants_fence,
             want_shutdown: phase == HeartbeatPhase::Leave,
+            offline_directories: report.offline,
+            cordoned_directories: self.cordoned_directories(),
         };
         let link = match self.channel.controller().ok_or_else(no_controller)? {
             ControllerTarget::Local(metadata) => {
@@ -481,16 +466,7 @@ impl<R: Runtime> Lifecycle<R> {
             ControllerTarget::Remote(link) => link,
         };
         let deadline = self.rt.now() + self.timeout;
-        let make = |_| {
-            Some(BrokerHeartbeatRequest {
-                broker_id: heartbeat.id.0,
-                broker_epoch: heartbeat.epoch.0,
-                current_metadata_offset: heartbeat.metadata_offset.0,
-                want_fence: heartbeat.want_fence,
-                want_shut_down: heartbeat.want_shutdown,
-                ..BrokerHeartbeatRequest::default()
-            })
-        };
+        let make = |version| Some(heartbeat_request(&heartbeat, version));
         let (_, response) = link.call(HEARTBEAT, deadline, make).await.map_err(from_link_error)?;
         check(response.error_code)?;
         Ok(HeartbeatReply {
@@ -508,31 +484,6 @@ fn sole_broker_epoch(image: &ClusterImage, id: BrokerId) -> Option<BrokerEpoch> 
     image.broker(id).filter(|_| alone).map(|broker| broker.epoch)
 }
 
-fn registration(request: &BrokerRegistration) -> BrokerRegistrationRequest {
-    let listener = |at: &NodeEndpoint| Listener {
-        name: at.name.clone(),
-        host: at.host.clone(),
-        port: at.port,
-        security_protocol: at.security_protocol,
-    };
-    let features = request.features.iter().map(|(name, range)| Feature {
-        name: name.clone(),
-        min_supported_version: range.min,
-        max_supported_version: range.max,
-    });
-    BrokerRegistrationRequest {
-        broker_id: request.id.0,
-        cluster_id: request.cluster_id.to_string(),
-        incarnation_id: request.incarnation,
-        listeners: request.endpoints.iter().map(listener).collect(),
-        features: features.collect(),
-        rack: request.rack.clone(),
-        log_dirs: request.directories.iter().map(|directory| directory.0).collect(),
-        previous_broker_epoch: request.previous_epoch.map_or(-1, |epoch| epoch.0),
-        ..BrokerRegistrationRequest::default()
-    }
-}
-
 /// The identity with which this process registers.
 pub struct Identity {
     /// Cluster, node and directory IDs from `meta.properties`.
@@ -541,7 +492,7 @@ pub struct Identity {
     pub incarnation: Uuid,
     /// The advertised listeners.
     pub endpoints: Vec<NodeEndpoint>,
-    /// What the log directory knows about earlier processes.
+    /// What the log directories know about earlier processes.
     pub previous: PreviousRun,
 }
 

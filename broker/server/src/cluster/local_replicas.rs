@@ -1,4 +1,5 @@
-//! Local replicas: opens, closes and reconfigures this broker's partitions to match the metadata image.
+//! Local replicas: opens, closes and reconfigures the partitions of one log directory to match the metadata
+//! image. `log_dirs` chooses each replica's directory.
 //!
 //! ```text
 //! first image with this incarnation ─▶ unassigned directories are renamed ─▶ shards open logs
@@ -24,11 +25,10 @@ use crate::storage::dir_rename;
 use crate::storage::dir_rename::{DirOwner, RenameTo};
 use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::log_dir::LogDir;
-use crate::storage::tiered_topics;
+use crate::storage::placements::Placed;
 use crate::support::topic_stats::TopicStatsRegistry;
 use controller::{
-    Changes, ClusterImage, ConfigResource, LeaderRecovery, METADATA_TOPIC, Partition, PartitionChange,
-    ReplicaChange, ResourceKind,
+    Changes, ClusterImage, ConfigResource, LeaderRecovery, METADATA_TOPIC, PartitionChange, ResourceKind,
 };
 use log::PartitionName;
 use model::config::{BrokerSettings, TopicConfig};
@@ -39,27 +39,33 @@ use runtime::internal::Event;
 use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use sync::Locked;
 use tokio::sync::oneshot;
 use tracing::{error, warn};
 
-/// This broker's replicas, and the handles needed to change them.
+/// The replicas in one log directory, and the handles needed to change them.
 pub struct LocalReplicas<R: Runtime> {
     pub(crate) rt: R,
     pub(crate) settings: BrokerSettings,
+    /// The directory's shards.
     pub(crate) shards: Shards,
     pub(crate) dir: Arc<LogDir<R::Disk>>,
+    /// The directory's position in `log.dirs`.
+    pub(crate) index: usize,
     full: DiskFullReporter,
     /// The last image applied to the shards; `None` until an image has this incarnation.
     pub(crate) applied_image: Option<ClusterImage>,
+    /// The replicas that the shards have.
+    pub(crate) held: BTreeSet<PartitionKey>,
     /// The brokers eligible for an ISR, as last sent to the shards.
     pub(crate) brokers: Arc<BTreeMap<BrokerId, BrokerEpoch>>,
     /// `producer.id.expiration.ms`, as last sent to the shards.
     pub(crate) producer_expiration_ms: u64,
     /// Removed partitions whose directories may still exist. Size limit: the partitions that this broker had.
     pub(crate) pending_deletion: BTreeMap<PartitionName, RemovedDir>,
-    added: AddedReplicas,
-    /// The per-topic counters that the shards update.
-    pub(crate) traffic: TopicStatsRegistry,
+    pub(super) added: AddedReplicas,
+    /// The per-topic counters that the shards of all directories update.
+    traffic: Arc<Locked<TopicStatsRegistry>>,
 }
 
 /// The directory of a removed replica.
@@ -67,52 +73,62 @@ pub(crate) struct RemovedDir {
     topic: TopicId,
     /// Whether it may have committed records that no other replica has.
     may_be_needed: bool,
+    /// Whether the replica continues in another log directory.
+    is_duplicate: bool,
 }
 
-/// A shard has stopped or failed, so the process is ending.
+/// A shard has stopped, or the log directory has failed.
 pub(crate) struct ShardStopped;
 
 type ShardReply = oneshot::Receiver<Result<(), ErrorCode>>;
 
 impl<R: Runtime> LocalReplicas<R> {
-    /// Creates the state of a broker with no open replica.
+    /// Creates the state of the directory at `index`, with no open replica. `shards` are those of the broker.
     pub fn new(
         rt: &R,
         settings: &BrokerSettings,
         shards: &Shards,
-        dir: Arc<LogDir<R::Disk>>,
+        (index, dir): (usize, Arc<LogDir<R::Disk>>),
+        traffic: Arc<Locked<TopicStatsRegistry>>,
     ) -> LocalReplicas<R> {
         LocalReplicas {
             rt: rt.clone(),
             settings: settings.clone(),
-            shards: shards.clone(),
+            shards: shards.of_dir(index),
             dir,
+            index,
             full: DiskFullReporter::default(),
             applied_image: None,
+            held: BTreeSet::new(),
             brokers: Arc::default(),
             producer_expiration_ms: settings.producers.expiration_ms,
             pending_deletion: BTreeMap::new(),
             added: AddedReplicas::default(),
-            traffic: TopicStatsRegistry::default(),
+            traffic,
         }
     }
 
-    /// Applies the image to the shards.
-    pub(crate) async fn apply_image(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
-        let me = self.settings.node_id;
+    /// Applies the image to the shards, with the placements that follow from it. The caller may already have
+    /// the `changes` since the last call.
+    pub(crate) async fn apply_image(
+        &mut self,
+        image: &ClusterImage,
+        placed: &Placed,
+        changes: Option<Changes>,
+    ) -> Result<(), ShardStopped> {
         let before = match self.applied_image.take() {
             Some(before) => before,
             None => {
-                self.reject_tiered_topics(image)?;
-                self.rename_strays(image).await?;
-                if is_being_added(image, me) {
+                self.rename_strays(image, placed).await?;
+                if is_being_added(image, self.settings.node_id) {
                     self.added = AddedReplicas::load(&self.dir.disk).await;
                 }
                 ClusterImage::new(image.cluster_id().clone())
             }
         };
-        let changes = image.changes_since(&before);
-        self.leave(&changes.partitions).await?;
+        let mut changes = changes.unwrap_or_else(|| image.changes_since(&before));
+        self.leave(&changes.partitions, placed).await?;
+        changes.partitions.retain(|change| self.held.contains(&change.key));
         self.close_outdated(image, &changes.partitions).await?;
         self.configure(&before, image, &changes).await?;
         self.send_producer_expiration(image).await?;
@@ -121,20 +137,9 @@ impl<R: Runtime> LocalReplicas<R> {
         self.replace_outdated(image).await?;
         // From here on, a directory with that name belongs to the newly assigned partition.
         self.pending_deletion
-            .retain(|name, _| held(image, name).is_none_or(|partition| !partition.is_replica(me)));
+            .retain(|name, _| key_of(image, name).is_none_or(|key| !self.held.contains(&key)));
         self.applied_image = Some(image.clone());
         Ok(())
-    }
-
-    /// Ends the start before any replica is opened if the cluster has tiered topics. The startup checks miss
-    /// those that the local metadata log did not have yet.
-    fn reject_tiered_topics(&self, image: &ClusterImage) -> Result<(), ShardStopped> {
-        let Some(error) = tiered_topics::start_error(&tiered_topics::find(image)) else { return Ok(()) };
-        error!("cannot start: {error}");
-        if self.dir.failure.fail(OfflineReason::MetadataFailed) {
-            self.rt.report(Event::Fenced(OfflineReason::MetadataFailed));
-        }
-        Err(ShardStopped)
     }
 
     /// Sends the brokers eligible for an ISR to the shards, if they have changed.
@@ -168,17 +173,22 @@ impl<R: Runtime> LocalReplicas<R> {
         Ok(())
     }
 
-    /// Closes the logs of removed replicas and of corrupt replicas marked as lost, and renames the
-    /// directories of the removed ones.
-    async fn leave(&mut self, changes: &[PartitionChange]) -> Result<(), ShardStopped> {
-        let mut leaving = Vec::new();
+    /// Updates the set of held replicas. Closes the logs of removed replicas and of corrupt replicas marked
+    /// as lost, and renames the directories of the removed ones.
+    async fn leave(&mut self, changes: &[PartitionChange], placed: &Placed) -> Result<(), ShardStopped> {
+        let (me, mut leaving) = (self.settings.node_id, Vec::new());
         for change in changes {
-            let is_removed = change.replica_change(self.settings.node_id) == Some(ReplicaChange::Lost);
+            let is_replica = change.after.as_ref().is_some_and(|partition| partition.is_replica(me));
+            let is_removed = !is_replica || placed.dir_of(change.key) != Some(self.index);
             if is_removed {
-                let may_be_needed = !is_clean_removal(change, self.settings.node_id);
-                self.pending_deletion
-                    .insert(name_of(change), RemovedDir { topic: change.key.topic, may_be_needed });
-            } else if !self.is_given_up(change).await? {
+                self.added.forget(change.key);
+                if !self.held.remove(&change.key) {
+                    continue;
+                }
+                let may_be_needed = is_replica || !is_clean_removal(change, me);
+                let removed = RemovedDir { topic: change.key.topic, may_be_needed, is_duplicate: false };
+                self.pending_deletion.insert(name_of(change), removed);
+            } else if self.held.insert(change.key) || !self.is_given_up(change).await? {
                 continue;
             }
             let (done, left) = oneshot::channel();
@@ -188,7 +198,7 @@ impl<R: Runtime> LocalReplicas<R> {
         }
         if !leaving.is_empty() {
             self.wait_all(leaving).await?;
-            self.traffic.sweep();
+            self.traffic.with(TopicStatsRegistry::sweep);
         }
         self.delete_pending().await
     }
@@ -288,7 +298,7 @@ impl<R: Runtime> LocalReplicas<R> {
 
     async fn delete_removed(&mut self) -> Result<(), DiskError> {
         let (mut deleted, mut compared) = (Vec::new(), Vec::new());
-        for (name, RemovedDir { topic, may_be_needed }) in &self.pending_deletion {
+        for (name, RemovedDir { topic, may_be_needed, .. }) in &self.pending_deletion {
             // The directory now belongs to another topic.
             if matches!(dir_rename::owner(&self.dir.disk, name).await?, DirOwner::Topic(owner) if owner != *topic)
             {
@@ -304,8 +314,10 @@ impl<R: Runtime> LocalReplicas<R> {
             self.dir.set_aside.wake();
             renamed?;
         }
-        for (name, RemovedDir { topic, .. }) in std::mem::take(&mut self.pending_deletion) {
-            self.rt.report(Event::Left { partition: PartitionKey { topic, index: name.index } });
+        for (name, RemovedDir { topic, is_duplicate, .. }) in std::mem::take(&mut self.pending_deletion) {
+            if !is_duplicate {
+                self.rt.report(Event::Left { partition: PartitionKey { topic, index: name.index } });
+            }
         }
         Ok(())
     }
@@ -324,11 +336,11 @@ impl<R: Runtime> LocalReplicas<R> {
         }
     }
 
-    /// Renames the directories of partitions that are not assigned to this broker. A directory whose name is
+    /// Renames the directories of partitions that are not assigned to this log directory. A directory whose name is
     /// assigned is checked when its log is opened.
-    async fn rename_strays(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
+    async fn rename_strays(&mut self, image: &ClusterImage, placed: &Placed) -> Result<(), ShardStopped> {
         let renamed = async {
-            let strays = self.strays(image).await?;
+            let strays = self.strays(image, placed).await?;
             dir_rename::rename_dirs(&self.dir.disk, &self.dir.checkpoints, strays, RenameTo::Stray).await?;
             if self.pending_deletion.is_empty() { Ok(()) } else { self.delete_removed().await }
         };
@@ -338,7 +350,11 @@ impl<R: Runtime> LocalReplicas<R> {
 
     /// Returns the directories of unknown topics. Those of existing topics without a replica here are queued
     /// for deletion.
-    async fn strays(&mut self, image: &ClusterImage) -> Result<Vec<PartitionName>, DiskError> {
+    async fn strays(
+        &mut self,
+        image: &ClusterImage,
+        placed: &Placed,
+    ) -> Result<Vec<PartitionName>, DiskError> {
         let me = self.settings.node_id;
         let disk = &self.dir.disk;
         let mut strays = Vec::new();
@@ -346,12 +362,16 @@ impl<R: Runtime> LocalReplicas<R> {
             let Some(name) = PartitionName::from_dir(&dir).filter(|name| name.topic != METADATA_TOPIC) else {
                 continue;
             };
-            if held(image, &name).is_some_and(|partition| partition.is_replica(me)) {
+            let own =
+                key_of(image, &name).filter(|key| image.partition(*key).is_some_and(|it| it.is_replica(me)));
+            if own.is_some_and(|key| placed.dir_of(key).is_none_or(|dir| dir == self.index)) {
                 continue;
             }
             match dir_rename::owner(disk, &name).await? {
                 DirOwner::Topic(topic) if image.topic(topic).is_some() => {
-                    self.pending_deletion.insert(name, RemovedDir { topic, may_be_needed: true });
+                    let is_duplicate = own.is_some();
+                    self.pending_deletion
+                        .insert(name, RemovedDir { topic, may_be_needed: true, is_duplicate });
                 }
                 _ => strays.push(name),
             }
@@ -391,8 +411,8 @@ impl<R: Runtime> LocalReplicas<R> {
         image: &ClusterImage,
         changes: &Changes,
     ) -> Result<(), ShardStopped> {
-        super::ignored_configs::report(&self.settings, before, image, &changes.configs);
-        for (key, config) in reconfigured(&self.settings, before, image, changes) {
+        let all = reconfigured(&self.settings, before, image, changes);
+        for (key, config) in all.into_iter().filter(|(key, _)| self.held.contains(key)) {
             self.send(key, Message::Configure(key, Box::new(config))).await?;
         }
         Ok(())
@@ -400,7 +420,7 @@ impl<R: Runtime> LocalReplicas<R> {
 
     /// Sends the roles of the changed partitions to the shards, and waits until the logs that this broker
     /// leads are open. It skips the replicas whose old logs are not renamed yet.
-    async fn assign(
+    pub(super) async fn assign(
         &mut self,
         image: &ClusterImage,
         changes: &[PartitionChange],
@@ -434,7 +454,7 @@ impl<R: Runtime> LocalReplicas<R> {
             let (done, opened) = oneshot::channel();
             let (topic, has_others) = (topic.clone(), partition.replicas.len() > 1);
             let is_lost = partition.directory(me) == Some(DirectoryId::LOST);
-            let traffic = self.traffic.get_or_create(key.topic, &topic);
+            let traffic = self.traffic.with(|traffic| traffic.get_or_create(key.topic, &topic));
             let assignment =
                 AssignReplica { partition: *key, topic, role, has_others, is_lost, config, traffic, done };
             self.send(*key, Message::AssignReplica(Box::new(assignment))).await?;
@@ -442,11 +462,11 @@ impl<R: Runtime> LocalReplicas<R> {
                 leading.push(opened);
             }
         }
-        self.traffic.publish();
+        self.traffic.with(TopicStatsRegistry::publish);
         self.wait_all(leading).await
     }
 
-    async fn send(&self, key: PartitionKey, message: Message) -> Result<(), ShardStopped> {
+    pub(super) async fn send(&self, key: PartitionKey, message: Message) -> Result<(), ShardStopped> {
         if self.shards.send(self.shards.shard_of(key), message).await { Ok(()) } else { Err(ShardStopped) }
     }
 
@@ -533,9 +553,9 @@ fn name_of(change: &PartitionChange) -> PartitionName {
     PartitionName::new(&*change.topic, change.key.index)
 }
 
-/// The partition with this name in the image.
-fn held<'a>(image: &'a ClusterImage, name: &PartitionName) -> Option<&'a Arc<Partition>> {
-    image.topic_named(&name.topic)?.partition(name.index)
+/// The key that the partition with this name would have in the image.
+pub(super) fn key_of(image: &ClusterImage, name: &PartitionName) -> Option<PartitionKey> {
+    Some(image.topic_named(&name.topic)?.key(name.index))
 }
 
 #[cfg(test)]

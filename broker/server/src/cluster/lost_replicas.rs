@@ -23,19 +23,30 @@ pub(crate) async fn report<R: Runtime>(
     (broker, epoch): (BrokerId, BrokerEpoch),
     keys: &[PartitionKey],
 ) -> Result<Vec<PartitionKey>, AttemptError> {
-    let link = match channel.controller().ok_or_else(no_controller)? {
-        ControllerTarget::Local(metadata) => {
-            let request = LoseReplicas { broker, epoch, partitions: keys.iter().copied().collect() };
-            let outcomes = metadata.lose_replicas(request).await.map_err(from_rejection)?;
-            return Ok(outcomes.into_iter().filter(|(_, it)| it.is_ok()).map(|(key, _)| key).collect());
-        }
-        ControllerTarget::Remote(link) => link,
-    };
-    let topics = keys.chunk_by(|one, next| one.topic == next.topic).map(|keys| RequestedTopicData {
+    if let ControllerTarget::Local(metadata) = channel.controller().ok_or_else(no_controller)? {
+        let request = LoseReplicas { broker, epoch, partitions: keys.iter().copied().collect() };
+        let outcomes = metadata.lose_replicas(request).await.map_err(from_rejection)?;
+        return Ok(outcomes.into_iter().filter(|(_, it)| it.is_ok()).map(|(key, _)| key).collect());
+    }
+    assign_remotely(channel, (broker, epoch), [(DirectoryId::LOST, keys)].into_iter()).await
+}
+
+/// Sends AssignReplicasToDirs to another node. Returns the partitions without an error.
+pub(super) async fn assign_remotely<R: Runtime>(
+    channel: &mut ControllerChannel<R>,
+    (broker, epoch): (BrokerId, BrokerEpoch),
+    directories: impl Iterator<Item = (DirectoryId, &[PartitionKey])>,
+) -> Result<Vec<PartitionKey>, AttemptError> {
+    let Some(ControllerTarget::Remote(link)) = channel.controller() else { return Err(no_controller()) };
+    let topic = |keys: &[PartitionKey]| RequestedTopicData {
         topic_id: keys[0].topic.0,
         partitions: keys.iter().map(|key| RequestedPartitionData { partition_index: key.index.0 }).collect(),
-    });
-    let directories = vec![RequestedDirectoryData { id: DirectoryId::LOST.0, topics: topics.collect() }];
+    };
+    let directory = |(id, keys): (DirectoryId, &[PartitionKey])| RequestedDirectoryData {
+        id: id.0,
+        topics: keys.chunk_by(|one, next| one.topic == next.topic).map(topic).collect(),
+    };
+    let directories = directories.map(directory).collect();
     let request = AssignReplicasToDirsRequest { broker_id: broker.0, broker_epoch: epoch.0, directories };
     let deadline = link.deadline(REQUEST_TIMEOUT);
     let response = link.call(0..=0, deadline, |_| Some(request)).await;

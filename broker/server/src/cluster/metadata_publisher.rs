@@ -4,7 +4,8 @@
 //! It reads only the latest committed image and applies the difference from the previous one, however many
 //! records lie between them. Opening a log can be slow, so the quorum runs in a separate task.
 
-use super::local_replicas::{LocalReplicas, ShardStopped};
+use super::local_replicas::ShardStopped;
+use super::log_dirs::ReplicaDirs;
 use crate::diagnostics::timeline::TimelineRecorder;
 use crate::kraft::committed_image::{CommittedImages, INBOX_MAX, PublisherMessage};
 use controller::ClusterImage;
@@ -24,7 +25,7 @@ const DELETION_RETRY_BACKOFF: Duration = Duration::from_secs(1);
 /// The task's state.
 pub struct MetadataPublisher<R: Runtime> {
     me: BrokerId,
-    local_replicas: LocalReplicas<R>,
+    replica_dirs: ReplicaDirs<R>,
     /// This broker's epoch, once registered. An image from before the registration may be older than the data
     /// on disk.
     epoch: Option<BrokerEpoch>,
@@ -36,7 +37,8 @@ pub struct MetadataPublisher<R: Runtime> {
     messages: mpsc::Receiver<PublisherMessage>,
     committed: Arc<Snapshot<ClusterImage>>,
     /// The image that handlers see. Invariant: once it has this incarnation, every partition that this broker
-    /// leads in it is open, unless the disk was full; the shard then keeps retrying.
+    /// leads in it is open, unless the disk was full and the shard keeps retrying, or one of several log
+    /// directories is slow or offline.
     published: Arc<Snapshot<ClusterImage>>,
     /// The dynamic request settings derived from that image.
     request_settings: Arc<Snapshot<RequestSettings>>,
@@ -54,17 +56,13 @@ pub struct MetadataPublisher<R: Runtime> {
 impl<R: Runtime> MetadataPublisher<R> {
     /// Creates the task. It publishes the channel's first image, which is empty, until the driver commits
     /// one.
-    pub fn new(
-        me: BrokerId,
-        local_replicas: LocalReplicas<R>,
-        images: CommittedImages,
-    ) -> MetadataPublisher<R> {
+    pub fn new(me: BrokerId, replica_dirs: ReplicaDirs<R>, images: CommittedImages) -> MetadataPublisher<R> {
         let CommittedImages { messages, latest: committed, timeline } = images;
         let empty = ClusterImage::clone(&committed.load());
-        let request_settings = Arc::new(Snapshot::new(request_settings(&empty, &local_replicas.settings)));
+        let request_settings = Arc::new(Snapshot::new(request_settings(&empty, &replica_dirs.settings)));
         MetadataPublisher {
             me,
-            local_replicas,
+            replica_dirs,
             epoch: None,
             caught_up: false,
             joining: None,
@@ -100,19 +98,20 @@ impl<R: Runtime> MetadataPublisher<R> {
     /// Runs until a `Stop` message, until all handles are dropped, or until a shard has stopped.
     pub async fn run(mut self) {
         let mut drained = Vec::with_capacity(INBOX_MAX);
-        let (rt, mut retry_at) = (self.local_replicas.rt.clone(), None);
+        let (rt, mut retry_at) = (self.replica_dirs.rt.clone(), None);
         loop {
-            let is_pending = self.local_replicas.has_pending_renames();
+            let is_pending = self.replica_dirs.has_pending_renames();
             retry_at = is_pending.then(|| retry_at.unwrap_or(rt.now() + DELETION_RETRY_BACKOFF));
             tokio::select! { biased;
                 () = rt.sleep_until(retry_at.unwrap_or_default()), if is_pending => {
                     retry_at = None;
-                    if self.local_replicas.dir.failure.has_failed()
-                        || self.local_replicas.retry_renames().await.is_err()
+                    if self.replica_dirs.dirs.metadata.failure.has_failed()
+                        || self.replica_dirs.retry_renames().await.is_err()
                     {
                         return;
                     }
                 }
+                event = self.replica_dirs.next_event() => if self.replica_dirs.handle(event).is_err() { return },
                 received = self.messages.recv_many(&mut drained, INBOX_MAX) => if received == 0 { return },
             }
             for message in drained.drain(..) {
@@ -127,6 +126,7 @@ impl<R: Runtime> MetadataPublisher<R> {
                         self.joining = Some(done);
                     }
                     PublisherMessage::Stop(done) => {
+                        self.replica_dirs.finish().await;
                         let _ = done.send(());
                         return;
                     }
@@ -159,9 +159,9 @@ impl<R: Runtime> MetadataPublisher<R> {
         }
         self.caught_up |= registered;
         if self.caught_up {
-            self.local_replicas.apply_image(image).await?;
+            self.replica_dirs.apply_image(image).await?;
         }
-        self.request_settings.publish(request_settings(image, &self.local_replicas.settings));
+        self.request_settings.publish(request_settings(image, &self.replica_dirs.settings));
         self.published.publish(image.clone());
         self.image_changed.iter().for_each(|notify| notify.notify_one());
         if registered {

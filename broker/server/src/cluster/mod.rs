@@ -11,6 +11,7 @@ pub(crate) mod forwarding;
 pub(crate) mod ignored_configs;
 pub(crate) mod lifecycle_error;
 pub(crate) mod local_replicas;
+pub(crate) mod log_dirs;
 pub(crate) mod lost_replicas;
 pub(crate) mod metadata_publisher;
 pub(crate) mod producer_id_manager;

@@ -40,7 +40,11 @@ pub(crate) async fn respond(context: &Context, access: &Access, query: &Query) -
         Query::DroppedDeadLetters(group) => {
             Reply::DroppedDeadLetters(context.shares.started().map_or(0, |it| it.dropped_dead_letters(group)))
         }
-        Query::DiskChanges => Reply::DiskChanges(context.space.history()),
+        Query::DiskChanges => {
+            let mut changes = Vec::from_iter(context.dirs.all_online().flat_map(|dir| dir.space.history()));
+            changes.sort_by_key(|(time_ms, _)| *time_ms);
+            Reply::DiskChanges(changes)
+        }
         Query::Timeline(query) => {
             Reply::Timeline(timeline::select(diagnostics.timeline.recorded(), access, query))
         }

@@ -3,25 +3,45 @@
 use super::prometheus::{MetricType, MetricsWriter};
 use crate::context::Context;
 use crate::replication::fetcher::copy_space::copying;
+use crate::storage::log_dirs::DirHandles;
 use client::admin::DiskState;
+use model::PartitionKey;
 use runtime::DiskMetrics;
 
+/// The figures of all directories that are online together.
 pub(super) fn write_space(text: &mut MetricsWriter, context: &Context) {
-    let (state, image) = (context.space.state(), context.image());
-    let (disk, sample) = (state.disk_state(), state.sample);
-    let unopened = context.unopened.count(&image, context.settings.node_id);
-    let paused = if state.admits_copy(0, 0) { 0 } else { copying(&image, context.settings.node_id).count() };
-    let set_aside = context.set_aside.inventory();
+    let (dirs, image, me) = (&context.dirs, context.image(), context.settings.node_id);
+    let sum = |value: &dyn Fn(&DirHandles) -> u64| {
+        dirs.online().map(|(_, dir)| value(dir)).fold(0, u64::saturating_add)
+    };
+    let (disk, unopened) = (dirs.disk_state(), dirs.unopened(&image, me));
+    let is_paused = |key: &PartitionKey| {
+        let dir = dirs.placements.dir_of(*key).and_then(|index| dirs.data[index].online());
+        dir.is_some_and(|dir| !dir.space.state().admits_copy(0, 0))
+    };
+    let paused = copying(&image, me).filter(is_paused).count();
     let gauges = [
         (
             "tidemark_disk_full",
-            "1 while the disk is full and records are rejected.",
+            "1 while a disk is full and records are rejected.",
             (disk == DiskState::Full).into(),
         ),
-        ("tidemark_disk_low", "1 while the disk is almost full or full.", (disk != DiskState::Ok).into()),
-        ("tidemark_disk_size_bytes", "Size of the log directory's file system.", sample.size),
-        ("tidemark_disk_free_bytes", "Free bytes of the log directory's file system.", sample.free),
-        ("tidemark_disk_usable_bytes", "Bytes that records may still use.", state.usable_bytes(sample.free)),
+        ("tidemark_disk_low", "1 while a disk is almost full or full.", (disk != DiskState::Ok).into()),
+        (
+            "tidemark_disk_size_bytes",
+            "Size of the log directories' file systems.",
+            sum(&|dir| dir.space.state().sample.size),
+        ),
+        (
+            "tidemark_disk_free_bytes",
+            "Free bytes of the log directories' file systems.",
+            sum(&|dir| dir.space.state().sample.free),
+        ),
+        (
+            "tidemark_disk_usable_bytes",
+            "Bytes that records may still use.",
+            sum(&|dir| dir.space.usable_bytes()),
+        ),
         (
             "tidemark_replicas_not_open",
             "Replicas of this broker whose logs are not open.",
@@ -35,17 +55,17 @@ pub(super) fn write_space(text: &mut MetricsWriter, context: &Context) {
         (
             "tidemark_set_aside_committed_bytes",
             "Size of the committed records that were set aside because their leader lacks them.",
-            set_aside.committed_bytes(),
+            sum(&|dir| dir.set_aside.inventory().committed_bytes()),
         ),
         (
             "tidemark_set_aside_temporary_bytes",
             "Size of the other records that were set aside, which the broker deletes by itself.",
-            set_aside.temporary_bytes(),
+            sum(&|dir| dir.set_aside.inventory().temporary_bytes()),
         ),
         (
             "tidemark_set_aside_waiting_replicas",
             "Followers that do not replicate because there is no space to set their committed records aside.",
-            context.set_aside.waiting_replicas() as u64,
+            sum(&|dir| dir.set_aside.waiting_replicas() as u64),
         ),
     ];
     for (name, help, value) in gauges.into_iter().filter(|(.., value)| *value < u64::MAX) {
@@ -64,7 +84,7 @@ pub(super) fn write(text: &mut MetricsWriter, disk: &DiskMetrics) {
         help,
         disk.congested_nanos as f64 / 1e9,
     );
-    let help = "Background I/O that the log directory currently allows in flight.";
+    let help = "Background I/O that the log directories currently allow in flight.";
     text.single("tidemark_disk_background_limit_bytes", MetricType::Gauge, help, disk.background_limit);
     // They are gauges in Kafka too.
     if let Some(bytes) = disk.read_bytes {

@@ -11,6 +11,7 @@ mod disk;
 mod groups;
 mod http;
 pub(crate) mod lag;
+mod log_dirs;
 mod memory;
 mod network;
 mod node;
@@ -75,6 +76,7 @@ pub async fn page(
     network::write_errors(&mut text, &context.diagnostics.errors);
     network::write_connections(&mut text, context);
     disk::write_space(&mut text, context);
+    log_dirs::write(&mut text, context);
     scrub::write(&mut text, &context.shards.scrub);
     if let Some(disk) = context.disk_metrics() {
         disk::write(&mut text, &disk);

@@ -2,24 +2,48 @@
 
 use crate::shard::messages::{LogStats, Message, StartVerification, VerificationResult, VerificationStart};
 use crate::shard::scrub::ScrubStats;
+use crate::storage::placements::Placements;
 use model::PartitionKey;
 use protocol::ErrorCode;
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 
-/// The senders of all shards.
+/// The senders of all shards, or of those of one log directory.
 #[derive(Clone)]
 pub struct Shards {
     inboxes: Arc<[mpsc::Sender<Message>]>,
+    /// The number of shards of each directory.
+    per_dir: usize,
+    /// The first shard of each directory; `None` for one that was offline at the start.
+    first_shards: Arc<[Option<usize>]>,
+    placements: Placements,
     /// What the scrub has found in their logs.
     pub scrub: Arc<ScrubStats>,
 }
 
 impl Shards {
-    /// Takes one sender for each shard. There must be at least one.
+    /// Takes one sender for each shard of one directory. There must be at least one.
     pub fn new(inboxes: Vec<mpsc::Sender<Message>>) -> Shards {
-        assert!(!inboxes.is_empty(), "a broker without shards");
-        Shards { inboxes: inboxes.into(), scrub: Arc::default() }
+        Shards::of_dirs(vec![Some(inboxes)], Placements::default())
+    }
+
+    /// Takes the same number of senders for each directory that is online.
+    pub fn of_dirs(dirs: Vec<Option<Vec<mpsc::Sender<Message>>>>, placements: Placements) -> Shards {
+        let per_dir = dirs.iter().flatten().next().map_or(0, Vec::len);
+        assert!(per_dir > 0, "a broker without shards");
+        let (mut inboxes, mut first_shards) = (Vec::new(), Vec::new());
+        for senders in dirs {
+            first_shards.push(senders.is_some().then_some(inboxes.len()));
+            inboxes.extend(senders.into_iter().flatten());
+        }
+        let (inboxes, first_shards) = (inboxes.into(), first_shards.into());
+        Shards { inboxes, per_dir, first_shards, placements, scrub: Arc::default() }
+    }
+
+    /// The shards of one directory, which was online at the start. They get every partition's messages.
+    pub fn of_dir(&self, dir: usize) -> Shards {
+        let first = self.first_shards[dir].expect("the directory has shards");
+        Shards { scrub: self.scrub.clone(), ..Shards::new(self.inboxes[first..][..self.per_dir].to_vec()) }
     }
 
     /// The number of shards.
@@ -27,10 +51,12 @@ impl Shards {
         self.inboxes.len()
     }
 
-    /// The shard that owns `partition`. A topic's partitions are assigned to shards round-robin.
+    /// The shard that owns `partition`. A topic's partitions are assigned to the shards of a directory
+    /// round-robin. Any shard can reject a partition that is in no directory.
     pub fn shard_of(&self, partition: PartitionKey) -> usize {
+        let first = self.placements.dir_of(partition).and_then(|dir| self.first_shards[dir]);
         let topic = u128::from_be_bytes(partition.topic.0.0) as u64;
-        (topic.wrapping_add(partition.index.0 as u64) % self.inboxes.len() as u64) as usize
+        first.unwrap_or(0) + (topic.wrapping_add(partition.index.0 as u64) % self.per_dir as u64) as usize
     }
 
     /// Returns the size, start offset and end offset of every open log.

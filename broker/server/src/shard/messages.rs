@@ -68,6 +68,8 @@ pub enum Message {
     AssignReplica(Box<AssignReplica>),
     /// Remove a replica.
     RemoveReplica(RemoveReplica),
+    /// Take a step of a move to another log directory.
+    Move(PartitionKey, Box<super::replica::moving::MoveStep>),
     /// Check whether a log is open although it is corrupt.
     CheckCorrupt(PartitionKey, oneshot::Sender<bool>),
     /// List the corrupt logs.
@@ -109,6 +111,7 @@ impl Message {
             Message::BeginRepairStep(begin) => Some(begin.partition),
             Message::RemoveReplica(RemoveReplica { partition, .. })
             | Message::Configure(partition, _)
+            | Message::Move(partition, _)
             | Message::Clean { partition, .. } => Some(*partition),
             // A coordinator loads its log up to this offset, which must cover the batches that it has sent.
             Message::ListOffsets(list) => match list.parts[..] {

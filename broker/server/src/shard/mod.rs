@@ -14,8 +14,8 @@
 //! and its clients retry.
 //!
 //! A full disk fails only the append. Any other failed write, and every failed fsync, fails the log
-//! directory: the shard then returns KAFKA_STORAGE_ERROR, the process stops, and the next start runs
-//! recovery.
+//! directory: the shard then returns KAFKA_STORAGE_ERROR, and the next start runs recovery. If the process
+//! continues, an empty shard takes this one's place, so that the directory's files are closed.
 
 pub(crate) mod cleanup;
 pub(crate) mod corruption;
@@ -73,6 +73,8 @@ use replica::corrupt_logs::CorruptLogs;
 use replica::divergent_records::DivergentCopies;
 use replica::fetch_responses::FetchResponses;
 use replica::isr_checks::IsrChecks;
+use replica::messages::FetchAssignment;
+use replica::moving::MovingReplicas;
 use replica::open_queue::OpenQueue;
 use replica::roles::PendingRemovals;
 use runtime::internal::Event;
@@ -115,6 +117,7 @@ pub struct Shard<R: Runtime> {
     corrupt: CorruptLogs,
     repairs: repair::Repairs,
     divergent: DivergentCopies,
+    moving: MovingReplicas,
     others: ShardHandles,
     isr_checks: IsrChecks,
     handovers: Handovers,
@@ -181,6 +184,7 @@ impl<R: Runtime> Shard<R> {
             corrupt: CorruptLogs::new(),
             repairs: repair::Repairs::new(),
             divergent: DivergentCopies::new(),
+            moving: MovingReplicas::default(),
             full: DiskFullReporter::with_monitor(dir.space.clone()),
             others,
             isr_checks: IsrChecks::new(settings.replication, rt.now()),
@@ -193,22 +197,29 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    /// Serves the inbox until a `Stop` message, or until all senders are dropped.
-    pub async fn run(mut self, mut inbox: mpsc::Receiver<Message>) {
-        let rt = self.rt.clone();
+    /// Serves the inbox until a `Stop` message, or until all senders are dropped. Returns the inbox if the
+    /// log directory fails and the process continues.
+    pub async fn run(mut self, mut inbox: mpsc::Receiver<Message>) -> Option<mpsc::Receiver<Message>> {
+        let (rt, failure) = (self.rt.clone(), self.dir.failure.clone());
+        let may_go_offline = !failure.ends_process() && !failure.has_failed();
+        let mut failed = std::pin::pin!(failure.wait());
         let (mut timer, mut received) = (DeadlineTimer::new(&rt), Vec::new());
         loop {
             let (deadline, has_room) = (self.due(), self.operations.len() < OPERATIONS_MAX);
             // Messages wait while any outcome is ready. They cause outcomes, which would otherwise pile up.
             tokio::select! { biased;
+                why = &mut failed, if may_go_offline => {
+                    self.go_offline(why);
+                    return Some(inbox);
+                }
                 () = self.apply_next_outcome() => {}
-                count = inbox.recv_many(&mut received, DRAIN_MAX), if has_room => if count == 0 { return },
+                count = inbox.recv_many(&mut received, DRAIN_MAX), if has_room => if count == 0 { return None },
                 () = timer.until(deadline) => {}
             }
             for message in received.drain(..) {
                 if let Message::Stop(stopped) = message {
                     let _ = stopped.send(Box::pin(self.stop()).await);
-                    return;
+                    return None;
                 }
                 self.receive(message);
             }
@@ -298,7 +309,7 @@ impl<R: Runtime> Shard<R> {
     fn due(&self) -> Instant {
         let isr_check = self.isr_checks.due(self.delayed.purgatory.delayed() > 0);
         let waiting = [self.delayed.purgatory.next_deadline(), self.open_queue.next_try(), isr_check];
-        let kept = [self.tail.due(), self.recovery_points.due(), self.handovers.due()];
+        let kept = [self.tail.due(), self.recovery_points.due(), self.handovers.due(), self.moving.due()];
         let io = [self.log_starts.due(), self.scheduler.due(), self.append_writes.due()];
         let io = io.into_iter().filter(|_| !self.dir.failure.has_failed());
         let always = self.producer_expiry.due().min(self.high_watermarks.due()).min(self.retention.due());
@@ -343,7 +354,7 @@ impl<R: Runtime> Shard<R> {
             Message::Configure(partition, config) => self.configure(partition, *config),
             Message::SetProducerExpiration(ms) => self.producer_expiry.set_expiration(ms),
             Message::ReplicatedData(replicated) => self.receive_replicated(replicated),
-            Message::Produce(_) | Message::RemoveReplica(_) | Message::Stop(_) => {
+            Message::Produce(_) | Message::RemoveReplica(_) | Message::Move(..) | Message::Stop(_) => {
                 unreachable!("the callers serve these")
             }
         }
@@ -355,6 +366,16 @@ impl<R: Runtime> Shard<R> {
             self.open_queue.fail_queued(ErrorCode::KafkaStorageError);
         } else {
             self.open_queue.start(&self.rt, &self.dir, &self.corrupt, now);
+        }
+    }
+
+    /// Responds to the delayed requests and stops the fetches, before the shard is dropped. The senders of
+    /// its other requests see that it has stopped.
+    fn go_offline(&mut self, why: OfflineReason) {
+        self.fail_dir(why);
+        for partition in self.partitions.keys().copied() {
+            self.others.assignments.assign(FetchAssignment { partition, from: None });
+            self.tail.remove(partition);
         }
     }
 

@@ -68,6 +68,9 @@ pub struct Partition<D: Disk> {
     /// Token that is dropped when the log is closed or truncated. After that, other records may have the same
     /// directory name or offsets.
     pub(super) open: Arc<()>,
+    /// The token of a copy in another log directory. Compaction pauses while it lives. It is replaced when
+    /// the log's files change in another way than by appends and removals.
+    pub(super) copy: Weak<()>,
 }
 
 /// Settings and handles common to all partitions of a broker.
@@ -138,6 +141,7 @@ impl<D: Disk> Partition<D> {
             config: config.clone(),
             traffic: traffic.clone(),
             open,
+            copy: Weak::new(),
         };
         let _initial = partition.set_role(role.clone(), now);
         partition
@@ -299,6 +303,7 @@ impl<D: Disk> Partition<D> {
     /// Invalidates all reads in progress, before the log is truncated. Returns their token.
     pub fn invalidate_reads(&mut self) -> Weak<()> {
         self.notify_watchers();
+        self.copy = Weak::new();
         Arc::downgrade(&std::mem::take(&mut self.open))
     }
 

@@ -8,6 +8,7 @@ use super::Partitions;
 use super::corruption::CorruptionReporter;
 use super::handle::Shards;
 use super::messages::Message;
+use crate::storage::log_dir::LogDir;
 use bytes::Bytes;
 use log::{ScrubError, ScrubPosition};
 use model::config::BrokerSettings;
@@ -93,10 +94,10 @@ impl ScrubRequest {
     }
 }
 
-/// Starts the task, unless its rate is 0.
+/// Starts the task of one log directory, unless its rate is 0.
 pub fn start<R: Runtime>(
     rt: &R,
-    disk: R::Disk,
+    dir: &LogDir<R::Disk>,
     settings: &BrokerSettings,
     shards: Shards,
     corruption: CorruptionReporter,
@@ -104,9 +105,13 @@ pub fn start<R: Runtime>(
     let (rate, interval) =
         (settings.scrub_bytes_per_second(), Duration::from_millis(settings.scrub_interval_ms()));
     if rate > 0 {
+        let (disk, failure) = (dir.disk.clone(), dir.failure.clone());
         let scrub = Scrub { rt: rt.clone(), disk, shards, corruption, rate, interval, saved_at: rt.now() };
         rt.spawn_detached("scrub", async move {
-            scrub.run().await;
+            tokio::select! { biased;
+                _ = failure.wait() => {}
+                _ = scrub.run() => {}
+            }
         });
     }
 }

@@ -8,6 +8,7 @@ impl<R: Runtime> Shard<R> {
     /// Fsyncs and closes every log. Returns whether the clean-shutdown file may be written, which it may not
     /// if any log was never opened and recovered.
     pub(super) async fn stop(&mut self) -> bool {
+        self.moving.stop_waiting();
         // Fsync all appends first, so that their requests get responses.
         self.finish_io().await;
         // Number of logs that the next start must recover.

@@ -16,11 +16,12 @@ mod saved_clock;
 mod table;
 mod task;
 
-use super::dir_failure::LogDirFailure;
+use super::dir_failure::{LogDirFailure, dir_failed_error};
 use log::{Directory, JournalReplay, PartitionName, Recovery};
 use model::time::Duration;
 use model::{BrokerEpoch, Instant, Offset, RetentionClock, Timestamp, Uuid};
 use runtime::{DiskError, Runtime};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use task::CheckpointTask;
 use tokio::sync::{SetOnce, mpsc, oneshot};
@@ -76,6 +77,8 @@ enum CheckpointMessage {
     Lifecycle { fact: LifecycleFact, reply: oneshot::Sender<()> },
     CheckpointedState { name: PartitionName, reply: oneshot::Sender<CheckpointedState> },
     Remove { names: Vec<PartitionName>, reply: oneshot::Sender<Result<(), DiskError>> },
+    Adopt { name: PartitionName, log: ClosedLog, reply: oneshot::Sender<Result<(), DiskError>> },
+    Names(oneshot::Sender<BTreeSet<PartitionName>>),
     SkipRecovery(Vec<PartitionName>),
     Close { epoch: BrokerEpoch, reply: oneshot::Sender<bool> },
 }
@@ -91,6 +94,13 @@ pub struct CheckpointedState {
     pub high_watermark: Offset,
     /// The journal to replay after the recovery.
     pub journal: Arc<JournalReplay>,
+}
+
+/// The checkpoint entries of a log that changes its log directory.
+#[derive(Clone, Copy, Debug)]
+pub struct ClosedLog {
+    pub recovery: Recovery,
+    pub high_watermark: Offset,
 }
 
 /// The first multiple of `interval` after `now`. All shards send their high watermarks then, so that one
@@ -147,6 +157,21 @@ impl Checkpoints {
         }
         // No reply means that the broker is stopping and opens no more logs.
         response.await.unwrap_or(Ok(()))
+    }
+
+    /// Durably replaces all entries of the log `name`, which must not be open. Its next opening uses them,
+    /// even after an error.
+    pub async fn adopt(&self, name: PartitionName, log: ClosedLog) -> Result<(), DiskError> {
+        let (reply, response) = oneshot::channel();
+        let _ = self.sender.send(CheckpointMessage::Adopt { name, log, reply }).await;
+        response.await.unwrap_or_else(|_| Err(dir_failed_error()))
+    }
+
+    /// The logs that have an entry.
+    pub async fn names(&self) -> BTreeSet<PartitionName> {
+        let (reply, response) = oneshot::channel();
+        let _ = self.sender.send(CheckpointMessage::Names(reply)).await;
+        response.await.unwrap_or_default()
     }
 
     /// Records that the logs `names` will not be recovered, so they no longer need the journal.

@@ -1,7 +1,8 @@
 //! Log directory failure: after a failed fsync or write, nothing more may be written.
 //!
-//! There is one directory, so there is one flag. The task that hits the error sets it, every writer checks
-//! it, and the broker then exits. It is never cleared within a process.
+//! Each directory has a flag. The task that hits the error sets it, and every writer checks it. It is never
+//! cleared within a process. The flag of the metadata directory ends the process, so it also serves for the
+//! failures of the whole node.
 
 use runtime::{DiskError, DiskErrorKind, OfflineReason};
 use std::sync::Arc;
@@ -14,15 +15,22 @@ pub struct LogDirFailure {
     /// Wakes waiters in arrival order. A `watch` channel's order varies between processes, which would make
     /// simulations nondeterministic.
     reason: Arc<SetOnce<OfflineReason>>,
+    ends_process: bool,
 }
 
 impl LogDirFailure {
     /// Creates the flag for a healthy directory.
-    pub fn new() -> LogDirFailure {
-        LogDirFailure { reason: Arc::new(SetOnce::new()) }
+    pub fn new(ends_process: bool) -> LogDirFailure {
+        LogDirFailure { reason: Arc::new(SetOnce::new()), ends_process }
     }
 
-    /// Marks the directory as failed. Returns true for the first failure, whose reason is the one kept.
+    /// Whether the process exits after this directory's failure.
+    pub fn ends_process(&self) -> bool {
+        self.ends_process
+    }
+
+    /// Marks the directory as failed. The first reason is the one kept. Returns true if this call ends the
+    /// process, which the caller reports.
     pub fn fail(&self, why: OfflineReason) -> bool {
         let is_first = self.reason.set(why).is_ok();
         if is_first && matches!(why, OfflineReason::Damaged | OfflineReason::Unreadable) {
@@ -31,7 +39,7 @@ impl LogDirFailure {
                  of docs/operate/recovery.md in the manual"
             );
         }
-        is_first
+        is_first && self.ends_process
     }
 
     /// Whether the directory has failed.
@@ -52,7 +60,7 @@ impl LogDirFailure {
 
 impl Default for LogDirFailure {
     fn default() -> LogDirFailure {
-        LogDirFailure::new()
+        LogDirFailure::new(true)
     }
 }
 

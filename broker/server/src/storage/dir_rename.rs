@@ -125,6 +125,19 @@ pub async fn rename_dirs<D: Disk>(
     disk.sync_dir(Path::new("")).await
 }
 
+/// Durably gives the directory `from`, which the checkpoints do not describe, an unused name of the
+/// partition `name` for that reason.
+pub async fn retire<D: Disk>(
+    disk: &D,
+    from: &Path,
+    name: &PartitionName,
+    reason: RenameReason,
+) -> Result<(), DiskError> {
+    let renamed_to = free_name(&dirs(disk).await?, name, reason);
+    disk.rename(from, Path::new(&renamed_to)).await?;
+    disk.sync_dir(Path::new("")).await
+}
+
 /// Appends the records that only the journal has. A stray directory may be the last copy of its partition,
 /// and the journal is removed once every log has been opened or renamed.
 async fn replay_journal<D: Disk>(

@@ -1,20 +1,33 @@
-//! Decides whether a broker with a full disk asks to be fenced.
+//! Decides whether a broker gives up the partitions of a full or stalled disk.
 //!
 //! Producers need a leader with space, and a follower without space blocks commits until it leaves the ISR.
-//! The broker therefore asks to be fenced until it has space again. It does not if it is the only replica
-//! with all committed records, because those can still be read, or if offset commits would then fail.
+//! The broker therefore asks to be fenced, or reports the directory as offline, until it has space again. It
+//! does not if it is the only replica with all committed records, because those can still be read, or if
+//! offset commits would then fail.
 
 use controller::{ClusterImage, INTERNAL_TOPICS};
-use model::BrokerId;
 use model::config::{ElectionConfig, Overrides};
+use model::{BrokerId, DirectoryId, PartitionKey};
 
-/// Whether a broker with a full disk should ask to be fenced, according to its image. It should if it shares
-/// an ISR with others or is already fenced, and no replicated partition depends on it alone. Partitions with
-/// one replica are ignored, because no other broker can lead them.
-pub fn should_resign(image: &ClusterImage, me: BrokerId) -> bool {
+/// The replicas on one disk.
+#[derive(Clone, Copy)]
+pub struct DiskReplicas<'a> {
+    pub has: &'a dyn Fn(PartitionKey) -> bool,
+    /// The directory, unless they are all of the broker's replicas.
+    pub directory: Option<DirectoryId>,
+}
+
+impl DiskReplicas<'_> {
+    pub const ALL: DiskReplicas<'static> = DiskReplicas { has: &|_| true, directory: None };
+}
+
+/// Whether a broker should give up the replicas of a full disk, according to its image. It should if they
+/// share an ISR with others or are already given up, and no replicated partition depends on them alone.
+/// Partitions with one replica are ignored, because no other broker can lead them.
+pub fn should_resign(image: &ClusterImage, me: BrokerId, disk: DiskReplicas<'_>) -> bool {
     let Some(broker) = image.broker(me) else { return false };
     let mut shared = false;
-    for key in image.partitions_in_sync_on(me) {
+    for key in image.partitions_in_sync_on(me).filter(|key| (disk.has)(*key)) {
         let Some(partition) = image.partition(key) else { continue };
         if partition.replicas.len() > 1 && partition.isr == [me] {
             return false;
@@ -22,22 +35,31 @@ pub fn should_resign(image: &ClusterImage, me: BrokerId) -> bool {
         shared |= partition.isr.len() > 1;
     }
     let waits_for_me = |key| {
-        let Some(partition) = image.partition(key) else { return false };
+        let Some(partition) = image.partition(key).filter(|_| (disk.has)(key)) else { return false };
         let elected = [&partition.isr, &partition.elr, &partition.last_known_elr];
         partition.replicas.len() > 1 && elected.iter().any(|members| members.contains(&me))
     };
-    (shared || broker.fenced) && !image.partitions_without_leader().any(waits_for_me)
+    let has_resigned = broker.fenced || disk.directory.is_some_and(|id| !broker.has_online(Some(id)));
+    (shared || has_resigned) && !image.partitions_without_leader().any(waits_for_me)
 }
 
 /// Whether a partition of a coordinator has fewer than `min.insync.replicas` without this broker. Disks with
 /// the same load fill up together, and the consumers of such a cluster must still commit offsets.
-pub fn coordinators_need(image: &ClusterImage, me: BrokerId, given: &Overrides) -> bool {
+pub fn coordinators_need(
+    image: &ClusterImage,
+    me: BrokerId,
+    given: &Overrides,
+    disk: DiskReplicas<'_>,
+) -> bool {
     INTERNAL_TOPICS.iter().filter_map(|name| image.topic_named(name)).any(|topic| {
         let min = ElectionConfig::resolve(&image.layers(&topic.name, me, given)).min_insync_replicas as usize;
-        topic.partitions.values().filter(|partition| partition.is_replica(me)).any(|partition| {
-            partition.isr.iter().filter(|id| **id != me).count() < min.min(partition.min_isr_cap())
-                && partition.replicas.len() > 1
-        })
+        let on_disk = topic.partitions.iter().filter(|(index, _)| (disk.has)(topic.key(**index)));
+        on_disk.map(|(_, partition)| partition).filter(|partition| partition.is_replica(me)).any(
+            |partition| {
+                partition.isr.iter().filter(|id| **id != me).count() < min.min(partition.min_isr_cap())
+                    && partition.replicas.len() > 1
+            },
+        )
     })
 }
 

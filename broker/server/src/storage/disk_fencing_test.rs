@@ -45,7 +45,7 @@ fn image_of(topic: &str, fenced: &[i32], partitions: &[PartitionSpec]) -> Cluste
 #[track_caller]
 fn check(expected: bool, fenced: &[i32], partitions: &[PartitionSpec]) {
     let image = image(fenced, partitions);
-    assert_eq!(should_resign(&image, BrokerId(1)), expected, "{fenced:?}, {partitions:?}");
+    assert_eq!(should_resign(&image, BrokerId(1), DiskReplicas::ALL), expected, "{fenced:?}, {partitions:?}");
     assert!(image.end() > Offset(0));
 }
 
@@ -87,14 +87,19 @@ fn fenced_broker_stays_fenced_while_others_lead() {
 
 #[test]
 fn unregistered_broker_does_not_resign() {
-    assert!(!should_resign(&image(&[], &[SHARED]), BrokerId(9)));
+    assert!(!should_resign(&image(&[], &[SHARED]), BrokerId(9), DiskReplicas::ALL));
 }
 
 #[test]
 fn coordinators_need_the_broker_only_to_keep_their_minimum_isr() {
     let given = Overrides::from_iter([("min.insync.replicas".into(), "2".into())]);
     let needs = |topic, isr| {
-        coordinators_need(&image_of(topic, &[], &[(&[1, 2, 3], isr, &[], 2)]), BrokerId(1), &given)
+        coordinators_need(
+            &image_of(topic, &[], &[(&[1, 2, 3], isr, &[], 2)]),
+            BrokerId(1),
+            &given,
+            DiskReplicas::ALL,
+        )
     };
     assert!(!needs("__consumer_offsets", &[1, 2, 3]));
     assert!(needs("__consumer_offsets", &[1, 2]));

@@ -143,6 +143,11 @@ impl DiskSpaceMonitor {
         })
     }
 
+    /// Counts the bytes that a move has written, until a measurement includes them.
+    pub fn count_copy(&self, bytes: u64) {
+        self.published.copied.with(|copied| copied[0] += bytes);
+    }
+
     /// As [`SpaceState::is_short`].
     pub fn is_short(&self) -> bool {
         self.state().is_short()

@@ -10,15 +10,16 @@
 //! cluster are formatted with that file, and a voter with a replaced disk is formatted without it.
 
 use super::bootstrap::{self, CREDENTIAL_BYTES_MAX, CREDENTIALS_MAX};
+use super::dir_survey::metadata_partition as metadata;
+use super::format_all::format_directories;
 use super::initial_features::InitialFeatures;
 use super::initial_voters::{self, InitialControllers};
 use crate::error::StartError;
 use bytes::Bytes;
-use controller::METADATA_TOPIC;
 use log::{Directory, MetaProperties, PartitionName};
 use model::config::BrokerSettings;
 use model::security::ScramMechanism;
-use model::{ClusterId, DirectoryId, PartitionIndex, Timestamp, Uuid};
+use model::{ClusterId, DirectoryId, Timestamp, Uuid};
 use raft::{ELECTION_FILE_NAME, ElectionState};
 use records::control::VotersRecord;
 use runtime::{Disk, DiskErrorKind, EntryKind, Runtime};
@@ -52,7 +53,7 @@ pub enum Formatted {
     Before(MetaProperties),
 }
 
-/// Durably formats the runtime's data directory for the node that `settings` describe. The cluster ID is
+/// Durably formats the data directories of the node that `settings` describe. The cluster ID is
 /// `settings.cluster_id`, or a random one for a single-node cluster. After an error or a crash, the directory
 /// is either formatted or can be formatted again.
 pub async fn format<R: Runtime>(
@@ -87,6 +88,20 @@ pub async fn format_with_quorum<R: Runtime>(
 
 /// As [`format_with_quorum`], with the feature levels of a new cluster.
 pub async fn format_with_features<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    formatting: Formatting,
+    users: &[ScramUser],
+    initial: Option<&InitialControllers>,
+    features: &InitialFeatures,
+) -> Result<Formatted, StartError> {
+    let all = format_directories(rt, settings, formatting, users, initial, features).await?;
+    let own = all.into_iter().find(|(path, _)| path == settings.metadata_dir());
+    Ok(own.expect("every node has a metadata directory").1)
+}
+
+/// Formats the directory with the metadata log.
+pub(super) async fn format_metadata_dir<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
     formatting: Formatting,
@@ -269,7 +284,7 @@ async fn reject_foreign_data<D: Disk>(disk: &D, is_rewritten: fn(&str) -> bool) 
     Ok(())
 }
 
-fn meta_properties<R: Runtime>(rt: &R, settings: &BrokerSettings) -> MetaProperties {
+pub(super) fn meta_properties<R: Runtime>(rt: &R, settings: &BrokerSettings) -> MetaProperties {
     MetaProperties {
         cluster: settings.cluster_id.clone().unwrap_or_else(|| random_cluster_id(|| rt.draw())),
         node: settings.node_id,
@@ -285,10 +300,6 @@ pub fn random_cluster_id(mut random: impl FnMut() -> u64) -> ClusterId {
             return ClusterId(id.into());
         }
     }
-}
-
-fn metadata() -> PartitionName {
-    PartitionName::new(METADATA_TOPIC, PartitionIndex(0))
 }
 
 /// Writes the election state of a voter that has never voted.

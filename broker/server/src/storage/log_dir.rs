@@ -6,6 +6,7 @@ use super::dir_failure::LogDirFailure;
 use super::disk_space::DiskSpaceMonitor;
 use super::disk_stall::{DiskStall, StallWatch};
 use super::journal::{DiskHealth, Journal};
+use super::set_aside::accepted_losses::AcceptedLosses;
 use super::set_aside::{SetAside, SetAsideHandles};
 use super::unopened_logs::UnopenedLogs;
 use crate::support::fd_permits::FdPermits;
@@ -40,12 +41,13 @@ pub struct LogDir<D: Disk> {
 }
 
 impl<D: Disk> LogDir<D> {
-    /// Starts the tasks.
+    /// Starts the tasks. `settings` must have the size of the journal for this directory.
     pub fn start<R: Runtime<Disk = D>>(
         rt: &R,
         settings: &BrokerSettings,
         OpenDirectory { disk, directory, failure, space }: OpenDirectory<D>,
         fd_permits: FdPermits,
+        accepted_losses: AcceptedLosses,
     ) -> LogDir<D> {
         let every = Duration::from_millis(settings.replication.high_watermark_every_ms);
         let first_journal_file = directory.journal().next_number();
@@ -55,9 +57,7 @@ impl<D: Disk> LogDir<D> {
         let stall =
             StallWatch::new(DiskStall::default(), Duration::from_millis(settings.replication.lag_ms_max));
         let health = DiskHealth { failure: failure.clone(), space: space.clone(), stall: stall.clone() };
-        let mut limited = settings.clone();
-        limited.journal_bytes = space.journal_bytes();
-        let journal = Journal::start(rt, disk.clone(), first_journal_file, &limited, health);
+        let journal = Journal::start(rt, disk.clone(), first_journal_file, settings, health);
 
         let deleter = DirDeleter::start(rt, disk.clone(), failure.clone());
         let for_set_aside = SetAsideHandles {
@@ -66,8 +66,10 @@ impl<D: Disk> LogDir<D> {
             dir_deleter: deleter.clone(),
             fd_permits: fd_permits.clone(),
         };
-        let (set_aside, unopened) =
-            (SetAside::start(rt, disk.clone(), settings, for_set_aside), UnopenedLogs::default());
+        let (set_aside, unopened) = (
+            SetAside::start(rt, disk.clone(), settings, for_set_aside, accepted_losses),
+            UnopenedLogs::default(),
+        );
         LogDir { disk, journal, checkpoints, space, failure, stall, deleter, set_aside, unopened, fd_permits }
     }
 }

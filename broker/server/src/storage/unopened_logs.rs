@@ -34,6 +34,10 @@ impl UnopenedLogs {
         self.0.with(|keys| keys.remove(&key));
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.0.with(|keys| keys.is_empty())
+    }
+
     /// Counts the replicas that `image` has. The shards open a new partition before it is published.
     pub fn count(&self, image: &ClusterImage, me: BrokerId) -> UnopenedCounts {
         let keys: Vec<PartitionKey> = self.0.with(|keys| keys.iter().copied().collect());

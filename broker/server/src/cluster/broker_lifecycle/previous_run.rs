@@ -1,4 +1,4 @@
-//! Compares the log directory with the broker's previous registration, and reports incomplete replicas.
+//! Compares the log directories with the broker's previous registration, and reports incomplete replicas.
 //!
 //! | the registered incarnation | the replicas |
 //! |---|---|
@@ -9,6 +9,9 @@
 //! A copy from the registered incarnation's lifetime looks like the second case, so a kill is no proof that
 //! the replicas are complete. The last case is recorded on disk before the registration replaces its
 //! evidence, and is reported before the broker is unfenced.
+//!
+//! The first case needs all directories. If one is offline or new, or they disagree, the second case applies,
+//! and the third to each directory that is older.
 
 use super::{Lifecycle, RETRY_BACKOFF};
 use crate::cluster::controller_channel::ControllerTarget;
@@ -18,50 +21,79 @@ use controller::{BrokerRegistration, ClusterImage};
 use log::{IncompleteReplicas, PartitionName, Registrations};
 use model::{BrokerEpoch, BrokerId, PartitionKey, Uuid};
 use runtime::Runtime;
+use std::collections::{BTreeMap, BTreeSet};
 use tracing::warn;
 
-/// What the log directory knows about earlier processes.
+/// What the log directories know about earlier processes.
 #[derive(Debug, Default)]
 pub struct PreviousRun {
-    pub registrations: Registrations,
+    /// For each entry of `log.dirs`; `None` for an offline one.
+    pub registrations: Vec<Option<Registrations>>,
     /// Whether the last registered process was killed, and the page cache seems to have kept its writes.
     pub was_killed: bool,
-    /// The replicas that are not reported yet.
-    pub incomplete: Option<IncompleteReplicas>,
+    /// The replicas that are not reported yet, by their directory's position.
+    pub incomplete: BTreeMap<usize, IncompleteReplicas>,
+}
+
+impl PreviousRun {
+    /// Whether a directory is offline, or has no record of a registration.
+    pub fn have_dirs_changed(&self) -> bool {
+        self.registrations.iter().any(|known| known.as_ref().is_none_or(|known| known.epoch.is_none()))
+    }
+}
+
+/// The last registration, if all directories are online and agree on it.
+fn agreed(all: &[Option<Registrations>]) -> Option<(BrokerEpoch, &Registrations)> {
+    let first = all.first()?.as_ref()?;
+    let agrees = |known: &Registrations| (known.epoch, known.unclean) == (first.epoch, first.unclean);
+    all.iter().all(|known| known.as_ref().is_some_and(agrees)).then_some((first.epoch?, first))
 }
 
 impl<R: Runtime> Lifecycle<R> {
     /// Registers the broker if its clean shutdown counts, and returns the new epoch. Otherwise finds out
-    /// whether the directory was rolled back. Only the first call does anything.
+    /// whether a directory was rolled back. Only the first call does anything.
     pub(super) async fn check_previous_run(&mut self) -> Result<Option<BrokerEpoch>, LifecycleError> {
-        let known = std::mem::take(&mut self.previous.registrations);
-        let Some(own_epoch) = known.epoch else { return Ok(None) };
-        if let Some(incarnation) = known.unclean {
-            // With the epoch, the controller waits for absent replicas no longer than Kafka would.
-            let (endpoints, previous_epoch) = (Vec::new(), self.previous.was_killed.then_some(own_epoch));
-            let lookup =
-                BrokerRegistration { incarnation, endpoints, previous_epoch, ..self.registration.clone() };
-            if self.retry_until_accepted(&lookup).await?.is_some() {
-                return Ok(None);
-            }
-        } else if self.previous.incomplete.is_none() {
-            let clean =
-                BrokerRegistration { previous_epoch: known.clean_epoch(), ..self.registration.clone() };
-            if let Some(epoch) = self.retry_until_accepted(&clean).await? {
-                return Ok(Some(epoch));
-            }
+        let all = std::mem::take(&mut self.previous.registrations);
+        if all.iter().flatten().all(|known| known.epoch.is_none()) {
+            return Ok(None);
         }
-        let registered = self.read_registration().await;
-        if let Some((registered_epoch, _)) = registered.filter(|(epoch, id)| known.precedes(*epoch, *id)) {
+        // A directory that has failed since the start may have a replica that the others would create anew.
+        match agreed(&all).filter(|_| self.dirs.online().count() == all.len()) {
+            Some((own_epoch, &Registrations { unclean: Some(incarnation), .. })) => {
+                // With the epoch, the controller waits for absent replicas no longer than Kafka would.
+                let (endpoints, previous_epoch) = (Vec::new(), self.previous.was_killed.then_some(own_epoch));
+                let lookup = BrokerRegistration {
+                    incarnation,
+                    endpoints,
+                    previous_epoch,
+                    ..self.registration.clone()
+                };
+                if self.retry_until_accepted(&lookup).await?.is_some() {
+                    return Ok(None);
+                }
+            }
+            Some((_, known)) if self.previous.incomplete.is_empty() => {
+                let clean =
+                    BrokerRegistration { previous_epoch: known.clean_epoch(), ..self.registration.clone() };
+                if let Some(epoch) = self.retry_until_accepted(&clean).await? {
+                    return Ok(Some(epoch));
+                }
+            }
+            _ => {}
+        }
+        let Some((registered_epoch, incarnation)) = self.read_registration().await else { return Ok(None) };
+        for (index, dir) in self.dirs.online() {
+            let known = all[index].as_ref().filter(|known| known.precedes(registered_epoch, incarnation));
+            let Some(own_epoch) = known.and_then(|known| known.epoch) else { continue };
+            let cause = if all.len() > 1 { "it was offline during that run, or " } else { "" };
             warn!(
-                %own_epoch,
-                %registered_epoch,
-                "log.dirs is older than this broker's last registration, so it was restored from a copy. Its \
-                 replicas are incomplete until they have caught up, and a partition without another replica \
-                 has lost its later records"
+                dir = self.dirs.data[index].path, %own_epoch, %registered_epoch,
+                "log.dirs is older than this broker's last registration, so {cause}it was restored from a copy. \
+                 Its replicas are incomplete until they have caught up. After a restore, a partition without \
+                 another replica has lost its later records"
             );
-            self.previous.incomplete = Some(IncompleteReplicas::All);
-            self.checkpoints.record_rollback().await;
+            self.previous.incomplete.insert(index, IncompleteReplicas::All);
+            dir.checkpoints.record_rollback().await;
         }
         Ok(None)
     }
@@ -84,8 +116,19 @@ impl<R: Runtime> Lifecycle<R> {
     /// Reports the incomplete replicas, which the controller then marks until they have caught up. The broker
     /// has applied its registration and is still fenced. Returns false if its epoch becomes stale first.
     pub(super) async fn report_incomplete(&mut self) -> bool {
-        let Some(incomplete) = &self.previous.incomplete else { return true };
-        let keys = replicated(&self.published.load(), self.registration.id, incomplete);
+        let recreated = self.dirs.recreated.with(|keys| keys.clone());
+        if self.previous.incomplete.is_empty() && recreated.is_empty() {
+            return true;
+        }
+        let (placed, incomplete) = (self.dirs.placements.load(), &self.previous.incomplete);
+        let is_listed =
+            |key, name: &PartitionName, (index, listed): (&usize, &IncompleteReplicas)| match listed {
+                IncompleteReplicas::All => placed.dir_of(key) == Some(*index),
+                IncompleteReplicas::Listed(names) => names.contains(name),
+            };
+        let keys = replicated(&self.published.load(), self.registration.id, |key, name| {
+            recreated.contains(&key) || incomplete.iter().any(|listed| is_listed(key, name, listed))
+        });
         let began = self.rt.now();
         let mut chunks = keys.chunks(REQUEST_PARTITIONS_MAX).peekable();
         while let Some(keys) = chunks.peek() {
@@ -95,8 +138,11 @@ impl<R: Runtime> Lifecycle<R> {
                 Err(failed) => self.pause(&failed.why(), self.backoff(RETRY_BACKOFF, began)).await,
             }
         }
-        self.previous.incomplete = None;
-        self.checkpoints.record_reported().await;
+        self.previous.incomplete.clear();
+        self.dirs.recreated.with(BTreeSet::clear);
+        for (_, dir) in self.dirs.online() {
+            dir.checkpoints.record_reported().await;
+        }
         true
     }
 
@@ -119,11 +165,17 @@ impl<R: Runtime> Lifecycle<R> {
 }
 
 /// The partitions with an incomplete replica on `me` and another replica elsewhere.
-fn replicated(image: &ClusterImage, me: BrokerId, incomplete: &IncompleteReplicas) -> Vec<PartitionKey> {
+fn replicated(
+    image: &ClusterImage,
+    me: BrokerId,
+    is_incomplete: impl Fn(PartitionKey, &PartitionName) -> bool,
+) -> Vec<PartitionKey> {
     let mut keys = Vec::new();
     for topic in image.topics() {
         let own = topic.partitions.iter().filter(|(_, it)| it.is_replica(me) && it.replicas.len() > 1);
-        let listed = own.filter(|(index, _)| incomplete.contains(&PartitionName::new(&*topic.name, **index)));
+        let listed = own.filter(|(index, _)| {
+            is_incomplete(topic.key(**index), &PartitionName::new(&*topic.name, **index))
+        });
         keys.extend(listed.map(|(index, _)| topic.key(*index)));
     }
     keys

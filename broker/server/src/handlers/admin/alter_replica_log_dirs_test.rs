@@ -1,4 +1,4 @@
-//! Tests for moving replicas to the broker's own log directory and to an unknown one.
+//! Tests which moves are accepted, and the error codes of the others.
 
 use super::*;
 use crate::support::test_image::image;
@@ -19,7 +19,12 @@ fn error_codes(me: i32, dirs: &[(&str, Partitions<'_>)]) -> Vec<(String, i32, i1
     };
     let request = AlterReplicaLogDirsRequest { dirs: dirs.iter().map(dir).collect() };
     let mut error_codes = Vec::new();
-    for topic in results(&image(), BrokerId(me), "/data", &request) {
+    let start_move = |path: &str, name| {
+        let target = (path == "/data").then_some(Target { index: 0, is_online: true, is_cordoned: false });
+        let (key, target) = check_target(&image(), &name, target)?;
+        check_replica(target, image().partition(key).unwrap().is_replica(model::BrokerId(me)), Some(0))
+    };
+    for topic in results(&request, start_move) {
         let error = |it: &AlterReplicaLogDirPartitionResult| {
             (topic.topic_name.clone(), it.partition_index, it.error_code)
         };
@@ -37,7 +42,6 @@ fn error_code(me: i32, path: &str, topic: &str, partition: i32) -> ErrorCode {
 #[test]
 fn only_the_brokers_own_log_dir_is_accepted() {
     assert_eq!(error_code(1, "/data", "a", 0), ErrorCode::None);
-    assert_eq!(error_code(1, "/data/", "a", 0), ErrorCode::None);
     assert_eq!(error_code(1, "/other", "a", 0), ErrorCode::LogDirNotFound);
     assert_eq!(error_code(1, "data", "a", 0), ErrorCode::LogDirNotFound);
 }
@@ -58,4 +62,20 @@ fn duplicate_partition_gets_one_result_for_its_last_entry() {
     let reported = error_codes(1, &[("/data", &[("b", &[0]), ("a", &[1, 0])]), ("/other", &[("a", &[1])])]);
     let expected = [("a".to_owned(), 0, found), ("a".to_owned(), 1, missing), ("b".to_owned(), 0, found)];
     assert_eq!(reported, expected);
+}
+
+#[test]
+fn offline_and_cordoned_directories_take_no_replica() {
+    let (usable, name) = (
+        Target { index: 1, is_online: true, is_cordoned: false },
+        PartitionName::new("a", PartitionIndex(0)),
+    );
+    let offline = check_target(&image(), &name, Some(Target { is_online: false, ..usable }));
+    assert_eq!(offline.unwrap_err(), ErrorCode::KafkaStorageError);
+    assert_eq!(check_replica(usable, true, None), Err(ErrorCode::KafkaStorageError));
+    let cordoned = Target { is_cordoned: true, ..usable };
+    assert_eq!(check_replica(cordoned, true, Some(0)), Err(ErrorCode::InvalidReplicaAssignment));
+    assert_eq!(check_replica(cordoned, false, None), Err(ErrorCode::InvalidReplicaAssignment));
+    // This cancels a move out of the directory.
+    assert_eq!(check_replica(cordoned, true, Some(1)), Ok(()));
 }

@@ -1,27 +1,36 @@
-//! DescribeLogDirs (key 35): describes this broker's data directory and the size of each log in it (KIP-113).
+//! DescribeLogDirs (key 35): describes this broker's log directories and the size of each log in them
+//! (KIP-113).
 //!
 //! * Versions 1 to 5. A null topic list selects all topics. Partitions that are not on this broker are
 //!   omitted.
-//! * There is one directory, reported by its absolute path, so there are no future replicas. From version 4
+//! * A directory is reported by its absolute path. An offline one has KAFKA_STORAGE_ERROR. From version 4
 //!   on, the response has the disk's total and usable bytes (KIP-827), or -1 if they are unknown. The
 //!   usable bytes exclude the reserve, and are 0 while the disk is full.
-//! * A log's offset lag is the distance from its end to the high watermark that this broker knows.
+//! * A log's offset lag is the distance from its end to the high watermark that this broker knows. A future
+//!   replica's lag is the distance to the end of its original.
 //! * The response to an empty topic list also has the corrupt logs, in a tagged field.
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use crate::shard::messages::LogStats;
 use crate::shard::repair::plan::Obstacle;
+use crate::storage::disk_state::Sample;
+use crate::storage::log_dirs::DirHandles;
+use crate::storage::moves::Move;
 use controller::ClusterImage;
-use model::PartitionIndex;
+use model::time::Duration;
+use model::{PartitionIndex, PartitionKey};
+use protocol::ErrorCode;
 use protocol::messages::describe_corrupt_logs::{CorruptLog, DescribeCorruptLogsResponse, obstacle};
 use protocol::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResult,
     DescribeLogDirsTopic,
 };
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::sync::Arc;
+
+/// Maximum wait for a disk to report its size.
+const MEASURE_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
@@ -30,20 +39,36 @@ pub(crate) async fn apply(
 ) -> Result<Outcome, RequestError> {
     let named = request.topics.as_deref().unwrap_or_default();
     check_entry_count(named.iter().map(|topic| topic.partitions.len()))?;
-    let measured = context.shards.measure().await;
-    let (size, free) = context.disk_bytes().await;
-    let directory = DescribeLogDirsResult {
-        log_dir: absolute(&context.settings.log_dirs[0]),
-        topics: topics(&context.image(), &measured, request.topics.as_deref()),
-        total_bytes: i64::try_from(size).unwrap_or(-1),
-        usable_bytes: i64::try_from(context.space.state().usable_bytes(free)).unwrap_or(-1),
-        ..DescribeLogDirsResult::default()
-    };
-    let mut response = DescribeCorruptLogsResponse { results: vec![directory], ..Default::default() };
+    let dirs = &context.dirs;
+    // A replica that moves meanwhile is listed by at least one of these steps.
+    let moves = Vec::from_iter((0..dirs.data.len()).map(|index| dirs.moves.to(index)));
+    let mut measured = Vec::new();
+    for (index, dir) in dirs.data.iter().enumerate() {
+        let is_online = dir.online().is_some();
+        measured.push(if is_online { context.shards.of_dir(index).measure().await } else { Vec::new() });
+    }
+    let (image, placed) = (context.image(), dirs.placements.load());
+    let (cordons, mut results) = (dirs.cordons(&image, &context.settings), Vec::new());
+    let by_dir = logs_by_dir(&measured, &moves, |key| placed.dir_of(key));
+    for ((data, logs), is_cordoned) in dirs.data.iter().zip(by_dir).zip(cordons) {
+        let mut result =
+            DescribeLogDirsResult { log_dir: data.path.clone(), ..DescribeLogDirsResult::default() };
+        if let Some(dir) = data.online() {
+            let (size, free) = disk_bytes(context, dir).await;
+            result.total_bytes = i64::try_from(size).unwrap_or(-1);
+            result.usable_bytes = i64::try_from(dir.space.state().usable_bytes(free)).unwrap_or(-1);
+            (result.topics, result.is_cordoned) =
+                (topics(&image, &logs, request.topics.as_deref()), is_cordoned);
+        } else {
+            result.error_code = ErrorCode::KafkaStorageError as i16;
+        }
+        results.push(result);
+    }
+    let mut response = DescribeCorruptLogsResponse { results, ..Default::default() };
     // Some clients reject tagged fields, so they must not get one for an ordinary request.
     if request.topics.is_some() && named.is_empty() {
-        let image = context.image();
-        response.corrupt_logs = measured.iter().filter_map(|log| corrupt_log(&image, log)).collect();
+        response.corrupt_logs =
+            measured.iter().flatten().filter_map(|log| corrupt_log(&image, log)).collect();
     }
     Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
 }
@@ -60,15 +85,58 @@ fn corrupt_log(image: &ClusterImage, log: &LogStats) -> Option<CorruptLog> {
     Some(CorruptLog { topic, partition_index: log.partition.index.0, obstacle })
 }
 
-/// The absolute path of a directory, which does not depend on where a tool runs.
-pub(crate) fn absolute(dir: &Path) -> String {
-    std::path::absolute(dir).as_deref().unwrap_or(dir).display().to_string()
+/// The total and free bytes of a directory's disk, or the last measurement if it does not respond.
+async fn disk_bytes(context: &Context, dir: &DirHandles) -> (u64, u64) {
+    if !dir.stall.is_stalled(context.now()) {
+        tokio::select! { biased;
+            bytes = dir.measure() => return bytes,
+            () = context.sleep_until(context.now() + MEASURE_TIMEOUT) => {}
+        }
+    }
+    let Sample { size, free, .. } = dir.space.state().sample;
+    (size, free)
+}
+
+/// A replica or its unfinished copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct DescribedLog {
+    key: PartitionKey,
+    bytes: u64,
+    lag: u64,
+    is_future: bool,
+}
+
+/// The logs of each directory. Every moving replica has one current log, also while no shard has it.
+fn logs_by_dir(
+    measured: &[Vec<LogStats>],
+    moves: &[BTreeMap<PartitionKey, Move>],
+    dir_of: impl Fn(PartitionKey) -> Option<usize>,
+) -> Vec<Vec<DescribedLog>> {
+    let (mut by_dir, mut ends) = (vec![Vec::new(); measured.len()], BTreeMap::new());
+    for log in measured.iter().flatten() {
+        if let Some(dir) = dir_of(log.partition).filter(|_| ends.insert(log.partition, log.end.0).is_none()) {
+            by_dir[dir].push(DescribedLog {
+                key: log.partition,
+                bytes: log.bytes,
+                lag: log.lag(),
+                is_future: false,
+            });
+        }
+    }
+    for (key, Move { target, bytes, end, .. }) in moves.iter().flatten() {
+        let (Some(dir), original) = (dir_of(*key), ends.get(key)) else { continue };
+        let lag = original.map_or(0, |original| (original.0 - end.0).max(0).unsigned_abs());
+        let log = DescribedLog { key: *key, bytes: *bytes, lag, is_future: false };
+        by_dir[dir].extend(original.is_none().then_some(log));
+        by_dir[*target].extend((dir != *target).then_some(DescribedLog { is_future: true, ..log }));
+    }
+    by_dir
 }
 
 /// The requested logs, grouped by topic.
 fn topics<'a>(
     image: &'a ClusterImage,
-    measured: &[LogStats],
+    logs: &[DescribedLog],
     requested: Option<&'a [DescribableLogDirTopic]>,
 ) -> Vec<DescribeLogDirsTopic> {
     let names = |topic: &'a DescribableLogDirTopic| {
@@ -76,8 +144,7 @@ fn topics<'a>(
     };
     let requested: Option<BTreeSet<_>> = requested.map(|topics| topics.iter().flat_map(names).collect());
     let mut by_topic: BTreeMap<String, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
-    for log in measured {
-        let LogStats { partition, bytes, .. } = log;
+    for DescribedLog { key: partition, bytes, lag, is_future } in logs {
         let Some(topic) = image.topic(partition.topic) else { continue };
         if requested.as_ref().is_some_and(|requested| !requested.contains(&(&*topic.name, partition.index))) {
             continue;
@@ -85,8 +152,8 @@ fn topics<'a>(
         by_topic.entry(topic.name.to_string()).or_default().push(DescribeLogDirsPartition {
             partition_index: partition.index.0,
             partition_size: i64::try_from(*bytes).unwrap_or(i64::MAX),
-            offset_lag: i64::try_from(log.lag()).unwrap_or(i64::MAX),
-            is_future_key: false,
+            offset_lag: i64::try_from(*lag).unwrap_or(i64::MAX),
+            is_future_key: *is_future,
         });
     }
     let topic = |(name, mut partitions): (String, Vec<DescribeLogDirsPartition>)| {

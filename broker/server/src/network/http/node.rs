@@ -98,9 +98,9 @@ impl<R: Runtime> http::Node for HttpNode<R> {
 
     fn storage_health(&self) -> StorageHealth {
         let context = &self.context;
-        let unopened = context.unopened.count(&context.image(), context.settings.node_id);
+        let unopened = context.dirs.unopened(&context.image(), context.settings.node_id);
         StorageHealth {
-            disk: Some(context.space.state().disk_state()),
+            disk: Some(context.dirs.disk_state()),
             leaders_not_open: unopened.leaders,
             followers_not_open: unopened.followers,
         }

@@ -1,5 +1,5 @@
-//! Replica fetcher manager: up to `num.replica.fetchers` fetchers for each broker that leads a partition
-//! followed here. Each is a task with one connection.
+//! Replica fetcher manager of one log directory: up to `num.replica.fetchers` fetchers for each broker that
+//! leads a partition followed there. Each is a task with one connection.
 //!
 //! ```text
 //! shards ──assignment──▶ manager ──▶ fetcher for broker 1 ──Fetch──▶ broker 1
@@ -28,7 +28,7 @@ use crate::support::node_client::NodeClient;
 use crate::support::node_security::NodeSecurity;
 use controller::ClusterImage;
 use model::config::{BrokerSettings, RequestSettings};
-use model::{BrokerEpoch, BrokerId, PartitionKey};
+use model::{BrokerEpoch, BrokerId, DirectoryId, PartitionKey};
 use replica_fetcher::{PositionUpdate, ReplicaFetcher};
 use routes::{FetcherId, Routes};
 use runtime::Runtime;
@@ -53,8 +53,19 @@ pub struct Cluster {
     pub image: Arc<Snapshot<ClusterImage>>,
     /// The dynamic settings derived from the image.
     pub request_settings: Arc<Snapshot<RequestSettings>>,
-    /// The space of this broker's disk.
+    /// The space of the log directory that the task serves.
     pub space: DiskSpaceMonitor,
+    /// The directories that this broker has opened.
+    pub directories: Vec<DirectoryId>,
+}
+
+impl Cluster {
+    /// The directories that this broker has reported as offline. Their replicas must not join an ISR.
+    fn offline_directories(&self, image: &ClusterImage) -> Vec<DirectoryId> {
+        let registered = image.broker(self.settings.node_id).filter(|it| it.epoch == *self.epoch.load());
+        let is_offline = |id: &DirectoryId| registered.is_some_and(|broker| !broker.has_online(Some(*id)));
+        self.directories.iter().copied().filter(is_offline).collect()
+    }
 }
 
 /// The task that routes assignments to the fetchers.
@@ -66,6 +77,8 @@ struct FetcherManager<R: Runtime> {
     quotas: Quotas,
     senders: BTreeMap<FetcherId, mpsc::UnboundedSender<PositionUpdate>>,
     routes: Routes,
+    /// The offline directories as of the fetchers' start.
+    offline: Vec<DirectoryId>,
 }
 
 /// Starts the manager, which runs until all senders are dropped. `image_changed` wakes it after each new
@@ -80,8 +93,16 @@ pub fn start<R: Runtime>(
     image_changed: Arc<Notify>,
 ) {
     let (senders, routes) = (BTreeMap::new(), Routes::new(cluster.request_settings.load().fetchers()));
-    let manager =
-        FetcherManager { rt: rt.clone(), cluster, shards, suspect_leaders, quotas, senders, routes };
+    let manager = FetcherManager {
+        rt: rt.clone(),
+        cluster,
+        shards,
+        suspect_leaders,
+        quotas,
+        senders,
+        routes,
+        offline: Vec::new(),
+    };
     rt.spawn_detached("fetchers", manager.run(receiver, image_changed));
 }
 
@@ -105,13 +126,15 @@ impl<R: Runtime> FetcherManager<R> {
         }
     }
 
-    /// Replaces all fetchers if `num.replica.fetchers` has changed. Only the shards know the current
-    /// positions.
+    /// Replaces all fetchers if `num.replica.fetchers` or the offline directories have changed, which gives
+    /// them new sessions. Only the shards know the current positions.
     async fn resize(&mut self) {
         let fetchers = self.cluster.request_settings.load().fetchers();
-        if fetchers == self.routes.fetchers() {
+        let offline = self.cluster.offline_directories(&self.cluster.image.load());
+        if fetchers == self.routes.fetchers() && offline == self.offline {
             return;
         }
+        self.offline = offline;
         self.routes = Routes::new(fetchers);
         self.senders.clear();
         for shard in 0..self.shards.count() {

@@ -25,7 +25,7 @@ use model::{Instant, Offset, PartitionKey, Timestamp};
 use runtime::internal::Event;
 use runtime::{Disk, OfflineReason, Runtime};
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use tokio::sync::{SetOnce, mpsc, oneshot};
 use tracing::{error, warn};
 
@@ -103,7 +103,12 @@ impl<R: Runtime> Shard<R> {
         for (key, partition) in
             self.partitions.iter().filter(|(_, partition)| partition.config.cleanup.compact)
         {
-            if partition.log.is_truncating() || self.cleaning.covers(*key) || self.repairs.contains_key(key) {
+            let is_moving = partition.copy.strong_count() > 0;
+            if partition.log.is_truncating()
+                || is_moving
+                || self.cleaning.covers(*key)
+                || self.repairs.contains_key(key)
+            {
                 continue;
             }
             let when = when(&partition.config);
@@ -131,7 +136,7 @@ impl<R: Runtime> Shard<R> {
             return None;
         }
         let now = self.retention_time();
-        let partition = self.partitions.get_mut(&key)?;
+        let partition = self.partitions.get_mut(&key).filter(|it| it.copy.strong_count() == 0)?;
         // The log may have been truncated since the cleaner chose `up_to`.
         if partition.last_stable_offset() < up_to {
             return None;
@@ -162,6 +167,7 @@ impl<R: Runtime> Shard<R> {
 
     /// Records that a job has begun to work on the log's sealed segments.
     pub(crate) fn begin_compaction_job(&mut self, key: PartitionKey, rate: IoRateLimit) -> CompactionHost<R> {
+        self.partitions.get_mut(&key).expect("checked by the caller").copy = Weak::new();
         let cancelled = Arc::new(SetOnce::new());
         let throttler = IoThrottler::new(self.rt.clone(), rate, cancelled.clone());
         let (dir_failure, shard) = (self.dir.failure.clone(), self.cleaning.sender.clone());

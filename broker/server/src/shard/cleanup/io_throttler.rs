@@ -51,8 +51,12 @@ impl IoRateLimit {
         IoRateLimit(Arc::new(SharedLimit { rate: Box::new(rate), totals: Locked::new(Totals::default()) }))
     }
 
+    pub(crate) fn bytes_per_second(&self) -> f64 {
+        (self.0.rate)()
+    }
+
     /// Adds `bytes`, and returns the new total.
-    fn charge(&self, bytes: u64) -> f64 {
+    pub(crate) fn charge(&self, bytes: u64) -> f64 {
         self.0.totals.with(|totals| {
             totals.transferred += bytes as f64;
             totals.transferred
@@ -60,7 +64,7 @@ impl IoRateLimit {
     }
 
     /// How long a compaction sleeps whose charge returned `total`. Later charges of others do not delay it.
-    fn delay(&self, total: f64, now: Instant) -> Option<Duration> {
+    pub(crate) fn delay(&self, total: f64, now: Instant) -> Option<Duration> {
         let rate = (self.0.rate)();
         let owed = self.0.totals.with(|totals| {
             let now = now.max(totals.at);

@@ -71,6 +71,7 @@ impl<R: Runtime> Shard<R> {
             Operation::SealAll => return self.seal_all(key),
             Operation::RollExpired(to, open) => return self.roll_expired(key, to, open),
             Operation::Message(Message::RemoveReplica(removal)) => return self.begin_removal(removal),
+            Operation::Message(Message::Move(_, step)) => return self.run_move_step(key, *step),
             Operation::Message(message) => self.serve(message),
             Operation::Drain(pending) => self.continue_drain(*pending, Some(key)),
             Operation::Verify(pending) => self.continue_verification(*pending, Some(key)),

@@ -19,6 +19,8 @@ pub(crate) enum Resource {
     SealedFile,
     /// The end of all other I/O on the log's files.
     UnusedFiles,
+    /// The fsync and the commit of all records, before the log moves.
+    SettledLog,
 }
 
 /// How far an operation has got.
@@ -36,7 +38,7 @@ pub(crate) struct OperationQueues<T> {
     queues: BTreeMap<PartitionKey, Queue<T>>,
     ready: VecDeque<PartitionKey>,
     /// By resource, in the order of arrival.
-    blocked: [VecDeque<PartitionKey>; 3],
+    blocked: [VecDeque<PartitionKey>; 4],
     len: usize,
 }
 

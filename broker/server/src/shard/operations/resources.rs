@@ -12,14 +12,16 @@ impl<R: Runtime> Shard<R> {
     /// Runs the blocked operations whose resource has become free. Returns whether there were any.
     pub(crate) fn run_blocked_operations(&mut self) -> bool {
         let mut has_run = false;
-        for resource in [Resource::UnusedFiles, Resource::SealedFile, Resource::ActiveFile] {
+        for resource in
+            [Resource::UnusedFiles, Resource::SealedFile, Resource::ActiveFile, Resource::SettledLog]
+        {
             let mut position = 0;
             while let Some(key) = self.operations.blocked(resource, position) {
                 if self.acquire(key, resource) {
                     self.operations.unblock(resource, position);
                     self.run_operations();
                     has_run = true;
-                } else if resource == Resource::UnusedFiles {
+                } else if matches!(resource, Resource::UnusedFiles | Resource::SettledLog) {
                     position += 1;
                 } else {
                     break;
@@ -50,6 +52,7 @@ impl<R: Runtime> Shard<R> {
                 // On a full disk, a log with a write buffer cannot be fsynced.
                 Resource::SealedFile => self.open_files.may_roll() || self.scheduler.any_lacks_space(),
                 Resource::UnusedFiles => !self.changes_files(key),
+                Resource::SettledLog => self.has_settled(key),
             }
     }
 

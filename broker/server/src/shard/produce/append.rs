@@ -131,6 +131,7 @@ impl<R: Runtime> Shard<R> {
     /// Begins the append of the parts at the front of a partition's queue.
     pub(crate) fn append_produced(&mut self, key: PartitionKey, first: QueuedPart) -> Progress {
         let (parts, senders) = self.take_parts(key, first);
+        self.update_gate_of_move(key, &parts);
         let has_failed = self.dir.failure.has_failed();
         let Some(partition) = self.partitions.get_mut(&key).filter(|_| !has_failed) else {
             let code = if has_failed { ErrorCode::KafkaStorageError } else { ErrorCode::NotLeaderOrFollower };

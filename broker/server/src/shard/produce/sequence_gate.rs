@@ -72,6 +72,19 @@ impl SequenceGate {
         }
     }
 
+    /// Adds the rejections of another gate.
+    pub fn merge(&mut self, other: SequenceGate) {
+        for (producer, range) in other.rejected {
+            let merged = match self.rejected.remove(&producer) {
+                Some(own) if own.epoch == range.epoch => range.with(own.first, own.last),
+                _ => range,
+            };
+            if self.rejected.len() < PRODUCERS_MAX {
+                self.rejected.insert(producer, merged);
+            }
+        }
+    }
+
     /// Records that a batch was appended.
     pub fn appended(&mut self, batch: &BatchHeader) {
         if batch.is_control() {

@@ -11,6 +11,7 @@ pub(crate) mod isr;
 pub(crate) mod isr_checks;
 pub(crate) mod messages;
 pub(crate) mod missing_prefix;
+pub(crate) mod moving;
 pub(crate) mod open_log;
 pub(crate) mod open_queue;
 pub(crate) mod roles;

@@ -252,15 +252,20 @@ impl<R: Runtime> Shard<R> {
             Some(closed) => self.corrupt.insert(key, closed),
             None => self.corrupt.remove(&key),
         };
-        let removed = self.partitions.remove(&key);
-        if let Some(partition) = &removed {
-            self.scheduler.remove(key);
+        if let Some(partition) = self.take_partition(key) {
             // The comparison of a removed log with the leader's needs the latest value.
             let high_watermark = partition.high_watermark();
             if !is_corrupt && partition.checkpointed_watermark != Some(high_watermark) {
                 self.dir.checkpoints.record_high_watermarks(vec![(partition.name.clone(), high_watermark)]);
             }
         }
+        let before = self.pending_removals.insert(key, done);
+        assert!(before.is_none(), "{key} is removed twice");
+    }
+
+    /// Removes a partition from the shard's state, and fails its delayed requests.
+    pub(super) fn take_partition(&mut self, key: PartitionKey) -> Option<Box<Partition<R::Disk>>> {
+        let removed = self.partitions.remove(&key).inspect(|_| self.scheduler.remove(key));
         self.divergent.forget(key);
         self.repairs.remove(&key);
         self.open_files.remove(key);
@@ -269,8 +274,7 @@ impl<R: Runtime> Shard<R> {
         self.update_fetcher(key);
         self.evict(key, ErrorCode::NotLeaderOrFollower);
         self.tail.remove(key);
-        let before = self.pending_removals.insert(key, done);
-        assert!(before.is_none(), "{key} is removed twice");
+        removed
     }
 
     /// Replies to the removals whose files are no longer in use. After a log directory failure, fails all of

@@ -1,7 +1,7 @@
 //! The contents of the offset checkpoint files, in memory.
 
-use super::LogOffsets;
-use log::{Directory, OffsetCheckpoint, PartitionName};
+use super::{ClosedLog, LogOffsets};
+use log::{Directory, OffsetCheckpoint, PartitionName, Recovery};
 use model::Offset;
 use runtime::{Disk, DiskError};
 use std::collections::BTreeSet;
@@ -67,6 +67,22 @@ impl CheckpointTable {
         self.high_watermarks.remove(name);
         // The caller writes all files next. If that fails, they still have the entries.
         self.unsaved.insert(name.clone());
+    }
+
+    pub(super) fn replace(&mut self, name: PartitionName, log: ClosedLog) {
+        let Recovery { recovery_point, log_start, clean_to, .. } = log.recovery;
+        self.remove(&name);
+        if clean_to > log_start {
+            self.cleaned.insert(name.clone(), clean_to);
+            self.cleaned_changed = true;
+        }
+        self.high_watermarks.insert(name.clone(), log.high_watermark);
+        self.record(LogOffsets { name, recovery_point, log_start });
+    }
+
+    pub(super) fn names(&self) -> BTreeSet<PartitionName> {
+        let files = [&self.recovery_points, &self.log_starts, &self.cleaned, &self.high_watermarks];
+        files.into_iter().flat_map(|offsets| offsets.keys().cloned()).collect()
     }
 
     pub(super) fn remove_cleaned(&mut self, name: &PartitionName) {

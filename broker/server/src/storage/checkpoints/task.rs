@@ -4,7 +4,7 @@ use super::progress::RecoveryProgress;
 use super::saved_clock::SavedClock;
 use super::table::CheckpointTable;
 use super::{
-    CheckpointMessage, CheckpointedState, DurableUpdate, INBOX_MAX, LifecycleFact, LogOffsets,
+    CheckpointMessage, CheckpointedState, ClosedLog, DurableUpdate, INBOX_MAX, LifecycleFact, LogOffsets,
     next_high_watermarks,
 };
 use crate::storage::dir_failure::{LogDirFailure, dir_failed_error};
@@ -179,6 +179,8 @@ impl<R: Runtime> CheckpointTask<R> {
             CheckpointMessage::Remove { names, reply } => {
                 let _ = reply.send(self.remove(&names).await);
             }
+            CheckpointMessage::Adopt { name, log, reply } => drop(reply.send(self.adopt(name, log).await)),
+            CheckpointMessage::Names(reply) => drop(reply.send(self.table.names())),
             CheckpointMessage::SkipRecovery(names) => {
                 for name in &names {
                     self.mark_recovered(name).await;
@@ -275,6 +277,15 @@ impl<R: Runtime> CheckpointTask<R> {
             self.directory.discard_checkpoints(name);
             self.closed_at.remove(name);
         }
+        self.dir_failure.check()?;
+        self.table.write_all(&self.directory).await
+    }
+
+    async fn adopt(&mut self, name: PartitionName, log: ClosedLog) -> Result<(), DiskError> {
+        self.directory.discard_checkpoints(&name);
+        self.table.replace(name.clone(), log);
+        self.closed_at.insert(name, log.recovery);
+        self.dir_failure.check()?;
         self.table.write_all(&self.directory).await
     }
 

@@ -100,13 +100,14 @@ impl SetAside {
         disk: R::Disk,
         settings: &BrokerSettings,
         handles: SetAsideHandles,
+        accepted_losses: AcceptedLosses,
     ) -> SetAside {
         let (messages, inbox) = mpsc::unbounded_channel();
         let published = Arc::<Published>::default();
         let task =
             SetAsideTask::new(rt.clone(), disk, settings.set_aside_bytes(), handles, published.clone());
         rt.spawn_detached("set-aside", task.run(inbox));
-        SetAside { messages, published, accepted_losses: AcceptedLosses::new(settings.node_id) }
+        SetAside { messages, published, accepted_losses }
     }
 
     /// Copies the records, and sends all results together. There is no reply after a log directory failure.

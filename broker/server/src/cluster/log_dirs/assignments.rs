@@ -1,0 +1,120 @@
+//! Tells the controller which log directory has each replica, with AssignReplicasToDirs (KIP-858).
+//!
+//! The task compares the placements with the metadata, and keeps no queue of past decisions. So it drops the
+//! replicas that have gone, and corrects a request that has arrived late.
+//!
+//! It leaves a replica alone while its recorded directory is offline, because the replica is then incomplete
+//! (`controller`'s `directories`).
+
+use crate::cluster::controller_channel::{ControllerChannel, ControllerTarget};
+use crate::cluster::lifecycle_error::{AttemptError, from_rejection, no_controller};
+use crate::cluster::lost_replicas::{self, REQUEST_PARTITIONS_MAX};
+use crate::storage::log_dirs::LogDirs;
+use controller::{AssignDirectories, Changes, ClusterImage};
+use model::time::{Duration, controller_backoff};
+use model::{BrokerEpoch, BrokerId, ClusterId, DirectoryId, PartitionKey};
+use runtime::Runtime;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use sync::{Locked, Snapshot};
+use tokio::sync::Notify;
+use tracing::debug;
+
+/// The first backoff after a failed request.
+const RETRY_BACKOFF: Duration = Duration::from_millis(50);
+
+/// The replicas whose directory in the metadata may be wrong.
+pub struct Unreported {
+    me: BrokerId,
+    dirs: Arc<LogDirs>,
+    /// The image from which the placements follow. It is ahead of the published one.
+    pub(super) image: Arc<Snapshot<ClusterImage>>,
+    /// Size limit: the partitions that this broker has had since the last request.
+    keys: Locked<BTreeSet<PartitionKey>>,
+    added: Notify,
+}
+
+impl Unreported {
+    pub fn new(me: BrokerId, dirs: Arc<LogDirs>, cluster: ClusterId) -> Unreported {
+        let image = Arc::new(Snapshot::new(ClusterImage::new(cluster)));
+        Unreported { me, dirs, image, keys: Locked::new(BTreeSet::new()), added: Notify::new() }
+    }
+
+    pub(super) fn image_changed(&self, image: &ClusterImage, changes: &Changes) {
+        self.image.publish(image.clone());
+        match changes.brokers.contains(&self.me) {
+            // A directory may be online again.
+            true => self.add(self.dirs.placements.load().keys()),
+            false => self.add(changes.of(self.me).map(|(_, change)| change.key)),
+        }
+    }
+
+    pub(super) fn add(&self, keys: impl IntoIterator<Item = PartitionKey>) {
+        if self.dirs.data.len() > 1 {
+            self.keys.with(|known| known.extend(keys));
+            self.added.notify_one();
+        }
+    }
+
+    /// Removes replicas until a request is full, and returns the directories that the metadata lacks.
+    fn take(&self) -> BTreeMap<PartitionKey, DirectoryId> {
+        let mut taken = BTreeMap::new();
+        // The image and the placements are published before a key is added.
+        while taken.len() < REQUEST_PARTITIONS_MAX
+            && let Some(key) = self.keys.with(BTreeSet::pop_first)
+        {
+            taken.extend(self.wrongly_recorded(key).map(|id| (key, id)));
+        }
+        taken
+    }
+
+    fn wrongly_recorded(&self, key: PartitionKey) -> Option<DirectoryId> {
+        let (image, actual) = (self.image.load(), self.dirs.data[self.dirs.placements.dir_of(key)?].id()?);
+        let recorded = image.partition(key)?.directory(self.me);
+        (recorded != Some(actual) && image.broker(self.me)?.has_online(recorded)).then_some(actual)
+    }
+}
+
+/// Starts the task, which runs until the process ends.
+pub fn start<R: Runtime>(
+    rt: &R,
+    unreported: Arc<Unreported>,
+    epoch: Arc<Snapshot<BrokerEpoch>>,
+    mut channel: ControllerChannel<R>,
+) {
+    let rt = rt.clone();
+    rt.clone().spawn_detached("assignments", async move {
+        let mut failing_since = None;
+        loop {
+            let directories = unreported.take();
+            if directories.is_empty() {
+                unreported.added.notified().await;
+                continue;
+            }
+            let keys = Vec::from_iter(directories.keys().copied());
+            let request = AssignDirectories { broker: unreported.me, epoch: *epoch.load(), directories };
+            let Err(failed) = send(&mut channel, request).await else {
+                failing_since = None;
+                continue;
+            };
+            debug!(why = failed.why(), "AssignReplicasToDirs request failed; will retry");
+            unreported.add(keys);
+            let since = *failing_since.get_or_insert(rt.now());
+            rt.sleep_until(rt.now() + controller_backoff(RETRY_BACKOFF, rt.now().since(since))).await;
+        }
+    });
+}
+
+/// A partition's own error needs no retry: the replica has gone.
+async fn send<R: Runtime>(
+    channel: &mut ControllerChannel<R>,
+    request: AssignDirectories,
+) -> Result<(), AttemptError> {
+    if let ControllerTarget::Local(metadata) = channel.controller().ok_or_else(no_controller)? {
+        return metadata.assign_directories(request).await.map(drop).map_err(from_rejection);
+    }
+    let mut by_dir: BTreeMap<DirectoryId, Vec<PartitionKey>> = BTreeMap::new();
+    request.directories.into_iter().for_each(|(key, id)| by_dir.entry(id).or_default().push(key));
+    let directories = by_dir.iter().map(|(id, keys)| (*id, &keys[..]));
+    lost_replicas::assign_remotely(channel, (request.broker, request.epoch), directories).await.map(drop)
+}

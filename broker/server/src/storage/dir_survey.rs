@@ -1,0 +1,161 @@
+//! Reads the identity of the directories other than the metadata directory, and checks that all of them
+//! belong together. It writes nothing.
+//!
+//! A directory that is missing, empty or unreadable may be a disk that is not mounted. Once the metadata
+//! directory is formatted, a start therefore leaves it offline, and only `tidemark format` takes it for a new
+//! disk.
+
+use super::log_dirs::failure_timeout;
+use crate::error::StartError;
+use controller::METADATA_TOPIC;
+use log::{DirectoryError, MetaProperties, PartitionName};
+use model::PartitionIndex;
+use model::config::BrokerSettings;
+use runtime::{Disk, EntryKind, Runtime};
+use std::io;
+use std::path::{Path, PathBuf};
+
+/// Files that a directory has only after a broker has run on it.
+const SIGNS_OF_USE: [&str; 2] = [".tidemark-registrations", "recovery-point-offset-checkpoint"];
+
+/// What one directory contains.
+pub(crate) struct Surveyed<D> {
+    pub path: PathBuf,
+    pub state: DirState<D>,
+    has_metadata_log: bool,
+    /// Whether a node has run on it.
+    is_used: bool,
+}
+
+pub(crate) enum DirState<D> {
+    Formatted(D, MetaProperties),
+    /// It is missing, or has neither `meta.properties` nor a partition.
+    Unformatted,
+    /// Another process holds its lock.
+    InUse,
+    /// It cannot be used, for this reason.
+    Failed(String),
+}
+
+impl<D> Surveyed<D> {
+    fn unread(path: &Path, state: DirState<D>) -> Surveyed<D> {
+        Surveyed { path: path.to_owned(), state, has_metadata_log: false, is_used: false }
+    }
+
+    pub fn meta(&self) -> Option<&MetaProperties> {
+        if let DirState::Formatted(_, meta) = &self.state { Some(meta) } else { None }
+    }
+}
+
+/// Surveys the directories other than the metadata directory, in the order of `log.dirs`.
+pub(crate) async fn survey<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Vec<Surveyed<R::Disk>> {
+    let mut all = Vec::new();
+    for path in settings.directories().into_iter().filter(|path| path != settings.metadata_dir()) {
+        let found = within_timeout(rt, settings, read(rt, &path)).await;
+        all.push(found.unwrap_or_else(|why| Surveyed::unread(&path, DirState::Failed(why))));
+    }
+    all
+}
+
+/// Runs I/O on a directory that may hang, for at most `log.dir.failure.timeout.ms`.
+pub(crate) async fn within_timeout<R: Runtime, T>(
+    rt: &R,
+    settings: &BrokerSettings,
+    io: impl Future<Output = Result<T, String>>,
+) -> Result<T, String> {
+    tokio::select! { biased;
+        result = io => result,
+        () = rt.sleep_until(rt.now() + failure_timeout(settings)) => {
+            Err("the disk has not responded within log.dir.failure.timeout.ms".to_owned())
+        }
+    }
+}
+
+async fn read<R: Runtime>(rt: &R, path: &Path) -> Result<Surveyed<R::Disk>, String> {
+    let disk = match rt.open_disk(path, false).await {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            return Ok(Surveyed::unread(path, DirState::Unformatted));
+        }
+        opened => opened.map_err(|error| error.to_string())?,
+    };
+    let _lock = match log::lock_existing(&disk).await {
+        Err(DirectoryError::InUse) => return Ok(Surveyed::unread(path, DirState::InUse)),
+        locked => locked.map_err(|error| error.to_string())?,
+    };
+    let entries = disk.list(Path::new("")).await.map_err(|error| error.to_string())?;
+    let dirs = entries.iter().filter(|entry| entry.kind == EntryKind::Dir);
+    let partitions = Vec::from_iter(dirs.filter_map(|entry| PartitionName::from_dir(&entry.name)));
+    let state = match (MetaProperties::read(&disk).await.map_err(|error| error.to_string())?, &partitions[..])
+    {
+        (Some(meta), _) => DirState::Formatted(disk, meta),
+        (None, []) => DirState::Unformatted,
+        (None, [first, ..]) => {
+            DirState::Failed(format!("it contains {first} but no meta.properties: restore that file"))
+        }
+    };
+    let is_used = !partitions.is_empty() || entries.iter().any(|entry| SIGNS_OF_USE.contains(&&*entry.name));
+    let has_metadata_log = partitions.contains(&metadata_partition());
+    Ok(Surveyed { path: path.to_owned(), state, has_metadata_log, is_used })
+}
+
+/// The reasons for which `others` cannot be used beside the metadata directory, whose identity is `own`.
+pub(crate) fn conflicts<D>(
+    settings: &BrokerSettings,
+    own: Option<&MetaProperties>,
+    others: &[Surveyed<D>],
+) -> Vec<StartError> {
+    let own = own.map(|meta| (settings.metadata_dir(), meta));
+    let formatted = others.iter().filter_map(|dir| Some((dir.path.as_path(), dir.meta()?)));
+    let formatted = Vec::from_iter(own.into_iter().chain(formatted));
+    let cluster = settings.cluster_id.as_ref().or(formatted.first().map(|(_, meta)| &meta.cluster));
+    let mut reasons = Vec::new();
+    for (at, (path, meta)) in formatted.iter().enumerate().filter(|_| !others.is_empty()) {
+        let (dir, same) =
+            (path.display(), formatted[..at].iter().find(|it| it.1.directory == meta.directory));
+        let is_foreign = meta.node != settings.node_id || Some(&meta.cluster) != cluster;
+        reasons.extend(match same {
+            // The metadata directory has its own check.
+            _ if is_foreign && *path == settings.metadata_dir() => None,
+            _ if is_foreign => Some(format!(
+                "{dir} belongs to node {} of cluster {}: remove it from log.dirs, or mount this node's disk",
+                meta.node, meta.cluster
+            )),
+            _ if meta.directory.is_none() => Some(format!(
+                "{dir} has no directory.id in its meta.properties: run Apache Kafka 3.7 or later on it once"
+            )),
+            Some((first, _)) => Some(format!(
+                "{dir} has the directory.id of {}, so it is the same directory or a copy: list only one",
+                first.display()
+            )),
+            None => None,
+        });
+    }
+    for Surveyed { path, state, has_metadata_log, .. } in others {
+        if matches!(state, DirState::InUse) {
+            reasons.push(format!("another process has {} open", path.display()));
+        }
+        if *has_metadata_log {
+            reasons.push(format!(
+                "{0} contains {1}: set metadata.log.dir={0} if that is the node's metadata log, and \
+                 otherwise remove {1} from it",
+                path.display(),
+                metadata_partition()
+            ));
+        }
+    }
+    reasons.into_iter().map(StartError::Identity).collect()
+}
+
+/// The reason not to use an unformatted metadata directory, if the node has run on another one.
+pub(crate) fn lost_metadata<D>(others: &[Surveyed<D>]) -> Option<StartError> {
+    let used = others.iter().find(|dir| dir.is_used)?;
+    Some(StartError::Identity(format!(
+        "it is not formatted, but this node has used {}: mount the disk with the metadata log. If that disk \
+         is lost, run `tidemark format --replacement`",
+        used.path.display()
+    )))
+}
+
+pub(crate) fn metadata_partition() -> PartitionName {
+    PartitionName::new(METADATA_TOPIC, PartitionIndex(0))
+}
