@@ -2,7 +2,7 @@
 
 use super::{BROKERS, Node, Step, apply, features, is_registered, led_by};
 use crate::check::{Checked, Required};
-use controller::Heartbeat;
+use controller::BrokerHeartbeat;
 use model::{BrokerId, Offset};
 
 pub(super) fn register(node: &mut Node, id: i32, lossless: bool, rack: Option<u8>) -> Checked {
@@ -24,7 +24,7 @@ pub(super) fn register(node: &mut Node, id: i32, lossless: bool, rack: Option<u8
 
 /// Checks that the response matches the image, and that a broker leads nothing once it asks to be fenced or
 /// to shut down, or is not active.
-pub(super) fn heartbeat(node: &mut Node, request: Heartbeat) -> Checked {
+pub(super) fn heartbeat(node: &mut Node, request: BrokerHeartbeat) -> Checked {
     let (id, gives_up) = (request.id.0, request.want_fence || request.want_shutdown);
     let reply = node.heartbeat(request)?;
     let broker = node.image().broker(BrokerId(id)).required()?;
@@ -46,7 +46,7 @@ pub(super) fn shut_down_under_load(node: &mut Node, id: i32) -> Checked {
     apply(node, &Step::ShutDown(id))?;
     for other in BROKERS {
         if node.image().broker(BrokerId(other)).is_some_and(|broker| broker.is_active()) {
-            node.heartbeat(Heartbeat { metadata_offset, ..node.heartbeat_of(other) })?;
+            node.heartbeat(BrokerHeartbeat { metadata_offset, ..node.heartbeat_of(other) })?;
         }
     }
     apply(node, &Step::ShutDown(id))

@@ -1,7 +1,7 @@
 //! The leader, the ELR and the replicas that a change of a partition must give (KIP-455, KIP-704, KIP-966).
 
 use super::features::has_elr;
-use super::images::min_isr;
+use super::images::{allows_unclean_election, min_isr};
 use super::{ByBroker, Node};
 use crate::check::{Checked, Required};
 use controller::*;
@@ -107,11 +107,14 @@ pub(super) fn respond<'a>(recovery: &mut Recovery, replica: impl Fn(BrokerId) ->
     }
 }
 
+fn is_lost(partition: &Partition, id: BrokerId) -> bool {
+    partition.directory(id) == Some(DirectoryId::LOST)
+}
+
 /// Runs the due log comparisons, in which the brokers have these logs. The new leader must have the
 /// latest log among those that contain the last leader's. There may be none if the last leader is lost.
 pub(super) fn compare_logs(node: &mut Node, logs: ByBroker<&[i32]>) -> Checked {
     let log = |id: BrokerId| logs[id.0 as usize];
-    let is_lost = |it: &Partition, id| it.directory(id) == Some(DirectoryId::LOST);
     let (before, mut recoveries) = (node.image().clone(), node.controller.recoveries());
     for recovery in &mut recoveries {
         let old = before.partition(recovery.key).required()?;
@@ -134,7 +137,26 @@ pub(super) fn compare_logs(node: &mut Node, logs: ByBroker<&[i32]>) -> Checked {
         let has_waiting_copy = awaits_source && active().any(|id| is_copying(&id));
         let is_incomplete = |id| is_incomplete(&before, old, id);
         let lacks_intact = awaits_source && active().all(|id| is_incomplete(id) || is_copying(&id));
-        if new.leader.is_none() && (has_waiting_copy || lacks_intact || last.is_some_and(is_incomplete)) {
+        let is_offline = |id: &BrokerId| node.heartbeats.is_offline(old, *id);
+        let is_absent = |id: &BrokerId| is_offline(id) || !active().any(|it| it == *id);
+        let may_return = |id: &BrokerId| {
+            is_incomplete(*id)
+                && is_absent(id)
+                && old.directory(*id).is_some_and(AssignDirectories::is_assignable)
+        };
+        let awaits_directory = old.isr.iter().chain(&old.elr).any(may_return);
+        if awaits_directory && !allows_unclean_election(&before, &recovery.topic) {
+            let is_complete = |id| old.isr.contains(&id) || old.elr.contains(&id);
+            ensure!(
+                new.leader.is_none_or(is_complete),
+                "a complete replica is not awaited: {old:?}, {new:?}"
+            );
+        }
+        ensure!(!new.leader.as_ref().is_some_and(is_offline), "an offline replica leads: {old:?}, {new:?}");
+        let has_no_other = awaits_directory || active().all(|id| is_offline(&id));
+        if new.leader.is_none()
+            && (has_no_other || has_waiting_copy || lacks_intact || last.is_some_and(is_incomplete))
+        {
             continue;
         }
         let leader = new.leader.required()?;
@@ -144,10 +166,17 @@ pub(super) fn compare_logs(node: &mut Node, logs: ByBroker<&[i32]>) -> Checked {
         {
             continue;
         }
+        let is_outdated = |id| {
+            old.directory(id).is_some_and(|it| !it.is_reserved() && !AssignDirectories::is_assignable(it))
+        };
+        let has_prefix = |id| !is_outdated(id) && !is_offline(&id);
         // An outdated log may have records that were truncated since.
-        let prefix = last.filter(|id| is_lost(old, *id) || !is_incomplete(*id)).map(log).unwrap_or_default();
-        let best =
-            active().map(log).filter(|it| it.starts_with(prefix)).max_by_key(|it| (it.last(), it.len()));
+        let prefix = last.filter(|id| has_prefix(*id)).map(log).unwrap_or_default();
+        let best = active()
+            .filter(|id| !is_offline(id))
+            .map(log)
+            .filter(|it| it.starts_with(prefix))
+            .max_by_key(|it| (it.last(), it.len()));
         ensure_eq!(Some(log(leader)), best, "the comparison elects a wrong log: {old:?}, {new:?}");
     }
     Ok(())

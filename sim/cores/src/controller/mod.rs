@@ -5,6 +5,7 @@
 #[path = "additions_test.rs"]
 mod additions;
 mod brokers;
+mod directories;
 mod elections;
 mod features;
 mod heartbeats;
@@ -24,7 +25,7 @@ use crate::check::Checked;
 use crate::driver::{Kinds, Machine};
 use crate::log::LogEvent;
 use brokers::heartbeat;
-use controller::*;
+use controller::{BrokerHeartbeat, ClusterImage, ReplicaAssignment, Settings, UpdateFeatures};
 use model::time::Duration;
 use model::{BrokerId, Offset};
 pub(crate) use node::Node;
@@ -45,11 +46,28 @@ pub(crate) enum Step {
     ShutDown(i32),
     /// A broker shuts down while the log grows, so the other brokers never report its end.
     ShutDownUnderLoad(i32),
-    Heartbeat {
+    SendHeartbeat {
         id: i32,
         applied: u8,
         want_fence: bool,
         want_shutdown: bool,
+    },
+    /// A broker reports one of its additional directories as offline.
+    Offline {
+        id: i32,
+        disk: usize,
+        want_shutdown: bool,
+    },
+    /// The same incarnation registers again, with these of its additional directories.
+    Amend {
+        id: i32,
+        online: [bool; directories::ADDITIONAL],
+    },
+    /// A broker reports all its replicas of a topic in one of its additional directories.
+    Place {
+        name: usize,
+        id: i32,
+        disk: usize,
     },
     Contact(i32),
     FoundDead(i32),
@@ -138,7 +156,10 @@ fn steps() -> Kinds<Step> {
         2 => BROKERS.prop_map(Step::Fence),
         1 => BROKERS.prop_map(Step::ShutDown),
         1 => BROKERS.prop_map(Step::ShutDownUnderLoad),
-        6 => fields!(Step::Heartbeat { id: BROKERS, applied: any::<u8>(), want_fence, want_shutdown }),
+        6 => fields!(Step::SendHeartbeat { id: BROKERS, applied: any::<u8>(), want_fence, want_shutdown }),
+        2 => fields!(Step::Offline { id: BROKERS, disk: 0..directories::ADDITIONAL, want_shutdown: weighted(0.1) }),
+        3 => fields!(Step::Amend { id: BROKERS, online: prop::array::uniform(weighted(0.8)) }),
+        3 => fields!(Step::Place { name: name(), id: BROKERS, disk: 0..directories::ADDITIONAL }),
         1 => BROKERS.prop_map(Step::Contact),
         1 => BROKERS.prop_map(Step::FoundDead),
         2 => (0..12u64).prop_map(Step::AdvanceTime),
@@ -162,20 +183,7 @@ fn steps() -> Kinds<Step> {
 /// effect.
 fn apply(node: &mut Node, step: &Step) -> Checked {
     match *step {
-        Step::Unfence(id)
-        | Step::Fence(id)
-        | Step::ShutDown(id)
-        | Step::ShutDownUnderLoad(id)
-        | Step::Heartbeat { id, .. }
-        | Step::Contact(id)
-        | Step::FoundDead(id)
-        | Step::Lose { id, .. }
-        | Step::Unregister(id)
-        | Step::ProducerIds(id)
-            if !is_registered(node, id) =>
-        {
-            Ok(())
-        }
+        _ if sender(step).is_some_and(|id| !is_registered(node, id)) => Ok(()),
         Step::Log(event) => node.change_log(event),
         Step::Features(ref request) => features::apply(node, request),
         Step::Validated(ref step) => {
@@ -187,13 +195,21 @@ fn apply(node: &mut Node, step: &Step) -> Checked {
         Step::Security(user, change) => security::apply(node, user, change),
         Step::Register { id, lossless, rack } => brokers::register(node, id, lossless, rack),
         Step::Unfence(id) => heartbeat(node, node.heartbeat_of(id)),
-        Step::Fence(id) => heartbeat(node, Heartbeat { want_fence: true, ..node.heartbeat_of(id) }),
-        Step::ShutDown(id) => heartbeat(node, Heartbeat { want_shutdown: true, ..node.heartbeat_of(id) }),
-        Step::Heartbeat { id, applied, want_fence, want_shutdown } => {
+        Step::Fence(id) => heartbeat(node, BrokerHeartbeat { want_fence: true, ..node.heartbeat_of(id) }),
+        Step::ShutDown(id) => {
+            heartbeat(node, BrokerHeartbeat { want_shutdown: true, ..node.heartbeat_of(id) })
+        }
+        Step::SendHeartbeat { id, applied, want_fence, want_shutdown } => {
             let metadata_offset = Offset(node.controller.committed().end().0 * i64::from(applied) / 255 - 1);
-            heartbeat(node, Heartbeat { metadata_offset, want_fence, want_shutdown, ..node.heartbeat_of(id) })
+            heartbeat(
+                node,
+                BrokerHeartbeat { metadata_offset, want_fence, want_shutdown, ..node.heartbeat_of(id) },
+            )
         }
         Step::ShutDownUnderLoad(id) => brokers::shut_down_under_load(node, id),
+        Step::Offline { id, disk, want_shutdown } => directories::take_offline(node, id, disk, want_shutdown),
+        Step::Amend { id, online } => directories::amend(node, id, online),
+        Step::Place { name, id, disk } => directories::place(node, NAMES[name], id, disk),
         Step::Contact(id) => brokers::contact(node, id),
         Step::FoundDead(id) => brokers::fence_dead(node, id),
         Step::Unregister(id) => brokers::unregister(node, id),
@@ -227,6 +243,26 @@ fn apply(node: &mut Node, step: &Step) -> Checked {
         }
         Step::Reassign { name, ref brokers } => reassign(node, NAMES[name], brokers),
         Step::Configure { name, min_isr, unclean } => configure(node, name, min_isr, unclean),
+    }
+}
+
+/// The broker that must be registered for a step.
+fn sender(step: &Step) -> Option<i32> {
+    match *step {
+        Step::Unfence(id)
+        | Step::Fence(id)
+        | Step::ShutDown(id)
+        | Step::ShutDownUnderLoad(id)
+        | Step::SendHeartbeat { id, .. }
+        | Step::Offline { id, .. }
+        | Step::Amend { id, .. }
+        | Step::Place { id, .. }
+        | Step::Contact(id)
+        | Step::FoundDead(id)
+        | Step::Lose { id, .. }
+        | Step::Unregister(id)
+        | Step::ProducerIds(id) => Some(id),
+        _ => None,
     }
 }
 

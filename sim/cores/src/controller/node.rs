@@ -4,7 +4,10 @@ use super::heartbeats::Heartbeats;
 use super::images::{check_changes, check_other_brokers, check_partition_changes, restore};
 use crate::check::{Checked, Required};
 use crate::log::{Header, Log, LogChange, LogEvent};
-use controller::*;
+use controller::{
+    ApiError, BrokerHeartbeat, BrokerRegistration, ClusterImage, Controller, Decision, HeartbeatReply,
+    NodeEndpoint, Settings, TimedAction, features,
+};
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, ClusterId, DirectoryId, Instant, LeaderEpoch, Offset, Uuid};
 use records::metadata::MetadataRecord;
@@ -35,7 +38,7 @@ pub(crate) struct Node {
     published: ClusterImage,
     /// The maximum size of a batch, for decisions that can be split.
     batch_max: usize,
-    heartbeats: Heartbeats,
+    pub(super) heartbeats: Heartbeats,
     /// The broker that is registering after an unclean shutdown, or reporting a lost replica.
     pub(super) lost: Option<BrokerId>,
     /// The time of the next periodic election of preferred leaders.
@@ -131,7 +134,7 @@ impl Node {
                 ensure_eq!(decoded, *record, "a record does not survive its encoding");
                 if let MetadataRecord::RegisterBroker(record) = record {
                     let at = self.end();
-                    self.heartbeats.registered(BrokerId(record.broker_id), at);
+                    self.heartbeats.registered(record, at);
                 }
                 self.log.append_to_batch(base_offset, Header::Unkeyed, Some(decoded));
             }
@@ -234,28 +237,30 @@ impl Node {
         let epoch = self.append(self.controller.register_broker(&request, self.end(), false).required()?)?;
         self.lost = None;
         ensure!(epoch > previous, "the broker epoch does not increase");
-        let stale = Heartbeat { epoch: previous, ..self.heartbeat_of(id) };
+        let stale = BrokerHeartbeat { epoch: previous, ..self.heartbeat_of(id) };
         ensure!(
-            self.controller.heartbeat(self.now, &stale).is_err(),
+            self.controller.broker_heartbeat(self.now, &stale).is_err(),
             "the previous incarnation is not fenced"
         );
         Ok(epoch)
     }
 
     /// The heartbeat of a broker that has applied all records.
-    pub(super) fn heartbeat_of(&self, id: i32) -> Heartbeat {
-        Heartbeat {
+    pub(super) fn heartbeat_of(&self, id: i32) -> BrokerHeartbeat {
+        BrokerHeartbeat {
             id: BrokerId(id),
             epoch: self.epoch_of(id),
             metadata_offset: Offset(self.end().0 - 1),
             want_fence: false,
             want_shutdown: false,
+            offline_directories: Vec::new(),
+            cordoned_directories: None,
         }
     }
 
-    pub(super) fn heartbeat(&mut self, request: Heartbeat) -> Checked<HeartbeatReply> {
+    pub(super) fn heartbeat(&mut self, request: BrokerHeartbeat) -> Checked<HeartbeatReply> {
         self.contacts.insert(request.id.0, self.now);
-        let decision = self.controller.heartbeat(self.now, &request).required()?;
+        let decision = self.controller.broker_heartbeat(self.now, &request).required()?;
         let leads = super::led_by(self, request.id.0) > 0;
         self.heartbeats.check(self.controller.speculative(), leads, &request, &decision)?;
         let is_behind = request.metadata_offset.0 < request.epoch.0;

@@ -48,7 +48,8 @@ pub(super) fn alter(
         recovery: LeaderRecovery::Recovered,
     };
     let active = |id: &BrokerId| node.image().broker(*id).is_some_and(|broker| broker.is_active());
-    let possible = stale.is_none() && partition.isr.iter().all(|(id, _)| active(id));
+    let may_join = |id: &BrokerId| before.isr.contains(id) || !node.heartbeats.is_offline(&before, *id);
+    let possible = stale.is_none() && partition.isr.iter().all(|(id, _)| active(id) && may_join(id));
     let epoch = node.epoch_of(leader.0);
     let request = AlterPartitions { leader, epoch, partitions: vec![partition] };
     if stale.is_none() && checks_errors {

@@ -59,7 +59,11 @@ pub(super) fn check_registration(node: &Node, valid: &BrokerRegistration) -> Che
         ensure_eq!(register(&change, false).err(), Some(reason));
     }
     ensure_eq!(register(&|_| {}, true).err(), Some(Reason::DuplicateBrokerRegistration));
-    let retry = register(&|it| it.incarnation = broker.incarnation, true).required()?;
+    let retry = register(
+        &|it| (it.incarnation, it.directories) = (broker.incarnation, broker.directories.clone()),
+        true,
+    )
+    .required()?;
     let [MetadataRecord::RegisterBroker(it)] = &retry.records[..] else {
         fail!("a repeated registration writes {:?}", retry.records)
     };

@@ -1,0 +1,77 @@
+//! Log directories that go offline, return and get replicas, each with the check of its effect. A broker
+//! always keeps the directory of its first registration, and a new incarnation has no other.
+
+use super::Node;
+use super::elections::{is_available, is_incomplete};
+use crate::check::{Checked, Required};
+use controller::{AssignDirectories, BrokerHeartbeat, BrokerRegistration};
+use model::{BrokerId, DirectoryId, Uuid};
+
+/// The number of directories that a broker may have beside its first.
+pub(super) const ADDITIONAL: usize = 2;
+
+fn directory(id: i32, disk: usize) -> DirectoryId {
+    DirectoryId(Uuid::from_random_bits(id as u64, 1000 + disk as u64))
+}
+
+pub(super) fn take_offline(node: &mut Node, id: i32, disk: usize, want_shutdown: bool) -> Checked {
+    let offline_directories = vec![directory(id, disk)];
+    let request = BrokerHeartbeat { offline_directories, want_shutdown, ..node.heartbeat_of(id) };
+    super::brokers::heartbeat(node, request)?;
+    ensure!(!node.image().broker(BrokerId(id)).required()?.directories.contains(&directory(id, disk)));
+    check_offline_replicas(node, BrokerId(id))
+}
+
+pub(super) fn amend(node: &mut Node, id: i32, online: [bool; ADDITIONAL]) -> Checked {
+    let before = node.image().broker(BrokerId(id)).required()?.clone();
+    let additional = (0..ADDITIONAL).filter(|disk| online[*disk]).map(|disk| directory(id, disk));
+    let request = BrokerRegistration {
+        id: before.id,
+        cluster_id: super::node::cluster_id(),
+        incarnation: before.incarnation,
+        endpoints: before.endpoints.clone(),
+        features: before.features.clone(),
+        rack: before.rack.clone(),
+        directories: before.directories[..1].iter().copied().chain(additional).collect(),
+        previous_epoch: None,
+    };
+    node.append(node.controller.register_broker(&request, node.end(), true).required()?)?;
+    let expected = controller::Broker { directories: request.directories, ..(*before).clone() };
+    ensure_eq!(**node.image().broker(before.id).required()?, expected);
+    for key in node.image().partitions_eligible_on(before.id) {
+        let it = node.image().partition(key).required()?;
+        let has_returned =
+            !before.has_online(it.directory(before.id)) && is_available(node.image(), it, before.id);
+        ensure!(!has_returned || !it.isr.is_empty(), "a returned replica does not lead {it:?}");
+    }
+    check_offline_replicas(node, before.id)
+}
+
+pub(super) fn place(node: &mut Node, name: &str, id: i32, disk: usize) -> Checked {
+    let Some(topic) = node.image().topic_named(name).cloned() else { return Ok(()) };
+    let (broker, before) = (BrokerId(id), node.image().clone());
+    let directories = topic.partitions.keys().map(|index| (topic.key(*index), directory(id, disk))).collect();
+    let request = AssignDirectories { broker, epoch: node.epoch_of(id), directories };
+    for (key, outcome) in node.append(node.controller.assign_directories(&request).required()?)? {
+        let (old, new) = (before.partition(key).required()?, node.image().partition(key).required()?);
+        ensure_eq!(outcome.is_ok(), old.is_replica(broker));
+        if is_incomplete(&before, old, broker) {
+            ensure_eq!(old, new, "an assignment removes the mark of an incomplete replica");
+        } else {
+            ensure!(new.directory(broker).is_none_or(|it| it == directory(id, disk)), "{old:?}, {new:?}");
+        }
+    }
+    check_offline_replicas(node, broker)
+}
+
+/// A replica in an offline directory does not lead, and is not in the ISR of a leader.
+fn check_offline_replicas(node: &Node, id: BrokerId) -> Checked {
+    for key in node.image().partitions_in_sync_on(id) {
+        let it = node.image().partition(key).required()?;
+        ensure!(
+            it.leader.is_none() || !is_incomplete(node.image(), it, id),
+            "broker {id} is in sync: {it:?}"
+        );
+    }
+    Ok(())
+}
