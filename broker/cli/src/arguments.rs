@@ -324,6 +324,7 @@ pub fn command_line() -> clap::Command {
     let root = root.mut_subcommands(|command| with_property_option(command, false));
     root.mut_subcommands(|command| match command.get_name() {
         "format" => command.args([&config, &from_env, &set]),
+        "log" => command.mut_subcommands(|action| action.args([&config, &from_env, &set])),
         "local" => command.args([&config, &set]),
         "topics" => command.arg(set.clone().hide(true)).mut_subcommands(|action| match action.get_name() {
             "create" => action.arg(&topic_config),

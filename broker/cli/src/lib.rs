@@ -138,7 +138,7 @@ fn run(arguments: &Arguments, logging: Logging, run_node: RunNode) -> Result<(),
         Some(Command::Version) => {
             commands::bootstrap::print(&format!("tidemark {}\n", arguments::long_version()))
         }
-        Some(Command::Log(options)) => log_tools::run(options),
+        Some(Command::Log(options)) => log_tools::run(arguments, options),
         Some(Command::RandomUuid) => {
             println!("{}", format::random_uuid());
             Ok(())
@@ -163,7 +163,7 @@ fn node(loaded: settings::Loaded, supervised: bool, logging: Logging) -> Result<
             limit >> 20
         );
     }
-    local::reject_cluster_dir(&settings.log_dirs[0])?;
+    local::reject_cluster_dirs(&settings)?;
     format::before_first_start(&settings, loaded.first_start)?;
     Ok(Node { settings, supervised, loggers: Arc::new(logging) })
 }

@@ -8,6 +8,7 @@ mod bitnami;
 mod client;
 mod client_sources;
 mod container;
+mod directories;
 mod environment;
 mod file;
 mod java_security;
@@ -120,8 +121,7 @@ fn load(
     let Problems { mut errors, mut warnings } = problems;
     errors.extend(misapplied::errors(&given, &redaction));
     errors.extend(java_security::errors(&given, environment));
-    let dir = value(&given, "log.dirs").or(value(&given, "log.dir")).unwrap_or("tidemark-data");
-    let is_new = !is_formatted(Path::new(dir));
+    let is_new = directories::is_new_node(&given);
     // A node that already runs as its own cluster keeps its data available.
     if is_new { &mut errors } else { &mut warnings }.extend(zookeeper::split_cluster(&given));
     warnings.extend(zookeeper::single_broker(&given));
@@ -147,7 +147,7 @@ fn load(
     for check in [notices::superseded, notices::for_other_role, notices::literal] {
         warnings.extend(check(&settings));
     }
-    check_directory(&settings, &references).map_err(|exit| redaction.exit(exit))?;
+    directories::check(&settings, &references).map_err(|exit| redaction.exit(exit))?;
     settings.cluster_id = settings.cluster_id.or(cluster_id);
     if settings.shards == 0 {
         settings.shards = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
@@ -171,29 +171,6 @@ fn new_cluster_id(given: &Given, first_start: &FirstStart, errors: &mut Vec<Stri
 
 fn is_read(name: &str) -> bool {
     config::broker_entry(name).is_some()
-}
-
-fn check_directory(settings: &BrokerSettings, references: &References) -> Result<(), Exit> {
-    if settings.log_dirs.len() > 1 || settings.metadata_log_dir != settings.log_dirs[0] {
-        let why = "log.dirs must name exactly one directory, and metadata.log.dir must not name another: combine \
-         several disks into one volume (LVM, RAID), or run one node per disk";
-        return Err(Exit::Usage(why.to_owned()));
-    }
-    // A node that did not resolve the reference has stored its data under the literal name.
-    let name = if settings.given.contains_key("log.dirs") { "log.dirs" } else { "log.dir" };
-    match references.written(name).map(str::trim) {
-        Some(literal) if is_formatted(Path::new(literal)) && !is_formatted(&settings.log_dirs[0]) => {
-            Err(Exit::Usage(format!(
-                "{name}: the node's data is in a directory that is literally named {literal}: move it to the \
-                 path that the reference resolves to"
-            )))
-        }
-        _ => Ok(()),
-    }
-}
-
-fn is_formatted(dir: &Path) -> bool {
-    dir.join("meta.properties").exists()
 }
 
 impl Loaded {

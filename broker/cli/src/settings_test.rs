@@ -74,12 +74,37 @@ fn startup_message_has_version_and_explicit_settings() {
 }
 
 #[test]
-fn multiple_log_dirs_are_rejected_with_a_remedy() {
-    let several = vec![("log.dirs".to_owned(), "one,two".to_owned())];
-    match for_local_node(None, several) {
-        Err(Exit::Usage(why)) => assert!(why.contains("one volume"), "{why}"),
-        other => panic!("{other:?}"),
+fn directories_of_a_node_must_not_overlap() {
+    let check = |data, metadata| match loaded(
+        "",
+        false,
+        &[],
+        &[("log.dirs", data), ("metadata.log.dir", metadata)],
+    ) {
+        Ok(loaded) => format!("{:?}", loaded.settings.directories()),
+        Err(exit) => exit.to_string(),
+    };
+    for (data, metadata, expected) in [
+        ("one,one2", "meta", r#"["one", "one2", "meta"]"#),
+        ("one,two", "two/", r#"["one", "two"]"#),
+        ("one,two,./one/", "two", "log.dirs lists the directory one twice"),
+        ("one,two/../one", "one", "log.dirs lists the directory one twice"),
+        ("one/a,one", "one", "one/a (log.dirs) is inside one (log.dirs)"),
+        ("one", "one/meta", "one/meta (metadata.log.dir) is inside one (log.dirs)"),
+        ("one", "./one", "write both the same way"),
+    ] {
+        let result = check(data, metadata);
+        assert!(result.contains(expected), "{data} and {metadata}: {result}");
     }
+}
+
+#[test]
+fn node_with_one_formatted_directory_does_not_get_the_default_cluster_id() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("meta.properties"), "").unwrap();
+    let dirs = format!("new,{}", dir.path().display());
+    let settings = loaded("", true, &[("KAFKA_LOG_DIRS", &dirs)], &[]).unwrap().settings;
+    assert_eq!(settings.cluster_id, None);
 }
 
 #[test]

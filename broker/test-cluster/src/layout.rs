@@ -54,6 +54,9 @@ impl Layout {
             {
                 return Err(Error::Settings(notice.to_string()));
             }
+            if settings.metadata_dir() != settings.log_dirs[0] {
+                return Err(Error::Settings("a test cluster sets metadata.log.dir itself".to_owned()));
+            }
             settings.shards = settings.shards.max(1);
             nodes.push(NodeLayout { addr, settings });
         }

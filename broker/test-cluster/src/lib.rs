@@ -78,7 +78,7 @@ impl TestCluster {
     /// A node's log directory.
     #[track_caller]
     pub fn data_dir(&self, id: i32) -> &Path {
-        &self.layout.node(id).settings.log_dirs[0]
+        self.layout.node(id).settings.metadata_dir()
     }
 
     /// Ends a node without a shutdown, as `kill -9` does. It does nothing if the node is down.

@@ -51,7 +51,7 @@ impl Drop for RunningNode {
 }
 
 fn run(settings: BrokerSettings, shared: &Arc<Shared>) {
-    let (id, dir) = (settings.node_id, settings.log_dirs[0].clone());
+    let (id, dir) = (settings.node_id, settings.metadata_dir().to_owned());
     // With one worker, no task runs after another has been dropped, so none can react to the kill.
     let threads = Threads { workers: 1, ..Threads::default() };
     let ended = threads.run_with_timeout(&dir, DISK_TIMEOUT, async |runtime| {

@@ -66,6 +66,7 @@ fn invalid_settings_are_named() {
     let error = |nodes, settings| TestCluster::start_with(nodes, settings).unwrap_err().to_string();
     assert_eq!(error(0, &[]), "a test cluster has 1 to 100 nodes, not 0");
     assert_eq!(error(1, &[("log.dirs", "data")]), "a test cluster sets log.dirs itself");
+    assert_eq!(error(1, &[("metadata.log.dir", "data")]), "a test cluster sets metadata.log.dir itself");
     assert!(error(1, &[("num.partitions", "many")]).contains("num.partitions"));
     assert!(error(1, &[("num.partitons", "3")]).contains("num.partitons"));
 }

@@ -13,16 +13,17 @@ use runtime_tokio::Threads;
 use sasl::scram::{self, ScramUser, parse_add_scram};
 use server::{Formatted, Formatting, InitialControllers, InitialFeatures, StartError};
 use std::hash::{BuildHasher, RandomState};
+use std::path::PathBuf;
 use tracing::info;
 
-/// Formats the data directory of one node.
+/// Formats the directories of one node.
 pub fn format(arguments: &Arguments, options: &Format) -> Result<(), Exit> {
     let loaded = settings::read(arguments)?;
     let (mut settings, first_start, redaction) = (loaded.settings, loaded.first_start, loaded.redaction);
     if let Some(id) = &options.cluster_id {
         settings.cluster_id = Some(ClusterId(id.as_str().into()));
     }
-    local::reject_cluster_dir(&settings.log_dirs[0])?;
+    local::reject_cluster_dirs(&settings)?;
     let features = InitialFeatures::parse(options.release_version.as_deref(), &options.feature);
     let initial = match &options.initial_controllers[..] {
         _ if options.standalone => Some(InitialControllers::Standalone),
@@ -40,15 +41,14 @@ pub fn format(arguments: &Arguments, options: &Format) -> Result<(), Exit> {
         add_scram: options.add_scram.clone(),
         first_start,
     };
-    let at = settings.log_dirs[0].display();
-    let (verb, meta) = match plan.run(&settings).map_err(|exit| redaction.exit(exit))? {
-        Formatted::Now(meta) => (format!("formatted {at}"), meta),
-        Formatted::Before(meta) => (format!("{at} is already formatted"), meta),
-    };
-    println!(
-        "{}",
-        escape(&redaction.text(&format!("{verb} for node {} of cluster {}", meta.node, meta.cluster)))
-    );
+    for (path, formatted) in plan.run(&settings).map_err(|exit| redaction.exit(exit))? {
+        let (verb, meta) = match formatted {
+            Formatted::Now(meta) => (format!("formatted {}", path.display()), meta),
+            Formatted::Before(meta) => (format!("{} is already formatted", path.display()), meta),
+        };
+        let line = format!("{verb} for node {} of cluster {}", meta.node, meta.cluster);
+        println!("{}", escape(&redaction.text(&line)));
+    }
     Ok(())
 }
 
@@ -77,12 +77,12 @@ struct Plan {
 }
 
 impl Plan {
-    fn run(self, settings: &BrokerSettings) -> Result<Formatted, Exit> {
+    fn run(self, settings: &BrokerSettings) -> Result<Vec<(PathBuf, Formatted)>, Exit> {
         let Plan { formatting, initial, features, add_scram, first_start } = self;
         let FirstStart { users: logins, controllers, .. } = first_start;
         let initial =
             initial.or((!controllers.is_empty()).then_some(InitialControllers::Listed(controllers)));
-        let (data_dir, settings) = (&settings.log_dirs[0], settings.clone());
+        let (data_dir, settings) = (settings.metadata_dir(), settings.clone());
         let formatted = Threads { workers: 1, ..Threads::default() }.run(data_dir, |rt| async move {
             let mut users = Vec::new();
             for (name, password, mechanism) in logins {
@@ -98,11 +98,10 @@ impl Plan {
             for argument in &add_scram {
                 users.push(scram_user(&rt, argument)?);
             }
-            server::format_with_features(&rt, &settings, formatting, &users, initial.as_ref(), &features)
-                .await
+            server::format_directories(&rt, &settings, formatting, &users, initial.as_ref(), &features).await
         });
-        let formatted =
-            formatted.map_err(|error| Exit::Directory { path: data_dir.clone(), why: error.to_string() })?;
+        let formatted = formatted
+            .map_err(|error| Exit::Directory { path: data_dir.to_owned(), why: error.to_string() })?;
         formatted.map_err(|error| Exit::start(&error, data_dir))
     }
 }

@@ -1,12 +1,12 @@
 //! The defaults of a node in a container. They apply after all sources are read, so that they never replace
 //! a secured listener or add an open one beside it.
 
+use super::Problems;
+use super::directories::is_any_formatted;
 use super::environment::Environment;
 use super::listeners::{Declared, Given, PROTOCOL_MAP, declared, is_broker, members, value};
-use super::{Problems, is_formatted};
 use model::config::JAAS_FILE;
 use model::security::SecurityProtocol;
-use std::path::Path;
 
 /// The image's start script sets this variable to the default of `log.dirs`.
 const DATA_VARIABLE: &str = "TIDEMARK_IMAGE_DATA";
@@ -41,7 +41,7 @@ pub fn add_defaults(
         None => drop(given.insert("log.dirs".to_owned(), data)),
         // Releases that ignored this variable stored the data in the default directory.
         Some(dir) if environment.lossy("KAFKA_CFG_LOG_DIRS").trim() == dir => {
-            if is_formatted(Path::new(&data)) && !is_formatted(Path::new(dir)) {
+            if is_any_formatted(&data) && !is_any_formatted(dir) {
                 problems.errors.push(format!(
                     "KAFKA_CFG_LOG_DIRS names a new directory, but the node's data is in {data}: move the data, or \
                      remove the variable"

@@ -200,11 +200,16 @@ impl References {
                 let value = self.written(&name).map_or(value, str::to_owned);
                 ConfigError::Invalid { name, value, reason }.to_string()
             }
-            other => {
-                let values = self.values.iter().map(|(reference, value)| (reference.as_str(), value.trim()));
-                replace_words(&other.to_string(), values)
-            }
+            other => self.redact_text(&other.to_string()),
         }
+    }
+
+    /// A message with references in place of the values that providers supplied.
+    pub fn redact_text(&self, message: &str) -> String {
+        replace_words(
+            message,
+            self.values.iter().map(|(reference, value)| (reference.as_str(), value.trim())),
+        )
     }
 }
 

@@ -47,7 +47,7 @@ pub struct LogDir {
     pub total_bytes: Option<u64>,
     /// The free space of its file system.
     pub usable_bytes: Option<u64>,
-    /// The replicas in the directory, sorted. A replica that is moving counts in the directory that it leaves.
+    /// The replicas in the directory, sorted. A moving replica counts in the directory that it leaves.
     pub replicas: Vec<ReplicaLog>,
 }
 

@@ -1,13 +1,14 @@
 //! The data directory of a stopped broker: its checkpoints, its journal, and how the broker stopped. These
 //! decide whether an invalid batch is a torn write or corruption.
 
+use super::contents::{future_partition, subdirectories};
 use super::finding::{Finding, Severity};
 use super::metadata;
 use crate::checkpoint::{CheckpointError, OffsetCheckpoint, read_offsets};
 use crate::dir::{boot_id, clean_shutdown};
 use crate::{JournalEntryReport, JournalReplay, MetaProperties, PartitionName, Recovery, inspect_journal};
 use model::{BrokerId, Offset};
-use runtime::{Disk, DiskError, DiskErrorKind, EntryKind};
+use runtime::{Disk, DiskError, DiskErrorKind};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -96,12 +97,20 @@ impl<D: Disk> DataDir<D> {
         Ok(dir)
     }
 
-    /// The partitions that have a directory or a recovery point.
+    /// The partitions that have a directory or a recovery point. The recovery point of an unfinished copy
+    /// does not count.
     pub async fn partitions(&self) -> Result<BTreeSet<PartitionName>, DiskError> {
-        let listing = self.disk.list(Path::new("")).await?;
-        let dirs = listing.iter().filter(|entry| entry.kind == EntryKind::Dir);
-        let checkpointed = self.checkpoints[&Checkpoint::RecoveryPoints].keys().cloned();
-        Ok(dirs.filter_map(|entry| PartitionName::from_dir(&entry.name)).chain(checkpointed).collect())
+        let dirs = subdirectories(&self.disk).await?;
+        let copies: BTreeSet<_> = dirs.iter().filter_map(|name| future_partition(Path::new(name))).collect();
+        let checkpointed = self.checkpoints[&Checkpoint::RecoveryPoints].keys();
+        let checkpointed = checkpointed.filter(|name| !copies.contains(name)).cloned();
+        Ok(dirs.iter().filter_map(|name| PartitionName::from_dir(name)).chain(checkpointed).collect())
+    }
+
+    /// The directories of the moves to this directory that have not finished.
+    pub async fn unfinished_copies(&self) -> Result<Vec<PathBuf>, DiskError> {
+        let dirs = subdirectories(&self.disk).await?.into_iter().map(PathBuf::from);
+        Ok(dirs.filter(|dir| future_partition(dir).is_some()).collect())
     }
 
     pub(super) fn checkpointed(

@@ -33,7 +33,8 @@ pub struct Finding {
 }
 
 impl Finding {
-    pub(super) fn new(severity: Severity, path: impl Into<PathBuf>, message: impl Into<String>) -> Finding {
+    /// A finding that names no bytes and no offsets.
+    pub fn new(severity: Severity, path: impl Into<PathBuf>, message: impl Into<String>) -> Finding {
         let (path, message) = (path.into(), message.into());
         Finding { severity, path, bytes: None, lost_from: None, lost_to: None, message }
     }

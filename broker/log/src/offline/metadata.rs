@@ -93,12 +93,14 @@ fn cut(plan: &mut Plan, dir: &Path, bases: &[Offset], end: Offset) {
 }
 
 /// The nodes that have a replica of each partition, as far as the local metadata log can be read.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Replicas {
     node: Option<BrokerId>,
     topics: BTreeMap<String, Uuid>,
     partitions: BTreeMap<(Uuid, i32), Vec<i32>>,
     voters: BTreeSet<i32>,
+    /// The log directories in the node's last registration.
+    directories: Vec<Uuid>,
 }
 
 impl Replicas {
@@ -115,6 +117,11 @@ impl Replicas {
     /// Whether this node is known to be a voter of the metadata quorum.
     pub fn is_voter(&self) -> bool {
         self.node.is_some_and(|me| self.voters.contains(&me.0))
+    }
+
+    /// The IDs of the log directories with which this node has last registered as a broker.
+    pub fn registered_directories(&self) -> impl Iterator<Item = Uuid> + '_ {
+        self.directories.iter().copied()
     }
 
     /// A note for each of this node's replicas that is not among the `found` logs. It is no proof of a loss,
@@ -152,6 +159,9 @@ impl Replicas {
             }
             match record.value.map(MetadataRecord::decode) {
                 Some(Ok(MetadataRecord::Topic(it))) => drop(self.topics.insert(it.name, it.topic_id)),
+                Some(Ok(MetadataRecord::RegisterBroker(it))) if self.node == Some(BrokerId(it.broker_id)) => {
+                    self.directories = it.log_dirs;
+                }
                 Some(Ok(MetadataRecord::RemoveTopic(it))) => self.topics.retain(|_, id| *id != it.topic_id),
                 Some(Ok(MetadataRecord::Partition(it))) => {
                     self.partitions.insert((it.topic_id, it.partition_id), it.replicas);
@@ -168,36 +178,40 @@ impl Replicas {
 impl<D: Disk> DataDir<D> {
     /// Reads the latest intact snapshot of the metadata, and the intact batches of the metadata log.
     pub async fn replicas(&self) -> Result<Replicas, DiskError> {
-        let mut replicas = Replicas { node: self.node, ..Replicas::default() };
-        let dir = PartitionName::new(METADATA_TOPIC, PartitionIndex(0)).dir();
-        let listing = match self.disk.list(&dir).await {
-            Err(error) if error.kind == DiskErrorKind::NotFound => return Ok(replicas),
-            listing => listing?,
-        };
-        let names = || listing.iter().map(|entry| entry.name.as_str());
-        let mut snapshot = None;
-        for name in names().rev().filter(|name| snapshot_end(name).is_some()) {
-            if check_snapshot(&self.disk, &dir.join(name)).await?.is_none() {
-                snapshot = Some(name);
-                break;
-            }
-        }
-        let covered = snapshot.and_then(snapshot_end).unwrap_or(Offset::ZERO);
-        let segments = names().filter(|name| matches!(FileName::parse(name), FileName::Log(_)));
-        for path in snapshot.into_iter().chain(segments).map(|name| dir.join(name)) {
-            let is_snapshot = FileKind::of(&path) == Some(FileKind::MetadataSnapshot);
-            let mut walk = Walk::open(&self.disk, &path).await?;
-            while let Some(item) = walk.next().await? {
-                // A snapshot has no static voters, so earlier control batches count too.
-                if let Item::Batch(batch) = item
-                    && (is_snapshot || batch.header.is_control() || batch.header.base_offset >= covered)
-                {
-                    replicas.apply(&batch);
-                }
-            }
-        }
-        Ok(replicas)
+        read_replicas(&self.disk, self.node).await
     }
+}
+
+pub(super) async fn read_replicas<D: Disk>(disk: &D, node: Option<BrokerId>) -> Result<Replicas, DiskError> {
+    let mut replicas = Replicas { node, ..Replicas::default() };
+    let dir = PartitionName::new(METADATA_TOPIC, PartitionIndex(0)).dir();
+    let listing = match disk.list(&dir).await {
+        Err(error) if error.kind == DiskErrorKind::NotFound => return Ok(replicas),
+        listing => listing?,
+    };
+    let names = || listing.iter().map(|entry| entry.name.as_str());
+    let mut snapshot = None;
+    for name in names().rev().filter(|name| snapshot_end(name).is_some()) {
+        if check_snapshot(disk, &dir.join(name)).await?.is_none() {
+            snapshot = Some(name);
+            break;
+        }
+    }
+    let covered = snapshot.and_then(snapshot_end).unwrap_or(Offset::ZERO);
+    let segments = names().filter(|name| matches!(FileName::parse(name), FileName::Log(_)));
+    for path in snapshot.into_iter().chain(segments).map(|name| dir.join(name)) {
+        let is_snapshot = FileKind::of(&path) == Some(FileKind::MetadataSnapshot);
+        let mut walk = Walk::open(disk, &path).await?;
+        while let Some(item) = walk.next().await? {
+            // A snapshot has no static voters, so earlier control batches count too.
+            if let Item::Batch(batch) = item
+                && (is_snapshot || batch.header.is_control() || batch.header.base_offset >= covered)
+            {
+                replicas.apply(&batch);
+            }
+        }
+    }
+    Ok(replicas)
 }
 
 #[cfg(test)]

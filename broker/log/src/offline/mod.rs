@@ -7,6 +7,7 @@
 //! | `resume` | finds the next batch after corruption |
 //! | `files` | classifies files, and decodes those that have no batches |
 //! | `data_dir` | the checkpoints, the journal, and how the last process stopped |
+//! | `contents` | what a directory holds, for the checks that span a node's directories |
 //! | `check` | verifies one log, and records what a salvage has to do |
 //! | `index_check` | compares a segment's indexes with its batches |
 //! | `list_check` | compares the segments with the segment list |
@@ -17,6 +18,7 @@
 
 mod blocks;
 mod check;
+mod contents;
 mod data_dir;
 mod files;
 mod finding;
@@ -30,6 +32,7 @@ mod transactions;
 mod walk;
 
 pub use check::LogCheck;
+pub use contents::{Contents, future_partition};
 pub use data_dir::DataDir;
 pub use files::{FileKind, offset_index, producer_snapshot, time_index, transaction_index};
 pub use finding::{Finding, Severity};

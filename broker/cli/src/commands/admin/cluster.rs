@@ -1,16 +1,16 @@
 //! `tidemark cluster`: brokers, log directories, the controller quorum, feature levels and leader elections.
 
 use super::report::{
-    Output, Report, Table, count, failure, format_duration, format_size, optional, partition_json,
-    split_failures, waiting_for_brokers,
+    Output, Report, Table, count, format_duration, optional, partition_json, split_failures,
+    waiting_for_brokers,
 };
 use super::selection::{SELECTION, parse_selection};
-use super::status::{self, FENCED_TIMEOUT};
+use super::{directories, status};
 use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap};
 use crate::exit::Exit;
 use clap::{Args, Subcommand, value_parser};
-use client::admin::{Admin, BrokerDescription, DiskState, Election, Feature, LogDir, TopicSelection};
+use client::admin::{Admin, BrokerDescription, Election, Feature, TopicSelection};
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 
@@ -36,7 +36,7 @@ pub enum Command {
     Brokers,
     /// Show whether the cluster is healthy, as `tidemark status` does.
     Health,
-    /// Show each broker's disk usage, or the size of each replica of a topic.
+    /// Show the state and the disk usage of each log directory, or the size of each replica of a topic.
     #[command(alias = "logdirs")]
     LogDirs {
         /// Show the replicas of this topic.
@@ -103,7 +103,7 @@ pub fn run(arguments: &Arguments, options: &Cluster) -> Result<(), Exit> {
             match command {
                 Command::Brokers => brokers(admin).await,
                 Command::Health => unreachable!("handled above"),
-                Command::LogDirs { topic } => log_dirs(admin, topic.as_deref()).await,
+                Command::LogDirs { topic } => directories::list(admin, topic.as_deref()).await,
                 Command::Quorum => quorum(admin).await,
                 Command::Features => features(admin).await,
                 Command::SetFeature { feature, level, downgrade } => {
@@ -139,48 +139,6 @@ async fn brokers(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
         }));
     }
     Ok(Report::new(table.render(), objects.into()))
-}
-
-async fn log_dirs(admin: &mut Admin<TokioRuntime>, name: Option<&str>) -> Result<Report, Exit> {
-    let topic = match name {
-        Some(name) => Some(admin.topic(name).await.map_err(|error| bootstrap::topic_error(name, &error))?),
-        None => None,
-    };
-    let mut disks = Table::new(["BROKER", "REPLICAS", "STORED", "FREE", "DISK", "PATH", "STATE"]);
-    let mut logs = Table::new(["BROKER", "TOPIC", "PARTITION", "STORED"]);
-    let (mut objects, mut failures) = (Vec::new(), Vec::new());
-    let live = admin.log_dirs(topic.as_ref()).await?;
-    let mut all = admin.fenced_log_dirs(topic.as_ref(), FENCED_TIMEOUT).await;
-    all.extend(live);
-    for (broker, directories) in all {
-        let directories = directories.unwrap_or_else(|error| {
-            failures.push(failure(format_args!("broker {broker}"), &error));
-            Vec::new()
-        });
-        for directory in directories {
-            let state = directory.disk_state();
-            let LogDir { path, total_bytes, usable_bytes, replicas } = directory;
-            let stored = format_size(replicas.iter().map(|log| log.bytes).sum());
-            let [free, total] = [usable_bytes, total_bytes].map(|bytes| optional(bytes.map(format_size)));
-            let words = state.map(|state| match state {
-                DiskState::Ok => "ok",
-                DiskState::Low => "disk almost full",
-                DiskState::Full => "disk full",
-            });
-            disks.row([&broker, &replicas.len(), &stored, &free, &total, &path, &optional(words)]);
-            for log in replicas.iter().filter(|_| topic.is_some()) {
-                logs.row([&broker, &log.partition.topic, &log.partition.partition, &format_size(log.bytes)]);
-            }
-            let replicas =
-                replicas.iter().map(|log| partition_json(&log.partition, json!({"bytes": log.bytes})));
-            objects.push(json!({
-                "broker": broker, "path": path, "total_bytes": total_bytes, "usable_bytes": usable_bytes,
-                "disk": state.map(DiskState::name), "replicas": replicas.collect::<Value>(),
-            }));
-        }
-    }
-    let text = if topic.is_some() { logs.render() } else { disks.render() };
-    Ok(Report::new(text, objects.into()).with_failures(failures))
 }
 
 async fn quorum(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {

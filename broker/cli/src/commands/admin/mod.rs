@@ -3,6 +3,7 @@
 pub(crate) mod acls;
 pub(crate) mod cluster;
 pub(crate) mod configs;
+mod directories;
 pub(crate) mod groups;
 pub(crate) mod quotas;
 pub(crate) mod reassign;

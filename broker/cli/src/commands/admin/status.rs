@@ -1,12 +1,16 @@
 //! `tidemark status`: a one-screen summary of a cluster. It counts healthy partitions and lists unhealthy
 //! ones.
 
+use super::directories::{self, directory_json, move_json, move_line, offline_line};
 use super::report::{Output, Table, count, format_size, json_document, waiting_for_brokers};
 use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap, Target};
 use crate::exit::Exit;
 use clap::Args;
-use client::admin::{AdminError, DiskState, PartitionDescription, StorageStatus, TopicPartition, TotalLag};
+use client::admin::{
+    AdminError, DirectoryMove, DiskState, LogDirDescription, PartitionDescription, StorageStatus,
+    TopicPartition, TotalLag,
+};
 use client::status::{BrokerStatus, ClusterStatus, GroupLags, GroupStatus, StatusDetails};
 use model::text::escape;
 use model::time::Duration;
@@ -29,6 +33,12 @@ const CORRUPT_LOG_ADVICE: [&str; 4] = [
 const ELECTION_ADVICE: [&str; 2] = [
     "If a partition stays without a leader although all its brokers are ready, no replica is known to be complete.",
     "`tidemark cluster elect-leaders --unclean --topic TOPIC:PARTITION` elects the most complete one, and can lose records.",
+];
+
+/// The next steps for an offline log directory.
+const OFFLINE_DIRECTORY_ADVICE: [&str; 2] = [
+    "The broker's log has the cause. Repair the disk or its mount, and restart the broker.",
+    "If you replace the disk, run `tidemark format --ignore-formatted` with the broker's settings before the start.",
 ];
 
 /// The time that a fenced broker gets to respond. It is usually down.
@@ -81,7 +91,13 @@ fn to_json(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mo
         || status.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (&topic.name, at)));
     let broker = |BrokerStatus { id, endpoint, bytes }: &BrokerStatus| {
         let disk = storage.disks().find(|(broker, ..)| broker == id);
+        let own = storage.all_directories().filter(|(broker, _)| broker == id).map(|(_, directory)| {
+            let mut object = directory_json(directory);
+            object["replicas"] = json!((!directory.is_offline).then_some(directory.replicas.len()));
+            object
+        });
         json!({
+            "log_dirs": own.collect::<Value>(),
             "broker": id, "address": endpoint.as_ref().map(ToString::to_string), "stored_bytes": bytes,
             "disk": disk.map(|(_, state, _)| state.name()), "usable_bytes": disk.map(|(.., bytes)| bytes),
             "leaders": partitions().filter(|(_, at)| at.leader == Some(*id)).count(),
@@ -108,6 +124,7 @@ fn to_json(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mo
         "lagging_controllers": status.behind, "topics": status.topics.len(), "partitions": partitions().count(),
         "brokers": status.brokers.iter().map(broker).collect::<Value>(),
         "unhealthy_partitions": unhealthy.collect::<Value>(), "corrupt_logs": corrupt.collect::<Value>(),
+        "directory_moves": DirectoryMove::all(&storage.directories).iter().map(move_json).collect::<Value>(),
         "groups": status.groups.iter().map(group).collect::<Value>(),
     })
 }
@@ -139,21 +156,12 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mov
         let directories = storage.directories.get(id).and_then(|directories| directories.as_ref().ok());
         let absent = if directories.is_some() { "fenced" } else { "away" };
         let address = endpoint.as_ref().map_or(absent.to_owned(), ToString::to_string);
-        let reported =
-            directories.map(|all| all.iter().flat_map(|it| &it.replicas).map(|log| log.bytes).sum());
+        let reported = directories.map(|all| all.iter().map(LogDirDescription::stored_bytes).sum());
         let stored = bytes.or(reported).map_or("no response".to_owned(), format_size);
         table.row([id, &address, &leads, &replicas, &stored]);
     }
     table.render().lines().map(str::to_owned).for_each(&mut line);
-    for (id, state, usable) in storage.disks() {
-        match state {
-            DiskState::Ok => {}
-            DiskState::Low => {
-                line(format!("broker {id}: disk almost full: {} left for records", format_size(usable)))
-            }
-            DiskState::Full => line(format!("broker {id}: disk full: records are rejected")),
-        }
-    }
+    directory_lines(storage).into_iter().for_each(&mut line);
     line(String::new());
     let mut unhealthy: Vec<_> = partitions().filter(|(name, at)| is_unhealthy(storage, name, at)).collect();
     let is_below_min_isr = |name: &str, partition: &PartitionDescription| {
@@ -185,9 +193,15 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mov
     }
     overflow_line(unhealthy.len()).into_iter().for_each(&mut line);
     let is_running = |broker: &i32| matches!(storage.directories.get(broker), Some(Ok(_)));
-    if unhealthy.iter().any(|(name, at)| at.leader.is_none() && !not_open(storage, name, at).is_empty()) {
+    // An offline directory explains the closed logs of its broker, and has its own advice.
+    let is_unexplained = |name: &str, at: &PartitionDescription| {
+        at.leader.is_none()
+            && !not_open(storage, name, at).iter().any(|id| storage.has_offline_directory(*id))
+    };
+    let leaderless = || unhealthy.iter().filter(|(name, at)| is_unexplained(name, at));
+    if leaderless().any(|(name, at)| !not_open(storage, name, at).is_empty()) {
         CORRUPT_LOG_ADVICE.map(str::to_owned).into_iter().for_each(&mut line);
-    } else if unhealthy.iter().any(|(_, at)| at.leader.is_none() && at.replicas.iter().all(is_running)) {
+    } else if leaderless().any(|(_, at)| at.replicas.iter().all(is_running)) {
         ELECTION_ADVICE.map(str::to_owned).into_iter().for_each(&mut line);
     }
     for ((log, broker), state) in storage.corrupt.iter().take(LINES_MAX) {
@@ -199,6 +213,8 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mov
     }
     overflow_line(storage.corrupt.len()).into_iter().for_each(&mut line);
     moving_line(moving).into_iter().for_each(&mut line);
+    let moves = DirectoryMove::all(&storage.directories);
+    moves.iter().take(LINES_MAX).map(move_line).chain(overflow_line(moves.len())).for_each(&mut line);
     line(String::new());
     let mut table = Table::new(["GROUP", "STATE", "MEMBERS", "LAG"]);
     let mut groups: Vec<&GroupStatus> = groups.iter().collect();
@@ -219,6 +235,32 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mov
     text.lines().map(str::to_owned).for_each(&mut line);
     overflow_line(groups.len()).into_iter().for_each(&mut line);
     output
+}
+
+/// The table of the directories, if a broker has several or a cordoned one, and the problems of each.
+fn directory_lines(storage: &StorageStatus) -> Vec<String> {
+    let (all, mut lines) = (Vec::from_iter(storage.all_directories()), Vec::new());
+    if all.iter().any(|(id, directory)| storage.has_several_directories(*id) || directory.is_cordoned) {
+        lines.push(String::new());
+        lines.extend(directories::table(&all).lines().map(str::to_owned));
+    }
+    for (id, directory) in &all {
+        let subject = match storage.has_several_directories(*id) {
+            true => format!("broker {id}: {}", directory.path),
+            false => format!("broker {id}"),
+        };
+        let usable = format_size(directory.usable_bytes.unwrap_or(0));
+        lines.extend(match directory.disk_state() {
+            _ if directory.is_offline => Some(offline_line(*id, directory)),
+            Some(DiskState::Low) => Some(format!("{subject}: disk almost full: {usable} left for records")),
+            Some(DiskState::Full) => Some(format!("{subject}: disk full: records are rejected")),
+            Some(DiskState::Ok) | None => None,
+        });
+    }
+    if all.iter().any(|(_, directory)| directory.is_offline) {
+        lines.extend(OFFLINE_DIRECTORY_ADVICE.map(str::to_owned));
+    }
+    lines
 }
 
 /// The line that counts the entries beyond [`LINES_MAX`].

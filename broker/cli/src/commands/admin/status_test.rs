@@ -1,7 +1,7 @@
 //! Tests the status output for healthy and unhealthy clusters.
 
 use super::*;
-use client::admin::{LogDir, TopicDescription};
+use client::admin::{ReplicaLog, TopicDescription};
 use model::{TopicId, Uuid};
 use std::collections::BTreeMap;
 
@@ -140,12 +140,7 @@ fn all_in_sync_is_reported_only_with_a_healthy_quorum() {
 #[test]
 fn full_disk_is_named_also_if_its_broker_is_fenced() {
     let disk = |usable_bytes| {
-        Ok(vec![LogDir {
-            path: String::new(),
-            total_bytes: Some(100_000),
-            usable_bytes,
-            replicas: Vec::new(),
-        }])
+        Ok(vec![LogDirDescription { total_bytes: Some(100_000), usable_bytes, ..Default::default() }])
     };
     let directories = BTreeMap::from([(1, disk(Some(5_000))), (2, disk(Some(0)))]);
     let mut storage = StorageStatus { directories, ..StorageStatus::default() };
@@ -205,4 +200,46 @@ fn election_is_advised_only_once_all_replicas_run() {
         storage.directories.insert(*broker, Ok(Vec::new()));
     }
     assert!(super::render(&status, &GroupLags::new(), &storage, 0).contains("--unclean"));
+}
+
+#[test]
+fn offline_directory_is_a_problem_with_its_own_next_step() {
+    let directory = |path: &str, is_offline| LogDirDescription {
+        path: path.to_owned(),
+        is_offline,
+        ..Default::default()
+    };
+    let directories = BTreeMap::from([(1, Ok(vec![directory("/a", false), directory("/b", true)]))]);
+    let mut storage = StorageStatus { directories, ..StorageStatus::default() };
+    assert!(!storage.is_healthy(), "also if it had no replicas");
+    storage.not_open.insert(TopicPartition::new("tide", 0), vec![1]);
+    let (mut status, lags) = (cluster(&[1, 2], 1), GroupLags::new());
+    status.topics[0].partitions[0].leader = None;
+    let output = super::render(&status, &lags, &storage, 0);
+    assert!(output.contains("broker 1: log directory /b is offline\n"), "{output}");
+    assert!(output.contains("--ignore-formatted") && !output.contains("--unclean"), "{output}");
+    assert_eq!(to_json(&status, &lags, &storage, 0)["brokers"][0]["log_dirs"][1]["offline"], true);
+}
+
+#[test]
+fn each_of_several_directories_has_its_state_and_its_moves() {
+    let log = |bytes| vec![ReplicaLog { partition: TopicPartition::new("tide", 0), bytes, offset_lag: 0 }];
+    let directory = |path: &str, usable| LogDirDescription {
+        path: path.to_owned(),
+        total_bytes: Some(100_000),
+        usable_bytes: Some(usable),
+        ..Default::default()
+    };
+    let source = LogDirDescription { replicas: log(900), is_cordoned: true, ..directory("/a", 0) };
+    let target = LogDirDescription { future_replicas: log(300), ..directory("/b", 50_000) };
+    let storage = StorageStatus { directories: [(1, Ok(vec![source, target]))].into(), ..Default::default() };
+    let output = super::render(&cluster(&[1, 2], 1), &GroupLags::new(), &storage, 0);
+    for expected in [
+        "1       1         900 B   0 B      100.0 KB  /a    disk full, cordoned\n",
+        "1       0         300 B   50.0 KB  100.0 KB  /b    ok\n",
+        "broker 1: /a: disk full: records are rejected\n",
+        "broker 1: tide-0 is moving from /a to /b: 300 B of 900 B copied\n",
+    ] {
+        assert!(output.contains(expected), "{expected}{output}");
+    }
 }

@@ -109,7 +109,12 @@ impl Layout {
 
     /// Resolves the settings as the node will.
     pub fn settings(&self, node: &NodePlan) -> Result<BrokerSettings, Exit> {
-        settings::for_local_node(self.config.as_deref(), node.settings.clone())
+        let settings = settings::for_local_node(self.config.as_deref(), node.settings.clone())?;
+        if settings.metadata_dir() != node.dir {
+            let why = "the nodes of a local cluster cannot share metadata.log.dir: remove the setting";
+            return Err(Exit::Usage(why.to_owned()));
+        }
+        Ok(settings)
     }
 }
 

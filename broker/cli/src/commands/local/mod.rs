@@ -10,6 +10,7 @@ use crate::arguments::{Arguments, Local, NODES_MAX};
 use crate::exit::Exit;
 use crate::settings;
 use layout::{Layout, NodePlan, broker_dir, check_free, node_dir};
+use model::config::BrokerSettings;
 use model::{BrokerId, ClusterId};
 use runtime::Runtime;
 use runtime_tokio::{Threads, TokioRuntime};
@@ -63,9 +64,13 @@ pub fn run(arguments: &Arguments, options: &Local) -> Result<(), Exit> {
         .map_err(failed)?
 }
 
-/// Rejects a local cluster's directory as the data directory of a single node, which would mistake the node
+/// Rejects a local cluster's directory as a data directory of a single node, which would mistake the node
 /// directories for partitions.
-pub fn reject_cluster_dir(data_dir: &Path) -> Result<(), Exit> {
+pub fn reject_cluster_dirs(settings: &BrokerSettings) -> Result<(), Exit> {
+    settings.directories().iter().try_for_each(|dir| reject_cluster_dir(dir))
+}
+
+fn reject_cluster_dir(data_dir: &Path) -> Result<(), Exit> {
     let is_formatted = |dir: &Path| dir.join("meta.properties").exists();
     if is_formatted(data_dir) || !is_formatted(&node_dir(data_dir, 1)) {
         return Ok(());

@@ -2,8 +2,10 @@
 //! running node.
 
 use super::decode::{self, Content};
+use super::selection::Selection;
 use super::stream::{Fields, Stream, bytes_json};
 use super::target::{Part, Target};
+use crate::arguments::Arguments;
 use crate::commands::admin::report::{Output, count};
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
@@ -20,7 +22,8 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, Args)]
 pub struct Dump {
     /// A file, a partition's directory for all its segments, or a data directory for its journal.
-    #[arg(required = true, value_name = "PATH")]
+    /// Defaults to all directories in the node's settings.
+    #[arg(value_name = "PATH")]
     paths: Vec<PathBuf>,
     /// Also print each record's key, value and headers. Control and metadata records are always printed.
     #[arg(long, visible_alias = "print-data-log")]
@@ -49,13 +52,13 @@ struct Printer<'a, W> {
 }
 
 impl Dump {
-    pub fn run(&self, output: Output) -> Result<(), Exit> {
-        let targets: Vec<Target> =
-            self.paths.iter().map(|path| Target::new(path)).collect::<Result<_, _>>()?;
+    pub fn run(&self, arguments: &Arguments, output: Output) -> Result<(), Exit> {
+        let selection = Selection::new(arguments, &self.paths)?;
+        selection.warn_of_unformatted();
         let stream = Stream::new(BufWriter::new(io::stdout().lock()), output.is_json());
         let mut printer = Printer { options: self, stream, corrupt: 0 };
         let mut result = Ok(());
-        for target in &targets {
+        for target in &selection.targets {
             match target.run(async |rt| printer.target(rt.disk(), target).await)? {
                 Ok(()) => {}
                 Err(Failure::Disk(error)) => result = result.and(Err(target.failed(error))),

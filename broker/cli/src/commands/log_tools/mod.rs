@@ -4,11 +4,13 @@
 mod decode;
 mod dump;
 mod salvage;
+mod selection;
 mod stream;
 mod target;
 mod verify;
 
 use super::admin::report::Output;
+use crate::arguments::Arguments;
 use crate::exit::Exit;
 use clap::{Args, Subcommand};
 
@@ -40,10 +42,10 @@ enum Command {
 }
 
 /// Runs a subcommand.
-pub fn run(options: &Log) -> Result<(), Exit> {
+pub fn run(arguments: &Arguments, options: &Log) -> Result<(), Exit> {
     match &options.command {
-        Command::Dump(dump) => dump.run(options.output),
-        Command::Verify(verify) => verify.run(options.output),
-        Command::Salvage(salvage) => salvage.run(options.output),
+        Command::Dump(dump) => dump.run(arguments, options.output),
+        Command::Verify(verify) => verify.run(arguments, options.output),
+        Command::Salvage(salvage) => salvage.run(arguments, options.output),
     }
 }

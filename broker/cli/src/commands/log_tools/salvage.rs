@@ -3,14 +3,17 @@
 //! A salvaged replica lacks records at offsets at which the other replicas have them, and replication never
 //! compares those. So a partition with other replicas needs `--last-copy`.
 
+use super::selection::{Selection, Survey};
 use super::target::{Part, Target};
-use super::verify::{finding_json, finding_line, offsets};
+use super::verify::{NAME_ALL, finding_json, finding_line, offsets};
+use crate::arguments::Arguments;
 use crate::commands::admin::report::{Output, Report, comma_list, count, format_size};
 use crate::exit::Exit;
 use clap::Args;
 use log::PartitionName;
 use log::offline::{
     DataDir, LogCheck, METADATA_TOPIC, MarkerRepair, Outcome, Replicas, SalvageError, Severity,
+    future_partition,
 };
 use model::Uuid;
 use runtime::{Disk, DiskErrorKind, Runtime};
@@ -22,7 +25,9 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, Args)]
 pub struct Salvage {
     /// A partition's directory, or a data directory (log.dirs) for all its corrupt logs.
-    path: PathBuf,
+    /// Defaults to all directories in the node's settings.
+    #[arg(value_name = "PATH")]
+    paths: Vec<PathBuf>,
     /// Also salvage a log that other nodes replicate, because none of them has an intact copy.
     #[arg(long)]
     last_copy: bool,
@@ -35,12 +40,19 @@ pub struct Salvage {
     execute: bool,
 }
 
-/// One run of the command, and its report so far.
+/// The work on one target.
 struct Run<'a, D: Disk> {
     options: &'a Salvage,
     target: &'a Target,
     data: DataDir<D>,
     replicas: Replicas,
+    survey: &'a Survey,
+    totals: &'a mut Totals,
+}
+
+/// The report so far.
+#[derive(Default)]
+struct Totals {
     lines: Vec<String>,
     logs: Vec<Value>,
     kept: Vec<String>,
@@ -50,57 +62,94 @@ struct Run<'a, D: Disk> {
 }
 
 impl Salvage {
-    pub fn run(&self, output: Output) -> Result<(), Exit> {
-        let target = Target::new(&self.path)?;
-        let name = match &target.part {
-            Part::DataDir if !self.discard => None,
-            Part::Log(dir) => dir.to_str().and_then(PartitionName::from_dir),
-            _ => return Err(Exit::Usage(format!("{}: name a partition's directory", self.path.display()))),
-        };
-        if self.execute {
-            reject_root(&target)?;
+    pub fn run(&self, arguments: &Arguments, output: Output) -> Result<(), Exit> {
+        let selection = Selection::new(arguments, &self.paths)?;
+        selection.warn_of_unformatted();
+        let names =
+            selection.targets.iter().map(|target| self.partition(target)).collect::<Result<Vec<_>, _>>()?;
+        let (survey, mut totals) = (selection.survey(), Totals::default());
+        for (target, name) in selection.targets.iter().zip(names) {
+            match target.run(async |rt| self.salvage(&rt, target, name, &survey, &mut totals).await).flatten()
+            {
+                // The report must name what has been changed in the directories before.
+                Err(exit) if self.execute && !totals.kept.is_empty() => {
+                    totals.failures.push(exit.to_string())
+                }
+                result => result?,
+            }
         }
-        output.print(target.run(async |rt| self.report(&rt, &target, name).await)??)
+        output.print(totals.finish(self))
     }
 
-    async fn report(
+    /// Checks a target, and returns its partition unless it is a whole data directory.
+    fn partition(&self, target: &Target) -> Result<Option<PartitionName>, Exit> {
+        let (name, path) = match &target.part {
+            Part::DataDir if !self.discard => (None, target.root.clone()),
+            Part::Log(dir) => (Some(dir), target.root.join(dir)),
+            Part::DataDir => return Err(not_a_partition(&target.root)),
+            Part::File(path, _) => return Err(not_a_partition(&target.root.join(path))),
+        };
+        if name.is_some_and(|dir| future_partition(dir).is_some()) {
+            let why =
+                "is the unfinished copy of a move between directories; name the partition's own directory";
+            return Err(Exit::Usage(format!("{} {why}", path.display())));
+        }
+        if self.execute {
+            reject_root(target)?;
+        }
+        let name = name.map(|dir| dir.to_str().and_then(PartitionName::from_dir));
+        if !target.root.join("meta.properties").exists() || name == Some(None) {
+            return Err(Exit::Usage(format!(
+                "{} is not a partition in a data directory; `tidemark log dump --records` prints its intact records",
+                path.display()
+            )));
+        }
+        Ok(name.flatten())
+    }
+
+    async fn salvage(
         &self,
         rt: &impl Runtime,
         target: &Target,
         name: Option<PartitionName>,
-    ) -> Result<Report, Exit> {
+        survey: &Survey,
+        totals: &mut Totals,
+    ) -> Result<(), Exit> {
         let (disk, failed) = (rt.disk(), |error| target.failed(error));
         let is_whole = matches!(target.part, Part::DataDir);
-        if !target.root.join("meta.properties").exists() || (name.is_none() && !is_whole) {
-            return Err(Exit::Usage(format!(
-                "{} is not a partition in a data directory; `tidemark log dump --records` prints its intact records",
-                self.path.display()
-            )));
-        }
         let _lock = match self.execute {
             true => Some(target.lock_for_writing(disk).await?),
             false => target.lock_for_reading(disk).await?,
         };
         let data = DataDir::open(disk.clone(), rt.boot().as_deref()).await.map_err(failed)?;
-        let (mut names, replicas) =
-            (data.partitions().await.map_err(failed)?, data.replicas().await.map_err(failed)?);
+        let mut names = data.partitions().await.map_err(failed)?;
+        let replicas = match survey.replicas(&target.root) {
+            Some(replicas) => replicas.clone(),
+            None => data.replicas().await.map_err(failed)?,
+        };
         if let Some(name) = name {
             target.require_known(&name.dir(), names)?;
             names = [name].into();
         }
-        let (lines, logs, kept, failures) = Default::default();
-        let mut run = Run { options: self, target, data, replicas, lines, logs, kept, failures, changes: 0 };
+        let mut run = Run { options: self, target, data, replicas, survey, totals };
         if is_whole {
             run.checkpoints().await?;
         }
         for name in &names {
+            if run.has_moved(name, is_whole) {
+                continue;
+            }
             match self.discard {
                 true => run.discard(name, Uuid(std::array::from_fn(|_| rt.draw() as u8))).await?,
                 false => run.salvage(name).await?,
             }
         }
-        Ok(run.finish())
+        Ok(())
     }
+}
+
+fn not_a_partition(path: &Path) -> Exit {
+    Exit::Usage(format!("{}: name a partition's directory", path.display()))
 }
 
 /// A broker could not write to files that root has created.
@@ -117,9 +166,26 @@ fn reject_root(target: &Target) -> Result<(), Exit> {
 impl<D: Disk> Run<'_, D> {
     fn keep(&mut self, paths: impl IntoIterator<Item = PathBuf>) {
         for path in paths.into_iter().map(|path| self.target.root.join(path).display().to_string()) {
-            self.lines.push(format!("  kept {path}"));
-            self.kept.push(path);
+            self.totals.lines.push(format!("  kept {path}"));
+            self.totals.kept.push(path);
         }
+    }
+
+    /// Whether only a checkpoint lists a partition here, and its log is or may be in another directory. A
+    /// salvage would then create a second, empty log.
+    fn has_moved(&mut self, name: &PartitionName, is_whole: bool) -> bool {
+        let root = &self.target.root;
+        let why = match self.survey.other_location(root, name) {
+            _ if root.join(name.dir()).exists() || name.topic == METADATA_TOPIC => return false,
+            Some(_) if is_whole => return true,
+            Some(other) => format!("it has moved to {}", other.display()),
+            None if self.survey.is_partial(root) => {
+                format!("it may have moved to another directory of the node; {NAME_ALL}")
+            }
+            None => return false,
+        };
+        self.totals.failures.push(format!("{name} is not changed: {why}"));
+        true
     }
 
     async fn checkpoints(&mut self) -> Result<(), Exit> {
@@ -127,11 +193,11 @@ impl<D: Disk> Run<'_, D> {
         for finding in self.data.findings.iter().filter(|finding| finding.severity == Severity::Corrupt) {
             let line = finding_line(self.target, finding);
             match files.iter().any(|file| finding.path == Path::new(file)) {
-                true => self.lines.push(format!("{line}; the next start writes a new one")),
-                false => self.failures.push(format!("{line}; this file cannot be salvaged")),
+                true => self.totals.lines.push(format!("{line}; the next start writes a new one")),
+                false => self.totals.failures.push(format!("{line}; this file cannot be salvaged")),
             }
         }
-        self.changes += files.len();
+        self.totals.changes += files.len();
         if self.options.execute {
             let kept = self.data.set_aside_checkpoints().await.map_err(|error| self.target.failed(error))?;
             self.keep(kept);
@@ -147,7 +213,7 @@ impl<D: Disk> Run<'_, D> {
         let refusal = check.refusal.clone().or_else(|| self.other_replicas(name));
         self.describe(name, &check, refusal.is_none());
         if let Some(why) = refusal {
-            self.failures.push(format!("{name} is not salvaged: {why}"));
+            self.totals.failures.push(format!("{name} is not salvaged: {why}"));
             return Ok(());
         }
         if self.options.execute {
@@ -160,12 +226,12 @@ impl<D: Disk> Run<'_, D> {
                         }
                         _ => "no original is lost, and the command can be repeated".to_owned(),
                     };
-                    self.failures.push(format!("{name} is not salvaged: {error}; {advice}"));
+                    self.totals.failures.push(format!("{name} is not salvaged: {error}; {advice}"));
                     return Ok(());
                 }
             }
         }
-        self.changes += 1;
+        self.totals.changes += 1;
         Ok(())
     }
 
@@ -207,12 +273,12 @@ impl<D: Disk> Run<'_, D> {
         if !self.options.execute && check.space_needed() > 0 {
             lines.push(format!("needs {} of free space", format_size(check.space_needed())));
         }
-        self.lines.push(format!("{name}: {summary}"));
-        self.lines.extend(lines.iter().map(|line| format!("  {line}")));
+        self.totals.lines.push(format!("{name}: {summary}"));
+        self.totals.lines.extend(lines.iter().map(|line| format!("  {line}")));
         let range =
             |lost: &std::ops::Range<model::Offset>| json!({"first": lost.start.0, "last": lost.end.0 - 1});
         let marker = |it: &MarkerRepair| json!({"producer_id": it.producer.0, "first_offset": it.first.0, "outcome": outcome_name(it.outcome)});
-        self.logs.push(json!({
+        self.totals.logs.push(json!({
             "topic": name.topic,
             "partition": name.index.0,
             "refused": !is_allowed,
@@ -230,7 +296,9 @@ impl<D: Disk> Run<'_, D> {
         let (others, is_metadata) = (self.replicas.others(name), name.topic == METADATA_TOPIC);
         if is_metadata && self.replicas.is_voter() {
             let remedy = "salvage the log of the only controller, or replace the disk of one of several";
-            self.failures.push(format!("{name} is not discarded: a controller needs its metadata; {remedy}"));
+            self.totals
+                .failures
+                .push(format!("{name} is not discarded: a controller needs its metadata; {remedy}"));
             return Ok(());
         }
         let consequence = match &others {
@@ -241,18 +309,22 @@ impl<D: Disk> Run<'_, D> {
             }
             Some(others) => format!("it fetches them again from another replica ({})", comma_list(others)),
         };
-        self.lines.push(format!("{name}: this node loses all its records; {consequence}"));
-        self.logs.push(json!({"topic": name.topic, "partition": name.index.0, "other_replicas": others}));
-        self.changes += 1;
+        self.totals.lines.push(format!("{name}: this node loses all its records; {consequence}"));
+        self.totals
+            .logs
+            .push(json!({"topic": name.topic, "partition": name.index.0, "other_replicas": others}));
+        self.totals.changes += 1;
         if self.options.execute {
             let kept = self.data.discard(name, &self.replicas, unique).await;
             self.keep(kept.map_err(|error| self.target.failed(error))?);
         }
         Ok(())
     }
+}
 
-    fn finish(mut self) -> Report {
-        let Salvage { execute, discard, .. } = *self.options;
+impl Totals {
+    fn finish(mut self, options: &Salvage) -> Report {
+        let Salvage { execute, discard, .. } = *options;
         let outcome = match (execute, discard) {
             _ if self.changes == 0 => {
                 self.failures.is_empty().then_some("nothing is corrupt, so nothing is changed")

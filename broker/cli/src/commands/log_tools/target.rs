@@ -1,7 +1,7 @@
 //! The path that a command is given: a data directory, a partition's directory or a file.
 
 use crate::exit::Exit;
-use log::offline::FileKind;
+use log::offline::{FileKind, future_partition};
 use log::{DirectoryError, PartitionName};
 use runtime::{Disk, DiskError, DiskErrorKind};
 use runtime_tokio::{Threads, TokioRuntime};
@@ -25,10 +25,6 @@ pub enum Part {
     File(PathBuf, FileKind),
 }
 
-fn is_data_dir(path: &Path) -> bool {
-    ["meta.properties", "recovery-point-offset-checkpoint"].iter().any(|name| path.join(name).exists())
-}
-
 /// The directory that contains `path`, and the name in it. A symbolic link keeps its own name.
 fn split(path: &Path) -> Option<(PathBuf, PathBuf)> {
     let resolved = if path.file_name().is_some() { path.to_owned() } else { path.canonicalize().ok()? };
@@ -37,9 +33,13 @@ fn split(path: &Path) -> Option<(PathBuf, PathBuf)> {
 }
 
 impl Target {
+    pub fn is_data_dir(path: &Path) -> bool {
+        ["meta.properties", "recovery-point-offset-checkpoint"].iter().any(|name| path.join(name).exists())
+    }
+
     pub fn new(path: &Path) -> Result<Target, Exit> {
         let usage = |why: &dyn Display| Exit::Usage(format!("{}: {why}", path.display()));
-        if is_data_dir(path) {
+        if Target::is_data_dir(path) {
             return Ok(Target { root: path.to_owned(), part: Part::DataDir });
         }
         let (parent, name) = split(path).ok_or_else(|| usage(&"not a data directory"))?;
@@ -47,13 +47,16 @@ impl Target {
         match std::fs::read_dir(path) {
             Ok(entries) => {
                 let has_segments = entries.flatten().any(|entry| FileKind::of(&entry.path()).is_some());
-                if !(has_segments || is_partition && is_data_dir(&parent)) {
+                let is_log = is_partition || future_partition(&name).is_some();
+                if !(has_segments || is_log && Target::is_data_dir(&parent)) {
                     return Err(usage(&"neither a data directory (log.dirs) nor a partition's directory"));
                 }
                 Ok(Target { root: parent, part: Part::Log(name) })
             }
             // A checkpoint may still list the partition.
-            Err(error) if error.kind() == ErrorKind::NotFound && is_partition && is_data_dir(&parent) => {
+            Err(error)
+                if error.kind() == ErrorKind::NotFound && is_partition && Target::is_data_dir(&parent) =>
+            {
                 Ok(Target { root: parent, part: Part::Log(name) })
             }
             Err(error) if error.kind() == ErrorKind::NotADirectory && path.is_file() => {
@@ -63,7 +66,7 @@ impl Target {
                             .checkpoint and .journal",
                     )
                 })?;
-                Ok(match split(&parent).filter(|(above, _)| is_data_dir(above)) {
+                Ok(match split(&parent).filter(|(above, _)| Target::is_data_dir(above)) {
                     Some((root, dir)) => Target { root, part: Part::File(dir.join(name), kind) },
                     None => Target { root: parent, part: Part::File(name, kind) },
                 })

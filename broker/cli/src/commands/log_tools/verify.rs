@@ -1,23 +1,30 @@
 //! `tidemark log verify`. As text it prints each log's findings once that log is verified.
 
+use super::selection::{Selection, Survey};
 use super::target::{Part, Target};
+use crate::arguments::Arguments;
 use crate::commands::admin::report::{Output, Report, count, format_size};
 use crate::commands::bootstrap;
 use crate::exit::Exit;
 use clap::Args;
-use log::offline::{DataDir, FileKind, Finding, LogCheck, METADATA_TOPIC, Severity};
-use model::Offset;
+use log::PartitionName;
+use log::offline::{DataDir, FileKind, Finding, LogCheck, METADATA_TOPIC, Severity, future_partition};
 use model::text::escape;
+use model::{CollectByInsert, Offset};
 use runtime::Runtime;
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// The remedy if a command has only some of a node's directories.
+pub const NAME_ALL: &str = "name all its directories, or give its settings with --config";
 
 /// Options of `tidemark log verify`.
 #[derive(Debug, Args)]
 pub struct Verify {
     /// A data directory (log.dirs), a partition's directory or a file.
-    #[arg(required = true, value_name = "PATH")]
+    /// Defaults to all directories in the node's settings.
+    #[arg(value_name = "PATH")]
     paths: Vec<PathBuf>,
 }
 
@@ -29,18 +36,28 @@ struct Totals {
     findings: Vec<Value>,
     worst: Option<Severity>,
     has_corrupt_metadata: bool,
+    /// The partitions that have a log or a finding, in each data directory that is verified as a whole.
+    found: BTreeMap<PathBuf, BTreeSet<PartitionName>>,
     segments: u64,
     records: u64,
     bytes: u64,
 }
 
 impl Verify {
-    pub fn run(&self, output: Output) -> Result<(), Exit> {
-        let targets: Vec<Target> =
-            self.paths.iter().map(|path| Target::new(path)).collect::<Result<_, _>>()?;
+    pub fn run(&self, arguments: &Arguments, output: Output) -> Result<(), Exit> {
+        let selection = Selection::new(arguments, &self.paths)?;
+        let survey = selection.survey();
         let mut totals = Totals { is_json: output.is_json(), ..Totals::default() };
-        for target in &targets {
-            target.run(async |rt| totals.verify(&rt, target).await)??;
+        for dir in &selection.unformatted {
+            let message = "missing or not formatted; mount its disk, or format a new one";
+            let above = Target { root: PathBuf::new(), part: Part::DataDir };
+            totals.add_findings(&above, &[Finding::new(Severity::Corrupt, dir, message)])?;
+        }
+        for target in &selection.targets {
+            target.run(async |rt| totals.verify(&rt, target, &survey).await)??;
+        }
+        for target in &selection.targets {
+            totals.add_absent_logs(target, &survey)?;
         }
         let Totals { logs, findings, worst, segments, records, bytes, .. } = totals;
         let (status, advice) = match worst {
@@ -65,7 +82,7 @@ impl Verify {
 }
 
 impl Totals {
-    async fn verify(&mut self, rt: &impl Runtime, target: &Target) -> Result<(), Exit> {
+    async fn verify(&mut self, rt: &impl Runtime, target: &Target, survey: &Survey) -> Result<(), Exit> {
         let failed = |error| target.failed(error);
         let _lock = target.lock_for_reading(rt.disk()).await?;
         let data = DataDir::open(rt.disk().clone(), rt.boot().as_deref()).await.map_err(failed)?;
@@ -75,23 +92,78 @@ impl Totals {
                 self.add_findings(target, &data.findings)?;
                 let mut found = BTreeSet::new();
                 for name in data.partitions().await.map_err(failed)? {
+                    if !self.compare_locations(target, survey, &name)? {
+                        continue;
+                    }
                     let check = data.check_log(&name.dir()).await.map_err(failed)?;
                     self.add_log(target, &check)?;
                     found.extend((check.segments > 0 || !check.findings.is_empty()).then_some(name));
                 }
-                if !self.has_corrupt_metadata {
-                    self.add_findings(target, &data.replicas().await.map_err(failed)?.absent_logs(&found))?;
-                }
-                Ok(())
+                self.found.insert(target.root.clone(), found);
+                let copies = data.unfinished_copies().await.map_err(failed)?;
+                self.add_findings(target, &Vec::from_iter(copies.iter().map(|dir| unfinished_copy(dir))))
+            }
+            Part::Log(dir) if future_partition(dir).is_some() => {
+                self.add_findings(target, &[unfinished_copy(dir)])
             }
             Part::Log(dir) => {
                 target.require_known(dir, data.partitions().await.map_err(failed)?)?;
+                if let Some(name) = dir.to_str().and_then(PartitionName::from_dir)
+                    && !self.compare_locations(target, survey, &name)?
+                {
+                    return Ok(());
+                }
                 self.add_log(target, &data.check_log(dir).await.map_err(failed)?)
             }
             Part::File(path, kind) => {
                 self.add_log(target, &data.check_file(path, *kind).await.map_err(failed)?)
             }
         }
+    }
+
+    /// Reports a partition that another directory of the node has. Returns whether to verify it here.
+    fn compare_locations(
+        &mut self,
+        target: &Target,
+        survey: &Survey,
+        name: &PartitionName,
+    ) -> Result<bool, Exit> {
+        let is_here = target.root.join(name.dir()).exists();
+        let other = survey.other_location(&target.root, name).map(Path::display);
+        let (severity, message) = match &other {
+            Some(other) if is_here => (
+                Severity::Repairable,
+                format!(
+                    "the partition is also in {other}; the next start uses the one that the metadata names"
+                ),
+            ),
+            Some(other) => {
+                (Severity::Note, format!("a checkpoint lists the partition, which has moved to {other}"))
+            }
+            None if !is_here && survey.is_partial(&target.root) => {
+                (Severity::Note, format!("it may have moved to another directory of the node; {NAME_ALL}"))
+            }
+            None => return Ok(true),
+        };
+        self.add_findings(target, &[Finding::new(severity, name.dir(), message)])?;
+        Ok(is_here || other.is_none())
+    }
+
+    /// Reports the replicas that no directory of a node has, if `target` has the node's metadata log.
+    fn add_absent_logs(&mut self, target: &Target, survey: &Survey) -> Result<(), Exit> {
+        let own = survey.node(&target.root).next().and_then(|(_, own)| own.replicas.as_ref());
+        let is_checked = self.found.contains_key(&target.root) && !self.has_corrupt_metadata;
+        let Some(replicas) = own.filter(|_| is_checked) else { return Ok(()) };
+        let found = survey.node(&target.root).flat_map(|(root, it)| self.found.get(root).unwrap_or(&it.logs));
+        let mut absent = replicas.absent_logs(&found.cloned().collect_by_insert());
+        if !absent.is_empty() && survey.is_partial(&target.root) {
+            let replicas = count(absent.len(), "replica");
+            let message = format!(
+                "the node has further log directories, which may hold its other {replicas}; {NAME_ALL}"
+            );
+            absent = vec![Finding::new(Severity::Note, "", message)];
+        }
+        self.add_findings(target, &absent)
     }
 
     fn add_log(&mut self, target: &Target, check: &LogCheck) -> Result<(), Exit> {
@@ -122,6 +194,10 @@ impl Totals {
         }
         Ok(())
     }
+}
+
+fn unfinished_copy(dir: &Path) -> Finding {
+    Finding::new(Severity::Note, dir, "the unfinished copy of a move between directories; it is not verified")
 }
 
 fn severity_name(severity: Severity) -> &'static str {

@@ -2,7 +2,7 @@
 
 use crate::encoding;
 use crate::exit::Exit;
-use client::admin::{Assignment, TopicPartition};
+use client::admin::{Assignment, DirectoryAssignment, TopicPartition};
 use serde::Deserialize;
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -14,6 +14,22 @@ use std::path::Path;
 const PLAN_BYTES_MAX: u64 = 256 << 20;
 /// How much of the text on each side of an error the message quotes.
 const EXCERPT_BYTES: usize = 30;
+/// The entry of `log_dirs` that leaves the choice to the broker.
+const ANY: &str = "any";
+
+/// The content of a plan file.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Plan {
+    pub replicas: Assignment,
+    /// The directories of those replicas for which the plan names one.
+    pub directories: DirectoryAssignment,
+}
+
+impl From<Assignment> for Plan {
+    fn from(replicas: Assignment) -> Plan {
+        Plan { replicas, directories: DirectoryAssignment::new() }
+    }
+}
 
 #[derive(Deserialize)]
 #[serde(expecting = "an object with \"version\" and \"partitions\"")]
@@ -32,7 +48,7 @@ struct Entry {
 }
 
 /// Reads the plan in a file, or on standard input for `-`.
-pub fn read(path: &Path) -> Result<Assignment, Exit> {
+pub fn read(path: &Path) -> Result<Plan, Exit> {
     let plan = read_bytes(path).and_then(|bytes| encoding::decode(&bytes)).and_then(|text| parse(&text));
     plan.map_err(|why| Exit::Usage(format!("plan {}: {why}", path.display())))
 }
@@ -50,7 +66,7 @@ fn read_bytes(path: &Path) -> Result<Vec<u8>, String> {
     }
 }
 
-fn parse(text: &str) -> Result<Assignment, String> {
+fn parse(text: &str) -> Result<Plan, String> {
     if text.trim().is_empty() {
         return Err("it is empty".to_owned());
     }
@@ -63,20 +79,24 @@ fn parse(text: &str) -> Result<Assignment, String> {
     if let Some(version) = file.version.filter(|version| *version != 1) {
         return Err(format!("version {version} is not supported: expected 1"));
     }
-    let mut plan = Assignment::new();
+    let mut plan = Plan::default();
     for Entry { topic, partition, replicas, log_dirs } in file.partitions {
-        let at = TopicPartition::new(topic, partition);
+        let (at, named) = (TopicPartition::new(topic, partition), log_dirs.unwrap_or_default());
         let problem = if at.partition < 0 || replicas.iter().any(|id| *id < 0) {
             "has a negative partition or broker ID"
         } else if replicas.is_empty() {
             "has no replicas"
         } else if replicas.iter().collect::<BTreeSet<_>>().len() < replicas.len() {
             "has the same broker twice"
-        } else if log_dirs.iter().flatten().any(|directory| directory != "any") {
-            "names a log directory, but a broker has only one: remove \"log_dirs\""
-        } else if plan.insert(at.clone(), replicas).is_some() {
+        } else if named.iter().any(|path| path != ANY) && named.len() != replicas.len() {
+            "needs one entry in \"log_dirs\" for each replica"
+        } else if named.iter().any(|path| path != ANY && !path.starts_with('/')) {
+            "has an entry in \"log_dirs\" that is neither an absolute path nor \"any\""
+        } else if plan.replicas.insert(at.clone(), replicas.clone()).is_some() {
             "is listed twice"
         } else {
+            let chosen = replicas.into_iter().zip(named).filter(|(_, path)| path != ANY);
+            plan.directories.extend(chosen.map(|(broker, path)| ((at.clone(), broker), path)));
             continue;
         };
         return Err(format!("partition {at} {problem}"));
@@ -94,22 +114,28 @@ fn json_error(text: &str, error: &serde_json::Error) -> String {
 }
 
 /// Formats a plan with one line for each partition, which is easy to edit and to compare.
-pub fn format(plan: &Assignment) -> String {
+pub fn format(plan: &Plan) -> String {
     let line = |(at, replicas): (&TopicPartition, &Vec<i32>)| {
+        let path = |broker: &i32| plan.directories.get(&(at.clone(), *broker)).map_or(ANY, String::as_str);
+        let paths: Vec<&str> = replicas.iter().map(path).collect();
+        let log_dirs = match paths.iter().all(|path| *path == ANY) {
+            true => String::new(),
+            false => format!(", \"log_dirs\": {}", json!(paths)),
+        };
         format!(
-            "\n  {{\"topic\": {}, \"partition\": {}, \"replicas\": {replicas:?}}}",
+            "\n  {{\"topic\": {}, \"partition\": {}, \"replicas\": {replicas:?}{log_dirs}}}",
             json!(at.topic),
             at.partition
         )
     };
     format!(
         "{{\"version\": 1, \"partitions\": [{}\n]}}\n",
-        plan.iter().map(line).collect::<Vec<_>>().join(",")
+        plan.replicas.iter().map(line).collect::<Vec<_>>().join(",")
     )
 }
 
 /// Writes a plan to a new file. An existing file may be the only record of an earlier assignment.
-pub fn write_new(path: &Path, plan: &Assignment) -> Result<(), Exit> {
+pub fn write_new(path: &Path, plan: &Plan) -> Result<(), Exit> {
     let written = File::create_new(path).and_then(|mut file| {
         file.write_all(format(plan).as_bytes())?;
         file.sync_all()

@@ -6,11 +6,15 @@ use super::*;
 fn written_plans_and_kafkas_are_read() {
     let plan =
         Assignment::from([(TopicPartition::new("a", 0), vec![2, 1]), (TopicPartition::new("b", 7), vec![3])]);
+    let mut plan = Plan::from(plan);
     assert_eq!(parse(&format(&plan)), Ok(plan.clone()));
-    assert_eq!(parse(&format(&Assignment::new())), Ok(Assignment::new()));
+    assert_eq!(parse(&format(&Plan::default())), Ok(Plan::default()));
     let kafkas = r#"{"version":1,"partitions":[{"topic":"b","partition":7,"replicas":[3],"log_dirs":["any"]},
         {"topic":"a","partition":0,"replicas":[2,1],"log_dirs":["any","any"]}]}"#;
-    assert_eq!(parse(kafkas), Ok(plan));
+    assert_eq!(parse(kafkas), Ok(plan.clone()));
+    plan.directories.insert((TopicPartition::new("a", 0), 1), "/data".to_owned());
+    assert_eq!(parse(&kafkas.replace(r#""any","any""#, r#""any","/data""#)), Ok(plan.clone()));
+    assert_eq!(parse(&format(&plan)), Ok(plan));
 }
 
 #[test]
@@ -24,7 +28,8 @@ fn error_names_the_problem_of_an_invalid_plan() {
         (plan(&entry(r#""replicas":[]"#)), "a-0 has no replicas"),
         (plan(&entry(r#""replicas":[1,1]"#)), "a-0 has the same broker twice"),
         (plan(&entry(r#""replicas":[-1]"#)), "a-0 has a negative"),
-        (plan(&entry(r#""replicas":[1],"log_dirs":["/data"]"#)), "a-0 names a log directory"),
+        (plan(&entry(r#""replicas":[1,2],"log_dirs":["/data"]"#)), "for each replica"),
+        (plan(&entry(r#""replicas":[1],"log_dirs":["data"]"#)), "neither an absolute path"),
         (plan(&vec![entry(r#""replicas":[1]"#); 2].join(",")), "a-0 is listed twice"),
         (format!("# moves\n{}", plan("")), "invalid JSON: expected value at line 1 column 1, near: # moves"),
         (plan("") + &plan(""), "trailing characters at line 1"),

@@ -1,6 +1,8 @@
 //! `tidemark reassign`: plans, starts, follows and cancels partition reassignments.
 
 mod blockers;
+mod directory_moves;
+mod directory_plan;
 mod file;
 mod progress;
 mod throttle;
@@ -14,19 +16,20 @@ use crate::output::eprintln_escaped;
 use crate::units;
 use clap::{Args, Subcommand};
 use client::admin::{
-    Admin, Assignment, PlanGoal, Reassignment, ReplacedRates, TopicPartition, TopicSelection, assignment_of,
-    plan_reassignment,
+    Admin, Assignment, DirectoryMove, PlanGoal, Reassignment, ReplacedRates, TopicPartition, TopicSelection,
+    assignment_of, plan_reassignment,
 };
+use file::Plan;
 use model::CollectByInsert;
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// Options of `tidemark reassign`.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example:\n  tidemark reassign plan --add-broker 4 > plan.json\n  tidemark reassign start plan.json --throttle 50MB"
+    after_help = "Example:\n  tidemark reassign plan --add-broker 4 > plan.json\n  tidemark reassign start plan.json --throttle 50MB\n  tidemark reassign move --broker 1 --from /disk1/data"
 )]
 pub struct Reassign {
     /// The subcommand to run. Defaults to `list`.
@@ -43,7 +46,7 @@ pub struct Reassign {
 /// The subcommands of `tidemark reassign`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// List the reassignments in progress, and what blocks them.
+    /// List the reassignments and the moves between log directories in progress, and what blocks them.
     List,
     /// Print a plan in the JSON format of kafka-reassign-partitions. This changes nothing.
     Plan {
@@ -55,6 +58,8 @@ pub enum Command {
     },
     /// Start the reassignments of a plan, and show their progress until they complete.
     Start(Start),
+    /// Move replicas between the log directories of one broker, and show their progress.
+    Move(directory_moves::Move),
     /// Show the progress until the reassignments complete, and then remove the throttle.
     Wait {
         /// Wait only for this plan, and check that its partitions have the planned replicas.
@@ -66,7 +71,8 @@ pub enum Command {
         #[arg(value_parser = units::rate)]
         rate: u64,
     },
-    /// Cancel reassignments and remove their throttle. The partitions return to their original replicas.
+    /// Cancel reassignments and remove their throttle. The partitions return to their original replicas
+    /// and directories.
     #[group(required = true, multiple = false)]
     Cancel {
         /// Cancel the reassignments of this plan.
@@ -100,12 +106,19 @@ pub struct Goal {
 pub struct Start {
     /// The plan, or - for standard input.
     file: PathBuf,
-    /// Limit the copying of each broker to this many bytes per second, such as 50MB.
-    #[arg(long, value_name = "RATE", value_parser = units::rate)]
-    throttle: Option<u64>,
     /// First write a plan that restores the current replicas to this file, which must not exist.
     #[arg(long, value_name = "FILE")]
     rollback_file: Option<PathBuf>,
+    #[command(flatten)]
+    pace: Pace,
+}
+
+/// The options that `start` and `move` share.
+#[derive(Debug, Args)]
+pub struct Pace {
+    /// Limit the copying of each broker to this many bytes per second, such as 50MB.
+    #[arg(long, value_name = "RATE", value_parser = units::rate)]
+    throttle: Option<u64>,
     /// Return at once. Use `tidemark reassign wait` later, which also removes the throttle.
     #[arg(long)]
     no_wait: bool,
@@ -129,9 +142,10 @@ pub fn run(arguments: &Arguments, options: &Reassign) -> Result<(), Exit> {
         let report = match command {
             Command::List => list(&rt, admin).await?,
             Command::Plan { goal, topic } => {
-                return bootstrap::print(&file::format(&generate(admin, goal, topic).await?));
+                return bootstrap::print(&file::format(&generate(admin, goal, topic).await?.into()));
             }
             Command::Start(options) => start(&rt, admin, options, plan.unwrap_or_default()).await?,
+            Command::Move(options) => directory_moves::run(&rt, admin, options).await?,
             Command::Wait { .. } => wait(&rt, admin, plan).await?,
             Command::Throttle { rate } => change_throttle(admin, *rate).await?,
             Command::Cancel { topic, .. } => cancel(admin, plan, topic).await?,
@@ -165,9 +179,17 @@ async fn list(rt: &TokioRuntime, admin: &mut Admin<TokioRuntime>) -> Result<Repo
         });
         objects.push(partition_json(&at.partition, fields));
     }
-    let mut text =
-        if objects.is_empty() { "no reassignment is in progress\n".to_owned() } else { table.render() };
+    let mut text = if objects.is_empty() { String::new() } else { table.render() };
     text += &Report::lines(blockers::lines(&reassignments, &blockers).into_values(), Value::Null).text;
+    let moves = directory_moves::running(admin).await?;
+    if !moves.is_empty() {
+        let (table, mut more) = directory_moves::list(&moves, &settled_assignment(admin).await?);
+        text += &format!("{}{table}", if text.is_empty() { "" } else { "\n" });
+        objects.append(&mut more);
+    }
+    if objects.is_empty() {
+        text += "no reassignment is in progress\n";
+    }
     Ok(Report::new(text, objects.into()))
 }
 
@@ -216,48 +238,80 @@ async fn settled_assignment(admin: &mut Admin<TokioRuntime>) -> Result<Assignmen
     Ok(assignment)
 }
 
+fn not_started(why: String) -> Exit {
+    Exit::Client(format!("{why}; no reassignment was started"))
+}
+
+fn lacks_space(why: &str) -> Exit {
+    Exit::Client(format!("{why}; no reassignment was started. Free space, or add --force"))
+}
+
 async fn start(
     rt: &TokioRuntime,
     admin: &mut Admin<TokioRuntime>,
-    options: &Start,
-    mut plan: Assignment,
+    Start { rollback_file, pace, .. }: &Start,
+    Plan { replicas: mut plan, mut directories }: Plan,
 ) -> Result<Report, Exit> {
     let reassignments = admin.reassignments().await?;
     let mut current = assignment_of(&admin.topics().await?);
     current.extend(reassignments.iter().map(|at| (at.partition.clone(), at.original())));
     current.retain(|at, _| plan.contains_key(at));
     check(admin, &current, &plan).await?;
-    if !options.force
+    let described = admin.log_dirs_of_brokers(&directory_moves::brokers_of(&directories)).await;
+    directory_moves::check(&mut directories, &described, pace.force)?;
+    if !pace.force
         && let Some(shortage) = admin.space_shortage(&plan).await?
     {
-        let why = shortage.describe(format_size);
-        return Err(Exit::Client(format!("{why}; no reassignment was started. Free space, or add --force")));
+        return Err(lacks_space(&shortage.describe(format_size)));
     }
-    if let Some(path) = &options.rollback_file {
-        file::write_new(path, &current)?;
+    let placed = directory_moves::current(&directories, &described);
+    if let Some(path) = rollback_file {
+        file::write_new(path, &Plan { replicas: current.clone(), directories: placed.clone() })?;
     }
-    let replaced = match options.throttle {
+    let replaced = match pace.throttle {
         Some(rate) => Some(throttle::set(admin, &current, &plan, rate).await?),
         None => None,
     };
+    let rates = directory_moves::throttle(admin, &directories, pace.throttle).await?;
+    // A broker that knows the directory of a new replica creates it there, which saves a second copy. The
+    // request is repeated below, and its errors are reported then.
+    let mut new = directories.clone();
+    new.retain(|replica, _| !placed.contains_key(replica));
+    admin.alter_replica_log_dirs(&new).await;
     let planned = as_reassignments(&plan);
     let starting = bootstrap::with_progress(rt, bootstrap::waiting_for_controller, admin.reassign(&plan));
     let (started, mut failures) = split_failures(starting.await?);
     let started: BTreeSet<TopicPartition> = started.into_iter().map(|(at, ())| at).collect_by_insert();
     plan.retain(|at, _| started.contains(at));
-    if options.no_wait {
+    directories.retain(|(at, _), _| started.contains(at));
+    failures.extend(directory_moves::start(admin, &mut directories).await);
+    if pace.no_wait {
         // The reassignments have started, also if this fails.
         let _ = print_blockers(rt, admin, &plan).await;
         let line =
             format!("started {}: follow with `tidemark reassign wait`", count(plan.len(), "reassignment"));
-        return Ok(Report::lines([line], json!({"started": assignment_json(&plan)})).with_failures(failures));
+        let moves = directory_moves::plan_json(&directories);
+        let json = json!({"started": assignment_json(&plan), "started_directory_moves": moves});
+        return Ok(Report::lines([line], json).with_failures(failures));
     }
-    let mut report = progress::follow(rt, admin, plan).await?;
+    let mut report = follow(rt, admin, Plan { replicas: plan, directories }).await?;
     if let Some(replaced) = &replaced {
         throttle::remove(admin, &planned, replaced).await?;
     }
+    directory_moves::remove_throttle(admin, &rates).await?;
     failures.append(&mut report.failures);
     Ok(report.with_failures(failures))
+}
+
+/// Waits for the reassignments of a plan, and then for its moves between directories.
+async fn follow(rt: &TokioRuntime, admin: &mut Admin<TokioRuntime>, mut plan: Plan) -> Result<Report, Exit> {
+    let mut report = progress::follow(rt, admin, plan.replicas).await?;
+    if !plan.directories.is_empty() {
+        report.failures.extend(progress::follow_directories(rt, admin, &mut plan.directories).await?);
+        report.text += &format!("completed {}\n", directory_moves::moves(plan.directories.len()));
+    }
+    report.json["completed_directory_moves"] = directory_moves::plan_json(&plan.directories);
+    Ok(report)
 }
 
 async fn print_blockers(
@@ -276,14 +330,13 @@ async fn print_blockers(
 /// Checks a plan against the cluster, so that a mistake in it starts no reassignment at all.
 async fn check(admin: &mut Admin<TokioRuntime>, current: &Assignment, plan: &Assignment) -> Result<(), Exit> {
     let registered: BTreeSet<i32> = admin.brokers().await?.iter().map(|broker| broker.id).collect_by_insert();
-    let invalid = |why: String| Exit::Client(format!("{why}; no reassignment was started"));
     let mut resized = 0;
     for (at, replicas) in plan {
         let before = current.get(at).ok_or_else(|| {
-            invalid(format!("partition {} of topic {:?} does not exist", at.partition, at.topic))
+            not_started(format!("partition {} of topic {:?} does not exist", at.partition, at.topic))
         })?;
         if let Some(id) = replicas.iter().find(|id| !registered.contains(id) && !before.contains(id)) {
-            return Err(invalid(format!("the plan puts {at} on broker {id}, which is not registered")));
+            return Err(not_started(format!("the plan puts {at} on broker {id}, which is not registered")));
         }
         resized += usize::from(before.len() != replicas.len());
     }
@@ -296,19 +349,33 @@ async fn check(admin: &mut Admin<TokioRuntime>, current: &Assignment, plan: &Ass
 async fn wait(
     rt: &TokioRuntime,
     admin: &mut Admin<TokioRuntime>,
-    plan: Option<Assignment>,
+    plan: Option<Plan>,
 ) -> Result<Report, Exit> {
     let mut seen = admin.reassignments().await?;
-    let plan = match plan {
-        Some(plan) => {
-            seen.retain(|at| plan.contains_key(&at.partition));
-            seen.extend(as_reassignments(&plan));
-            plan
+    let (plan, brokers) = match plan {
+        Some(mut plan) => {
+            seen.retain(|at| plan.replicas.contains_key(&at.partition));
+            seen.extend(as_reassignments(&plan.replicas));
+            // A broker reports its paths without a final slash.
+            for path in plan.directories.values_mut() {
+                *path = PathBuf::from_iter(Path::new(path).components()).display().to_string();
+            }
+            let brokers = directory_moves::brokers_of(&plan.directories);
+            (plan, brokers)
         }
-        None => seen.iter().map(|at| (at.partition.clone(), at.target())).collect_by_insert(),
+        None => {
+            let replicas = seen.iter().map(|at| (at.partition.clone(), at.target())).collect_by_insert();
+            let described = admin.describe_log_dirs(None).await?;
+            let directories = directory_moves::targets(&DirectoryMove::all(&described));
+            // Throttled moves may have ended before this command.
+            let several = described.iter().filter(|(_, own)| own.as_ref().is_ok_and(|own| own.len() > 1));
+            (Plan { replicas, directories }, several.map(|(broker, _)| *broker).collect())
+        }
     };
-    let report = progress::follow(rt, admin, plan).await?;
+    let report = follow(rt, admin, plan).await?;
     throttle::remove(admin, &seen, &ReplacedRates::new()).await?;
+    directory_moves::remove_throttle(admin, &brokers.into_iter().map(|id| (id, None)).collect_by_insert())
+        .await?;
     Ok(report)
 }
 
@@ -324,26 +391,37 @@ fn as_reassignments(plan: &Assignment) -> Vec<Reassignment> {
 }
 
 async fn change_throttle(admin: &mut Admin<TokioRuntime>, rate: u64) -> Result<Report, Exit> {
-    if admin.reassignments().await?.is_empty() {
+    let moves = directory_moves::targets(&directory_moves::running(admin).await?);
+    if !admin.reassignments().await?.is_empty() {
+        throttle::set(admin, &Assignment::new(), &Assignment::new(), rate).await?;
+    } else if moves.is_empty() {
         return Err(Exit::Client("no reassignment is in progress".to_owned()));
     }
-    throttle::set(admin, &Assignment::new(), &Assignment::new(), rate).await?;
+    directory_moves::throttle(admin, &moves, Some(rate)).await?;
     let line = format!("the throttle is {}/s for each broker", format_size(rate));
     Ok(Report::lines([line], json!({"bytes_per_second": rate})))
 }
 
 async fn cancel(
     admin: &mut Admin<TokioRuntime>,
-    plan: Option<Assignment>,
+    plan: Option<Plan>,
     selections: &[TopicSelection],
 ) -> Result<Report, Exit> {
     let mut running = admin.reassignments().await?;
-    let selected = match (plan, selections) {
-        (Some(plan), _) => plan.into_keys().collect(),
-        (None, []) => running.iter().map(|at| at.partition.clone()).collect(),
-        (None, selections) => admin.selected_partitions(selections).await?,
+    let selected: Option<Vec<TopicPartition>> = match (plan, selections) {
+        (Some(plan), _) => Some(plan.replicas.into_keys().collect()),
+        (None, []) => None,
+        (None, selections) => Some(admin.selected_partitions(selections).await?),
     };
-    running.retain(|at| selected.binary_search(&at.partition).is_ok());
+    let is_selected = |at: &TopicPartition| selected.as_ref().is_none_or(|all| all.binary_search(at).is_ok());
+    running.retain(|at| is_selected(&at.partition));
+    // These come first, because the cancellation of a reassignment removes the replicas that it has added.
+    let mut moves = directory_moves::running(admin).await?;
+    moves.retain(|at| is_selected(&at.partition));
+    let (staying, move_failures) = match moves.is_empty() {
+        true => Default::default(),
+        false => directory_moves::cancel(admin, &moves).await?,
+    };
     let partitions: Vec<TopicPartition> = running.iter().map(|at| at.partition.clone()).collect();
     let results = admin.cancel_unless_ended(&partitions).await?;
     throttle::remove(admin, &running, &ReplacedRates::new()).await?;
@@ -351,10 +429,15 @@ async fn cancel(
     let (cancelled, failures) = split_failures(results);
     let objects: Value = cancelled.iter().map(|(at, ())| partition_json(at, json!({}))).collect();
     let mut line = format!("cancelled {}", count(cancelled.len(), "reassignment"));
+    if !moves.is_empty() {
+        line += &format!(" and {}", directory_moves::moves(staying.len()));
+    }
     if ended > 0 {
         line += &format!("; {ended} ended before the cancellation");
     }
-    Ok(Report::lines([line], json!({"cancelled": objects, "already_ended": ended})).with_failures(failures))
+    let moves = directory_moves::plan_json(&staying);
+    let json = json!({"cancelled": objects, "already_ended": ended, "cancelled_directory_moves": moves});
+    Ok(Report::lines([line], json).with_failures([failures, move_failures].concat()))
 }
 
 /// The topics of sorted partitions.

@@ -2,18 +2,23 @@
 //! elsewhere.
 
 use super::blockers::Watch;
+use super::directory_moves::brokers_of;
+use super::directory_plan::{find, locate, of_broker};
 use super::{assignment_json, topics_of};
+use crate::commands::admin::directories::move_blocker;
 use crate::commands::admin::report::{Report, comma_list, count, format_duration, format_size};
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
 use client::admin::{
-    Admin, AdminError, Assignment, CopyProgress, Reassignment, TopicPartition, assignment_of,
+    Admin, AdminError, Assignment, CopyProgress, DirectoryAssignment, DirectoryMove, LogDirDescriptions,
+    Reassignment, TopicPartition, assignment_of,
 };
+use model::CollectByInsert;
 use model::time::{Duration, Instant};
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
 use serde_json::json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IsTerminal};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -91,6 +96,71 @@ pub async fn follow(
     Ok(Report::lines([line], json!({"completed": assignment_json(&plan)})).with_failures(failures))
 }
 
+/// Waits until no replica of `plan` is moving between directories. Removes each replica from `plan` that is
+/// then not in its target, and returns a failure for it.
+pub async fn follow_directories(
+    rt: &TokioRuntime,
+    admin: &mut Admin<TokioRuntime>,
+    plan: &mut DirectoryAssignment,
+) -> Result<Vec<String>, Exit> {
+    let brokers = brokers_of(plan);
+    let partitions: BTreeSet<&TopicPartition> = plan.keys().map(|(at, _)| at).collect_by_insert();
+    let mut progress = Progress { partitions: partitions.len(), running: 0, copies: BTreeMap::new() };
+    let (mut display, mut noticed) = (Display::new(rt.now()), BTreeSet::new());
+    let (mut last_response, mut last_running) = (rt.now(), rt.now());
+    let mut seen = BTreeMap::new();
+    let all = loop {
+        let all = admin.log_dirs_of_brokers(&brokers).await;
+        let mut running = DirectoryMove::all(&all);
+        running.retain(|at| plan.get(&at.replica()) == Some(&at.to));
+        if let Some((broker, error)) = all.iter().find_map(|(id, own)| Some((id, own.as_ref().err()?))) {
+            if error.is_denied() || rt.now() >= last_response + RECONNECT_TIMEOUT {
+                return Err(Exit::Client(format!(
+                    "broker {broker}: {}; the moves continue",
+                    Exit::from(error.clone())
+                )));
+            }
+            // A broker resumes its moves after a restart.
+            last_running = rt.now();
+            if let Ok(connected) = admin.connect_again().await {
+                *admin = connected;
+            }
+        } else if running.is_empty() {
+            last_response = rt.now();
+            // A broker reports no log for a replica while it switches to the copy.
+            let is_as_planned = plan.iter().all(|(replica, path)| misplaced(&all, replica, path).is_none());
+            if is_as_planned || rt.now() >= last_running + METADATA_DELAY_MAX {
+                break all;
+            }
+        } else {
+            (last_response, last_running) = (rt.now(), rt.now());
+            let causes =
+                running.iter().filter_map(move_blocker).filter(|cause| noticed.insert(cause.clone()));
+            causes.for_each(|cause| display.notice(&cause));
+            progress.update_moves(&mut seen, &running);
+            display.show(&progress, rt.now());
+        }
+        rt.sleep_until(rt.now() + POLL_INTERVAL).await;
+    };
+    let failures = plan.iter().filter_map(|(replica, path)| misplaced(&all, replica, path)).collect();
+    plan.retain(|replica, path| misplaced(&all, replica, path).is_none());
+    Ok(failures)
+}
+
+/// Says where a replica is, unless it is in the directory `path`.
+fn misplaced(all: &LogDirDescriptions, replica: &(TopicPartition, i32), path: &str) -> Option<String> {
+    let (at, broker) = replica;
+    let target = match of_broker(all, *broker).and_then(|own| find(own, *broker, path)) {
+        Ok(target) => target,
+        Err(why) => return Some(format!("{at} has not moved: {why}")),
+    };
+    match locate(all, replica) {
+        Some((actual, _)) if actual.path == target.path => None,
+        Some((actual, _)) => Some(format!("{at} is in {} on broker {broker}, not in {path}", actual.path)),
+        None => Some(format!("{at} has no open log on broker {broker}")),
+    }
+}
+
 /// The state of a plan's reassignments.
 enum Polled {
     /// Those that are in progress.
@@ -120,6 +190,23 @@ async fn poll(
 }
 
 impl Progress {
+    /// Takes the sizes from the `running` moves. Those in `seen` that no longer run count as complete.
+    fn update_moves(
+        &mut self,
+        seen: &mut BTreeMap<(TopicPartition, i32), CopyProgress>,
+        running: &[DirectoryMove],
+    ) {
+        seen.values_mut().for_each(|copy| copy.copied_bytes = copy.total_bytes);
+        seen.extend(running.iter().map(|at| (at.replica(), at.progress)));
+        self.running = running.iter().map(|at| &at.partition).collect_by_insert::<BTreeSet<_>>().len();
+        self.copies.clear();
+        for ((at, _), copy) in seen.iter() {
+            let sum = self.copies.entry(at.clone()).or_default();
+            sum.copied_bytes += copy.copied_bytes;
+            sum.total_bytes += copy.total_bytes;
+        }
+    }
+
     fn copied_bytes(&self) -> u64 {
         self.copies.values().map(|copy| copy.copied_bytes).sum()
     }
