@@ -96,8 +96,7 @@ final class Layout {
             "listener.security.protocol.map", List.of(
                 clientListener + ":" + config.brokerSecurityProtocol(),
                 controllerListener + ":" + config.controllerSecurityProtocol()),
-            // Many tests that ask for several directories do not depend on them.
-            "log.dirs", node.logDirectory(),
+            "log.dirs", node.newLogDirectories(node.broker == null ? 1 : config.numDisksPerBroker()),
             // The directories are in memory.
             "tidemark.disk.reserve.bytes", 0,
             // Tests rely on this value of Kafka's framework, and on the next default of Kafka.

@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.kafka.common.config.types.Password;
 import org.apache.kafka.common.errors.InterruptException;
 import org.apache.kafka.common.utils.Utils;
@@ -34,8 +36,14 @@ final class Node {
         this.controller = controller;
     }
 
-    Path logDirectory() {
-        return directory.resolve("data");
+    /** Paths for `log.dirs`, which are deleted with the node. */
+    List<Path> newLogDirectories(int count) {
+        return IntStream.range(0, count).mapToObj(index -> directory.resolve("data" + index)).toList();
+    }
+
+    /** The current entries of `log.dirs`, which a test may change in a restart. */
+    List<Path> logDirectories() {
+        return Stream.of(settings.get("log.dirs").split(",")).map(String::trim).map(Path::of).toList();
     }
 
     void configure(Map<String, ?> overrides) {
@@ -65,7 +73,9 @@ final class Node {
         }
         try {
             // Tests imitate a power loss by deleting the clean shutdown file. Tidemark also needs a reboot for that.
-            Files.deleteIfExists(logDirectory().resolve(".tidemark-boot"));
+            for (Path logDirectory : logDirectories()) {
+                Files.deleteIfExists(logDirectory.resolve(".tidemark-boot"));
+            }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -1,5 +1,6 @@
 package tidemark;
 
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -53,7 +54,7 @@ final class Servers {
             .returning("replicaManager",
                 call -> with(ReplicaManager.class, "metadataCache", metadataCache(node.broker)))
             .returning("logManager",
-                call -> with(LogManager.class, "liveLogDirs", List.of(node.logDirectory().toFile())))
+                call -> with(LogManager.class, "liveLogDirs", node.logDirectories().stream().map(Path::toFile).toList()))
             // Tests create the offsets topic with these configs.
             .returning("groupCoordinator",
                 call -> with(GroupCoordinator.class, "groupMetadataTopicConfigs", Map.of("cleanup.policy", "compact")))

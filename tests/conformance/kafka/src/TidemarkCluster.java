@@ -191,8 +191,8 @@ public final class TidemarkCluster implements ClusterInstance {
 
     @Override
     public void waitTopicDeletion(String name) {
-        waitForBrokers("the deletion of " + name,
-            node -> node.broker.topic(name).isEmpty() && Files.notExists(node.logDirectory().resolve(name + "-0")));
+        waitForBrokers("the deletion of " + name, node -> node.broker.topic(name).isEmpty()
+            && node.logDirectories().stream().allMatch(directory -> Files.notExists(directory.resolve(name + "-0"))));
     }
 
     @Override
