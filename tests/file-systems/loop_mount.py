@@ -102,6 +102,15 @@ class LoopMount:
         run("umount", self.path)
         self.mount()
 
+    def replace(self) -> None:
+        """Mounts an empty file system at the same path, as after the exchange of a disk."""
+        size = self.image.stat().st_size
+        run("umount", self.path)
+        self.image.unlink()
+        run("truncate", "-s", str(size), self.image)
+        run(*MKFS[self.kind].split(), self.image)
+        self.mount()
+
     def _device(self) -> str:
         """The name of the loop device. Fails unless it belongs to this image."""
         device = Path(f"/sys/dev/block/{os.major(self.number)}:{os.minor(self.number)}")

@@ -33,6 +33,17 @@ class Partition(NamedTuple):
     offline: list[int]
 
 
+class Replica(NamedTuple):
+    partition: int
+    size: int
+    is_future: bool
+
+
+class LogDirectory(NamedTuple):
+    error: int
+    replicas: list[Replica]
+
+
 class Reader:
     """Decodes a response from its start."""
 
@@ -174,6 +185,25 @@ class Connection(socket.socket):
                 error, index, leader = reader.number(2), reader.number(), reader.number()
                 found[topic, index] = Partition(error, leader, *(reader.array(reader.number) for _ in range(3)))
         return found
+
+    def log_directories(self) -> dict[str, LogDirectory]:
+        """Each log directory of this broker by its path, with the replicas of the topic."""
+        reader, found = Reader(self.call(35, 1, struct.pack(">i", -1))), {}
+        # The throttle time.
+        reader.number()
+        for _ in range(reader.number()):
+            error, path = reader.number(2), reader.string().decode()
+            found[path] = LogDirectory(error, [])
+            for _ in range(reader.number()):
+                topic = reader.string().decode()
+                rows = reader.array(lambda: struct.unpack(">iq8x?", reader.take(21)))
+                found[path].replicas.extend(Replica(*row) for row in rows if topic == TOPIC)
+        return found
+
+    def move_replica(self, partition: int, directory: str) -> int:
+        """Sends AlterReplicaLogDirs, and returns the error code."""
+        response = self.call(34, 1, array([string(directory) + topic_with([struct.pack(">i", partition)])]))
+        return int.from_bytes(response[-2:], "big")
 
     def coordinator_port(self, group: str) -> int:
         response = self.call(10, 0, string(group))

@@ -5,6 +5,7 @@
 
 mod compare;
 mod disks;
+mod log_dirs;
 pub(crate) mod soak;
 
 use crate::{Outcome, arguments, cargo, python, simulate};
@@ -22,8 +23,8 @@ const CLIENTS: [&str; 3] = ["librdkafka", "java", "franz-go"];
 /// and loop mounts.
 ///
 /// `cargo xtask chaos compare` instead compares Tidemark with Apache Kafka under fixed faults,
-/// `cargo xtask chaos disks` injects disk faults, and `cargo xtask chaos soak` runs all workloads for an
-/// hour.
+/// `cargo xtask chaos disks` injects disk faults, `cargo xtask chaos log-dirs` does so on nodes with two
+/// disks, and `cargo xtask chaos soak` runs all workloads for an hour.
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask chaos", args_override_self = true)]
 struct Options {
@@ -69,6 +70,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     match args.first().map(String::as_str) {
         Some("compare") => return compare::run(&args[1..]),
         Some("disks") => return disks::run(&args[1..]),
+        Some("log-dirs") => return log_dirs::run(&args[1..]),
         Some("soak") => return soak::run(&args[1..]),
         _ => {}
     }

@@ -34,6 +34,7 @@ const STAGES: &[Stage] = &[
             "xtask chaos --minutes 10 --secure",
             "xtask chaos disks --fault all --shards 64 --nodes 1",
             "xtask chaos disks --minutes 20",
+            "xtask chaos log-dirs",
         ],
     },
     Stage { name: "soak", commands: &["xtask chaos soak"] },

@@ -118,6 +118,25 @@ fn topic_deletion_removes_a_symbolic_link() {
     storage_case("symbolic-link");
 }
 
+fn with_two_disks(case: &str) {
+    if Broker::skips_own() {
+        return;
+    }
+    let Some(mut script) = file_system_script("log_directories.py") else { return };
+    script.arg(case).arg("--binary").arg(binary()).args(["--file-system", "ext4"]);
+    println!("{}", run(&mut script, b"").expect(case).text());
+}
+
+#[test]
+fn replaced_disk_and_moves_through_a_power_cut_lose_no_acknowledged_record() {
+    with_two_disks("replace-and-move");
+}
+
+#[test]
+fn full_or_frozen_log_directory_is_offline_alone_and_returns() {
+    with_two_disks("full-and-frozen");
+}
+
 #[test]
 fn procedures_of_the_recovery_guide_work_as_printed() {
     if Broker::skips_own() {
