@@ -1,5 +1,6 @@
 //! Tests the `groups`, `configs`, `topics`, `cluster` and `reassign` commands and their JSON output.
 
+mod directories;
 mod groups;
 mod quotas;
 mod reassign;

@@ -1,6 +1,6 @@
 //! The list of brokers, with the replicas and the disk usage of each.
 
-use super::{Counts, all_log_dirs, disk_usage, disk_warning, offline_count, state};
+use super::{Counts, all_log_dirs, disk_usage, disk_warning, state};
 use crate::partial;
 use crate::prelude::*;
 use client::admin::{BrokerDescription, LogDirDescription};
@@ -41,4 +41,12 @@ pub(super) async fn show(cx: Context, paging: Paging) -> Result<Page> {
     let rows = brokers.into_iter().map(row).collect();
     let controller = quorum.and_then(|quorum| quorum.leader);
     Ok(Page::new("Brokers", &List { rows, controller, pager }).live())
+}
+
+fn stored_bytes(directories: &[LogDirDescription]) -> u64 {
+    directories.iter().map(LogDirDescription::stored_bytes).sum()
+}
+
+fn offline_count(directories: &[LogDirDescription]) -> usize {
+    directories.iter().filter(|directory| directory.is_offline).count()
 }

@@ -53,11 +53,6 @@ fn state(broker: &BrokerDescription, is_silent: bool) -> (&'static str, &'static
     }
 }
 
-/// The number of offline directories.
-fn offline_count(directories: &[LogDirDescription]) -> usize {
-    directories.iter().filter(|directory| directory.is_offline).count()
-}
-
 /// The used bytes and the size of a directory's file system.
 fn disk_usage(directory: &LogDirDescription) -> Option<(u64, u64)> {
     let total = directory.total_bytes?;

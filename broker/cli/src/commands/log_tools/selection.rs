@@ -18,6 +18,8 @@ pub struct Selection {
     pub unformatted: Vec<PathBuf>,
     /// The formatted directories in the settings.
     configured: Vec<Target>,
+    /// Whether those are all of them. `None` without settings.
+    is_complete: Option<bool>,
 }
 
 impl Selection {
@@ -34,12 +36,13 @@ impl Selection {
         let targets =
             |paths: &[PathBuf]| paths.iter().map(|path| Target::new(path)).collect::<Result<Vec<_>, _>>();
         let configured = targets(&formatted)?;
+        let is_complete = has_settings.then_some(unformatted.is_empty());
         match (paths, unformatted.first()) {
             ([], Some(first)) if formatted.is_empty() => {
                 Err(Exit::Usage(format!("{}: not a data directory", first.display())))
             }
-            ([], _) => Ok(Selection { targets: targets(&formatted)?, unformatted, configured }),
-            _ => Ok(Selection { targets: targets(paths)?, unformatted: Vec::new(), configured }),
+            ([], _) => Ok(Selection { targets: targets(&formatted)?, unformatted, configured, is_complete }),
+            _ => Ok(Selection { targets: targets(paths)?, unformatted: Vec::new(), configured, is_complete }),
         }
     }
 
@@ -59,14 +62,15 @@ impl Selection {
                 directories.push((target.root.clone(), contents));
             }
         }
-        Survey { directories, has_settings: !self.configured.is_empty() }
+        Survey { directories, is_complete: self.is_complete }
     }
 }
 
 /// The contents of formatted directories, which may belong to several nodes.
 pub struct Survey {
     directories: Vec<(PathBuf, Contents)>,
-    has_settings: bool,
+    /// See [`Selection::is_complete`].
+    is_complete: Option<bool>,
 }
 
 impl Survey {
@@ -88,11 +92,11 @@ impl Survey {
         self.node(root).find_map(|(_, contents)| contents.replicas.as_ref())
     }
 
-    /// Whether the node is known to have a directory that is not in the survey.
+    /// Whether the node may have a directory that is not in the survey.
     pub fn is_partial(&self, root: &Path) -> bool {
         let is_surveyed = |id| self.node(root).any(|(_, it)| it.meta.directory == Some(DirectoryId(id)));
         let is_formatted = self.node(root).next().is_some();
         let is_missing = |replicas: &Replicas| !replicas.registered_directories().all(is_surveyed);
-        !self.has_settings && self.replicas(root).map_or(is_formatted, is_missing)
+        self.is_complete.map_or_else(|| self.replicas(root).map_or(is_formatted, is_missing), |all| !all)
     }
 }
