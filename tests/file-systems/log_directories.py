@@ -169,6 +169,10 @@ def cut_power_at_random(cluster: TwoDiskCluster, rng: random.Random) -> None:
     nodes = cluster.nodes if rng.random() < 0.5 else [rng.choice(cluster.nodes)]
     cluster.cut_power(*nodes)
     cluster.start(*nodes)
+    cluster.wait_until_in_sync()
+    # The cut can come before a future replica is durable.
+    for node, placement in targets.items():
+        eventually(functools.partial(node.move, placement))
     for node, placement in targets.items():
         expect_placement(node, placement)
     cluster.wait_until_in_sync()

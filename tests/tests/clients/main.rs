@@ -28,6 +28,7 @@ mod kernel;
 mod kill;
 mod local;
 mod log_commands;
+mod log_directories;
 mod metrics_page;
 mod migration;
 mod mixed;

@@ -1,11 +1,13 @@
 //! Moves clusters of Apache Kafka to Tidemark and back. `cargo xtask conformance
 //! migration` runs these tests.
 
+use serde_json::json;
 use std::io::{BufRead, BufReader, Write};
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use tidemark_tests::Software::{Kafka, Tidemark};
+use tidemark_tests::Software::{self, Kafka, Tidemark};
 use tidemark_tests::{
-    MixedCluster, files, kafka_tools, python, root, run_interactive, script_command, wait_until,
+    MixedCluster, REASSIGN, files, kafka_tools, python, root, run_interactive, script_command, wait_until,
 };
 
 const RELEASES: [&str; 5] = ["4.0.0", "4.1.0", "4.2.0", "4.3.0", "4.4.0"];
@@ -161,4 +163,121 @@ fn migration_node_by_node_under_load_loses_and_duplicates_nothing() {
     drop(requests);
     replies.for_each(|line| println!("{}", line.unwrap()));
     assert!(load.wait().unwrap().success());
+}
+
+/// A node with two log directories and two topics of one partition, which checks the records at each start.
+struct TwoDirectories {
+    cluster: MixedCluster,
+    directories: [PathBuf; 2],
+    records: String,
+}
+
+impl TwoDirectories {
+    const TOPICS: [&str; 2] = ["ebb", "flood"];
+
+    /// Starts Kafka, and gives each directory a topic.
+    fn start(kafka: Software) -> Option<TwoDirectories> {
+        let mut cluster = MixedCluster::new(1, &[])?;
+        let directories = ["first", "second"].map(|name| cluster.data(1).join(name));
+        let log_dirs = format!("log.dirs={},{}", directories[0].display(), directories[1].display());
+        cluster.configure(&[&log_dirs, "log.segment.bytes=1048576"]);
+        cluster.format(1, kafka, &["--standalone"]);
+        cluster.start(&[1], kafka);
+        let mut node = TwoDirectories { cluster, directories, records: String::new() };
+        for topic in Self::TOPICS {
+            node.cluster.client(&["topics", "create", topic], "").expect("creating a topic");
+        }
+        node.produce(8000);
+        for (at, topic) in Self::TOPICS.into_iter().enumerate() {
+            node.request_move(topic, at, None);
+            node.wait_for_move(topic, at);
+        }
+        Some(node)
+    }
+
+    fn produce(&mut self, count: usize) {
+        let first = self.records.lines().count();
+        let records: String = (first..first + count).map(|number| format!("{number:01000}\n")).collect();
+        for topic in Self::TOPICS {
+            self.cluster.client(&["produce", topic], &records).expect("produce");
+        }
+        self.records += &records;
+    }
+
+    /// Starts the stopped node, and adds records.
+    fn start_with(&mut self, software: Software) {
+        self.cluster.start(&[1], software);
+        wait_until("a healthy cluster", || self.cluster.client(&["status"], "").success);
+        self.produce(10);
+        self.check_records();
+    }
+
+    fn check_records(&self) {
+        for topic in Self::TOPICS {
+            let read = self.cluster.client(&["consume", topic, "--from-beginning", "-e"], "");
+            let read = read.expect("consume").text();
+            assert!(read == self.records, "{topic} has {} records or other ones", read.lines().count());
+        }
+    }
+
+    fn request_move(&self, topic: &str, to: usize, throttle: Option<&str>) {
+        let log_dirs = [&self.directories[to]];
+        let partition = json!({"topic": topic, "partition": 0, "replicas": [1], "log_dirs": log_dirs});
+        let plan = self.cluster.settings_file(1).with_file_name("plan.json");
+        std::fs::write(&plan, json!({"version": 1, "partitions": [partition]}).to_string()).unwrap();
+        let mut arguments = vec!["--execute", "--reassignment-json-file", plan.to_str().unwrap()];
+        arguments.extend(throttle.into_iter().flat_map(|rate| ["--replica-alter-log-dirs-throttle", rate]));
+        self.cluster.tool(REASSIGN, &arguments).expect("kafka-reassign-partitions");
+    }
+
+    /// Whether the directory has a future replica with records.
+    fn has_partial_copy(&self, at: usize) -> bool {
+        let has_records = |segment: &Path| segment.metadata().is_ok_and(|file| file.len() > 0);
+        let futures = files(&self.directories[at], "-future");
+        futures.iter().flat_map(|future| files(future, ".log")).any(|segment| has_records(&segment))
+    }
+
+    fn wait_for_move(&self, topic: &str, to: usize) {
+        let holds = |at: usize| self.directories[at].join(format!("{topic}-0")).exists();
+        wait_until("the move", || holds(to) && !holds(1 - to));
+        for directory in &self.directories {
+            assert_eq!(files(directory, "-future"), [] as [PathBuf; 0]);
+        }
+    }
+}
+
+#[test]
+#[ignore = "starts Apache Kafka: cargo xtask conformance migration"]
+fn migration_of_two_log_directories_works_also_in_the_middle_of_a_move() {
+    let _lock = crate::serial::lock();
+    for kafka in [Kafka(RELEASES[4]), Kafka(RELEASES[0])] {
+        let Some(mut node) = TwoDirectories::start(kafka) else { return };
+        for software in [Tidemark, kafka] {
+            println!("{software:?} starts on two directories");
+            node.cluster.stop(1);
+            node.start_with(software);
+            node.wait_for_move("ebb", 0);
+            node.wait_for_move("flood", 1);
+        }
+        // Each program completes a move of the other. Tidemark also completes one of a killed Kafka.
+        for (to, successor, kills) in [(1, Tidemark, false), (0, kafka, false), (1, Tidemark, true)] {
+            println!("{successor:?} starts in the middle of a move");
+            node.request_move("ebb", to, Some("100000"));
+            wait_until("a partial copy", || node.has_partial_copy(to));
+            if kills {
+                node.cluster.kill(1)
+            } else {
+                node.cluster.stop(1)
+            }
+            // Tidemark's shutdown empties the future replica.
+            assert_eq!(files(&node.directories[to], "-future").len(), 1, "the move has ended");
+            node.start_with(successor);
+            let throttle = "replica.alter.log.dirs.io.max.bytes.per.second";
+            node.cluster.client(&["configs", "delete", "--broker", "1", throttle], "").expect(throttle);
+            node.wait_for_move("ebb", to);
+            node.check_records();
+        }
+        node.cluster.stop(1);
+        node.start_with(kafka);
+    }
 }
