@@ -185,7 +185,8 @@ impl Run {
                         memory_bytes,
                         descriptors: (open_files + connections) as u64,
                         tasks: tasks.get(&broker.node.name()).copied().unwrap_or(0) as u64,
-                        disk_bytes: broker.disks.iter().map(DiskControl::used_bytes).sum(),
+                        // The budget is for each disk, because each has a reserve.
+                        disk_bytes: broker.disks.iter().map(DiskControl::used_bytes).max().unwrap_or(0),
                     };
                     recorder.usage(BrokerId(broker.id), &usage);
                 }
