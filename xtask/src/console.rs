@@ -11,6 +11,7 @@ const PACKAGES: &[&str] = &["axe-core@4.14.1", "puppeteer-core@24.31.0"];
 const TESTS: &[&str] = &[
     "tests/console/cluster.test.mjs",
     "tests/console/diagnosis.test.mjs",
+    "tests/console/directories.test.mjs",
     "tests/console/group_types.test.mjs",
     "tests/console/hanging.test.mjs",
     "tests/console/topics.test.mjs",

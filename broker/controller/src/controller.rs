@@ -394,7 +394,7 @@ impl Controller {
         &self,
         request: &AssignDirectories,
     ) -> Result<Decision<Vec<LossOutcome>>, ApiError> {
-        assign_directories::assign_directories(self.ready()?, request, &self.settings)
+        assign_directories::assign_directories(self.ready()?, &self.sessions, request, &self.settings)
     }
 
     /// Allocates a block of producer IDs to a broker.

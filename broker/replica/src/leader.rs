@@ -237,9 +237,12 @@ impl Leader {
     }
 
     /// The lowest log start offset among the replicas on live brokers. `None` until each of those followers
-    /// has fetched.
+    /// has fetched. A follower that sends a negative offset does not count: its log directory is offline.
     pub fn low_watermark(&self, is_alive: impl Fn(BrokerId) -> bool) -> Option<Offset> {
-        let mut others = self.followers.iter().filter(|(id, _)| is_alive(**id));
+        let mut others = self
+            .followers
+            .iter()
+            .filter(|(id, remote)| is_alive(**id) && remote.start().is_none_or(|it| it.0 >= 0));
         others.try_fold(self.ends.start, |lowest, (_, remote)| Some(lowest.min(remote.start()?)))
     }
 

@@ -24,7 +24,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{Notify, SetOnce, mpsc, oneshot};
-use tracing::warn;
+use tracing::{info, warn};
 
 /// Maximum wait, after a log directory failure, for the replicas to be marked as possibly incomplete.
 const MARK_UNCLEAN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -154,6 +154,9 @@ impl<R: Runtime> Broker<R> {
                 warn!(dir = data.path, "not closing a log directory that has failed or does not respond");
                 are_all_clean = false;
                 continue;
+            }
+            if dirs.data.len() > 1 {
+                info!(dir = data.path, "closing a log directory");
             }
             let (shards, mut closed) = (self.context.shards.of_dir(index), may_be_clean);
             for shard in 0..shards.count() {

@@ -38,16 +38,16 @@ async fn check_identities<R: Runtime>(
     settings: &BrokerSettings,
     others: &[Surveyed<R::Disk>],
 ) -> Vec<StartError> {
-    let (mut errors, mut lost) = (Vec::new(), None);
-    if !others.is_empty()
-        && let Ok(own) = format::identity(rt).await
-    {
-        errors = dir_survey::conflicts(settings, own.as_ref(), others);
-        lost = dir_survey::lost_metadata(others).filter(|_| own.is_none());
-    }
-    match lost {
-        // A conflict is the more likely cause, such as a new order of `log.dirs`.
-        Some(lost) => errors.extend(errors.is_empty().then_some(lost)),
+    let own = if others.is_empty() { None } else { format::identity(rt).await.ok() };
+    let mut errors =
+        own.as_ref().map_or(Vec::new(), |own| dir_survey::conflicts(settings, own.as_ref(), others));
+    // Each of these explains the later ones.
+    let first = match dir_survey::misplaced_metadata(settings, others) {
+        None => dir_survey::sole_metadata_missing(rt.disk(), settings, others).await,
+        misplaced => misplaced,
+    };
+    match first.or_else(|| dir_survey::lost_metadata(others).filter(|_| own == Some(None))) {
+        Some(error) => errors.push(error),
         None => errors.extend(format::check_identity(rt.disk(), settings).await.err()),
     }
     errors

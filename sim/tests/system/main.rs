@@ -28,6 +28,7 @@ mod kafka_files;
 mod kafka_peers;
 mod leaderless;
 mod limits;
+mod log_dirs;
 mod logins;
 mod metrics;
 mod one_broker;

@@ -35,7 +35,7 @@ pub(super) struct Fixture {
     pub(super) nodes: Vec<NodeHandle>,
     pub(super) client: SimRuntime,
     /// Further settings of each broker.
-    settings: &'static [(&'static str, &'static str)],
+    pub(super) settings: &'static [(&'static str, &'static str)],
 }
 
 pub(super) fn run<Fut: Future<Output = ()>>(
@@ -127,7 +127,7 @@ impl Fixture {
 
     /// Waits until all brokers are available. Otherwise the first broker to join would always become the
     /// leader.
-    async fn wait_for_brokers(&self) {
+    pub(super) async fn wait_for_brokers(&self) {
         let request = single::one_topic(NAME);
         while self.call(0, METADATA, &request).await.brokers.len() < 3 {
             self.seconds(1).await;

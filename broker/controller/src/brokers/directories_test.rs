@@ -239,3 +239,12 @@ fn cordons_change_only_when_a_heartbeat_reports_others() {
     cordon_disks(&mut fixture, 1, &[]);
     assert_eq!(broker(&fixture, 1).cordoned, Some(Vec::new()));
 }
+
+#[test]
+fn replica_that_has_left_a_full_directory_leads_again() {
+    let (mut fixture, key) = placed(&[1], &[]);
+    fixture.report_offline(1, &[0]);
+    assert_eq!(state(&fixture, key), (None, vec![], vec![1]));
+    fixture.assign(1, key, disk(1, 1)).unwrap();
+    assert_eq!((state(&fixture, key), recorded(&fixture, key, 1)), ((Some(1), vec![1], vec![]), disk(1, 1)));
+}

@@ -5,16 +5,19 @@
 //! | online or unassigned | the same | none |
 //! | online or unassigned | another online one | the directory |
 //! | online or unassigned | offline | the directory, and the replica leaves the ISR and its leadership |
-//! | offline, LOST or `OUTDATED` | any | none |
+//! | offline in the last heartbeat | another one | the directory, and the replica may lead again |
+//! | otherwise offline, LOST or `OUTDATED` | any | none |
 //!
 //! In the last case Kafka changes the directory. Here the recorded one means that the replica may be
-//! incomplete (`brokers::directories`), and a delayed request must not remove that mark.
+//! incomplete (`brokers::directories`), and a delayed request must not remove that mark. A heartbeat names
+//! only directories that this incarnation has opened, so a replica that leaves one of those was moved.
 //!
 //! `lost_replicas` handles assignments to LOST.
 
 use super::election::{ElectionRulesCache, may_lead};
 use super::lost_replicas::{LossOutcome, find_replica};
 use super::partition_change::{self, Election, Target};
+use crate::brokers::sessions::Sessions;
 use crate::brokers::{directories, registration};
 use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
@@ -47,6 +50,7 @@ impl AssignDirectories {
 /// Handles a request partition by partition. A stale broker epoch fails the whole request.
 pub(crate) fn assign_directories(
     image: &ClusterImage,
+    sessions: &Sessions,
     request: &AssignDirectories,
     settings: &Settings,
 ) -> Result<Decision<Vec<LossOutcome>>, ApiError> {
@@ -55,7 +59,7 @@ pub(crate) fn assign_directories(
     let mut rules = ElectionRulesCache::new(image, settings);
     let (mut records, mut outcomes) = (Vec::new(), Vec::with_capacity(request.directories.len()));
     for (&key, &directory) in &request.directories {
-        let assigned = assign(image, broker, key, directory, &mut rules);
+        let assigned = assign(image, sessions, broker, key, directory, &mut rules);
         outcomes.push((key, assigned.map(|record| records.extend(record.map(Into::into)))));
     }
     Ok(Decision::prefixes(records, outcomes))
@@ -64,6 +68,7 @@ pub(crate) fn assign_directories(
 /// The record that assigns one replica, or `None` if nothing changes.
 fn assign(
     image: &ClusterImage,
+    sessions: &Sessions,
     broker: &Broker,
     key: PartitionKey,
     directory: DirectoryId,
@@ -74,14 +79,16 @@ fn assign(
     }
     let (topic, partition, position) = find_replica(image, broker.id, key)?;
     let recorded = partition.directories[position];
-    if recorded == directory || !broker.has_online(Some(recorded)) {
+    let was_online = broker.has_online(Some(recorded));
+    if recorded == directory || !(was_online || sessions.is_reported_offline(broker.id, partition)) {
         return Ok(None);
     }
     let rules = rules.for_topic(topic);
     let election = if rules.unclean { Election::Unclean } else { Election::Online };
     let mut target = Target::of_partition(partition, election);
     target.assignment.directories[position] = directory;
-    if broker.has_online(Some(directory)) {
+    let is_online = broker.has_online(Some(directory));
+    if is_online && was_online {
         return Ok(Some(PartitionChangeRecord {
             topic_id: key.topic.0,
             partition_id: key.index.0,
@@ -89,7 +96,7 @@ fn assign(
             ..PartitionChangeRecord::default()
         }));
     }
-    target.isr.retain(|member| *member != broker.id);
+    target.isr.retain(|member| *member != broker.id || is_online);
     let available = may_lead(image, &target.assignment);
     Ok(partition_change::change(key, partition, target, rules, &available))
 }

@@ -10,12 +10,13 @@ use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::format::identify;
 use crate::storage::format_all::format_new_node;
 use crate::storage::log_dir::OpenDirectory;
+use crate::storage::log_dirs::absolute;
 use log::{Directory, IncompleteReplicas, MetaProperties, Predecessor, Registrations};
 use model::Uuid;
 use model::config::BrokerSettings;
 use runtime::internal::Event;
 use runtime::{Disk, DiskError, OfflineReason, Runtime};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use tracing::{error, warn};
 
 /// This run of the node on its log directories.
@@ -54,7 +55,14 @@ pub(super) async fn open_all<R: Runtime>(
         Some(_) => identify(rt, &mut directory, settings).await?,
         None => identify(rt, &mut directory, &format_new_node(rt, settings, &mut others).await?).await?,
     };
-    let mut own = monitor(rt, settings, rt.disk().clone(), directory, LogDirFailure::new(true)).await;
+    let mut own = monitor(
+        rt,
+        settings,
+        (rt.disk().clone(), settings.metadata_dir()),
+        directory,
+        LogDirFailure::new(true),
+    )
+    .await;
     let id = Uuid::from_random_bits(rt.draw(), rt.draw());
     let history = begin(rt, settings, &mut own, id).await.map_err(|it| StartError::Directory(it.into()))?;
 
@@ -97,7 +105,7 @@ async fn open_other<R: Runtime>(
             DirState::Unformatted => return Err(UNFORMATTED.to_owned()),
         };
         let directory = Directory::open(disk.clone()).await.map_err(|error| error.to_string())?;
-        let mut opened = monitor(rt, settings, disk, directory, failure.clone()).await;
+        let mut opened = monitor(rt, settings, (disk, &path), directory, failure.clone()).await;
         let history = begin(rt, settings, &mut opened, incarnation).await.map_err(|it| it.to_string())?;
         Ok((opened, history))
     };
@@ -117,11 +125,11 @@ const UNFORMATTED: &str = "it is missing or not formatted. Mount its disk and re
 async fn monitor<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,
-    disk: R::Disk,
+    (disk, path): (R::Disk, &Path),
     directory: Directory<R::Disk>,
     failure: LogDirFailure,
 ) -> OpenDirectory<R::Disk> {
-    let space = DiskSpaceMonitor::start(rt, &disk, settings, &failure).await;
+    let space = DiskSpaceMonitor::start(rt, (&disk, absolute(path)), settings, &failure).await;
     OpenDirectory { disk, directory, failure, space }
 }
 

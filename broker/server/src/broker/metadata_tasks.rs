@@ -28,13 +28,14 @@ pub(super) struct MetadataTasks {
     pub unreported: Arc<Unreported>,
 }
 
-/// One notification of new images for each type of coordinator, and one for the fetcher manager of each
-/// log directory.
+/// One notification of new images for each type of coordinator, for the lifecycle, and for the fetcher
+/// manager of each log directory.
 pub(super) struct ImageSubscribers {
     pub groups: Arc<Notify>,
     pub transactions: Arc<Notify>,
     pub registry: Arc<Notify>,
     pub shares: Arc<Notify>,
+    pub lifecycle: Arc<Notify>,
     pub fetchers: Vec<Arc<Notify>>,
 }
 
@@ -75,6 +76,7 @@ impl MetadataTasks {
             transactions: publisher.image_changed(),
             registry: publisher.image_changed(),
             shares: publisher.image_changed(),
+            lifecycle: publisher.image_changed(),
             fetchers: storage.disks.iter().map(|_| publisher.image_changed()).collect(),
         };
         let (handle, controller_tasks) = quorum.start(rt, settings, committed, checkpoints, dir_failure);

@@ -39,6 +39,7 @@ impl<R: Runtime> Startup<R> {
             metadata: metadata.handle.clone(),
             published: metadata.image.clone(),
             dirs: storage.dirs.clone(),
+            image_changed: metadata.image_changed.lifecycle.clone(),
         };
         Lifecycle::new(rt.clone(), settings, identity, &metadata.members, handles)
     }

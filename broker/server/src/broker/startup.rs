@@ -125,7 +125,9 @@ impl<R: Runtime> Broker<R> {
         tokio::select! { biased;
             why = self.context.dirs.metadata.failure.wait() => {
                 self.wait_marked_unclean().await;
-                return Err(StartError::Metadata(format!("the data directory has failed: {why:?}")));
+                let refusal = self.context.dirs.refusal.get().map(|why| format!("cannot start: {why}"));
+                let failed = || format!("the data directory has failed: {why:?}");
+                return Err(StartError::Metadata(refusal.unwrap_or_else(failed)));
             }
             joined = lifecycle.join() => joined.map_err(|error| StartError::Metadata(error.to_string()))?,
             () = report => {}

@@ -61,6 +61,7 @@ impl<D: Disk> StorageTasks<D> {
                 open_files_max: descriptors.segment_files_per_shard(shard_count(settings)),
                 corruption: corruption.clone(),
                 pauses: pauses.clone(),
+                has_other_dirs: disks.len() > 1,
             };
             outputs.push(ShardOutputs { index, assignments, proposals, corruption: (corruption, reports) });
             Some(

@@ -10,9 +10,9 @@
 //! If this node is the active controller, the calls need no connection.
 //!
 //! A restarted broker is registered at once, even within its last incarnation's session, because it has a
-//! directory in common with it. A late request from that dead incarnation is accepted for the same reason, and displaces
-//! the live one. The live broker notices that its epoch is rejected and registers again. A Kafka controller
-//! accepts a new incarnation only after the last one's session has expired.
+//! directory in common with it. A late request from that dead incarnation is accepted for the same reason,
+//! and displaces the live one. The live broker notices that its epoch is rejected and registers again. A
+//! Kafka controller accepts a new incarnation only after the last one's session has expired.
 
 mod directories;
 mod previous_run;
@@ -29,14 +29,14 @@ use controller::{BrokerHeartbeat, BrokerRegistration, ClusterImage, HeartbeatRep
 use log::MetaProperties;
 use model::config::BrokerSettings;
 use model::time::{Duration, controller_backoff};
-use model::{BrokerEpoch, BrokerId, Instant, Offset, Uuid};
+use model::{BrokerEpoch, BrokerId, DirectoryId, Instant, Offset, Uuid};
 use requests::{heartbeat_request, registration};
 use runtime::internal::Event;
 use runtime::{OfflineReason, Runtime};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use sync::Snapshot;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{Notify, mpsc, oneshot};
 use tracing::{debug, error, info, warn};
 
 /// Backoff after a failed request.
@@ -78,6 +78,9 @@ pub struct Lifecycle<R: Runtime> {
     alone: bool,
     channel: ControllerChannel<R>,
     dirs: Arc<LogDirs>,
+    image_changed: Arc<Notify>,
+    /// The offline and the cordoned directories of the last heartbeat.
+    reported: (Vec<DirectoryId>, Option<Vec<DirectoryId>>),
     /// This incarnation's broker epoch; -1 before it is registered.
     epoch: Arc<Snapshot<BrokerEpoch>>,
     /// Number of times that the registration was displaced.
@@ -103,6 +106,7 @@ pub struct LifecycleHandles {
     pub metadata: Handle,
     pub published: Arc<Snapshot<ClusterImage>>,
     pub dirs: Arc<LogDirs>,
+    pub image_changed: Arc<Notify>,
 }
 
 impl<R: Runtime> Lifecycle<R> {
@@ -114,7 +118,7 @@ impl<R: Runtime> Lifecycle<R> {
         replicas: &QuorumMembers,
         handles: LifecycleHandles,
     ) -> Lifecycle<R> {
-        let LifecycleHandles { metadata, published, dirs } = handles;
+        let LifecycleHandles { metadata, published, dirs, image_changed } = handles;
         let registration = BrokerRegistration {
             id: settings.node_id,
             cluster_id: identity.meta.cluster,
@@ -145,6 +149,8 @@ impl<R: Runtime> Lifecycle<R> {
             alone: replicas.has_one_voter(),
             channel,
             dirs,
+            image_changed,
+            reported: Default::default(),
             epoch: Arc::new(Snapshot::new(BrokerEpoch(-1))),
             displaced: 0,
         }
@@ -319,12 +325,13 @@ impl<R: Runtime> Lifecycle<R> {
 
     /// Sends heartbeats, and registers again if displaced. Returns the reason when that fails permanently.
     async fn heartbeat_loop(&mut self) -> LifecycleError {
-        let (mut warned, mut failing_since) = (false, None);
+        let (rt, dirs, mut warned, mut failing_since) = (self.rt.clone(), self.dirs.clone(), false, None);
         let mut next = self.rt.now() + self.heartbeat_interval;
         loop {
             let space_changed = tokio::select! { biased;
-                () = self.rt.sleep_until(next) => false,
-                () = self.dirs.changed() => true,
+                () = rt.sleep_until(next) => false,
+                () = dirs.changed() => true,
+                () = self.cordons_changed() => false,
             };
             if space_changed {
                 // Disks with the same load fill up together. The jitter lets the second broker see that the
@@ -459,6 +466,7 @@ impl<R: Runtime> Lifecycle<R> {
             offline_directories: report.offline,
             cordoned_directories: self.cordoned_directories(),
         };
+        self.record_report(&heartbeat);
         let link = match self.channel.controller().ok_or_else(no_controller)? {
             ControllerTarget::Local(metadata) => {
                 return Ok(metadata.heartbeat(heartbeat).await.map_err(from_rejection)?.value);

@@ -336,8 +336,8 @@ impl<R: Runtime> LocalReplicas<R> {
         }
     }
 
-    /// Renames the directories of partitions that are not assigned to this log directory. A directory whose name is
-    /// assigned is checked when its log is opened.
+    /// Renames the directories of partitions that are not assigned to this log directory. A directory whose
+    /// name is assigned is checked when its log is opened.
     async fn rename_strays(&mut self, image: &ClusterImage, placed: &Placed) -> Result<(), ShardStopped> {
         let renamed = async {
             let strays = self.strays(image, placed).await?;

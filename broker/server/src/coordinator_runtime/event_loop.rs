@@ -109,7 +109,7 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
         EventLoop { rt, coordinator, log, commit_timeout, write_backoff: WriteBackoff::default() }
     }
 
-    /// Runs until the router closes `inbox` or the shard reports another leader.
+    /// Runs until the router closes `inbox`.
     pub async fn run(mut self, mut inbox: Inbox<C::Request, C::Response>) {
         loop {
             let Ok((loader, tail)) = self.load(&mut inbox).await else { return };
@@ -305,7 +305,8 @@ impl<R: Runtime, C: Coordinator> EventLoop<R, C> {
             .any(|(.., response)| C::needs_current_leader(response));
         if check_leader && !self.log.leads().await {
             // A new leader may have acknowledged writes before this broker publishes the image that names it.
-            return Err(Unload::Stop);
+            // The log may also be between two log directories, and then the leader epoch continues.
+            return Err(Unload::Reload);
         }
         let Time { now, wall } = self.time();
         let (mut records, mut held) = (Vec::new(), Vec::new());

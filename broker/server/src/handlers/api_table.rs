@@ -155,7 +155,6 @@ const APIS: &[ApiSpec] = &[
         .on_broker(Local(handler!(sync admin::list_partition_reassignments::apply)))
         .on_controller(ControllerRoute::Local(handler!(sync admin::list_partition_reassignments::apply)))
         .forwarded_by_kafka(),
-    // A placeholder: the responses are those of a Kafka broker with one log directory.
     api(ApiKey::AlterReplicaLogDirs, cluster::<alter_replica_log_dirs::AlterReplicaLogDirsRequest>(Alter))
         .on_broker(Local(handler!(sync admin::alter_replica_log_dirs::apply))),
     // Admin requests to the active controller.

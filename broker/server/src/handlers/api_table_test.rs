@@ -5,9 +5,6 @@ use crate::handlers::ListenerType;
 use crate::support::request_memory::RequestKind;
 use std::fmt::Write as _;
 
-const PLACEHOLDERS: [(ApiKey, &str); 1] =
-    [(ApiKey::AlterReplicaLogDirs, "Moves no replica, because a broker has one log directory.")];
-
 fn rows() -> impl Iterator<Item = &'static ApiSpec> {
     BY_KEY.into_iter().flatten()
 }
@@ -69,7 +66,7 @@ fn page() -> String {
          (INVALID_REQUEST), DescribeDelegationToken and DescribeUserScramCredentials (UNKNOWN_SERVER_ERROR).\n\n\
          | key | API | broker listener | controller listener | ACL |\n|---:|---|---|---|---|\n",
     );
-    for api in rows().filter(|api| PLACEHOLDERS.iter().all(|(key, _)| *key != api.key)) {
+    for api in rows() {
         let (key, acl) = (api.key, api.acl);
         let forwarded = if matches!(api.broker, BrokerRoute::Forwarded) { ", forwarded" } else { "" };
         let (broker, controller) =
@@ -80,19 +77,6 @@ fn page() -> String {
             false => format!("{acl}. Controller listener: {controller_acl}"),
         };
         writeln!(page, "| {} | {key:?} | {broker}{forwarded} | {controller} | {acl} |", key as i16).unwrap();
-    }
-    page.push_str(
-        "\n## Placeholders\n\nTools depend on these APIs, so brokers advertise them. They have no effect.\n\n\
-         | key | API | broker listener | behaviour |\n|---:|---|---|---|\n",
-    );
-    for (key, behaviour) in PLACEHOLDERS {
-        writeln!(
-            page,
-            "| {} | {key:?} | {} | {behaviour} |",
-            key as i16,
-            versions(key, ListenerType::Broker)
-        )
-        .unwrap();
     }
     page
 }

@@ -15,12 +15,17 @@ use super::forward;
 use super::parsed_request::Request;
 use crate::context::Context;
 use crate::security::reload::StoreChange;
+use crate::storage::log_dirs::DataDir;
 use controller::{AlterConfigs, AlteredConfig, AlteredResource, ConfigResource, ResourceKind};
 use model::config::{BrokerSettings, Change, Overrides, listener_entry};
 use model::security::AclOperation;
+use model::time::Duration;
 use protocol::messages::{alter_configs as replacing, incremental_alter_configs as incremental};
 use protocol::{ApiKey, ErrorCode};
 use std::sync::Arc;
+
+/// Maximum wait for the controller to learn of changed cordons.
+const CORDONS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Whether the request may change a store or the cordons. This does not decode it.
 pub(super) fn may_apply(api: ApiKey, body: &[u8]) -> bool {
@@ -47,6 +52,10 @@ pub(super) async fn apply(
     let mut configs = altered.resources.iter().flat_map(|resource| &resource.configs);
     let may_change_store = configs.any(|config| config.name.starts_with("listener.name."));
     let me = context.settings.node_id;
+    let is_own =
+        |it: &&AlteredResource| it.kind == ResourceKind::Broker.code() && it.name.parse() == Ok(me.0);
+    let mut own = altered.resources.iter().filter(is_own).flat_map(|resource| &resource.configs);
+    let may_change_cordons = own.any(|config| config.name == BrokerSettings::CORDONED_LOG_DIRS);
     let current = context.image().overrides(&ConfigResource::broker(me)).clone();
     // The controller rejects a repeated resource, so the stores are loaded only once.
     let mut is_validated = false;
@@ -68,7 +77,27 @@ pub(super) async fn apply(
     if may_change_store {
         context.logins.reloads.reload().await;
     }
+    if may_change_cordons {
+        cordons_registered(context).await;
+    }
     outcome
+}
+
+/// Waits briefly until a heartbeat has given the controller this broker's cordons, so that the client's next
+/// request sees them.
+async fn cordons_registered(context: &Context) {
+    let deadline = context.now() + CORDONS_TIMEOUT;
+    context.catch_up().await;
+    while context.now() < deadline {
+        let (image, dirs) = (context.image(), &context.dirs);
+        let registered = image.broker(context.settings.node_id).and_then(|broker| broker.cordoned.clone());
+        let is_registered = |dir: &DataDir| registered.iter().flatten().any(|id| dir.id() == Some(*id));
+        let mut all = dirs.data.iter().zip(dirs.cordons(&image, &context.settings));
+        if all.all(|(dir, is_cordoned)| dir.online().is_none() || is_registered(dir) == is_cordoned) {
+            return;
+        }
+        context.sleep_until(context.now() + CORDONS_TIMEOUT / 100).await;
+    }
 }
 
 /// The change, if `resource` is one broker and sets one of its stores. `current` is that broker's configs.

@@ -95,7 +95,8 @@ fn dispatch<'a>(
                 heartbeat_of(listener_type, &parsed).or(connection.heartbeat_sender);
         }
     }
-    let request = parsed.into_request(connection.origin.clone(), access, arrived);
+    let mut request = parsed.into_request(connection.origin.clone(), access, arrived);
+    request.context.bypasses_broker = listener_type == ListenerType::Controller;
     // A client that sends too new a version of ApiVersions needs the response to find a common version.
     if api.key == ApiKey::ApiVersions {
         let response = api_versions::respond(context, connection, &request.context, request.body);

@@ -66,6 +66,7 @@ impl ParsedRequest {
             peer,
             listener_type,
             listener,
+            bypasses_broker: false,
             arrived,
             frame_len: self.frame.len(),
             throttle: Duration::ZERO,

@@ -142,6 +142,8 @@ pub struct ShardHandles {
     pub corruption: CorruptionReporter,
     /// Pauses of this process.
     pub pauses: Pauses,
+    /// Whether the broker has other log directories.
+    pub has_other_dirs: bool,
 }
 
 impl<R: Runtime> Shard<R> {
@@ -267,6 +269,9 @@ impl<R: Runtime> Shard<R> {
         self.expire(now);
         self.tick(now);
         self.release_held_requests();
+        if self.must_not_delay_produce(now) {
+            self.produce_requests.fail_all();
+        }
         self.start_retention_checks(now);
         if !self.dir.failure.has_failed() {
             for key in self.scheduler.start_snapshots(now) {

@@ -15,14 +15,17 @@ use runtime::{Disk, EntryKind, Runtime};
 use std::io;
 use std::path::{Path, PathBuf};
 
+const REGISTRATIONS: &str = ".tidemark-registrations";
+
 /// Files that a directory has only after a broker has run on it.
-const SIGNS_OF_USE: [&str; 2] = [".tidemark-registrations", "recovery-point-offset-checkpoint"];
+const SIGNS_OF_USE: [&str; 2] = [REGISTRATIONS, "recovery-point-offset-checkpoint"];
 
 /// What one directory contains.
 pub(crate) struct Surveyed<D> {
     pub path: PathBuf,
     pub state: DirState<D>,
-    has_metadata_log: bool,
+    pub has_metadata_log: bool,
+    pub has_partitions: bool,
     /// Whether a node has run on it.
     is_used: bool,
 }
@@ -39,7 +42,13 @@ pub(crate) enum DirState<D> {
 
 impl<D> Surveyed<D> {
     fn unread(path: &Path, state: DirState<D>) -> Surveyed<D> {
-        Surveyed { path: path.to_owned(), state, has_metadata_log: false, is_used: false }
+        Surveyed {
+            path: path.to_owned(),
+            state,
+            has_metadata_log: false,
+            has_partitions: false,
+            is_used: false,
+        }
     }
 
     pub fn meta(&self) -> Option<&MetaProperties> {
@@ -95,7 +104,8 @@ async fn read<R: Runtime>(rt: &R, path: &Path) -> Result<Surveyed<R::Disk>, Stri
     };
     let is_used = !partitions.is_empty() || entries.iter().any(|entry| SIGNS_OF_USE.contains(&&*entry.name));
     let has_metadata_log = partitions.contains(&metadata_partition());
-    Ok(Surveyed { path: path.to_owned(), state, has_metadata_log, is_used })
+    let has_partitions = partitions.len() > usize::from(has_metadata_log);
+    Ok(Surveyed { path: path.to_owned(), state, has_metadata_log, has_partitions, is_used })
 }
 
 /// The reasons for which `others` cannot be used beside the metadata directory, whose identity is `own`.
@@ -130,20 +140,48 @@ pub(crate) fn conflicts<D>(
             None => None,
         });
     }
-    for Surveyed { path, state, has_metadata_log, .. } in others {
-        if matches!(state, DirState::InUse) {
-            reasons.push(format!("another process has {} open", path.display()));
-        }
-        if *has_metadata_log {
-            reasons.push(format!(
-                "{0} contains {1}: set metadata.log.dir={0} if that is the node's metadata log, and \
-                 otherwise remove {1} from it",
-                path.display(),
-                metadata_partition()
-            ));
-        }
-    }
+    let in_use = others.iter().filter(|dir| matches!(dir.state, DirState::InUse));
+    reasons.extend(in_use.map(|dir| format!("another process has {} open", dir.path.display())));
     reasons.into_iter().map(StartError::Identity).collect()
+}
+
+/// The reason not to start, if another directory than the metadata directory has a metadata log.
+pub(crate) fn misplaced_metadata<D>(settings: &BrokerSettings, others: &[Surveyed<D>]) -> Option<StartError> {
+    let (found, own) =
+        (others.iter().find(|dir| dir.has_metadata_log)?.path.display(), settings.metadata_dir());
+    Some(StartError::Identity(format!(
+        "the metadata log {} is in {found}: set metadata.log.dir={found}. To keep it in {} instead, move it \
+         there and run `tidemark format --ignore-formatted`",
+        metadata_partition(),
+        own.display()
+    )))
+}
+
+/// The reason for which the only controller of a cluster must not begin with empty metadata, if it has
+/// partitions and no metadata log. It would take them all for strays.
+pub(crate) async fn sole_metadata_missing<D: Disk>(
+    metadata: &D,
+    settings: &BrokerSettings,
+    others: &[Surveyed<D>],
+) -> Option<StartError> {
+    if !settings.roles.controller || settings.other_controllers().next().is_some() {
+        return None;
+    }
+    let entries = metadata.list(Path::new("")).await.ok()?;
+    let has = |name: &str| entries.iter().any(|entry| entry.name == name);
+    let has_own = has(REGISTRATIONS)
+        && entries.iter().any(|it| it.kind == EntryKind::Dir && PartitionName::from_dir(&it.name).is_some());
+    let other = others.iter().find(|dir| dir.has_partitions).map(|dir| dir.path.as_path());
+    let used = other.or(has_own.then_some(settings.metadata_dir()))?;
+    (!has(&metadata_partition().to_string())).then(|| {
+        StartError::Identity(format!(
+            "it has no {}, but {} has partitions, and no other controller knows their topics: mount or list \
+             the directory with the metadata log, or restore that log. To begin an empty cluster, empty all \
+             directories",
+            metadata_partition(),
+            used.display()
+        ))
+    })
 }
 
 /// The reason not to use an unformatted metadata directory, if the node has run on another one.
@@ -151,7 +189,8 @@ pub(crate) fn lost_metadata<D>(others: &[Surveyed<D>]) -> Option<StartError> {
     let used = others.iter().find(|dir| dir.is_used)?;
     Some(StartError::Identity(format!(
         "it is not formatted, but this node has used {}: mount the disk with the metadata log. If that disk \
-         is lost, run `tidemark format --replacement`",
+         is lost, run `tidemark format --replacement`; if you have moved the log, `tidemark format \
+         --ignore-formatted`",
         used.path.display()
     )))
 }

@@ -46,7 +46,7 @@ impl DiskSpaceMonitor {
     /// caller must hold the lock of the log directory.
     pub async fn start<R: Runtime>(
         rt: &R,
-        disk: &R::Disk,
+        (disk, path): (&R::Disk, String),
         settings: &BrokerSettings,
         dir_failure: &LogDirFailure,
     ) -> DiskSpaceMonitor {
@@ -64,6 +64,7 @@ impl DiskSpaceMonitor {
         let mut task = Monitor {
             rt: rt.clone(),
             disk: disk.clone(),
+            path,
             limits,
             state,
             files,
@@ -172,6 +173,7 @@ impl DiskSpaceMonitor {
 struct Monitor<R: Runtime> {
     rt: R,
     disk: R::Disk,
+    path: String,
     limits: Limits,
     state: SpaceState,
     files: ReserveFiles<R>,
@@ -280,7 +282,7 @@ impl<R: Runtime> Monitor<R> {
     async fn publish(&mut self) {
         let (before, after) = (*self.published.state.load(), self.state);
         self.published.state.publish(after);
-        report(&before, &after);
+        report(&self.path, &before, &after);
         if before.is_short() != after.is_short() {
             self.published.short_changed.notify_one();
         }
@@ -304,26 +306,31 @@ impl<R: Runtime> Monitor<R> {
 }
 
 /// Logs a change of the state.
-fn report(before: &SpaceState, after: &SpaceState) {
+fn report(dir: &str, before: &SpaceState, after: &SpaceState) {
     let Sample { free: free_bytes, inodes, files, .. } = after.sample;
     let free_inodes = inodes.map(|(free, _)| free);
     match (before.disk_state(), after.disk_state()) {
         (DiskState::Ok | DiskState::Low, DiskState::Full) => {
-            warn!(free_bytes, free_inodes, "disk full; rejecting records until it has space")
+            warn!(dir, free_bytes, free_inodes, "disk full; rejecting records until it has space")
         }
-        (DiskState::Full, DiskState::Ok | DiskState::Low) => info!(free_bytes, "the disk has space again"),
+        (DiskState::Full, DiskState::Ok | DiskState::Low) => {
+            info!(dir, free_bytes, "the disk has space again")
+        }
         (DiskState::Ok, DiskState::Low) => {
             let usable_bytes = after.usable_bytes(free_bytes);
-            warn!(usable_bytes, free_inodes, "disk almost full; delete records or add space")
+            warn!(dir, usable_bytes, free_inodes, "disk almost full; delete records or add space")
         }
         _ => {}
     }
     if files <= FILES_FOR_METADATA && before.sample.files > FILES_FOR_METADATA {
-        warn!("the disk reserve is used up; only metadata changes and deletion still get space");
+        warn!(dir, "the disk reserve is used up; only metadata changes and deletion still get space");
     }
     match (before.is_short(), after.is_short()) {
         (false, true) if after.disk_state() == DiskState::Full => {
-            warn!("the disk has been full for a second; resigning leaderships that other brokers can take")
+            warn!(
+                dir,
+                "the disk has been full for a second; resigning leaderships that other brokers can take"
+            )
         }
         (false, true) => {
             warn!("too many files have been open for a second; resigning leaderships until writes succeed")

@@ -58,6 +58,11 @@ impl StallWatch {
         self.stall.clone()
     }
 
+    /// As [`DiskStall::is_stalled`].
+    pub fn is_stalled(&self, now: Instant) -> bool {
+        self.stall.is_stalled(now)
+    }
+
     /// When a write that begins `now` is overdue.
     pub fn late_at(&self, now: Instant) -> Instant {
         now + self.late_after

@@ -10,7 +10,7 @@ use super::initial_voters::InitialControllers;
 use crate::error::StartError;
 use log::{Directory, MetaProperties};
 use model::config::BrokerSettings;
-use runtime::Runtime;
+use runtime::{Disk, Runtime};
 use sasl::scram::ScramUser;
 use std::path::{Path, PathBuf};
 
@@ -25,14 +25,23 @@ pub async fn format_directories<R: Runtime>(
     features: &InitialFeatures,
 ) -> Result<Vec<(PathBuf, Formatted)>, StartError> {
     let (others, mut settings) = (dir_survey::survey(rt, settings).await, settings.clone());
+    let mut is_relocating = false;
     if !others.is_empty() {
         let own = identity(rt).await?;
-        check(&settings, formatting, own.as_ref(), &others)?;
+        check(&settings, own.as_ref(), &others)?;
         let known = own.iter().chain(others.iter().filter_map(Surveyed::meta)).next();
         settings.cluster_id = settings.cluster_id.or(known.map(|meta| meta.cluster.clone()));
+        is_relocating = own.is_none() && formatting.ignore_formatted && has_metadata_log(rt, &others).await;
+        if own.is_none() && !is_relocating {
+            check_replacement(rt, &settings, formatting, &others).await?;
+        }
         formatting.ignore_formatted |= formatting.replacement && others.iter().any(|it| it.meta().is_none());
     }
-    let own = format_metadata_dir(rt, &settings, formatting, users, initial, features).await?;
+    let own = match is_relocating {
+        // The metadata log brings the votes and the voters along.
+        true => Formatted::Now(write_identity(rt, &settings, rt.disk(), settings.metadata_dir()).await?),
+        false => format_metadata_dir(rt, &settings, formatting, users, initial, features).await?,
+    };
     let (Formatted::Now(MetaProperties { cluster, .. }) | Formatted::Before(MetaProperties { cluster, .. })) =
         &own;
     settings.cluster_id = Some(cluster.clone());
@@ -52,7 +61,6 @@ pub async fn format_directories<R: Runtime>(
 
 fn check<D>(
     settings: &BrokerSettings,
-    formatting: Formatting,
     own: Option<&MetaProperties>,
     others: &[Surveyed<D>],
 ) -> Result<(), StartError> {
@@ -64,10 +72,26 @@ fn check<D>(
             return Err(StartError::Identity(format!("cannot use {}: {why}", path.display())));
         }
     }
-    match own {
-        None if !formatting.replacement => dir_survey::lost_metadata(others).map_or(Ok(()), Err),
-        _ => Ok(()),
-    }
+    Ok(())
+}
+
+/// Whether a node with a formatted directory has its metadata log, there or in the new metadata directory.
+async fn has_metadata_log<R: Runtime>(rt: &R, others: &[Surveyed<R::Disk>]) -> bool {
+    let own = rt.disk().list(&dir_survey::metadata_partition().dir()).await.unwrap_or_default();
+    let is_moved = own.iter().any(|entry| entry.name.ends_with(".log"));
+    others.iter().any(|dir| dir.meta().is_some() && (is_moved || dir.has_metadata_log))
+}
+
+/// Checks that the node may get a new, empty metadata log.
+async fn check_replacement<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    formatting: Formatting,
+    others: &[Surveyed<R::Disk>],
+) -> Result<(), StartError> {
+    let sole = dir_survey::sole_metadata_missing(rt.disk(), settings, others).await;
+    let lost = dir_survey::lost_metadata(others).filter(|_| !formatting.replacement);
+    dir_survey::misplaced_metadata(settings, others).or(sole).or(lost).map_or(Ok(()), Err)
 }
 
 /// Formats the other directories at a node's first start. Returns `settings` with their cluster ID.
@@ -93,13 +117,26 @@ async fn format_data_dir<R: Runtime>(
     settings: &BrokerSettings,
     path: &Path,
 ) -> Result<(R::Disk, MetaProperties), StartError> {
-    let failed = |why: String| StartError::Identity(format!("cannot format {}: {why}", path.display()));
-    let disk = rt.open_disk(path, true).await.map_err(|error| failed(error.to_string()))?;
-    let mut directory = Directory::open(disk.clone()).await.map_err(|error| failed(error.to_string()))?;
+    let disk = rt.open_disk(path, true).await.map_err(|error| cannot_format(path, &error))?;
+    let meta = write_identity(rt, settings, &disk, path).await?;
+    Ok((disk, meta))
+}
+
+async fn write_identity<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    disk: &R::Disk,
+    path: &Path,
+) -> Result<MetaProperties, StartError> {
+    let mut directory = Directory::open(disk.clone()).await.map_err(|error| cannot_format(path, &error))?;
     if directory.meta().is_some() {
-        return Err(failed("it is the same directory as another entry of log.dirs".to_owned()));
+        return Err(cannot_format(path, &"it is the same directory as another entry of log.dirs"));
     }
     let meta = meta_properties(rt, settings);
-    directory.format(meta.clone()).await.map_err(|error| failed(error.to_string()))?;
-    Ok((disk, meta))
+    directory.format(meta.clone()).await.map_err(|error| cannot_format(path, &error))?;
+    Ok(meta)
+}
+
+fn cannot_format(path: &Path, why: &dyn std::fmt::Display) -> StartError {
+    StartError::Identity(format!("cannot format {}: {why}", path.display()))
 }

@@ -21,7 +21,7 @@ use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
 use sync::Locked;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, SetOnce};
 
 /// The total and the free bytes of a disk; `u64::MAX` if they are unknown.
 type DiskBytes = Pin<Box<dyn Future<Output = (u64, u64)> + Send>>;
@@ -107,16 +107,18 @@ pub struct LogDirs {
     pub moves: Moves,
     /// With several directories, notified when one fails, becomes full or has space again.
     pub health_changed: Notify,
-    /// The replicas that the start has created anew, although they may have had records in a directory that
+    /// The replicas that the start has created again, although they may have had records in a directory that
     /// is offline or was replaced. Size limit: the broker's replicas.
     pub recreated: Locked<BTreeSet<PartitionKey>>,
+    /// Why the start is refused, if only the cluster's metadata has shown the reason.
+    pub refusal: SetOnce<String>,
 }
 
 impl LogDirs {
     pub fn new(data: Vec<DataDir>, metadata: DirHandles) -> LogDirs {
         let (placements, moves) = (Placements::new(data.len()), Moves::new(data.len()));
         let (health_changed, recreated) = (Notify::new(), Locked::new(BTreeSet::new()));
-        LogDirs { data, metadata, placements, moves, health_changed, recreated }
+        LogDirs { data, metadata, placements, moves, health_changed, recreated, refusal: SetOnce::new() }
     }
 
     /// Whether a directory can fail without ending the process, or replicas have a choice of directories.
@@ -131,6 +133,12 @@ impl LogDirs {
     /// The data directories that are online, each with its position.
     pub fn online(&self) -> impl Iterator<Item = (usize, &DirHandles)> {
         self.data.iter().enumerate().filter_map(|(index, dir)| Some((index, dir.online()?)))
+    }
+
+    /// The handles of a directory that clients should use: it is online and, if there are others, not
+    /// stalled.
+    pub fn responsive(&self, index: usize, now: Instant) -> Option<&DirHandles> {
+        self.data[index].online().filter(|dir| self.data.len() == 1 || !dir.stall.is_stalled(now))
     }
 
     /// The directories that have not failed, including the metadata directory.

@@ -55,7 +55,9 @@ pub(super) fn place(node: &mut Node, name: &str, id: i32, disk: usize) -> Checke
     for (key, outcome) in node.append(node.controller.assign_directories(&request).required()?)? {
         let (old, new) = (before.partition(key).required()?, node.image().partition(key).required()?);
         ensure_eq!(outcome.is_ok(), old.is_replica(broker));
-        if is_incomplete(&before, old, broker) {
+        // The last heartbeat may have reported an additional directory, from which a replica can move.
+        let may_have_moved = (0..ADDITIONAL).any(|disk| old.directory(broker) == Some(directory(id, disk)));
+        if is_incomplete(&before, old, broker) && (!may_have_moved || old == new) {
             ensure_eq!(old, new, "an assignment removes the mark of an incomplete replica");
         } else {
             ensure!(new.directory(broker).is_none_or(|it| it == directory(id, disk)), "{old:?}, {new:?}");

@@ -5,10 +5,10 @@
 
 use super::{HeartbeatPhase, Lifecycle};
 use crate::cluster::log_dirs::health::{self, DirReport, View};
-use controller::BrokerRegistration;
+use controller::{BrokerHeartbeat, BrokerRegistration};
 use model::DirectoryId;
 use runtime::Runtime;
-use tracing::{debug, info};
+use tracing::{debug, info, warn};
 
 impl<R: Runtime> Lifecycle<R> {
     /// The directories' state for a heartbeat. A broker that cannot store new metadata also asks to be
@@ -31,6 +31,28 @@ impl<R: Runtime> Lifecycle<R> {
         let ids =
             Vec::from_iter(cordoned.filter(|(_, is_cordoned)| *is_cordoned).filter_map(|(dir, _)| dir.id()));
         (!ids.is_empty() || registered.cordoned.is_some()).then_some(ids)
+    }
+
+    /// Waits for an image whose cordons differ from those of the last heartbeat.
+    pub(super) async fn cordons_changed(&mut self) {
+        while self.cordoned_directories().unwrap_or_default()
+            == self.reported.1.as_deref().unwrap_or_default()
+        {
+            self.image_changed.notified().await;
+        }
+    }
+
+    /// Keeps what a heartbeat says about the directories, and logs those that it takes offline for a while.
+    pub(super) fn record_report(&mut self, heartbeat: &BrokerHeartbeat) {
+        let new = heartbeat.offline_directories.iter().filter(|id| !self.reported.0.contains(id));
+        for dir in new.filter_map(|id| Some(&self.dirs.data[self.dirs.position(*id)?])) {
+            if let Some(handles) = dir.online() {
+                let state =
+                    if handles.stall.is_stalled(self.rt.now()) { "does not respond" } else { "is full" };
+                warn!(dir = dir.path, "reporting a log directory as offline while it {state}");
+            }
+        }
+        self.reported = (heartbeat.offline_directories.clone(), heartbeat.cordoned_directories.clone());
     }
 
     /// Registers the directories that are usable and that the image has as offline. After a failure, the next

@@ -57,7 +57,7 @@ impl<R: Runtime> Lifecycle<R> {
         if all.iter().flatten().all(|known| known.epoch.is_none()) {
             return Ok(None);
         }
-        // A directory that has failed since the start may have a replica that the others would create anew.
+        // A directory that has failed since the start may have a replica that the others would create again.
         match agreed(&all).filter(|_| self.dirs.online().count() == all.len()) {
             Some((own_epoch, &Registrations { unclean: Some(incarnation), .. })) => {
                 // With the epoch, the controller waits for absent replicas no longer than Kafka would.

@@ -3,8 +3,8 @@
 //! The task compares the placements with the metadata, and keeps no queue of past decisions. So it drops the
 //! replicas that have gone, and corrects a request that has arrived late.
 //!
-//! It leaves a replica alone while its recorded directory is offline, because the replica is then incomplete
-//! (`controller`'s `directories`).
+//! It leaves a replica alone whose recorded directory this process has not opened, because the replica is
+//! then incomplete (`controller`'s `directories`).
 
 use crate::cluster::controller_channel::{ControllerChannel, ControllerTarget};
 use crate::cluster::lifecycle_error::{AttemptError, from_rejection, no_controller};
@@ -71,7 +71,16 @@ impl Unreported {
     fn wrongly_recorded(&self, key: PartitionKey) -> Option<DirectoryId> {
         let (image, actual) = (self.image.load(), self.dirs.data[self.dirs.placements.dir_of(key)?].id()?);
         let recorded = image.partition(key)?.directory(self.me);
-        (recorded != Some(actual) && image.broker(self.me)?.has_online(recorded)).then_some(actual)
+        let is_known = image.broker(self.me)?.has_online(recorded) || self.dirs.position(recorded?).is_some();
+        (recorded != Some(actual) && is_known).then_some(actual)
+    }
+
+    /// Whether the recorded directory is offline. The controller then changes it only if it has had a
+    /// heartbeat that names that directory.
+    fn is_recorded_offline(&self, key: PartitionKey) -> bool {
+        let image = self.image.load();
+        let recorded = image.partition(key).and_then(|partition| partition.directory(self.me));
+        image.broker(self.me).is_some_and(|broker| !broker.has_online(recorded))
     }
 }
 
@@ -88,16 +97,20 @@ pub fn start<R: Runtime>(
         loop {
             let directories = unreported.take();
             if directories.is_empty() {
+                failing_since = None;
                 unreported.added.notified().await;
                 continue;
             }
-            let keys = Vec::from_iter(directories.keys().copied());
+            let mut keys = Vec::from_iter(directories.keys().copied());
             let request = AssignDirectories { broker: unreported.me, epoch: *epoch.load(), directories };
-            let Err(failed) = send(&mut channel, request).await else {
+            match send(&mut channel, request).await {
+                Ok(()) => keys.retain(|key| unreported.is_recorded_offline(*key)),
+                Err(failed) => debug!(why = failed.why(), "AssignReplicasToDirs request failed; will retry"),
+            }
+            if keys.is_empty() {
                 failing_since = None;
                 continue;
-            };
-            debug!(why = failed.why(), "AssignReplicasToDirs request failed; will retry");
+            }
             unreported.add(keys);
             let since = *failing_since.get_or_insert(rt.now());
             rt.sleep_until(rt.now() + controller_backoff(RETRY_BACKOFF, rt.now().since(since))).await;

@@ -7,6 +7,7 @@ use crate::storage::dir_rename::{self, DirOwner};
 use crate::storage::log_dir::LogDir;
 use crate::storage::placements::PlacementTable;
 use controller::{ClusterImage, Partition};
+use log::set_aside::RemovedLog;
 use log::{PartitionName, RenameReason};
 use model::{BrokerId, DirectoryId, PartitionKey};
 use runtime::internal::Event;
@@ -55,6 +56,7 @@ impl<R: Runtime> ReplicaDirs<R> {
     /// directory. The error is a reason not to start.
     pub(super) async fn discover(&self, image: &ClusterImage) -> Result<Vec<Futures>, String> {
         let me = self.settings.node_id;
+        self.warn_of_unknown_dirs(image);
         if self.disks.len() == 1 {
             for moved in replicas(image, me, |partition| self.may_lack_journal(partition)) {
                 self.check_journal(&moved, 0).await?;
@@ -94,6 +96,22 @@ impl<R: Runtime> ReplicaDirs<R> {
         self.record_incomplete(&incomplete, &table).await;
         self.dirs.placements.update(|published| *published = table);
         Ok(self.resume_moves(image, listings).await)
+    }
+
+    /// The operator may only have forgotten a directory, or have formatted its empty mount point.
+    fn warn_of_unknown_dirs(&self, image: &ClusterImage) {
+        let (me, mut unknown) = (self.settings.node_id, BTreeMap::new());
+        if self.dirs.online().count() < self.disks.len() {
+            return;
+        }
+        for replica in replicas(image, me, |partition| self.recorded(partition) == Recorded::Elsewhere) {
+            *unknown.entry(replica.partition.directory(me)).or_insert(0) += 1;
+        }
+        for (id, replicas) in unknown.into_iter().filter_map(|(id, count)| Some((id?, count))) {
+            warn!(directory.id = %id, replicas, "the cluster metadata has replicas in a log directory that this \
+                node no longer has; they are incomplete until they have caught up. If that directory still \
+                exists, stop the node, and mount it or list it in log.dirs again");
+        }
     }
 
     fn disk(&self, index: usize) -> &LogDir<R::Disk> {
@@ -170,13 +188,32 @@ impl<R: Runtime> ReplicaDirs<R> {
         }
         if logs.len() > 1 {
             let paths = Vec::from_iter(logs.iter().map(|index| &self.dirs.data[*index].path));
-            warn!(dir = %name, ?paths, "a partition is in several log directories; one of its logs is used, \
-                and the others are compared with the leader's");
+            if let Recorded::In(dir) = recorded {
+                logs = self.without_shortened(name, dir, logs).await;
+            }
+            let used = logs.iter().find(|index| recorded == Recorded::In(**index)).unwrap_or(&logs[0]);
+            warn!(dir = %name, ?paths, used = self.dirs.data[*used].path, "a partition is in several log \
+                directories; its other logs are compared with the leader's, and deleted or set aside");
         }
         let has_offline_dir = self.dirs.online().count() < listings.len();
         let (is_replicated, have_dirs_changed) =
             (partition.replicas.len() > 1, self.have_changed || has_offline_dir);
         Evidence { recorded, logs, futures, is_replicated, has_offline_dir, have_dirs_changed }
+    }
+
+    /// If the log in the `recorded` directory ends below its recovery point, returns those of `logs` that
+    /// reach it. Otherwise, or if there are none, returns all.
+    async fn without_shortened(&self, name: &PartitionName, recorded: usize, logs: Vec<usize>) -> Vec<usize> {
+        let needed =
+            self.disk(recorded).checkpoints.checkpointed_state(name.clone()).await.recovery.recovery_point;
+        let mut whole = Vec::new();
+        for index in &logs {
+            let disk = &self.disk(*index).disk;
+            let Ok(log) = RemovedLog::list(disk, &name.dir()).await else { return logs };
+            let Ok(last) = log.end(disk).await else { return logs };
+            whole.extend((last.map_or(log.start(), |last| last.end) >= needed).then_some(*index));
+        }
+        if whole.is_empty() || whole.contains(&recorded) { logs } else { whole }
     }
 
     /// Whether a log of the partition can only come from a directory that the node no longer has, and no
@@ -237,8 +274,14 @@ impl<R: Runtime> ReplicaDirs<R> {
                 };
                 let reason = match key_of(image, name).filter(is_own).map(|key| (key, placed.dir_of(key))) {
                     Some((_, None)) => continue,
-                    // The copy may have records of a lost original.
-                    Some((_, Some(source))) if !listings[source].logs.contains(name) => RenameReason::Stray,
+                    Some((key, Some(source))) if !listings[source].logs.contains(name) => {
+                        if image.partition(key).is_some_and(|partition| partition.replicas.len() > 1) {
+                            RenameReason::Deleted
+                        } else {
+                            warn!(dir = %name, "keeping the unfinished copy of a lost replica as a stray directory");
+                            RenameReason::Stray
+                        }
+                    }
                     Some((key, Some(source)))
                         if source != index && !resumed.iter().any(|it| it.contains_key(&key)) =>
                     {

@@ -24,7 +24,7 @@ mod switch;
 use super::local_replicas::{LocalReplicas, ShardStopped};
 use crate::shard::handle::Shards;
 use crate::storage::log_dir::LogDir;
-use crate::storage::log_dirs::LogDirs;
+use crate::storage::log_dirs::{DirHandles, LogDirs};
 use crate::storage::tiered_topics;
 use crate::support::topic_stats::TopicStatsRegistry;
 use assignments::Unreported;
@@ -40,7 +40,6 @@ use std::sync::Arc;
 use switch::SwitchRequest;
 use sync::Locked;
 use tokio::sync::mpsc;
-use tracing::error;
 
 /// Time for which the publication of an image waits for one directory, except at the start.
 const APPLY_WAIT_MAX: Duration = Duration::from_secs(1);
@@ -126,7 +125,7 @@ impl<R: Runtime> ReplicaDirs<R> {
     pub(crate) async fn apply_image(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
         let is_first = self.image.is_none();
         if is_first {
-            self.begin(image).await.map_err(|why| self.refuse_start(&why))?;
+            self.begin(image).await.map_err(|why| self.refuse_start(why))?;
         }
         let before = self.image.replace(image.clone());
         let before = before.unwrap_or_else(|| ClusterImage::new(image.cluster_id().clone()));
@@ -167,8 +166,8 @@ impl<R: Runtime> ReplicaDirs<R> {
         Ok(())
     }
 
-    fn refuse_start(&self, why: &str) -> ShardStopped {
-        error!("cannot start: {why}");
+    fn refuse_start(&self, why: String) -> ShardStopped {
+        let _ = self.dirs.refusal.set(why);
         if self.dirs.metadata.failure.fail(OfflineReason::MetadataFailed) {
             self.rt.report(Event::Fenced(OfflineReason::MetadataFailed));
         }
@@ -244,7 +243,7 @@ impl<R: Runtime> ReplicaDirs<R> {
         let rt = self.rt.clone();
         loop {
             let now = rt.now();
-            let deadline = |(index, dir): (usize, &crate::storage::log_dirs::DirHandles)| {
+            let deadline = |(index, dir): (usize, &DirHandles)| {
                 let Slot::Busy { since, .. } = self.slots[index] else { return None };
                 let until = if is_patient { now } else { since } + APPLY_WAIT_MAX;
                 (now < until && !dir.stall.is_stalled(now)).then_some(until)

@@ -105,6 +105,7 @@ impl Movers {
                 futures: found(index).into_iter().map(|(key, found)| (key, future(found))).collect(),
                 is_outdated: true,
                 active: None,
+                online_dirs: handles.dirs.online().count(),
             };
             rt.spawn_detached("mover", mover.run(self.clone()));
         }
@@ -148,6 +149,8 @@ struct Mover<R: Runtime> {
     /// Whether `futures` may differ from the requested moves.
     is_outdated: bool,
     active: Option<ActiveMove<R::Disk>>,
+    /// The number of directories that were online at the last check.
+    online_dirs: usize,
 }
 
 impl<R: Runtime> Mover<R> {
@@ -184,6 +187,7 @@ impl<R: Runtime> Mover<R> {
 
     /// Takes one step. Returns the pause before the next; `None` if no move is requested.
     async fn advance(&mut self) -> Result<Option<Duration>, DiskError> {
+        self.end_moves_from_failed_dirs();
         if self.is_outdated {
             self.update_futures().await?;
         }
@@ -260,24 +264,37 @@ impl<R: Runtime> Mover<R> {
         Ok(())
     }
 
-    /// Keeps a copy whose original is offline, because it may be all that is left of the replica.
     async fn empty_copies(&mut self) -> Result<(), DiskError> {
         self.active = None;
+        self.end_moves_from_failed_dirs();
         self.update_futures().await?;
         for key in Vec::from_iter(self.futures.keys().copied()) {
-            if self.source_of(key).is_some() {
-                self.empty(key).await?;
-            }
+            self.empty(key).await?;
         }
         Ok(())
     }
 
-    /// The replica's directory, if it is another one and online.
+    /// Their copies stay for the next start, because one may be all that is left of its replica.
+    fn end_moves_from_failed_dirs(&mut self) {
+        let (dirs, placed) = (&self.handles.dirs, self.handles.dirs.placements.load());
+        if dirs.online().count() == self.online_dirs {
+            return;
+        }
+        self.online_dirs = dirs.online().count();
+        let has_failed = |key| placed.dir_of(key).is_some_and(|source| dirs.data[source].online().is_none());
+        dirs.moves.remove(|key, it| it.target == self.index && has_failed(key));
+        for (_, future) in self.futures.extract_if(.., |key, _| has_failed(*key)) {
+            warn!(dir = %future.name, "stopping the move of a replica, because its log directory has failed");
+        }
+        self.active.take_if(|active| has_failed(active.key));
+    }
+
+    /// The replica's directory, if it is another one and responds.
     fn source_of(&self, key: PartitionKey) -> Option<usize> {
-        let dirs = &self.handles.dirs;
+        let (dirs, now) = (&self.handles.dirs, self.rt.now());
         dirs.placements
             .dir_of(key)
-            .filter(|source| *source != self.index && dirs.data[*source].online().is_some())
+            .filter(|source| *source != self.index && dirs.responsive(*source, now).is_some())
     }
 
     /// Begins the possible move that has waited longest.
@@ -313,7 +330,8 @@ impl<R: Runtime> Mover<R> {
             let has_others = self.futures.len() > 1;
             let future = self.futures.get_mut(&active.key).expect("an active move has a directory");
             if std::mem::replace(logged, reason.to_owned()) != reason {
-                warn!(dir = %future.name, "the move of a replica is waiting: {reason}");
+                let to = &self.handles.dirs.data[self.index].path;
+                warn!(dir = %future.name, to, "the move of a replica is waiting: {reason}");
             }
             if has_others {
                 (future.not_before, self.active) = (now + BLOCKED_MAX, None);
@@ -405,6 +423,7 @@ impl<R: Runtime> Mover<R> {
             (active, oneshot::channel());
         let request =
             SwitchRequest { key, source, target: self.index, copy, token: Arc::downgrade(&token), reply };
+        let began = self.rt.now();
         let _ = self.handles.events.send(DirEvent::Switch(Box::new(request)));
         match response.await {
             Ok(Switched::Renamed) => {
@@ -415,7 +434,10 @@ impl<R: Runtime> Mover<R> {
             Ok(Switched::Postponed(copy)) => {
                 self.active =
                     Some(ActiveMove { key, source, token, copy, round: None, suspect: None, blocked });
-                self.blocked("its log or its ISR keeps changing")
+                let backoff =
+                    self.blocked("its followers lag, or a directory is busy or reported as offline");
+                // Appends have waited for this attempt, and get most of the time.
+                backoff.max(self.rt.now().since(began) * 4).min(BLOCKED_MAX)
             }
             Ok(Switched::Failed) | Err(_) => {
                 self.futures.entry(key).and_modify(|it| it.not_before = self.rt.now() + BLOCKED_MAX);

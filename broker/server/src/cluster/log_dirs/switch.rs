@@ -83,7 +83,10 @@ pub(super) async fn run<R: Runtime>(
         return request.postpone();
     };
     let name = PartitionName::new(&*topic.name, key.index);
+    // A replica in a directory that the controller has as offline would leave the ISR.
+    let is_registered = image.broker(me).is_some_and(|it| it.has_online(dirs.data[target.index].id()));
     let is_possible = source.held.contains(&key)
+        && is_registered
         && may_leave(dirs, &image, me, (key, source.index))
         && is_name_free(target, &name).await;
     if !is_possible || !dirs.moves.begin_switch(key, target.index) {
@@ -220,7 +223,7 @@ async fn finish<R: Runtime>(
     (key, name): (PartitionKey, &PartitionName),
     target: usize,
 ) {
-    // A later image may have removed the replica, or placed it anew.
+    // A later image may have removed the replica, or placed it again.
     dirs.placements
         .update(|table| _ = table.get_mut(&key).filter(|it| **it == source.index).map(|it| *it = target));
     source.held.remove(&key);

@@ -35,7 +35,7 @@ pub(crate) fn apply(
     check_entry_count(named.map(|topic| topic.partitions.len()))?;
     let (dirs, image, me) = (&context.dirs, context.image(), context.settings.node_id);
     let cordons = dirs.cordons(&image, &context.settings);
-    let is_online = |index: usize| dirs.data[index].online().is_some();
+    let is_online = |index: usize| dirs.responsive(index, context.now()).is_some();
     let results = results(&request, |path, name| {
         let state = |index| Target { index, is_online: is_online(index), is_cordoned: cordons[index] };
         let (key, target) = check_target(&image, &name, dirs.position_of_path(path).map(state))?;

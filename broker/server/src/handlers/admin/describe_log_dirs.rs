@@ -3,12 +3,12 @@
 //!
 //! * Versions 1 to 5. A null topic list selects all topics. Partitions that are not on this broker are
 //!   omitted.
-//! * A directory is reported by its absolute path. An offline one has KAFKA_STORAGE_ERROR. From version 4
-//!   on, the response has the disk's total and usable bytes (KIP-827), or -1 if they are unknown. The
-//!   usable bytes exclude the reserve, and are 0 while the disk is full.
-//! * A log's offset lag is the distance from its end to the high watermark that this broker knows. A future
-//!   replica's lag is the distance to the end of its original.
-//! * The response to an empty topic list also has the corrupt logs, in a tagged field.
+//! * A directory is reported by its absolute path. An offline one has KAFKA_STORAGE_ERROR, and so has one of
+//! several that hangs. From version 4   on, the response has the disk's total and usable bytes (KIP-827), or
+//! -1 if they are unknown. The   usable bytes exclude the reserve, and are 0 while the disk is full. * A
+//! log's offset lag is the distance from its end to the high watermark that this broker knows. A future
+//! replica's lag is the distance to the end of its original. * The response to an empty topic list also has
+//! the corrupt logs, in a tagged field.
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
@@ -18,6 +18,7 @@ use crate::storage::disk_state::Sample;
 use crate::storage::log_dirs::DirHandles;
 use crate::storage::moves::Move;
 use controller::ClusterImage;
+use controller::features::{METADATA_VERSION, METADATA_VERSION_4_3};
 use model::time::Duration;
 use model::{PartitionIndex, PartitionKey};
 use protocol::ErrorCode;
@@ -49,16 +50,17 @@ pub(crate) async fn apply(
     }
     let (image, placed) = (context.image(), dirs.placements.load());
     let (cordons, mut results) = (dirs.cordons(&image, &context.settings), Vec::new());
+    let has_cordons = image.feature_level(METADATA_VERSION) >= METADATA_VERSION_4_3;
     let by_dir = logs_by_dir(&measured, &moves, |key| placed.dir_of(key));
-    for ((data, logs), is_cordoned) in dirs.data.iter().zip(by_dir).zip(cordons) {
+    for (index, ((data, logs), is_cordoned)) in dirs.data.iter().zip(by_dir).zip(cordons).enumerate() {
         let mut result =
             DescribeLogDirsResult { log_dir: data.path.clone(), ..DescribeLogDirsResult::default() };
-        if let Some(dir) = data.online() {
+        if let Some(dir) = dirs.responsive(index, context.now()) {
             let (size, free) = disk_bytes(context, dir).await;
             result.total_bytes = i64::try_from(size).unwrap_or(-1);
             result.usable_bytes = i64::try_from(dir.space.state().usable_bytes(free)).unwrap_or(-1);
             (result.topics, result.is_cordoned) =
-                (topics(&image, &logs, request.topics.as_deref()), is_cordoned);
+                (topics(&image, &logs, request.topics.as_deref()), is_cordoned && has_cordons);
         } else {
             result.error_code = ErrorCode::KafkaStorageError as i16;
         }

@@ -75,6 +75,8 @@ pub struct RequestContext {
     pub listener_type: ListenerType,
     /// The index of that listener in `listeners`. A response names other brokers by their endpoints on it.
     pub listener: usize,
+    /// Whether the client sent the request to a controller listener, so that no broker has validated it.
+    pub bypasses_broker: bool,
     /// The time at which the last byte of the request arrived.
     pub arrived: Instant,
     /// The length of the frame, which any slice of the body keeps allocated.

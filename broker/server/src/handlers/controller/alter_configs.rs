@@ -6,11 +6,11 @@
 //! * Each resource is authorized before anything in it is validated.
 //! * Every entry of a duplicated resource is rejected. The response is in request order.
 
+use super::cordons;
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, denial, encode_controller_response,
 };
 use crate::kraft::{Handle, error_codes};
-use crate::security::Access;
 use controller::{AlterConfigs, AlteredConfig, AlteredResource};
 use model::security::AclOperation;
 use protocol::ErrorCode;
@@ -26,7 +26,7 @@ pub(crate) async fn apply(
 ) -> Result<Outcome, RequestError> {
     check_entry_count(request.resources.iter().map(|resource| resource.configs.len()))?;
     let AlterConfigsOutcome { resources, not_controller } =
-        submit(metadata, &request_ctx.access(), controller_request(request)).await;
+        submit(metadata, &request_ctx, controller_request(request)).await;
     let response = |resource: ResourceOutcome| AlterConfigsResourceResponse {
         error_code: resource.error as i16,
         error_message: resource.message,
@@ -68,18 +68,22 @@ pub(crate) struct ResourceOutcome {
 /// Submits the authorized resources of an AlterConfigs or IncrementalAlterConfigs request to the controller.
 pub(crate) async fn submit(
     metadata: &Handle,
-    access: &Access,
+    request_ctx: &RequestContext,
     mut request: AlterConfigs,
 ) -> AlterConfigsOutcome {
+    let access = request_ctx.access();
     let mut resources = Vec::with_capacity(request.resources.len());
     request.resources.retain(|AlteredResource { kind, name, .. }| {
-        let denied = denial::of_configs(access, AclOperation::AlterConfigs, *kind, name);
+        let denied = denial::of_configs(&access, AclOperation::AlterConfigs, *kind, name);
         let (error, message) = (denied.unwrap_or(ErrorCode::None), denied.and_then(denial::message));
         resources.push(ResourceOutcome { kind: *kind, name: name.clone(), error, message });
         denied.is_none()
     });
     let count = request.resources.len();
-    let outcome = metadata.alter_configs(request).await;
+    let outcome = match request_ctx.bypasses_broker {
+        true => cordons::alter_without_additions(metadata, request).await,
+        false => metadata.alter_configs(request).await,
+    };
     let not_controller = error_codes::is_not_controller(&outcome);
     let outcomes = outcome.unwrap_or_else(|rejection| vec![Err(rejection); count]);
     let submitted = resources.iter_mut().filter(|resource| resource.error == ErrorCode::None);

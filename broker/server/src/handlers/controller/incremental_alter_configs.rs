@@ -26,7 +26,7 @@ pub(crate) async fn apply(
 ) -> Result<Outcome, RequestError> {
     check_entry_count(request.resources.iter().map(|resource| resource.configs.len()))?;
     let AlterConfigsOutcome { resources, not_controller } =
-        submit(metadata, &request_ctx.access(), controller_request(request)).await;
+        submit(metadata, &request_ctx, controller_request(request)).await;
     let response = |resource: ResourceOutcome| AlterConfigsResourceResponse {
         error_code: resource.error as i16,
         error_message: resource.message,

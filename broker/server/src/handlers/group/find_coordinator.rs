@@ -34,7 +34,7 @@ use protocol::ErrorCode;
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use protocol::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
 use std::sync::Arc;
-use tracing::{debug, info};
+use tracing::{debug, info, warn};
 
 /// The first version with several keys in one request.
 const BATCHED_FROM: i16 = 4;
@@ -236,7 +236,17 @@ pub(crate) async fn create(context: &Arc<Context>, name: &str) {
     let request = CreateTopicsRequest { topics: vec![topic], ..CreateTopicsRequest::default() };
     let deadline = context.now() + CREATE_TIMEOUT;
     if let Err(why) = forward::create_topics(context, None, &request, deadline).await {
-        debug!(%why, "failed to create {name}");
+        let brokers = Vec::from_iter(context.image().brokers().cloned());
+        let is_cordoned = |cordoned: &Vec<_>, all: &[_]| all.iter().all(|dir| cordoned.contains(dir));
+        match brokers
+            .iter()
+            .find(|it| it.cordoned.as_ref().is_some_and(|dirs| is_cordoned(dirs, &it.directories)))
+        {
+            Some(broker) => {
+                warn!(%why, broker = %broker.id, "cannot create {name} while a broker is cordoned")
+            }
+            None => debug!(%why, "failed to create {name}"),
+        }
     }
 }
 

@@ -56,6 +56,7 @@ async fn produce_locally(context: &Arc<Context>, request: ProduceRequest) -> Opt
         peer,
         listener_type,
         listener: 0,
+        bypasses_broker: false,
         arrived: context.now(),
         frame_len,
         throttle: Duration::ZERO,

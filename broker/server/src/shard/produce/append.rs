@@ -44,9 +44,27 @@ fn has_client_records(part: &ProducePart) -> bool {
 impl<R: Runtime> Shard<R> {
     /// Adds the parts of a request to their partitions' queues, unless it must wait for a handover.
     pub(crate) fn receive_produce(&mut self, produce: Produce) {
+        if self.must_not_delay_produce(self.rt.now()) {
+            return self.reject_stalled(produce);
+        }
         let Some(produce) = self.hold_for_handover(produce) else { return };
         for queued in self.produce_requests.add(produce, self.rt.now()) {
             self.operations.push(queued.part.partition, Operation::Produce(queued));
+        }
+    }
+
+    /// Whether the disk is stalled, and a waiting request would keep its connection from the other log
+    /// directories.
+    pub(crate) fn must_not_delay_produce(&self, now: Instant) -> bool {
+        self.others.has_other_dirs && self.dir.stall.is_stalled(now)
+    }
+
+    /// Without a reply, the parts get KAFKA_STORAGE_ERROR.
+    fn reject_stalled(&mut self, produce: Produce) {
+        for part in produce.parts {
+            if let Some(partition) = self.partitions.get_mut(&part.partition) {
+                partition.expect_retry(&part.batch, ErrorCode::KafkaStorageError, self.rt.now());
+            }
         }
     }
 

@@ -66,6 +66,11 @@ impl<R: Runtime> Shard<R> {
 }
 
 impl DelayedProduce {
+    /// Lets the sender see that no result follows.
+    pub(super) fn drop_reply(&mut self) {
+        self.done = oneshot::channel().0;
+    }
+
     /// Creates the state with no results yet.
     pub fn new(done: oneshot::Sender<Vec<Produced>>, parts: usize, began: Instant) -> DelayedProduce {
         DelayedProduce { parts: Vec::with_capacity(parts), committed: Vec::new(), done, began }

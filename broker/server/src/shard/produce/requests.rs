@@ -70,6 +70,15 @@ impl ProduceRequests {
         if open.parts_left == 0 { self.open.remove(&request) } else { None }
     }
 
+    /// Drops the reply channels of all requests, whose senders then report KAFKA_STORAGE_ERROR. The parts may
+    /// still be appended.
+    pub(crate) fn fail_all(&mut self) {
+        for open in self.open.values_mut().filter(|open| !open.applied.is_closed()) {
+            open.applied = oneshot::channel().0;
+            open.results.drop_reply();
+        }
+    }
+
     /// Fails the uncommitted parts of a partition whose leadership has ended. Other records may have their
     /// offsets by the time that their requests wait for the high watermark.
     pub(crate) fn fail_partition(&mut self, key: PartitionKey, high_watermark: Offset, code: ErrorCode) {

@@ -6,8 +6,8 @@
 //! ```
 //!
 //! The leader epoch stays, and the target builds the replication state from the metadata. So a leader closes
-//! its log only while its ISR is that of the metadata and it has no proposal in flight. It first waits
-//! briefly for the commit of its records, so that no producer has to repeat an appended batch.
+//! its log only while its ISR is that of the metadata and it has no proposal in flight. Its records
+//! must be committed, so that no producer has to repeat an appended batch.
 
 use crate::shard::Shard;
 use crate::shard::messages::{Message, ProducePart};
@@ -154,29 +154,28 @@ impl<R: Runtime> Shard<R> {
             let again = Operation::Message(Message::Move(key, Box::new(step)));
             return Progress::Blocked(Resource::SettledLog, again);
         }
-        if self.is_at_rest(partition) {
+        if self.is_settled(partition) {
             // The sender ends only with the process, and the log is durable.
             let _ = request.reply.send(self.release(key));
         }
         Progress::Done
     }
 
-    /// Whether the segments have all records durably, and no I/O uses the files.
-    fn is_at_rest(&self, partition: &Partition<R::Disk>) -> bool {
+    /// Whether the segments have all records durably, no I/O uses the files, and a leader has committed
+    /// what it can. Below `min.insync.replicas` it commits nothing.
+    fn is_settled(&self, partition: &Partition<R::Disk>) -> bool {
         let log = &partition.log;
-        log.journal_pin().is_none()
+        let may_commit = partition.leader().is_ok_and(|leader| leader.admit(replica::Acks::All).is_ok());
+        (!may_commit || partition.high_watermark() == log.end().0)
+            && log.journal_pin().is_none()
             && log.recovery_point() == log.end().0
             && !self.changes_files(partition.key)
     }
 
     /// Whether a request to close the log need not wait any longer.
     pub(crate) fn has_settled(&self, key: PartitionKey) -> bool {
-        let is_settled = |partition: &Partition<R::Disk>| {
-            let is_committed = partition.high_watermark() == partition.log.end().0;
-            self.is_at_rest(partition) && (is_committed || partition.leader().is_err())
-        };
         self.moving.settling.get(&key).is_none_or(|until| self.rt.now() >= *until)
-            || self.partitions.get(&key).is_none_or(|partition| is_settled(partition))
+            || self.partitions.get(&key).is_none_or(|partition| self.is_settled(partition))
     }
 
     fn release(&mut self, key: PartitionKey) -> Released {

@@ -168,17 +168,28 @@ pub async fn cancel(
     Ok((staying, failures))
 }
 
-/// Limits the moves on the brokers of `plan` to `rate`, if there is one.
+/// Limits the moves on the brokers of `plan` to `rate`, if there is one. Otherwise takes over the throttle
+/// of the moves in progress.
 pub async fn throttle(
     admin: &mut Admin<TokioRuntime>,
     plan: &DirectoryAssignment,
     rate: Option<u64>,
 ) -> Result<FinalRates, Exit> {
     let mut rates = FinalRates::new();
-    let Some(rate) = rate else { return Ok(rates) };
     let all = admin.log_dirs_of_brokers(&brokers_of(plan)).await;
     let busy = brokers_of(&targets(&DirectoryMove::all(&all)));
     for broker in all.into_keys() {
+        let Some(rate) = rate else {
+            // A user who may not describe configs learns of no limit.
+            if let Ok(Some(old)) = admin.directory_throttle(broker).await {
+                eprintln_escaped!(
+                    "moves between the directories of broker {broker} are limited to {}/s",
+                    format_size(old)
+                );
+                rates.extend(busy.contains(&broker).then_some((broker, None)));
+            }
+            continue;
+        };
         // The rate of a broker with moves in progress is their throttle, and ends with them.
         let own = if busy.contains(&broker) { None } else { admin.directory_throttle(broker).await? };
         if let Some(old) = own.filter(|old| *old != rate).map(format_size) {

@@ -156,8 +156,13 @@ fn misplaced(all: &LogDirDescriptions, replica: &(TopicPartition, i32), path: &s
     };
     match locate(all, replica) {
         Some((actual, _)) if actual.path == target.path => None,
-        Some((actual, _)) => Some(format!("{at} is in {} on broker {broker}, not in {path}", actual.path)),
-        None => Some(format!("{at} has no open log on broker {broker}")),
+        Some((actual, _)) => Some(format!(
+            "{at} is in {} on broker {broker}, not in {path}: its move was cancelled or redirected, or has failed",
+            actual.path
+        )),
+        None => Some(format!(
+            "{at} has no open log on broker {broker}: it was deleted or reassigned, or is offline"
+        )),
     }
 }
 
