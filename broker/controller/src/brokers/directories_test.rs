@@ -207,7 +207,7 @@ fn partition_waits_for_its_only_complete_replica_until_the_disk_is_replaced() {
 }
 
 #[test]
-fn cordoned_broker_gets_no_new_replica_but_keeps_its_own() {
+fn cordoned_broker_gets_no_replica_and_is_no_target_of_a_reassignment() {
     let (mut fixture, _) = placed(&[1, 2], &[]);
     cordon_disks(&mut fixture, 2, &[0, 1]);
     assert!(broker(&fixture, 2).takes_replicas());
@@ -223,8 +223,9 @@ fn cordoned_broker_gets_no_new_replica_but_keeps_its_own() {
         let mut outcomes = fixture.controller.reassign_partitions(&request).unwrap().reply;
         outcomes.remove(0).1.remove(0).1.map_err(|error| error.reason)
     };
-    assert_eq!(reassign(&[2, 1]), Ok(()));
+    assert_eq!(reassign(&[2, 1]), Err(Reason::InvalidReplicaAssignment));
     assert_eq!(reassign(&[1, 3]), Err(Reason::InvalidReplicaAssignment));
+    assert_eq!(reassign(&[1]), Ok(()));
 }
 
 #[test]

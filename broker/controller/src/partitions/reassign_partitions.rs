@@ -11,7 +11,7 @@ use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
 use crate::image::topic::{Partition, Topic};
 use crate::settings::Settings;
-use crate::topics::assignment::check_target;
+use crate::topics::assignment::check_assignment;
 use model::{BrokerId, DirectoryId, PartitionIndex};
 use records::metadata::{MetadataRecord, PartitionChangeRecord};
 use std::collections::BTreeSet;
@@ -90,7 +90,7 @@ fn begin(
     rules: ElectionRules,
 ) -> Result<Option<PartitionChangeRecord>, ApiError> {
     let replicas: Vec<BrokerId> = replicas.iter().copied().map(BrokerId).collect();
-    check_target(image, &replicas, &partition.replicas)?;
+    check_assignment(image, &replicas, None)?;
     let factor = partition.replicas.len() - partition.removing.len();
     if strict && factor != replicas.len() {
         let message = format!("The replication factor is changed from {factor} to {}", replicas.len());

@@ -11,24 +11,6 @@ pub(crate) fn check_assignment(
     replicas: &[BrokerId],
     factor: Option<usize>,
 ) -> Result<(), ApiError> {
-    check_replicas(image, replicas, factor, &[])
-}
-
-/// Validates the target of a reassignment. A cordoned broker may keep its replica if it is in `current`.
-pub(crate) fn check_target(
-    image: &ClusterImage,
-    target: &[BrokerId],
-    current: &[BrokerId],
-) -> Result<(), ApiError> {
-    check_replicas(image, target, None, current)
-}
-
-fn check_replicas(
-    image: &ClusterImage,
-    replicas: &[BrokerId],
-    factor: Option<usize>,
-    current: &[BrokerId],
-) -> Result<(), ApiError> {
     let reject = |what: String| {
         let message = format!("The manual partition assignment includes {what}");
         Err(ApiError::new(Reason::InvalidReplicaAssignment, message))
@@ -41,7 +23,7 @@ fn check_replicas(
     for (at, id) in sorted.iter().enumerate() {
         match image.broker(*id) {
             None => return reject(format!("broker {id}, but no such broker is registered.")),
-            Some(broker) if !broker.takes_replicas() && !current.contains(id) => {
+            Some(broker) if !broker.takes_replicas() => {
                 return reject(format!("broker {id}, but all its log directories are cordoned."));
             }
             Some(_) if at > 0 && sorted[at - 1] == *id => {

@@ -18,7 +18,7 @@ impl BrokerSettings {
             None => return Ok(()),
             Some(_) if entries.iter().all(|entry| *entry == "*") => return Ok(()),
             Some(_) if entries.contains(&"*") => "* cannot be combined with other entries".to_owned(),
-            Some(entry) => format!("{entry} is not an entry of log.dirs or log.dir"),
+            Some(_) => "each entry must also be in log.dirs or log.dir".to_owned(),
         };
         Err(ConfigError::invalid(BrokerSettings::CORDONED_LOG_DIRS, text, reason))
     }

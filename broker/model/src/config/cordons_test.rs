@@ -18,6 +18,6 @@ fn log_directories_and_the_wildcard_are_accepted_without_a_notice() {
 
 #[test]
 fn other_entries_prevent_the_start() {
-    assert!(start("/a,/c").unwrap_err().ends_with("/c is not an entry of log.dirs or log.dir"));
+    assert!(start("/a,/c").unwrap_err().ends_with("must also be in log.dirs or log.dir"));
     assert!(start("*,/a").unwrap_err().ends_with("* cannot be combined with other entries"));
 }

@@ -37,7 +37,7 @@ const ELECTION_ADVICE: [&str; 2] = [
 
 /// The next steps for an offline log directory.
 const OFFLINE_DIRECTORY_ADVICE: [&str; 2] = [
-    "The broker's log has the cause. Repair the disk or its mount, and restart the broker.",
+    "The broker's log has the cause. A hung disk returns by itself. Repair a failed disk or its mount, and restart the broker.",
     "If you replace the disk, run `tidemark format --ignore-formatted` with the broker's settings before the start.",
 ];
 

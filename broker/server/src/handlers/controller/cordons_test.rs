@@ -46,7 +46,7 @@ fn controller_accepts(current: &str, operation: i8, value: &str) -> bool {
 fn own_cordons_must_be_log_directories() {
     assert_eq!(checked("1", "", AlteredConfig::SET, "/b, /a"), Ok(()));
     assert_eq!(checked("1", "/a", APPEND, "/b"), Ok(()));
-    assert!(checked("1", "/a", APPEND, "/c").unwrap_err().contains("/c is not an entry of log.dirs"));
+    assert!(checked("1", "/a", APPEND, "/c").unwrap_err().contains("must also be in log.dirs"));
     assert!(checked("1", "*", APPEND, "/a").unwrap_err().contains("cannot be combined"));
 }
 
