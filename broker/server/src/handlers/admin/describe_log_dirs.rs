@@ -4,11 +4,11 @@
 //! * Versions 1 to 5. A null topic list selects all topics. Partitions that are not on this broker are
 //!   omitted.
 //! * A directory is reported by its absolute path. An offline one has KAFKA_STORAGE_ERROR, and so has one of
-//! several that hangs. From version 4   on, the response has the disk's total and usable bytes (KIP-827), or
-//! -1 if they are unknown. The   usable bytes exclude the reserve, and are 0 while the disk is full. * A
-//! log's offset lag is the distance from its end to the high watermark that this broker knows. A future
-//! replica's lag is the distance to the end of its original. * The response to an empty topic list also has
-//! the corrupt logs, in a tagged field.
+//!   several that hangs. From version 4 on, the response has the disk's total and usable bytes (KIP-827), or
+//!   -1 if they are unknown. The usable bytes exclude the reserve, and are 0 while the disk is full.
+//! * A log's offset lag is the distance from its end to the high watermark that this broker knows. A future
+//!   replica's lag is the distance to the end of its original.
+//! * The response to an empty topic list also has the corrupt logs, in a tagged field.
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
