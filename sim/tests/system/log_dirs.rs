@@ -117,10 +117,7 @@ impl Fixture {
 }
 
 /// Runs `main` once for each of many times during a move from `/d1` to `/d2`, the last one after its end.
-fn at_every_step<Fut: Future<Output = ()>>(main: fn(Fixture) -> Fut)
-where
-    Fut: 'static,
-{
+fn at_every_step<Fut: Future<Output = ()> + 'static>(main: fn(Fixture) -> Fut) {
     const STEPS: u64 = 24;
     let took = Arc::new(AtomicU64::new(0));
     for step in (1..=STEPS).rev() {
@@ -236,7 +233,7 @@ fn start_is_refused_if_the_journal_of_a_moved_partition_is_not_configured() {
 }
 
 #[test]
-fn replica_that_moves_out_of_a_full_directory_leads_again() {
+fn replicas_that_move_out_of_a_full_directory_lead_and_are_in_sync_again() {
     run(1, |fixture| async move {
         // The broker gives up a full directory only for the sake of replicated partitions.
         fixture.create("replicated", 6, &[]).await;
@@ -254,6 +251,19 @@ fn replica_that_moves_out_of_a_full_directory_leads_again() {
         fixture.seconds(10).await;
         assert!(fixture.is_led().await);
         fixture.assert_recovers(RECORDS).await;
+
+        // No record changes the fetch offsets of these replicas.
+        let in_sync = async || {
+            let response = fixture.call(0, METADATA, &single::one_topic("replicated")).await;
+            response.topics[0].partitions.iter().all(|partition| partition.isr_nodes.len() == 3)
+        };
+        assert!(!in_sync().await);
+        let topics =
+            vec![AlterReplicaLogDirTopic { name: "replicated".to_owned(), partitions: (0..6).collect() }];
+        let dirs = vec![AlterReplicaLogDir { path: DIRS[2].to_owned(), topics }];
+        fixture.call(NODE, 1, &AlterReplicaLogDirsRequest { dirs }).await;
+        fixture.seconds(20).await;
+        assert!(in_sync().await);
     });
 }
 

@@ -14,7 +14,6 @@ use crate::replication::fetcher::Cluster;
 use crate::replication::{alter_partition, fetcher, removed_replicas, replica_repair, segment_repair};
 use crate::shard::cleanup::log_cleaner::{self, AllInSyncAt};
 use crate::shard::scrub;
-use crate::storage::log_dirs::DataDir;
 use model::BrokerEpoch;
 use model::time::Duration;
 use runtime::Runtime;
@@ -110,7 +109,7 @@ impl<R: Runtime> Startup<R> {
             image,
             request_settings: metadata.request_settings.clone(),
             space: dir.space.clone(),
-            directories: storage.dirs.data.iter().filter_map(DataDir::id).collect(),
+            directory: storage.dirs.data[index].id(),
         };
         removed_replicas::start(rt, cluster.clone(), dir);
         segment_repair::start(rt, cluster.clone(), shards.clone(), self.channel("repair"), corruption);

@@ -55,16 +55,16 @@ pub struct Cluster {
     pub request_settings: Arc<Snapshot<RequestSettings>>,
     /// The space of the log directory that the task serves.
     pub space: DiskSpaceMonitor,
-    /// The directories that this broker has opened.
-    pub directories: Vec<DirectoryId>,
+    /// The id of that directory.
+    pub directory: Option<DirectoryId>,
 }
 
 impl Cluster {
-    /// The directories that this broker has reported as offline. Their replicas must not join an ISR.
-    fn offline_directories(&self, image: &ClusterImage) -> Vec<DirectoryId> {
+    /// Whether the metadata lists the directory as offline. Its replicas must not join an ISR.
+    fn is_directory_offline(&self) -> bool {
+        let image = self.image.load();
         let registered = image.broker(self.settings.node_id).filter(|it| it.epoch == *self.epoch.load());
-        let is_offline = |id: &DirectoryId| registered.is_some_and(|broker| !broker.has_online(Some(*id)));
-        self.directories.iter().copied().filter(is_offline).collect()
+        self.directory.is_some() && registered.is_some_and(|broker| !broker.has_online(self.directory))
     }
 }
 
@@ -77,8 +77,8 @@ struct FetcherManager<R: Runtime> {
     quotas: Quotas,
     senders: BTreeMap<FetcherId, mpsc::UnboundedSender<PositionUpdate>>,
     routes: Routes,
-    /// The offline directories as of the fetchers' start.
-    offline: Vec<DirectoryId>,
+    /// Whether the directory was offline at the fetchers' start.
+    is_offline: bool,
 }
 
 /// Starts the manager, which runs until all senders are dropped. `image_changed` wakes it after each new
@@ -101,7 +101,7 @@ pub fn start<R: Runtime>(
         quotas,
         senders,
         routes,
-        offline: Vec::new(),
+        is_offline: false,
     };
     rt.spawn_detached("fetchers", manager.run(receiver, image_changed));
 }
@@ -126,15 +126,15 @@ impl<R: Runtime> FetcherManager<R> {
         }
     }
 
-    /// Replaces all fetchers if `num.replica.fetchers` or the offline directories have changed, which gives
+    /// Replaces all fetchers if `num.replica.fetchers` or the directory's state has changed, which gives
     /// them new sessions. Only the shards know the current positions.
     async fn resize(&mut self) {
         let fetchers = self.cluster.request_settings.load().fetchers();
-        let offline = self.cluster.offline_directories(&self.cluster.image.load());
-        if fetchers == self.routes.fetchers() && offline == self.offline {
+        let is_offline = self.cluster.is_directory_offline();
+        if fetchers == self.routes.fetchers() && is_offline == self.is_offline {
             return;
         }
-        self.offline = offline;
+        self.is_offline = is_offline;
         self.routes = Routes::new(fetchers);
         self.senders.clear();
         for shard in 0..self.shards.count() {

@@ -436,13 +436,10 @@ fn request(cluster: &Cluster, fetch: SessionRequest, wait: Duration) -> FetchReq
     let SessionRequest { session, epoch, assigned: wanted, forgotten, .. } = fetch;
     let settings = &cluster.settings.replication;
     let mut topics: Vec<FetchTopic> = Vec::new();
-    let (image, me) = (cluster.image.load(), cluster.settings.node_id);
-    let offline = cluster.offline_directories(&image);
+    // A replica in a full directory fetches to learn of deletions. Without a log start offset, the leader
+    // does not propose it for the ISR.
+    let is_offline = cluster.is_directory_offline();
     for (key, position) in wanted {
-        // A replica in a full directory fetches to learn of deletions. Without a log start offset, the leader
-        // does not propose it for the ISR.
-        let is_offline =
-            offline.iter().any(|id| image.partition(key).and_then(|it| it.directory(me)) == Some(*id));
         if topics.last().is_none_or(|last| last.topic_id != key.topic.0) {
             topics.push(FetchTopic { topic_id: key.topic.0, ..FetchTopic::default() });
         }
