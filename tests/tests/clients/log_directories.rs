@@ -120,7 +120,8 @@ fn empty_metadata_directory_refuses_the_start() {
     fs::create_dir(&node.directories[0]).unwrap();
     let (status, output) = node.broker.run_second_process(&[]);
     assert_eq!(status.code(), Some(4), "{output}");
-    assert!(output.contains("--replacement"), "{output}");
+    // With `--replacement`, the only controller would discard its topics.
+    assert!(output.contains("restore that log") && !output.contains("--replacement"), "{output}");
     assert_eq!(files(&node.directories[0], "meta.properties"), [] as [PathBuf; 0]);
 }
 
