@@ -226,7 +226,12 @@ impl ClientError {
         Some(match code {
             ErrorCode::UnknownServerError => (NO_UNKNOWN_ERROR, false),
             ErrorCode::KafkaStorageError => {
-                (STORAGE, on_broker(&[FaultKind::DiskError, FaultKind::DataLoss, FaultKind::Process]))
+                // A produce request must not keep its connection from the broker's other disks.
+                let is_stalled = is_produce
+                    && conditions.settings.has_several_disks()
+                    && conditions.faults.disk_delayed_since(*broker, since);
+                let kinds = &[FaultKind::DiskError, FaultKind::DataLoss, FaultKind::Process];
+                (STORAGE, is_stalled || on_broker(kinds))
             }
             ErrorCode::CorruptMessage if !is_produce => {
                 (STORAGE, on_broker(&[FaultKind::DiskError, FaultKind::DataLoss]))

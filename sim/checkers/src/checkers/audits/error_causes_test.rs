@@ -4,6 +4,7 @@ use super::*;
 use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{B1, HistoryBuilder, fetch, high_watermark, recovered};
 use crate::history::Step;
+use sim_scenario::scenario::{Action, DiskFault};
 
 /// Broker 1 has led `t-0` and coordinated all groups for a minute.
 fn stable() -> HistoryBuilder {
@@ -32,6 +33,33 @@ fn storage_error_needs_a_disk_fault_of_the_same_broker() {
     check(stable().fault(FaultKind::DiskError), 1, ErrorCode::KafkaStorageError, true);
     check(stable().fault(FaultKind::DiskError), 2, ErrorCode::KafkaStorageError, false);
     check(stable().fault(FaultKind::Network), 1, ErrorCode::KafkaStorageError, false);
+}
+
+#[test]
+fn hung_disk_explains_a_storage_error_only_of_produce_on_a_broker_with_several_disks() {
+    let hung = Action::Disk { fault: DiskFault::Hung, for_ms: 10_000 };
+    for (api, broker, disks, expected) in [
+        (ApiKey::Produce, 1, 3, &[][..]),
+        (ApiKey::Produce, 1, 1, &["error_causes"]),
+        (ApiKey::Produce, 2, 3, &["error_causes"]),
+        (ApiKey::Fetch, 1, 3, &["error_causes"]),
+    ] {
+        let (request, partition) = (RequestFields::of(api), Some((Topic::Name("t".into()), 0)));
+        let error = ErrorResponse {
+            broker: BrokerId(broker),
+            request,
+            code: ErrorCode::KafkaStorageError,
+            partition,
+        };
+        stable()
+            .under(|run| {
+                run.settings.log_dirs = disks.try_into().unwrap();
+                run.faults.inject("hung", &hung, BrokerId(1), START);
+            })
+            .audited(1, Observation::Error(error))
+            .audited(2_000, Observation::WorkDone)
+            .assert_violations(expected);
+    }
 }
 
 #[test]

@@ -46,6 +46,8 @@ pub struct Faults(Vec<Effect>);
 struct Effect {
     name: String,
     kind: FaultKind,
+    /// Whether a disk hangs or is slow, while its process keeps running.
+    delays_disk: bool,
     /// `None` if the fault affects all brokers.
     broker: Option<BrokerId>,
     start: Instant,
@@ -56,6 +58,19 @@ struct Effect {
 }
 
 impl Effect {
+    /// An effect that has not healed, with the usual recovery.
+    fn new(name: &str, kind: FaultKind, broker: Option<BrokerId>, start: Instant) -> Effect {
+        Effect {
+            name: name.to_owned(),
+            kind,
+            delays_disk: false,
+            broker,
+            start,
+            recovery: RECOVERY,
+            end: None,
+        }
+    }
+
     fn end(&self) -> Instant {
         self.end.unwrap_or(NEVER)
     }
@@ -71,8 +86,7 @@ impl Faults {
     /// Records the start of a fault, unless one of this name has not healed yet.
     pub fn begin(&mut self, name: &str, kind: FaultKind, broker: Option<BrokerId>, now: Instant) {
         if !self.0.iter().any(|it| it.end.is_none() && it.name == name) {
-            let name = name.to_owned();
-            self.0.push(Effect { name, kind, broker, start: now, recovery: RECOVERY, end: None });
+            self.0.push(Effect::new(name, kind, broker, now));
         }
     }
 
@@ -81,7 +95,8 @@ impl Faults {
         let (kind, further_ms) = classify(action);
         let broker = (!matches!(action, Action::Partition { .. })).then_some(broker);
         let recovery = RECOVERY + Duration::from_millis(further_ms);
-        self.0.push(Effect { name: name.to_owned(), kind, broker, start: now, recovery, end: None });
+        let delays_disk = kind == FaultKind::Delay && matches!(action, Action::Disk { .. });
+        self.0.push(Effect { delays_disk, recovery, ..Effect::new(name, kind, broker, now) });
     }
 
     /// Records that a fault has healed.
@@ -96,9 +111,8 @@ impl Faults {
         match self.0.iter_mut().rfind(|it| it.name == NAME).filter(|last| last.end() >= at) {
             Some(last) => last.end = end,
             None => {
-                let (name, kind, index) =
-                    (NAME.to_owned(), FaultKind::Network, self.0.partition_point(|it| it.start <= at));
-                self.0.insert(index, Effect { name, kind, broker: None, start: at, recovery: RECOVERY, end });
+                let index = self.0.partition_point(|it| it.start <= at);
+                self.0.insert(index, Effect { end, ..Effect::new(NAME, FaultKind::Network, None, at) });
             }
         }
     }
@@ -109,8 +123,8 @@ impl Faults {
         match self.0.iter_mut().rfind(|it| it.name == THROTTLING).filter(|last| last.end() >= now) {
             Some(last) => last.end = last.end.max(end),
             None => {
-                let (name, kind) = (THROTTLING.to_owned(), FaultKind::Throttle);
-                self.0.push(Effect { name, kind, broker: None, start: now, recovery: SLACK, end });
+                let effect = Effect::new(THROTTLING, FaultKind::Throttle, None, now);
+                self.0.push(Effect { recovery: SLACK, end, ..effect });
             }
         }
     }
@@ -139,6 +153,11 @@ impl Faults {
     /// Like [`Faults::kinds_since`], for the faults of one broker.
     pub(crate) fn on_broker_since(&self, broker: BrokerId, kinds: &[FaultKind], time: Instant) -> bool {
         self.since(time).any(|it| kinds.contains(&it.kind) && it.broker.is_none_or(|id| id == broker))
+    }
+
+    /// Whether a disk of `broker` has hung or been slow since `time`.
+    pub(crate) fn disk_delayed_since(&self, broker: BrokerId, time: Instant) -> bool {
+        self.since(time).any(|it| it.delays_disk && it.broker == Some(broker))
     }
 
     /// Whether consecutive faults may have delayed a request from the time `from` to the time `until`.
