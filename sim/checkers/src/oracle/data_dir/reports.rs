@@ -158,9 +158,11 @@ impl DiskReports {
 
     fn renamed(&mut self, path: &str, disk: DiskView<'_>, offline: &BTreeSet<usize>) -> Vec<Verdict> {
         let mut check = Check::on(disk);
-        // A move gives up the original only when a power loss would leave the whole copy.
+        // A move gives up the original only when a power loss would leave the whole copy. If the log still
+        // has its name, the renamed directory was an unused copy, or that of an earlier replica.
         if let Some(dir) = replica_of(path, "-delete")
             && let Some(log) = self.open.values().find(|log| log.dir == dir)
+            && !belongs_to(disk, dir, log.partition)
             && let Some(target) = disk
                 .machine
                 .iter()

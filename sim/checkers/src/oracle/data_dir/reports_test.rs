@@ -1,7 +1,7 @@
 //! Tests that a report is a violation only until the files that it describes are fsynced.
 
 use super::*;
-use model::{LeaderEpoch, LogEnd, Offset, Timestamp};
+use model::{LeaderEpoch, LogEnd, Offset, PartitionIndex, Timestamp, TopicId, Uuid};
 use records::batch::BatchBuilder;
 use runtime::{Disk, File, OpenMode, Runtime};
 use sim_runtime::disk::{DiskViews, Removal};
@@ -13,6 +13,11 @@ struct Violated(Reports, Sender<Vec<Rule>>);
 
 impl MachineObserver for Violated {
     fn removed(&mut self, _: u64, _: &Removal<'_>) {}
+
+    fn renamed(&mut self, _: u64, path: &str, disk: DiskView<'_>) {
+        let verdicts = self.0.renamed(path, disk).into_iter();
+        self.1.send(verdicts.filter_map(|(rule, text)| text.map(|_| rule)).collect()).unwrap();
+    }
 
     fn reported(&mut self, _: u64, event: &Event, disks: DiskViews<'_>) {
         let verdicts = self.0.event(event, disks).into_iter();
@@ -47,4 +52,42 @@ fn records_and_truncations_need_an_fsync() {
     });
     finished.unwrap_or_else(|failure| panic!("{failure}"));
     assert_eq!(violated.try_iter().collect::<Vec<_>>(), [vec![RECORDS], vec![], vec![TRUNCATION]]);
+}
+
+async fn create_replica_dir(disk: &impl Disk, dir: &str, topic: TopicId) {
+    disk.create_dir(Path::new(dir)).await.unwrap();
+    let file = disk.open(&Path::new(dir).join("partition.metadata"), OpenMode::CreateNew).await.unwrap();
+    file.write_at(0, vec![format!("version: 0\ntopic_id: {}", topic.0).into()]).await.unwrap();
+    file.sync().await.unwrap();
+    for dir in [dir, ""] {
+        disk.sync_dir(Path::new(dir)).await.unwrap();
+    }
+}
+
+#[test]
+fn only_the_deletion_of_the_open_log_needs_a_whole_copy() {
+    let (sender, violated) = channel();
+    let finished = run_seed(0, WorldParams::default(), |world| async move {
+        let node = world.node("b1");
+        node.add_disk("/second");
+        node.set_observer(Violated(Reports::default(), sender));
+        node.boot(|rt| async move {
+            let (disk, topic) = (rt.disk(), TopicId(Uuid::from_random_bits(1, 2)));
+            let (partition, start) = (PartitionKey { topic, index: PartitionIndex(0) }, Offset::ZERO);
+            create_replica_dir(disk, "t-0", topic).await;
+            create_replica_dir(disk, "t-0.earlier-stray", topic).await;
+            let end = LogEnd(start);
+            rt.report(Event::Recovered { partition, start, end, truncated_bytes: 0, clean: false });
+            let (epoch, end) = (LeaderEpoch(0), LogEnd(Offset(1)));
+            rt.report(Event::Appended { partition, epoch, base: start, end, crc: 0 });
+            disk.rename(Path::new("t-0.earlier-stray"), Path::new("t-0.earlier-delete")).await.unwrap();
+
+            let second = rt.open_disk(Path::new("/second"), false).await.unwrap();
+            create_replica_dir(&second, "t-0", topic).await;
+            disk.rename(Path::new("t-0"), Path::new("t-0.moved-delete")).await.unwrap();
+        });
+        node.ended().await;
+    });
+    finished.unwrap_or_else(|failure| panic!("{failure}"));
+    assert_eq!(violated.try_iter().collect::<Vec<_>>(), [vec![], vec![], vec![], vec![RECORDS]]);
 }
