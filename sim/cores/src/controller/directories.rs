@@ -4,7 +4,7 @@
 use super::Node;
 use super::elections::{is_available, is_incomplete};
 use crate::check::{Checked, Required};
-use controller::{AssignDirectories, BrokerHeartbeat, BrokerRegistration};
+use controller::{AssignDirectories, BrokerHeartbeat, BrokerRegistration, ClusterImage};
 use model::{BrokerId, DirectoryId, Uuid};
 
 /// The number of directories that a broker may have beside its first.
@@ -15,15 +15,16 @@ fn directory(id: i32, disk: usize) -> DirectoryId {
 }
 
 pub(super) fn take_offline(node: &mut Node, id: i32, disk: usize, want_shutdown: bool) -> Checked {
-    let offline_directories = vec![directory(id, disk)];
+    let (before, offline_directories) = (node.image().clone(), vec![directory(id, disk)]);
     let request = BrokerHeartbeat { offline_directories, want_shutdown, ..node.heartbeat_of(id) };
     super::brokers::heartbeat(node, request)?;
     ensure!(!node.image().broker(BrokerId(id)).required()?.directories.contains(&directory(id, disk)));
-    check_offline_replicas(node, BrokerId(id))
+    check_offline_replicas(&before, node, BrokerId(id))
 }
 
 pub(super) fn amend(node: &mut Node, id: i32, online: [bool; ADDITIONAL]) -> Checked {
-    let before = node.image().broker(BrokerId(id)).required()?.clone();
+    let image = node.image().clone();
+    let before = image.broker(BrokerId(id)).required()?.clone();
     let additional = (0..ADDITIONAL).filter(|disk| online[*disk]).map(|disk| directory(id, disk));
     let request = BrokerRegistration {
         id: before.id,
@@ -44,7 +45,7 @@ pub(super) fn amend(node: &mut Node, id: i32, online: [bool; ADDITIONAL]) -> Che
             !before.has_online(it.directory(before.id)) && is_available(node.image(), it, before.id);
         ensure!(!has_returned || !it.isr.is_empty(), "a returned replica does not lead {it:?}");
     }
-    check_offline_replicas(node, before.id)
+    check_offline_replicas(&image, node, before.id)
 }
 
 pub(super) fn place(node: &mut Node, name: &str, id: i32, disk: usize) -> Checked {
@@ -63,17 +64,21 @@ pub(super) fn place(node: &mut Node, name: &str, id: i32, disk: usize) -> Checke
             ensure!(new.directory(broker).is_none_or(|it| it == directory(id, disk)), "{old:?}, {new:?}");
         }
     }
-    check_offline_replicas(node, broker)
+    check_offline_replicas(&before, node, broker)
 }
 
-/// A replica in an offline directory does not lead, and is not in the ISR of a leader.
-fn check_offline_replicas(node: &Node, id: BrokerId) -> Checked {
+/// A replica in an offline directory does not lead, and leaves the ISR of a leader when it goes offline.
+///
+/// Without the ELR feature, an offline replica can stay in the ISR of a leaderless partition. As in Kafka, an
+/// election of another member keeps it there until the new leader removes it.
+fn check_offline_replicas(before: &ClusterImage, node: &Node, id: BrokerId) -> Checked {
     for key in node.image().partitions_in_sync_on(id) {
-        let it = node.image().partition(key).required()?;
-        ensure!(
-            it.leader.is_none() || !is_incomplete(node.image(), it, id),
-            "broker {id} is in sync: {it:?}"
-        );
+        let (old, new) = (before.partition(key).required()?, node.image().partition(key).required()?);
+        if is_incomplete(node.image(), new, id) {
+            let has_stayed = old.isr.contains(&id) && is_incomplete(before, old, id);
+            ensure!(new.leader != Some(id), "broker {id} leads: {new:?}");
+            ensure!(new.leader.is_none() || has_stayed, "broker {id} is in sync: {new:?}");
+        }
     }
     Ok(())
 }
