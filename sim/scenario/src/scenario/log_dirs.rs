@@ -78,13 +78,22 @@ impl Scenario {
     /// log and another log directory. The leaders in the other directories then have no reason to change.
     pub fn isolates_one_disk(&self) -> bool {
         use DiskFault::{Failed, Full, Hung, HungSync, HungWrite};
+        self.only_disk_fault().is_some_and(|it| matches!(it, Failed | Full(_) | Hung | HungSync | HungWrite))
+    }
+
+    /// Whether nothing disturbs the cluster but one start without such a disk. Its replicas then have no
+    /// reason to be anywhere else.
+    pub fn starts_without_one_disk(&self) -> bool {
+        matches!(self.only_disk_fault(), Some(DiskFault::Absent))
+    }
+
+    fn only_disk_fault(&self) -> Option<DiskFault> {
         let [Fault { disk: DiskChoice::Other, action: Action::Disk { fault, .. }, .. }] = self.faults[..]
         else {
-            return false;
+            return None;
         };
         let changes_leaders = |task| !matches!(task, AdminTask::Describe);
-        matches!(fault, Failed | Full(_) | Hung | HungSync | HungWrite)
-            && self.settings.log_dirs.0 > 1
+        let is_alone = self.settings.log_dirs.0 > 1
             && self.has_tight_limits()
             && self.net.link.loss_ppm == 0
             && self.scheduler.is_none()
@@ -92,6 +101,7 @@ impl Scenario {
                 use super::ClientKind::{Auditor, Reassigner, Transactional};
                 client.admin_task().is_some_and(changes_leaders)
                     || matches!(client.kind, Auditor { .. } | Reassigner { .. } | Transactional(_))
-            })
+            });
+        is_alone.then_some(fault)
     }
 }

@@ -29,6 +29,15 @@ fn offline_directory_acknowledges_nothing() {
 }
 
 #[test]
+fn replica_of_an_absent_disk_is_not_created_elsewhere() {
+    for (disk, fires) in [(1, &["offline_dirs"][..]), (0, &[])] {
+        let history = placed(HistoryBuilder::topic(true).under(|run| run.starts_without_one_disk = true));
+        let history = see(history.later(2), Observed::Offline { broker: B1, disk });
+        see(history, Observed::Placed { broker: B1, partition: T0, disk: Some(2) }).assert_violations(fires);
+    }
+}
+
+#[test]
 fn only_the_faulty_disk_loses_replicas() {
     for (disk, fires) in [(1, &[][..]), (2, &["offline_dirs"])] {
         let history = placed(HistoryBuilder::topic(true)).event_of(2, in_sync(0, &[1, 2]));

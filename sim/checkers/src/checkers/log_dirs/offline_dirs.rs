@@ -28,8 +28,12 @@ const FAILS_OVER: Rule = Rule::new(
     "fails_over",
     "Within 10 s, the replicas in a failed directory leave each ISR that has another member.",
 );
+const NOT_CREATED: Rule =
+    Rule::new("not_created", "A start without a disk creates none of its replicas in another directory.");
 
 const FAILOVER: Duration = Duration::from_secs(10);
+/// The time in which the controller learns the directory of a new replica.
+const ASSIGNMENT: Duration = Duration::from_secs(1);
 
 /// The state of the `offline_dirs` checker.
 #[derive(Default)]
@@ -38,6 +42,8 @@ pub(crate) struct OfflineDirs {
     offline: BTreeMap<(BrokerId, usize), Instant>,
     /// The high watermark of each replica, until its directory went offline.
     committed: BTreeMap<(BrokerId, PartitionKey), Offset>,
+    /// The disk on which each replica was first opened, and when.
+    created: BTreeMap<(BrokerId, PartitionKey), (usize, Instant)>,
     /// The disk with the scenario's only fault, while that lasts.
     isolated: Option<(BrokerId, usize)>,
     /// The latest ISR of each partition, and the leader that has last reported one.
@@ -46,7 +52,7 @@ pub(crate) struct OfflineDirs {
 }
 
 impl Checker for OfflineDirs {
-    identify!("offline_dirs", "I129", [UNUSED, ISOLATED, FAILS_OVER]);
+    identify!("offline_dirs", "I129", [UNUSED, ISOLATED, FAILS_OVER, NOT_CREATED]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if !context.conditions.settings.has_several_disks() {
@@ -71,6 +77,11 @@ impl Checker for OfflineDirs {
             (_, Some(&Observed::Offline { broker, disk })) => {
                 report.evaluated(UNUSED);
                 self.offline.entry((broker, disk)).or_insert(context.now());
+            }
+            (_, Some(&Observed::Placed { broker, partition, disk: Some(disk) }))
+                if context.conditions.starts_without_one_disk =>
+            {
+                self.check_not_created((broker, partition), disk, context, report);
             }
             (_, Some(Observed::OfflineWrite { broker, path })) => {
                 report.violation(format!("broker {broker} wrote to {path} in an offline directory"));
@@ -107,6 +118,22 @@ impl OfflineDirs {
         };
         let name = context.name(partition);
         report.violation(format!("{name}: broker {broker} {what} records in an offline directory"));
+    }
+
+    fn check_not_created(
+        &mut self,
+        (broker, partition): (BrokerId, PartitionKey),
+        disk: usize,
+        context: &Context,
+        report: &mut Report,
+    ) {
+        let (first, created) = *self.created.entry((broker, partition)).or_insert((disk, context.now()));
+        report.evaluated_if(self.offline.keys().any(|(id, _)| *id == broker), NOT_CREATED);
+        if disk != first && self.offline.get(&(broker, first)).is_some_and(|at| *at >= created + ASSIGNMENT) {
+            let name = context.name(partition);
+            report
+                .violation(format!("{name}: broker {broker} created it again, while disk {first} is absent"));
+        }
     }
 
     fn check_isolated(&mut self, broker: BrokerId, event: &Event, context: &Context, report: &mut Report) {

@@ -49,6 +49,8 @@ pub struct Conditions {
     pub settings: RunSettings,
     /// See [`Scenario::isolates_one_disk`].
     pub(crate) isolates_one_disk: bool,
+    /// Whether one start without a disk is all that happens.
+    pub(crate) starts_without_one_disk: bool,
     pub administrators: BTreeSet<AdminTask>,
     pub faults: Faults,
     /// The epoch in which each broker has last started.
@@ -87,6 +89,7 @@ impl Conditions {
             configs: scenario.brokers.configs.clone(),
             settings: scenario.settings,
             isolates_one_disk: scenario.isolates_one_disk(),
+            starts_without_one_disk: scenario.starts_without_one_disk(),
             administrators: scenario.clients.iter().filter_map(ClientSpec::admin_task).collect(),
             ..Conditions::default()
         }
