@@ -25,7 +25,12 @@ const POLL_MS: u64 = 200;
 const LEAVE_MS: u64 = 2_000;
 
 /// The groups that a scenario's clients are members of, or commit for.
+///
+/// Members read only durable topics. If the seed has drawn none, no member can subscribe and no group exists.
 fn of(scenario: &Scenario) -> Vec<String> {
+    if !scenario.topology.topics.iter().any(|topic| topic.durable) {
+        return Vec::new();
+    }
     let group = |client: &ClientSpec| match &client.kind {
         ClientKind::Member { group, .. } => Some(group_name(*group)),
         ClientKind::TopicRecreator => Some(client.name.clone()),
