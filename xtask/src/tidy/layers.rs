@@ -40,6 +40,7 @@ const LAYERS: &[Layer] = &[
     Layer::shell("tidemark-runtime", &["tidemark-model", "tidemark-sync"]),
     Layer::pure("tidemark-inspection", &[]),
     Layer::pure("tidemark-scheduler", &["tidemark-model"]),
+    Layer::pure("tidemark-balancer", &["tidemark-model"]),
     Layer::pure("tidemark-records", &["tidemark-model"]),
     Layer::pure("tidemark-protocol", &["tidemark-model", "tidemark-records"]),
     Layer::pure("tidemark-sasl", &["tidemark-model"]),
@@ -53,12 +54,13 @@ const LAYERS: &[Layer] = &[
     ),
     Layer::pure("tidemark-raft", &["tidemark-model", "tidemark-records"]),
     Layer::pure("tidemark-replica", &["tidemark-model"]),
-    Layer::pure("tidemark-controller", &["tidemark-model", "tidemark-records"]),
+    Layer::pure("tidemark-controller", &["tidemark-balancer", "tidemark-model", "tidemark-records"]),
     Layer::pure("tidemark-coordinator", &["tidemark-model", "tidemark-records"]),
     Layer::pure("tidemark-registry", &["tidemark-schema"]),
     Layer::shell(
         "tidemark-client",
         &[
+            "tidemark-balancer",
             "tidemark-model",
             "tidemark-protocol",
             "tidemark-records",
@@ -86,6 +88,7 @@ const LAYERS: &[Layer] = &[
     Layer::shell(
         "tidemark-console",
         &[
+            "tidemark-balancer",
             "tidemark-client",
             "tidemark-formats",
             "tidemark-http",
@@ -101,6 +104,7 @@ const LAYERS: &[Layer] = &[
     Layer::shell(
         "tidemark-server",
         &[
+            "tidemark-balancer",
             "tidemark-client",
             "tidemark-console",
             "tidemark-controller",
@@ -129,6 +133,7 @@ const LAYERS: &[Layer] = &[
     Layer::adapter(
         "tidemark-cli",
         &[
+            "tidemark-balancer",
             "tidemark-client",
             "tidemark-formats",
             "tidemark-log",
@@ -165,6 +170,7 @@ const LAYERS: &[Layer] = &[
     Layer::adapter(
         "tidemark-sim-cores",
         &[
+            "tidemark-balancer",
             "tidemark-controller",
             "tidemark-coordinator",
             "tidemark-log",
@@ -182,6 +188,7 @@ const LAYERS: &[Layer] = &[
     Layer::adapter(
         "tidemark-sim-checkers",
         &[
+            "tidemark-balancer",
             "tidemark-controller",
             "tidemark-model",
             "tidemark-protocol",
@@ -194,6 +201,7 @@ const LAYERS: &[Layer] = &[
     Layer::adapter(
         "tidemark-sim-harness",
         &[
+            "tidemark-balancer",
             "tidemark-client",
             "tidemark-model",
             "tidemark-protocol",
@@ -253,7 +261,7 @@ const LAYERS: &[Layer] = &[
     Layer::adapter("tidemark-launcher", &[]),
     Layer::adapter("tidemark-tests", &["tidemark-launcher"]),
     Layer::adapter("tidemark-bench", &[]),
-    Layer::adapter("tidemark-bench-driver", &["tidemark-launcher"]),
+    Layer::adapter("tidemark-bench-driver", &["tidemark-launcher", "tidemark-model", "tidemark-protocol"]),
     Layer::adapter("tidemark-chaos", &["tidemark-launcher"]),
     Layer::adapter("tidemark-wire-tests", &["tidemark-model", "tidemark-protocol", "tidemark-records"]),
     Layer::adapter(

@@ -1,0 +1,40 @@
+//! Plans the moves that repair, drain and balance a cluster. It performs no I/O, and is not meant for other
+//! programs. The controller's balancer, the command line and the console all use it.
+//!
+//! ```text
+//! metadata + DescribeLogDirs ─▶ Cluster ─plan─▶ Plan: all moves, in order ─next_moves─▶ the few to start now
+//! ```
+//!
+//! A plan depends only on the cluster's present state. The balancer therefore plans again after each few
+//! moves, and a new controller needs nothing from its predecessor.
+
+#![doc(hidden)]
+
+mod band;
+mod cluster;
+mod disks;
+#[cfg(test)]
+#[path = "fixture_test.rs"]
+mod fixture;
+mod layout;
+mod leaders;
+mod maintenance;
+mod pace;
+mod plan;
+mod replace;
+mod running;
+mod settings;
+mod spread;
+mod state;
+
+pub use band::deviation;
+pub use cluster::{
+    Broker, Cluster, Directory, DirectoryState, DiskSize, Intent, Partition, Presence, Replica, Role,
+    StoredLog, copy_headroom,
+};
+pub use maintenance::{MinIsrViolation, min_isr_violations};
+pub use pace::{Pace, next_moves};
+pub use plan::{Action, Blocked, Cause, Goal, Load, Move, Notice, Plan, Reason, Scope, plan};
+pub use running::{RunningMove, obsolete_moves};
+pub use settings::{ENABLE, EXCLUDE, PREFIX, Settings, is_excluded};
+pub use state::{DECOMMISSIONED, MAINTENANCE, RUN_ONCE, RUNNING_MOVES, STATE_CONFIGS, State, broker_ids};
