@@ -276,6 +276,7 @@ fn check_broker(
     let changed: Overrides = changed.map(|(name, text)| (name.clone(), text.clone())).collect();
     config::check_dynamic(&changed, id.is_none())
         .map_err(|error| ApiError::new(Reason::InvalidRequest, error.to_string()))?;
+    crate::balancing::requests::check(image, id, &changed)?;
     if changed.contains_key(BrokerSettings::CORDONED_LOG_DIRS) && !directories::has_cordons(image) {
         let message = "cordoned.log.dirs requires metadata.version 4.3-IV0 or later.";
         return Err(ApiError::new(Reason::InvalidConfig, message));

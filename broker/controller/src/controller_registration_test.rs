@@ -1,6 +1,7 @@
 //! Tests of the registration of brokers and controllers.
 
 use super::*;
+use crate::{BrokerRegistration, ControllerRegistration};
 
 #[test]
 fn invalid_registrations_are_rejected() {

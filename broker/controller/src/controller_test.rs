@@ -401,7 +401,7 @@ fn producer_ids_are_allocated_in_blocks_for_current_broker_epoch() {
         let decision = fixture.controller.allocate_producer_ids(BrokerId(id), epoch).unwrap();
         fixture.append(decision)
     };
-    let block = |first| ProducerIdBlock { first: model::ProducerId(first), size: 1000 };
+    let block = |first| crate::ProducerIdBlock { first: model::ProducerId(first), size: 1000 };
     assert_eq!([next(1), next(2), next(1)], [block(0), block(1000), block(2000)]);
     let rejection = fixture.controller.allocate_producer_ids(BrokerId(1), BrokerEpoch(0)).unwrap_err();
     assert_eq!(rejection.reason, Reason::StaleBrokerEpoch);

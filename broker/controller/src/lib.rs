@@ -31,6 +31,7 @@
 mod activation;
 mod alter_configs;
 mod alter_quotas;
+mod balancing;
 mod brokers;
 mod controller;
 mod decision;
@@ -80,6 +81,11 @@ pub use topics::mutation_quota::Permits;
 pub use topics::topic_name::{INTERNAL_TOPICS, METADATA_TOPIC, check_topic_name};
 pub use update_features::{Direction, FeatureUpdate, UpdateFeatures};
 
+#[doc(hidden)]
+pub use balancing::{
+    BalancerMemory, BalancerRound, BalancerStatus, DirectoryReport, DirectoryRequest, PlannedChange,
+    RoundInput, RoundOutcome, plan_round,
+};
 #[doc(hidden)]
 pub use brokers::{directories::marks_incomplete_replica, heartbeat::BrokerHeartbeat};
 #[doc(hidden)]

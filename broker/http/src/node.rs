@@ -77,6 +77,12 @@ pub trait Node: Send + Sync + 'static {
         StorageHealth::default()
     }
 
+    /// Runs CPU-bound `work` on a thread that serves no requests, after the work of earlier calls.
+    #[doc(hidden)]
+    fn compute(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'_, ()> {
+        Box::pin(async move { work() })
+    }
+
     /// What the node has yet to fetch since its start, for `/caught-up`. The text names no topic.
     #[doc(hidden)]
     fn catching_up(&self) -> BoxFuture<'_, Option<String>> {

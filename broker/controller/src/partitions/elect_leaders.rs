@@ -153,7 +153,8 @@ fn elect(
 }
 
 /// The change that elects a different leader, or `None` if no other replica can lead. An unavailable leader
-/// is left to the decision that removes it, which also updates the ISR.
+/// is left to the decision that removes it, which also updates the ISR. A preferred leader that is in
+/// maintenance is not elected.
 fn change(
     image: &ClusterImage,
     topic: &Topic,
@@ -162,6 +163,11 @@ fn change(
     target: Target,
     rules: &mut ElectionRulesCache<'_>,
 ) -> Option<PartitionChangeRecord> {
+    if target.election == Election::Preferred
+        && image.is_listed_in(balancer::MAINTENANCE, partition.replicas[0])
+    {
+        return None;
+    }
     let may_lead = may_lead(image, &target.assignment);
     let change =
         partition_change::change(topic.key(index), partition, target, rules.for_topic(topic), &may_lead);

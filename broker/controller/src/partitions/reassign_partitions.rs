@@ -12,7 +12,7 @@ use crate::image::ClusterImage;
 use crate::image::topic::{Partition, Topic};
 use crate::settings::Settings;
 use crate::topics::assignment::check_assignment;
-use model::{BrokerId, DirectoryId, PartitionIndex};
+use model::{BrokerId, DirectoryId, PartitionIndex, PartitionKey};
 use records::metadata::{MetadataRecord, PartitionChangeRecord};
 use std::collections::BTreeSet;
 
@@ -96,19 +96,29 @@ fn begin(
         let message = format!("The replication factor is changed from {factor} to {}", replicas.len());
         return reject(Reason::InvalidReplicationFactor, message);
     }
+    let election = if rules.unclean { Election::Unclean } else { Election::Online };
+    Ok(towards(image, (topic.key(PartitionIndex(index)), partition), &replicas, election, rules))
+}
+
+/// The change that starts a reassignment to valid `replicas`.
+pub(crate) fn towards(
+    image: &ClusterImage,
+    (key, partition): (PartitionKey, &Partition),
+    replicas: &[BrokerId],
+    election: Election,
+    rules: ElectionRules,
+) -> Option<PartitionChangeRecord> {
     let directory = |id: &BrokerId| {
         image.broker(*id).map_or(DirectoryId::UNASSIGNED, |broker| broker.default_directory())
     };
     let target: Vec<_> = replicas.iter().map(|id| (*id, directory(id))).collect();
-    let assignment = Assignment::towards(partition, &target, rules.min_isr);
-    let election = if rules.unclean { Election::Unclean } else { Election::Online };
-    let target = target_with(partition, assignment, election);
+    let target = target_with(partition, Assignment::towards(partition, &target, rules.min_isr), election);
     let may_lead = may_lead(image, &target.assignment);
-    Ok(partition_change::change(topic.key(PartitionIndex(index)), partition, target, rules, &may_lead))
+    partition_change::change(key, partition, target, rules, &may_lead)
 }
 
 /// Cancels the ongoing reassignment and restores the original replicas in their original order.
-fn cancel(
+pub(crate) fn cancel(
     image: &ClusterImage,
     topic: &Topic,
     index: i32,

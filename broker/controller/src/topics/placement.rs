@@ -35,6 +35,7 @@ pub(crate) fn place(
 ) -> Result<Vec<Vec<BrokerId>>, ApiError> {
     assert!(replication_factor > 0, "the caller has checked the replication factor");
     let usable = image.brokers().filter(|broker| broker.takes_replicas() && !broker.is_shutting_down());
+    let usable = usable.filter(|broker| !image.is_listed_in(balancer::DECOMMISSIONED, broker.id));
     let brokers: Vec<Candidate<'_>> = usable
         .map(|broker| Candidate { id: broker.id, rack: broker.rack.as_deref(), fenced: broker.fenced })
         .collect();

@@ -366,6 +366,13 @@ impl BrokerSettings {
         let topics = TopicConfig::resolve(&Layers::fixed(&self.given, &none))?.consistent()?;
         ConnectionLimits::of(&Layers::fixed(&self.given, &none)).check()?;
         let conflict = |message: String| Err(ConfigError::Conflict(message));
+        // The balancer's internal configs are its state, which must be the same on each controller.
+        let is_state = |name: &&Arc<str>| {
+            name.starts_with("tidemark.balancer.") && super::broker_entry(name).is_some_and(|it| it.internal)
+        };
+        if let Some(name) = self.given.keys().find(is_state) {
+            return conflict(format!("{name} can only be set as a dynamic default of all brokers"));
+        }
         if topics.retention_ms == Some(0) {
             let message = "log.retention.ms must be unlimited (-1) or, equal or greater than 1";
             return conflict(message.to_owned());

@@ -95,6 +95,8 @@ const TOPIC: &[(&str, &str)] = &[
     ("segment.jitter.ms", "The maximum random jitter subtracted from segment.ms, in milliseconds, so that segments do not \
      all roll at once."),
     ("segment.ms", "The age at which a new segment is rolled, in milliseconds."),
+    ("tidemark.balancer.exclude", "Whether the balancer leaves this topic's replicas and leaders alone. A decommission still moves \
+        them."),
     ("tidemark.key.schema.validation", "With id, the same as confluent.key.schema.validation. With payload, the leader also decodes each \
      key with its schema."),
     ("tidemark.value.schema.validation", "With id, the same as confluent.value.schema.validation. With payload, the leader also decodes \
@@ -403,6 +405,28 @@ const BROKER: &[(&str, &str)] = &[
     ("ssl.truststore.password", "The password of the truststore."),
     ("ssl.truststore.type", "The format of the truststore: JKS, PKCS12 or PEM. Tidemark detects it from the contents."),
     ("super.users", "The principals that no ACL restricts, separated by semicolons."),
+    ("tidemark.balancer.decommissioned.brokers", "The brokers whose replicas the balancer moves to others. tidemark cluster \
+        decommission sets it."),
+    ("tidemark.balancer.disk.limit.percent", "The usage of a disk above which the balancer moves replicas away from it."),
+    ("tidemark.balancer.enable", "Whether the controller rebuilds lost replicas, and balances racks, disks, bytes and leaders."),
+    ("tidemark.balancer.interval.ms", "The time between the balancer's plans while nothing moves and no broker changes."),
+    ("tidemark.balancer.join.delay.ms", "The time for which a broker must be online before its leaders return, and before balancing \
+        continues."),
+    ("tidemark.balancer.maintenance.brokers", "The brokers that lead no partition. tidemark cluster maintenance sets it."),
+    ("tidemark.balancer.moves.per.broker", "The copies that one broker sends and receives at a time for the balancer. Eight small ones \
+        count as one."),
+    ("tidemark.balancer.rebuild.delay.ms", "The time for which a broker or a log directory must be offline before the balancer \
+        rebuilds its replicas."),
+    ("tidemark.balancer.rebuild.max.offline.percent", "The share of the brokers that may be offline while the balancer rebuilds \
+        replicas. One broker always may."),
+    ("tidemark.balancer.run.once", "Whether the balancer runs until it has nothing to do. tidemark cluster balance --execute sets \
+        it."),
+    ("tidemark.balancer.running.moves", "The moves that the balancer has started. Only the controller sets it."),
+    ("tidemark.balancer.throttle.bytes.per.second", "The rate at which one broker sends, and receives, the copies of the balancer's \
+        moves."),
+    ("tidemark.balancer.tolerance.bytes", "The deviation from the mean bytes that the balancer always tolerates."),
+    ("tidemark.balancer.tolerance.percent", "The deviation from the mean bytes, replicas or leaders at which balancing begins. It \
+        continues to half of that."),
     ("tidemark.cluster.id", "The cluster id with which a new log directory is formatted. A random id is generated if unset."),
     ("tidemark.default.truststore.location", "The truststore for listeners and OAuth endpoints that have none, in place of the \
      system's certificate authorities. Defaults to javax.net.ssl.trustStore in KAFKA_OPTS."),

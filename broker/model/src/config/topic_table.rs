@@ -82,6 +82,7 @@ pub(super) static TOPIC: &[Entry] = &[
     Entry::topic("segment.jitter.ms", Kind::Long, "0").check(Check::AtLeast(0)).obeyed()
         .from(&[same("log.roll.jitter.ms"), hours("log.roll.jitter.hours")]),
     Entry::topic("segment.ms", Kind::Long, WEEK_MS).check(Check::AtLeast(1)).obeyed().from(&[same("log.roll.ms"), hours("log.roll.hours")]),
+    Entry::topic("tidemark.balancer.exclude", Kind::Bool, "false").obeyed().internal(),
     Entry::topic("tidemark.key.schema.validation", Kind::Text, "none").check(Check::OneOf(MODES)).obeyed().internal(),
     Entry::topic("tidemark.value.schema.validation", Kind::Text, "none").check(Check::OneOf(MODES)).obeyed().internal(),
     Entry::topic("unclean.leader.election.enable", Kind::Bool, "false").obeyed().from(&[same("unclean.leader.election.enable")]),

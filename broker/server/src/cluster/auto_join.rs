@@ -6,7 +6,7 @@
 //! the same way. So a request that follows from an outdated voter set is rejected and changes nothing.
 //!
 //! As in Kafka, the task does not end when the node has joined: a running controller that an operator removes
-//! joins again.
+//! joins again. A decommissioned node does not.
 
 use super::controller_channel::{ControllerChannel, ControllerTarget};
 use crate::kraft::wire::LocalReplica;
@@ -76,7 +76,10 @@ impl<R: Runtime> AutoJoin<R> {
         loop {
             self.rt.sleep_until(self.rt.now() + self.interval).await;
             let Some(change) = self.metadata.read(|view| next_change(view.quorum)).await else { return };
-            let Some(change) = change else { continue };
+            let is_leaving = || {
+                self.metadata.committed_image().balancer_state().decommissioned.contains(&self.local.me.id.0)
+            };
+            let Some(change) = change.filter(|_| !is_leaving()) else { continue };
             match (self.request(change).await, change) {
                 (Ok(()), Change::Add(_)) => info!("joined the metadata quorum as a voter"),
                 (Ok(()), Change::Remove(directory)) => {

@@ -504,8 +504,13 @@ fn reconfigured(
     let me = settings.node_id;
     let of_topics = changed.iter().filter(|resource| resource.kind == ResourceKind::Topic);
     let mut names: BTreeSet<&str> = of_topics.map(|resource| &*resource.name).collect();
-    let ours = [ConfigResource::cluster(), ConfigResource::broker(me)];
-    if changed.iter().any(|resource| ours.contains(resource)) {
+    // The balancer's state changes often, and is the default of no topic config.
+    let differs = |resource: &ConfigResource| {
+        let [old, new] = [before, image].map(|it| it.overrides(resource).iter());
+        let matters = |(name, _): &(&Arc<str>, _)| !name.starts_with(balancer::PREFIX);
+        changed.contains(resource) && !old.filter(matters).eq(new.filter(matters))
+    };
+    if [ConfigResource::cluster(), ConfigResource::broker(me)].iter().any(differs) {
         names = image.topics().map(|topic| &*topic.name).collect();
     }
     let changed_partitions: BTreeSet<PartitionKey> = partitions.iter().map(|change| change.key).collect();

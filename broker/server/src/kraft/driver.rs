@@ -104,6 +104,8 @@ pub struct KraftDriver<R: Runtime> {
     pub(super) alerts: mpsc::Sender<LivenessAlert>,
     /// Notifies the unclean recovery task that partitions have no leader.
     pub(super) leaderless: Arc<Notify>,
+    /// Notifies the balancer of a commit of the active controller.
+    pub(super) commits: Arc<Notify>,
     /// The rounds of automatic preferred elections, for the task that runs them.
     pub(super) balancing: mpsc::Sender<controller::ElectLeaders>,
     /// Raft requests that await a response. Size limit: one delayed fetch for each replica.

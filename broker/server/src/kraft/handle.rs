@@ -3,6 +3,7 @@
 //! A change is a closure over the controller's state. The task runs it, appends its records, and responds
 //! when they commit. A new API therefore needs no change to the task.
 
+use super::balancer::BalancerMetrics;
 use super::committed_image::PublisherHandle;
 use super::controller_writes::open_logs::OpenLogChecker;
 use super::driver::{InboundRaftRequest, QuorumEvent, QuorumLeadership, RaftReply};
@@ -134,6 +135,7 @@ pub struct Handle {
     pub(super) recoveries: mpsc::Sender<ElectionRequest>,
     pub(super) open_logs: OpenLogChecker,
     pub(super) handovers: HandoverSender,
+    pub(super) balancer: Arc<BalancerMetrics>,
     /// The error message, if this handle rejects all writes.
     pub(super) rejects_writes: Option<&'static str>,
     pub(super) observer: Option<Arc<dyn WriteObserver>>,
@@ -148,6 +150,11 @@ impl Handle {
     /// The number of unclean elections that this node has written as the active controller.
     pub fn unclean_elections(&self) -> u64 {
         self.applied.unclean_elections.get()
+    }
+
+    /// What the balancer has done on this node.
+    pub fn balancer_metrics(&self) -> &BalancerMetrics {
+        &self.balancer
     }
 
     /// The committed image for the authorizer and for logins.

@@ -11,6 +11,7 @@
 //! - `members` has the controllers' addresses, and `voter_changes` adds and removes voters.
 //! - `failure_detector` probes brokers, fences those whose process has ended, and removes silent followers
 //!   from ISRs.
+//! - `balancer` rebuilds lost replicas, drains brokers and balances the cluster.
 //! - `handovers` lets leaders wait for their followers before a planned election.
 //! - `unclean_recovery` compares the logs of replicas when none is known to have all committed records.
 //! - `snapshot` takes, serves, fetches and restores metadata snapshots.
@@ -18,6 +19,7 @@
 //! - `inspection` reads the metadata before a start writes anything. `startup` then opens the log and starts
 //!   the tasks.
 
+mod balancer;
 mod cluster_size;
 pub(crate) mod committed_image;
 mod controller_writes;

@@ -283,6 +283,9 @@ impl<R: Runtime> KraftDriver<R> {
         self.pending.events(to).for_each(|event| self.rt.report(event));
         self.security_image.replace(|| self.applied.committed(self.controller.committed().clone()));
         self.pending.committed(to);
+        if self.controller.active().is_some() {
+            self.commits.notify_one();
+        }
         if let Some(checker) = &mut self.replay_checker {
             checker.committed(&self.rt, self.controller.committed(), to);
         }

@@ -4,6 +4,7 @@
 //! open the log ─▶ restore a snapshot ─▶ read quorum-state ─▶ start the driver ─▶ controller tasks
 //! ```
 
+use super::balancer::Balancer;
 use super::committed_image::PublisherHandle;
 use super::controller_writes::PendingCommits;
 use super::controller_writes::open_logs;
@@ -60,6 +61,7 @@ pub struct RecoveredQuorum<R: Runtime> {
 pub struct ControllerTasks {
     handle: Handle,
     leaderless: Arc<Notify>,
+    commits: Arc<Notify>,
     requested: mpsc::Receiver<ElectionRequest>,
     rounds: mpsc::Receiver<ElectLeaders>,
     alert_receiver: mpsc::Receiver<LivenessAlert>,
@@ -148,7 +150,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
         let leadership = Arc::new(Snapshot::new(QuorumLeadership::default()));
         let stopping = Arc::new(Notify::new());
         let stuck = Arc::new(Snapshot::new(None));
-        let leaderless = Arc::new(Notify::new());
+        let [leaderless, commits] = [(); 2].map(|()| Arc::new(Notify::new()));
         let observer = settings.security().authorizer.map(|_| {
             let rt = rt.clone();
             Box::new(move |event| rt.report(event)) as Observer
@@ -184,6 +186,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             members: replicas.clone(),
             alerts: alerts.clone(),
             leaderless: leaderless.clone(),
+            commits: commits.clone(),
             balancing,
             raft_requests: BTreeMap::new(),
             next_token: 0,
@@ -210,17 +213,21 @@ impl<R: Runtime> RecoveredQuorum<R> {
             recoveries,
             open_logs: open_logs::checker(rt, settings, &replicas.security),
             handovers: handovers::sender(rt, settings, &replicas.security),
+            balancer: Arc::default(),
             rejects_writes: None,
             observer: None,
         };
         let security = replicas.security;
-        (handle.clone(), ControllerTasks { handle, leaderless, requested, rounds, alert_receiver, security })
+        (
+            handle.clone(),
+            ControllerTasks { handle, leaderless, commits, requested, rounds, alert_receiver, security },
+        )
     }
 }
 
 impl ControllerTasks {
-    /// Starts unclean recovery, automatic preferred elections, the removal of expired tokens and the failure
-    /// detector, if this node is a controller.
+    /// Starts unclean recovery, automatic preferred elections, the balancer, the removal of expired tokens
+    /// and the failure detector, if this node is a controller.
     pub fn start<R: Runtime>(self, rt: &R, settings: &BrokerSettings) {
         if !settings.roles.controller {
             return;
@@ -228,7 +235,9 @@ impl ControllerTasks {
         let recoveries =
             UncleanRecoveryManager::new(rt.clone(), settings, self.security.clone(), self.handle.clone());
         rt.spawn_detached("recoveries", recoveries.run(self.leaderless, self.requested));
-        rt.spawn_detached("balancer", self.handle.clone().balance_leaders(self.rounds));
+        rt.spawn_detached("preferred-leaders", self.handle.clone().balance_leaders(self.rounds));
+        let balancer = Balancer::new(rt.clone(), settings, self.security.clone(), self.handle.clone());
+        rt.spawn_detached("balancer", balancer.run(self.commits));
         if self.handle.token_key().is_ok() {
             rt.spawn_detached("tokens", self.handle.clone().remove_expired_tokens(rt.clone()));
         }

@@ -17,7 +17,7 @@ use model::time::Duration;
 use model::{BrokerId, Offset};
 use protocol::ErrorCode;
 use raft::{Input, ReplicaKey, VoterChange, VoterChangeError};
-use records::control::{ControlRecord, Voter};
+use records::control::{ControlRecord, Voter, VoterEndpoint};
 use runtime::Runtime;
 use std::pin::Pin;
 use tokio::sync::oneshot;
@@ -195,7 +195,7 @@ impl<R: Runtime> KraftDriver<R> {
     }
 
     /// Checks what the Raft core cannot: the cluster ID, the listeners and the supported versions.
-    fn check_change(&self, request: ChangeVoters) -> Result<VoterChange, VoterError> {
+    fn check_change(&self, mut request: ChangeVoters) -> Result<VoterChange, VoterError> {
         let cluster = &self.members.local.cluster;
         if let Some(given) = request.cluster.filter(|given| **given != *cluster.0) {
             let message = format!("The given id \"{given}\" doesn't match the cluster id \"{cluster}\"");
@@ -203,6 +203,9 @@ impl<R: Runtime> KraftDriver<R> {
         }
         if self.controller.active().is_none() {
             return Err(rejection(VoterChangeError::NotLeader));
+        }
+        if let VoterChange::Add(voter) = &mut request.change {
+            self.complete_listeners(voter);
         }
         let invalid = |message: &str| (ErrorCode::InvalidRequest, message.to_owned());
         let check_key = |key: ReplicaKey| match key.id.0 >= 0 && key.directory.is_some() {
@@ -248,6 +251,19 @@ impl<R: Runtime> KraftDriver<R> {
             }
         }
         Ok(request.change)
+    }
+
+    /// Replaces listeners without an address with those of the node's registration. A client of a broker
+    /// listener has no other way to learn them.
+    fn complete_listeners(&self, voter: &mut Voter) {
+        let is_blank = |at: &VoterEndpoint| at.host.is_empty() && at.port == 0;
+        if let Some(node) = self.controller.speculative().controller(BrokerId(voter.voter_id))
+            && matches!(&voter.endpoints[..], [only] if is_blank(only))
+        {
+            let endpoints = node.endpoints.iter().cloned();
+            voter.endpoints =
+                endpoints.map(|at| VoterEndpoint { name: at.name, host: at.host, port: at.port }).collect();
+        }
     }
 
     /// Returns the end of the appended batch, or `None` if nothing changes.

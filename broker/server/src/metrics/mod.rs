@@ -6,6 +6,7 @@
 //! exporter rules give them (`kafka_server_replicamanager_leadercount`). The node's own metrics start with
 //! `tidemark_`, or with the standard `process_`.
 
+mod balancer;
 mod certificates;
 mod disk;
 mod groups;
@@ -82,6 +83,7 @@ pub async fn page(
         disk::write(&mut text, &disk);
     }
     quorum::write_controller(&mut text, context);
+    balancer::write(&mut text, context);
     quorum::write_raft(&mut text, context).await;
     groups::write_states(&mut text, context).await;
     transactions::write(&mut text, context).await;

@@ -17,7 +17,7 @@ mod mutations;
 mod replication;
 
 pub use mutations::{Mutations, Mutator};
-pub use replication::Throttle;
+pub use replication::{Limit, Throttle};
 
 use buckets::{BucketKey, Buckets};
 use model::Instant;
@@ -34,6 +34,9 @@ pub const MUTE_MAX: Duration = Duration::from_secs(600);
 
 /// For how long charges that are older than two quota windows can throttle a client or a replica.
 const OLD_DEFICIT_MAX: Duration = Duration::from_secs(60);
+
+/// The window of the balancer's throttle. With a longer one, each move would begin with a burst.
+const BALANCER_WINDOW: Duration = Duration::from_secs(1);
 
 /// The resource that a quota limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -114,8 +117,12 @@ impl Quotas {
 async fn run(mut inbox: mpsc::Receiver<Charge>, windows: Windows) {
     let mut clients = Buckets::new(windows.clients, OLD_DEFICIT_MAX);
     let mut replicas = Buckets::new(windows.replicas, OLD_DEFICIT_MAX);
+    let mut balancer = Buckets::new(BALANCER_WINDOW, OLD_DEFICIT_MAX);
     while let Some(Charge { key, per_second, amount, now, reply }) = inbox.recv().await {
         let buckets = match key.quota_type {
+            QuotaType::LeaderReplication | QuotaType::FollowerReplication if key.client.is_some() => {
+                &mut balancer
+            }
             QuotaType::LeaderReplication | QuotaType::FollowerReplication => &mut replicas,
             _ => &mut clients,
         };

@@ -12,23 +12,40 @@
 //! A reassignment's throttle lists the original replicas as leaders, and Kafka then throttles each of their
 //! followers that leaves the ISR. Here it slows only the replicas that are being added. Any other follower is
 //! exempt while its topic has such a replica, or if the topic's list of followers names only others.
+//!
+//! The balancer's moves have their own rate and bucket, and need no lists (`balancer::RunningMove`).
 
 use super::{QuotaType, Quotas};
 use crate::quotas::buckets::BucketKey;
 use controller::{ClusterImage, Topic};
-use model::config::ThrottledReplicas;
+use model::config::{Overrides, ThrottledReplicas};
 use model::time::Duration;
-use model::{BrokerId, Instant, PartitionKey, TopicId};
+use model::{BrokerId, CollectByInsert, Instant, PartitionKey, TopicId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 const LEADERS: &str = "leader.replication.throttled.replicas";
 const FOLLOWERS: &str = "follower.replication.throttled.replicas";
 
-/// This broker's leader or follower throttle, according to one metadata image.
+/// The rate that applies to a replica.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Limit {
+    /// Kafka's throttle.
+    Listed,
+    Balancer,
+}
+
+impl Limit {
+    pub const ALL: [Limit; 2] = [Limit::Listed, Limit::Balancer];
+}
+
+/// This broker's leader or follower throttles, according to one metadata image.
 pub struct Throttle {
     quota_type: QuotaType,
-    per_second: f64,
+    /// The rate of each [`Limit`] that is in use.
+    per_second: [Option<u64>; 2],
+    /// The replicas that the balancer is adding, once they are needed.
+    balanced: Option<BTreeSet<(PartitionKey, i32)>>,
     image: Arc<ClusterImage>,
     me: BrokerId,
     /// The parsed replica lists of the topics that have been looked up.
@@ -42,13 +59,51 @@ pub struct Throttle {
 impl Throttle {
     /// Creates the throttle of the leader (`QuotaType::LeaderReplication`) or follower
     /// (`QuotaType::FollowerReplication`) side.
-    pub fn new(quota_type: QuotaType, per_second: u64, image: Arc<ClusterImage>, me: BrokerId) -> Throttle {
-        let (replicas, followers) = (BTreeMap::new(), BTreeMap::new());
-        Throttle { quota_type, per_second: per_second as f64, image, me, replicas, followers, moving: None }
+    /// `listed` is Kafka's rate. Returns `None` if no limit is in use.
+    pub fn new(
+        quota_type: QuotaType,
+        listed: Option<u64>,
+        image: Arc<ClusterImage>,
+        (me, given): (BrokerId, &Overrides),
+    ) -> Option<Throttle> {
+        let is_balancing = image.partitions_moving().next().is_some()
+            && image.broker_defaults().contains_key(balancer::RUNNING_MOVES);
+        let balancer = is_balancing.then(|| balancer::Settings::throttle(&image.layers_below(me, given)));
+        listed.or(balancer)?;
+        let (per_second, replicas, followers) = ([listed, balancer], BTreeMap::new(), BTreeMap::new());
+        Some(Throttle {
+            quota_type,
+            per_second,
+            balanced: None,
+            image,
+            me,
+            replicas,
+            followers,
+            moving: None,
+        })
     }
 
-    /// Whether the throttle applies to `follower`'s replica of a partition.
-    pub fn applies_to(&mut self, key: PartitionKey, follower: BrokerId) -> bool {
+    /// The limit for `follower`'s replica of a partition. An operator's list takes precedence.
+    pub fn limit_of(&mut self, key: PartitionKey, follower: BrokerId) -> Option<Limit> {
+        let [listed, balancer] = self.per_second.map(|rate| rate.is_some());
+        if listed && self.is_listed(key, follower) {
+            return Some(Limit::Listed);
+        }
+        (balancer && self.is_added_by_balancer(key, follower)).then_some(Limit::Balancer)
+    }
+
+    fn is_added_by_balancer(&mut self, key: PartitionKey, follower: BrokerId) -> bool {
+        let running = || balancer::State::running_moves(self.image.broker_defaults());
+        self.image
+            .partition(key)
+            .is_some_and(|it| it.adding.contains(&follower) && !it.isr.contains(&follower))
+            && self
+                .balanced
+                .get_or_insert_with(|| running().map(|it| (it.partition, it.to)).collect_by_insert())
+                .contains(&(key, follower.0))
+    }
+
+    fn is_listed(&mut self, key: PartitionKey, follower: BrokerId) -> bool {
         let image = &*self.image;
         let Some(topic) = image.topic(key.topic) else { return false };
         // Check the ISR first: the lists may be long, and most replicas are in sync.
@@ -69,9 +124,20 @@ impl Throttle {
     }
 
     /// Charges `bytes`, and returns the throttle time.
-    pub async fn charge(&self, quotas: &Quotas, bytes: usize, now: Instant) -> Duration {
-        let key = BucketKey { quota_type: self.quota_type, user: None, client: None };
-        quotas.charge(key, self.per_second, bytes, now).await
+    pub async fn charge(&self, quotas: &Quotas, limit: Limit, bytes: usize, now: Instant) -> Duration {
+        let Some(per_second) = self.per_second[limit as usize] else { return Duration::ZERO };
+        let client = (limit == Limit::Balancer).then(|| Arc::from("balancer"));
+        let key = BucketKey { quota_type: self.quota_type, user: None, client };
+        quotas.charge(key, per_second as f64, bytes, now).await
+    }
+
+    /// Charges the bytes of each [`Limit`].
+    pub async fn charge_all(&self, quotas: &Quotas, bytes: [usize; 2], now: Instant) {
+        for (limit, bytes) in Limit::ALL.into_iter().zip(bytes) {
+            if bytes > 0 {
+                self.charge(quotas, limit, bytes, now).await;
+            }
+        }
     }
 }
 

@@ -20,7 +20,9 @@ fn throttled(adding: &[i32], leaders: &str, followers: &str) -> [String; 2] {
         for index in [0, 1].map(PartitionIndex) {
             for follower in topic.partition(index).unwrap().replicas.iter().copied() {
                 let me = if side == QuotaType::LeaderReplication { BrokerId(1) } else { follower };
-                if Throttle::new(side, 1, image.clone(), me).applies_to(topic.key(index), follower) {
+                let mut throttle =
+                    Throttle::new(side, Some(1), image.clone(), (me, &Overrides::new())).unwrap();
+                if throttle.limit_of(topic.key(index), follower) == Some(Limit::Listed) {
                     throttled.push(format!("{index}:{follower}"));
                 }
             }
@@ -51,4 +53,18 @@ fn throttle_without_a_move_applies_to_the_listed_replicas_that_are_out_of_sync()
     assert_eq!(throttled(&[], "1:1", "1:2"), ["1:2", "1:2"]);
     assert_eq!(throttled(&[], "0:1", ""), ["0:2", ""]);
     assert_eq!(throttled(&[], "", "0:2"), ["", "0:2"]);
+}
+
+#[test]
+fn balancer_throttles_only_the_replica_that_it_adds() {
+    let image = with_move(image(), &[1, 2], &[1], &[3, 4]);
+    let (key, none) = (image.topic_named("m").unwrap().key(PartitionIndex(0)), Overrides::new());
+    let throttle = |image: &ClusterImage| {
+        Throttle::new(QuotaType::LeaderReplication, None, Arc::new(image.clone()), (BrokerId(1), &none))
+    };
+    assert!(throttle(&image).is_none());
+    let running = balancer::RunningMove { partition: key, from: 1, to: 3, reason: balancer::Reason::Bytes };
+    let mut throttle =
+        throttle(&with_config(image, 4, "", balancer::RUNNING_MOVES, &running.to_string())).unwrap();
+    assert_eq!([2, 3, 4].map(|id| throttle.limit_of(key, BrokerId(id))), [None, Some(Limit::Balancer), None]);
 }

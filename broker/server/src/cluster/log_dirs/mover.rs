@@ -89,8 +89,14 @@ impl Movers {
         let (me, given, image) = (settings.node_id, settings.given.clone(), handles.image.clone());
         let rate = IoRateLimit::new(move || {
             let name = "replica.alter.log.dirs.io.max.bytes.per.second";
-            let value = image.load().layers_below(me, &given).broker_value(name);
-            value.map_or(i64::MAX, |value| value.number()).max(1) as f64
+            let image = image.load();
+            let layers = image.layers_below(me, &given);
+            let rate = layers.broker_value(name).map_or(i64::MAX, |value| value.number()).max(1) as f64;
+            let mut running = balancer::State::running_moves(image.broker_defaults());
+            match running.any(|it| it.is_between_directories() && it.to == me.0) {
+                true => rate.min(balancer::Settings::throttle(&layers) as f64),
+                false => rate,
+            }
         });
         for (index, _) in handles.dirs.online() {
             let future = |(name, dir)| FutureDir { name, dir, is_empty: false, not_before: rt.now() };

@@ -28,6 +28,8 @@ pub(super) struct HttpNode<R: Runtime> {
     inspector: Inspector<R>,
     running: Arc<Semaphore>,
     catch_up: Locked<CatchUp>,
+    /// The one permit for CPU-bound work.
+    computing: Arc<Semaphore>,
 }
 
 impl<R: Runtime> HttpNode<R> {
@@ -47,6 +49,7 @@ impl<R: Runtime> HttpNode<R> {
             sessions: Arc::new(sessions),
             running,
             catch_up: Locked::new(CatchUp::default()),
+            computing: Arc::new(Semaphore::new(1)),
         }
     }
 }
@@ -75,6 +78,19 @@ impl<R: Runtime> http::Node for HttpNode<R> {
 
     fn spawn(&self, name: &'static str, future: BoxFuture<'static, ()>) {
         self.rt.spawn_detached(name, future);
+    }
+
+    fn compute(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'_, ()> {
+        let (rt, computing) = (self.rt.clone(), self.computing.clone());
+        Box::pin(async move {
+            // The work keeps the permit, because it continues if the request is abandoned.
+            let permit = computing.acquire_owned().await;
+            rt.compute(move || {
+                work();
+                drop(permit);
+            })
+            .await;
+        })
     }
 
     fn draw(&self) -> u64 {

@@ -3,7 +3,7 @@
 
 use super::Cluster;
 use super::session::FollowerSession;
-use crate::quotas::{QuotaType, Quotas, Throttle};
+use crate::quotas::{Limit, QuotaType, Quotas, Throttle};
 use crate::shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
@@ -33,18 +33,16 @@ impl FollowerThrottle {
         now: Instant,
     ) {
         let Some(mut throttle) = follower_throttle(cluster) else { return self.committed.clear() };
-        let mut bytes = 0;
+        let mut bytes = [0; 2];
         for (part, _) in parts {
             self.committed.insert(part.partition, part.high_watermark);
             if let ReplicatedPayload::Records(records) = &part.found
-                && throttle.applies_to(part.partition, cluster.settings.node_id)
+                && let Some(limit) = throttle.limit_of(part.partition, cluster.settings.node_id)
             {
-                bytes += records.len();
+                bytes[limit as usize] += records.len();
             }
         }
-        if bytes > 0 {
-            throttle.charge(&self.quotas, bytes, now).await;
-        }
+        throttle.charge_all(&self.quotas, bytes, now).await;
     }
 
     /// Delays the lagging throttled partitions while the quota is exceeded.
@@ -58,27 +56,32 @@ impl FollowerThrottle {
         let me = cluster.settings.node_id;
         let is_behind =
             |key, from: Offset| self.committed.get(&key).is_none_or(|committed| from < *committed);
-        let concerned = |(key, position): &(PartitionKey, FetchPosition)| {
-            is_behind(*key, position.from) && throttle.applies_to(*key, me)
-        };
-        let behind: Vec<_> = session_state.assigned().filter(concerned).collect();
-        if behind.is_empty() {
-            return;
+        let mut behind: [Vec<(PartitionKey, FetchPosition)>; 2] = Default::default();
+        for (key, position) in session_state.assigned().filter(|(key, it)| is_behind(*key, it.from)) {
+            throttle
+                .limit_of(key, me)
+                .into_iter()
+                .for_each(|limit| behind[limit as usize].push((key, position)));
         }
-        let owed = throttle.charge(&self.quotas, 0, now).await;
-        for (key, position) in behind.into_iter().filter(|_| !owed.is_zero()) {
-            session_state.delay(key, position, now + owed.min(RECHECK_INTERVAL));
+        for (limit, behind) in Limit::ALL.into_iter().zip(behind) {
+            if behind.is_empty() {
+                continue;
+            }
+            let owed = throttle.charge(&self.quotas, limit, 0, now).await;
+            for (key, position) in behind.into_iter().filter(|_| !owed.is_zero()) {
+                session_state.delay(key, position, now + owed.min(RECHECK_INTERVAL));
+            }
         }
     }
 }
 
-/// The throttle of this broker's followers, if `follower.replication.throttled.rate` is set.
+/// The throttle of this broker's followers, if a limit is in use.
 fn follower_throttle(cluster: &Cluster) -> Option<Throttle> {
-    let per_second = cluster.request_settings.load().followed_per_second?;
-    Some(Throttle::new(
+    let (listed, settings) = (cluster.request_settings.load().followed_per_second, &cluster.settings);
+    Throttle::new(
         QuotaType::FollowerReplication,
-        per_second,
+        listed,
         cluster.image.load(),
-        cluster.settings.node_id,
-    ))
+        (settings.node_id, &settings.given),
+    )
 }

@@ -3,7 +3,7 @@
 use super::session::FetchSession;
 use super::slots::{CountedRead, FetchSlot};
 use crate::context::{ColdReads, Context};
-use crate::quotas::{QuotaType, Throttle};
+use crate::quotas::{Limit, QuotaType, Throttle};
 use crate::shard::fetch::messages::{DelayFetch, FetchPart, PartitionRead, Records, Wake};
 use crate::shard::messages::Message;
 use crate::shard::purgatory::WatchedOffset;
@@ -11,10 +11,10 @@ use model::{BrokerEpoch, BrokerId, Instant, Offset, PartitionKey};
 use protocol::ErrorCode;
 use tokio::sync::mpsc;
 
-/// The throttle of the followers that fetch from this broker, if `leader.replication.throttled.rate` is set.
+/// The throttle of the followers that fetch from this broker, if a limit is in use.
 fn leader_throttle(context: &Context) -> Option<Throttle> {
-    let per_second = context.request_settings().led_per_second?;
-    Some(Throttle::new(QuotaType::LeaderReplication, per_second, context.image(), context.settings.node_id))
+    let (listed, settings) = (context.request_settings().led_per_second, &context.settings);
+    Throttle::new(QuotaType::LeaderReplication, listed, context.image(), (settings.node_id, &settings.given))
 }
 
 /// While the replication throttle is exceeded, withholds the records of throttled partitions from an
@@ -27,15 +27,20 @@ pub(super) async fn apply_replication_throttle(
     let (id, _) = follower?;
     let mut throttle = leader_throttle(context)?;
     for slot in &mut *slots {
-        slot.throttled = slot.part.as_ref().is_ok_and(|part| throttle.applies_to(part.partition, id));
+        slot.throttled = slot.part.as_ref().ok().and_then(|part| throttle.limit_of(part.partition, id));
     }
-    if !slots.iter().any(|slot| slot.throttled) {
+    if slots.iter().all(|slot| slot.throttled.is_none()) {
         return None;
     }
-    let throttle_time = throttle.charge(&context.quotas, 0, context.now()).await;
-    for slot in slots.iter_mut().filter(|slot| slot.throttled && !throttle_time.is_zero()) {
-        let replica = slot.part.as_mut().ok().and_then(|part| part.replica.as_mut());
-        replica.expect("only a follower's fetch is throttled").throttled = true;
+    for limit in Limit::ALL {
+        let is_limited = slots.iter().any(|slot| slot.throttled == Some(limit));
+        if !is_limited || throttle.charge(&context.quotas, limit, 0, context.now()).await.is_zero() {
+            continue;
+        }
+        for slot in slots.iter_mut().filter(|slot| slot.throttled == Some(limit)) {
+            let replica = slot.part.as_mut().ok().and_then(|part| part.replica.as_mut());
+            replica.expect("only a follower's fetch is throttled").throttled = true;
+        }
     }
     Some(throttle)
 }

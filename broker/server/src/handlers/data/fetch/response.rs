@@ -134,7 +134,7 @@ pub(super) async fn respond(
         last_topic: None,
         events: Vec::new(),
         files: Vec::new(),
-        throttled_bytes: 0,
+        throttled_bytes: [0; 2],
     };
     for ((slot, read_replica), loaded) in slots.into_iter().zip(partitions) {
         builder.add(slot, read_replica, loaded, &mut session_action);
@@ -149,9 +149,9 @@ pub(super) async fn respond(
         rack: node.rack,
     };
     let node_endpoints = hints.nodes().map(endpoint).collect();
-    if let Some(throttle) = throttle.filter(|_| throttled_bytes > 0) {
+    if let Some(throttle) = throttle {
         // The follower gets no throttle time. Its next fetch gets no records of these partitions instead.
-        throttle.charge(&context.quotas, throttled_bytes, context.now()).await;
+        throttle.charge_all(&context.quotas, throttled_bytes, context.now()).await;
     }
     let throttle = match account {
         Some(account) => account.charge(context, bytes).await,
@@ -188,8 +188,8 @@ struct ResponseBuilder<'a> {
     events: Vec<Event>,
     /// The records that the connection sends from files.
     files: Vec<FileRecords>,
-    /// Bytes of records that count against the replication throttle.
-    throttled_bytes: usize,
+    /// Bytes of records that count against each replication throttle.
+    throttled_bytes: [usize; 2],
 }
 
 impl ResponseBuilder<'_> {
@@ -235,8 +235,8 @@ impl ResponseBuilder<'_> {
 
     /// Sets a partition's records and offsets, and counts its bytes.
     fn set_records(&mut self, data: &mut PartitionData, slot: &FetchSlot, loaded: LoadedPartition) {
-        if slot.throttled {
-            self.throttled_bytes += loaded.records.len();
+        if let Some(limit) = slot.throttled {
+            self.throttled_bytes[limit as usize] += loaded.records.len();
         }
         if let (Ok(part), Some(traffic)) = (&slot.part, &loaded.traffic) {
             traffic.served(loaded.records.len(), part.replica.is_some());

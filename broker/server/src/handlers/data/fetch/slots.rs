@@ -76,8 +76,8 @@ pub(super) struct FetchSlot {
     pub(super) index: i32,
     /// The query for the partition's shard, or the error if the partition is unknown or denied.
     pub(super) part: Result<FetchPart, ErrorCode>,
-    /// Whether its bytes count against the replication throttle.
-    pub(super) throttled: bool,
+    /// The replication throttle that its bytes count against.
+    pub(super) throttled: Option<crate::quotas::Limit>,
 }
 
 /// The records of one partition that a delayed fetch has read from disk, counted and dropped.
@@ -139,7 +139,7 @@ pub(super) fn add_slots(
             None if by_id => Err(ErrorCode::UnknownTopicId),
             _ => Err(ErrorCode::UnknownTopicOrPartition),
         };
-        slots.push(FetchSlot { topic, index: index.0, part, throttled: false });
+        slots.push(FetchSlot { topic, index: index.0, part, throttled: None });
     }
 }
 

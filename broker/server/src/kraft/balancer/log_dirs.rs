@@ -1,0 +1,162 @@
+//! The balancer's requests to brokers: DescribeLogDirs for the sizes, and AlterReplicaLogDirs for the
+//! directory of a replica. Both are Kafka's, so a Kafka broker in the cluster is balanced too.
+
+use crate::support::node_client::NodeClient;
+use crate::support::node_security::NodeSecurity;
+use balancer::{Directory, DirectoryState, DiskSize};
+use controller::{ClusterImage, DirectoryReport, DirectoryRequest};
+use model::config::BrokerSettings;
+use model::time::Duration;
+use model::{BrokerId, Instant};
+use protocol::messages::alter_replica_log_dirs::{
+    AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
+};
+use protocol::messages::describe_log_dirs::{
+    DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResult,
+};
+use protocol::{ErrorCode, Request};
+use runtime::Runtime;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use tracing::{debug, warn};
+
+/// Timeout of a request. A hung broker delays each round by this much, until it is fenced.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// Minimum interval between the warnings about failed requests.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+pub(super) struct LogDirClient<R: Runtime> {
+    rt: R,
+    listener: String,
+    client_id: String,
+    security: NodeSecurity,
+    /// The connections that stay open while moves run. Size limit: the registered brokers.
+    links: BTreeMap<BrokerId, NodeClient<R>>,
+    next_warning: Instant,
+}
+
+impl<R: Runtime> LogDirClient<R> {
+    pub(super) fn new(rt: R, settings: &BrokerSettings, security: NodeSecurity) -> LogDirClient<R> {
+        let (listener, next_warning) = (settings.inter_broker_listener.clone(), rt.now());
+        let client_id = format!("controller-{}-balancer", settings.node_id);
+        LogDirClient { rt, listener, client_id, security, links: BTreeMap::new(), next_warning }
+    }
+
+    pub(super) fn disconnect(&mut self) {
+        self.links.clear();
+    }
+
+    /// Queries all active brokers concurrently.
+    pub(super) async fn describe(
+        &mut self,
+        image: &ClusterImage,
+    ) -> BTreeMap<BrokerId, Vec<DirectoryReport>> {
+        self.links.retain(|id, _| image.broker(*id).is_some_and(|broker| broker.is_active()));
+        let active = image.brokers().filter(|broker| broker.is_active());
+        let requests = active.map(|broker| (broker.id, DescribeLogDirsRequest { topics: None })).collect();
+        let mut reports = BTreeMap::new();
+        for (id, response) in self.call(image, 1..=5, requests).await {
+            match response.map(|response| (ErrorCode::from_code(response.error_code), response.results)) {
+                Ok((ErrorCode::None, results)) => {
+                    drop(reports.insert(id, results.into_iter().map(report).collect()))
+                }
+                Ok((code, _)) => self.warn(id, "DescribeLogDirs", &code.to_string()),
+                Err(error) => self.warn(id, "DescribeLogDirs", &error),
+            }
+        }
+        reports
+    }
+
+    /// Returns whether the brokers have accepted all requests. A broker that does not have a replica yet
+    /// creates it in that directory.
+    pub(super) async fn request(&mut self, image: &ClusterImage, requested: &[DirectoryRequest]) -> bool {
+        let mut by_broker: BTreeMap<BrokerId, AlterReplicaLogDirsRequest> = BTreeMap::new();
+        for DirectoryRequest { broker, key, path } in requested {
+            let Some(topic) = image.topic(key.topic) else { continue };
+            let topics =
+                vec![AlterReplicaLogDirTopic { name: topic.name.to_string(), partitions: vec![key.index.0] }];
+            by_broker
+                .entry(*broker)
+                .or_default()
+                .dirs
+                .push(AlterReplicaLogDir { path: path.clone(), topics });
+        }
+        let mut are_accepted = true;
+        for (id, response) in self.call(image, 1..=2, by_broker.into_iter().collect()).await {
+            let error = response.map(|response| {
+                let results = response.results.iter().flat_map(|topic| &topic.partitions);
+                let mut codes = results.map(|result| ErrorCode::from_code(result.error_code));
+                codes.find(|code| !matches!(code, ErrorCode::None | ErrorCode::ReplicaNotAvailable))
+            });
+            if let Some(error) = error.map_or_else(Some, |code| code.map(|code| code.to_string())) {
+                self.warn(id, "AlterReplicaLogDirs", &error);
+                are_accepted = false;
+            }
+        }
+        are_accepted
+    }
+
+    async fn call<Q: Request + Send + Sync + 'static>(
+        &mut self,
+        image: &ClusterImage,
+        versions: RangeInclusive<i16>,
+        requests: Vec<(BrokerId, Q)>,
+    ) -> Vec<(BrokerId, Result<Q::Response, String>)>
+    where
+        Q::Response: Send,
+    {
+        let mut pending = Vec::new();
+        for (id, request) in requests {
+            let Some(broker) = image.broker(id) else { continue };
+            let Some(at) = broker.endpoint(&self.listener).or(broker.endpoints.first()) else { continue };
+            let mut link = self.links.remove(&id).filter(|link| link.to() == at).unwrap_or_else(|| {
+                NodeClient::for_broker(self.rt.clone(), &self.security, at.clone(), self.client_id.clone())
+            });
+            let versions = versions.clone();
+            let calling = async move {
+                let response = link.call(versions, link.deadline(REQUEST_TIMEOUT), |_| Some(request)).await;
+                (link, response.map(|(_, response)| response).map_err(|error| format!("{error:?}")))
+            };
+            pending.push((id, self.rt.spawn("balancer-request", calling)));
+        }
+        let mut responses = Vec::new();
+        for (id, task) in pending {
+            let Ok((link, response)) = task.await else { continue };
+            self.links.insert(id, link);
+            responses.push((id, response));
+        }
+        responses
+    }
+
+    fn warn(&mut self, broker: BrokerId, request: &str, error: &str) {
+        if self.rt.now() < self.next_warning {
+            return debug!(%broker, request, error, "a request of the balancer has failed");
+        }
+        self.next_warning = self.rt.now() + WARNING_INTERVAL;
+        warn!(
+            %broker, request, error,
+            "a request of the balancer has failed; the controller needs the broker's inter-broker listener, and \
+             Describe and Alter on the cluster"
+        );
+    }
+}
+
+fn report(result: DescribeLogDirsResult) -> DirectoryReport {
+    let sizes = u64::try_from(result.total_bytes).ok().zip(u64::try_from(result.usable_bytes).ok());
+    let state = DirectoryState::of(result.error_code != 0, result.is_cordoned);
+    let log = |it: &DescribeLogDirsPartition| {
+        (it.partition_index, it.partition_size.max(0).unsigned_abs(), it.is_future_key)
+    };
+    DirectoryReport {
+        directory: Directory::new(
+            result.log_dir,
+            state,
+            sizes.map(|(total, usable)| DiskSize { total, usable }),
+        ),
+        logs: result
+            .topics
+            .into_iter()
+            .map(|topic| (topic.name, topic.partitions.iter().map(log).collect()))
+            .collect(),
+    }
+}
