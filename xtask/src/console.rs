@@ -9,6 +9,7 @@ use std::process::Command;
 /// The accessibility checker, and the library that controls the browser.
 const PACKAGES: &[&str] = &["axe-core@4.14.1", "puppeteer-core@24.31.0"];
 const TESTS: &[&str] = &[
+    "tests/console/balance.test.mjs",
     "tests/console/cluster.test.mjs",
     "tests/console/diagnosis.test.mjs",
     "tests/console/directories.test.mjs",

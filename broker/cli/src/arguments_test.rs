@@ -35,6 +35,7 @@ fn documented_commands_parse() {
         read("docs/operate/administration.md"),
         read("docs/operate/deployment.md"),
         read("docs/operate/durability.md"),
+        read("docs/operate/quorum.md"),
         read("docs/operate/monitoring.md"),
         read("docs/operate/recovery.md"),
         read("docs/operate/settings-files.md"),

@@ -9,6 +9,7 @@
 //! groups need Kafka 3.0 or later.
 
 mod acls;
+mod balancing;
 mod brokers;
 mod configs;
 mod dead_letters;
@@ -32,8 +33,13 @@ mod throttle_lists;
 mod throttles;
 mod transactions;
 mod users;
+mod voters;
 
 pub use acls::AclFilter;
+#[doc(hidden)]
+pub use balancer::copy_headroom;
+#[doc(hidden)]
+pub use balancing::BalanceView;
 pub use brokers::{
     BrokerDescription, Feature, LogDir, LogDirsByBroker, QuorumDescription, QuorumReplica, ReplicaLog,
 };
@@ -45,7 +51,7 @@ pub use directories::{
     DirectoryAssignment, DirectoryMove, LogDirDescription, LogDirDescriptions, PerReplica,
 };
 #[doc(hidden)]
-pub use disks::{DiskState, RepairState, StorageStatus, copy_headroom};
+pub use disks::{DiskState, RepairState, StorageStatus};
 pub use group_offsets::{OffsetChange, ResetTarget, TopicSelection};
 pub use groups::{
     ConsumerMember, GroupDescription, GroupEpochs, GroupList, GroupListing, GroupMember, PerGroup,
@@ -59,6 +65,8 @@ pub use move_blockers::{Blocker, MoveSample};
 pub use moves::{Moves, may_be_moving};
 pub use partitions::{ListedOffset, OffsetRange, OffsetSpec, PerPartition, TopicPartition};
 pub use planner::{Assignment, PlanError, PlanGoal, assignment_of, plan_reassignment};
+#[doc(hidden)]
+pub use planner::{PlanFacts, plan_with_facts};
 pub use producers::{ActiveProducer, HangingSearch, HangingTransaction};
 pub use quotas::{Quota, QuotaEntity, QuotaName};
 pub use reassignments::{CopyProgress, Election, Reassignment};
@@ -70,6 +78,8 @@ pub use transactions::{
     OPEN_TRANSACTION_STATES, TransactionDescription, TransactionList, TransactionListing,
 };
 pub use users::ScramUser;
+#[doc(hidden)]
+pub use voters::{QuorumNode, QuorumNodes};
 
 use crate::cluster::ClusterConfig;
 use crate::endpoint::Endpoint;

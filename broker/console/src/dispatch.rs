@@ -84,6 +84,7 @@ impl Frontend for Console {
 fn routes() -> Router {
     let wrong_method = async || PageError::new(StatusCode::METHOD_NOT_ALLOWED, "This address is not a page.");
     overview::routes()
+        .merge(crate::balance::routes())
         .merge(crate::brokers::routes())
         .merge(crate::diagnosis::routes())
         .merge(crate::groups::routes())

@@ -13,6 +13,7 @@
 //! | all others | the pages, with their HTML in `templates/` |
 
 mod assets;
+mod balance;
 mod brokers;
 mod context;
 mod cookie;

@@ -43,6 +43,13 @@ pub(crate) async fn optional<T>(
     in_time(cx, call).await?.ok()
 }
 
+/// The result of CPU-bound `work`, which must not delay the node's other requests.
+pub(crate) async fn compute<T: Send + 'static>(cx: &Context, work: impl FnOnce() -> T + Send + 'static) -> T {
+    let (reply, result) = tokio::sync::oneshot::channel();
+    cx.session.node().compute(Box::new(move || drop(reply.send(work())))).await;
+    result.await.expect("the work has run")
+}
+
 /// The reassignments among `topics`. There are none for a principal that may not list them.
 pub(crate) async fn moves(cx: &Context, topics: &[MetadataResponseTopic]) -> Result<Moves> {
     let mut partitions = topics.iter().flat_map(|topic| &topic.partitions);

@@ -12,6 +12,7 @@
 
 mod admin_commands;
 mod administration;
+mod balancing;
 mod cluster;
 mod commands;
 mod conformance;

@@ -9,7 +9,8 @@ use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::describe_cluster::DescribeClusterRequest;
 use protocol::messages::describe_quorum::{
-    DescribeQuorumRequest, ReplicaState, RequestedPartitionData, RequestedTopicData,
+    AnsweredPartitionData, DescribeQuorumRequest, Node, ReplicaState, RequestedPartitionData,
+    RequestedTopicData,
 };
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use protocol::messages::unregister_controller::UnregisterControllerRequest;
@@ -23,7 +24,7 @@ const METADATA_TOPIC: &str = "__cluster_metadata";
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(3);
 /// A voter counts as caught up if it was caught up within this many milliseconds. Voters fetch twice a
 /// second.
-const CAUGHT_UP_MS: i64 = 5_000;
+pub(super) const CAUGHT_UP_MS: i64 = 5_000;
 
 /// A registered broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -184,7 +185,12 @@ impl<R: Runtime> Admin<R> {
         async move { connecting.await?.into_quorum().await }
     }
 
-    async fn into_quorum(mut self) -> Result<QuorumDescription, AdminError> {
+    async fn into_quorum(self) -> Result<QuorumDescription, AdminError> {
+        Ok(quorum_description(&self.describe_quorum().await?.0))
+    }
+
+    /// The metadata partition, and the voters' listeners.
+    pub(super) async fn describe_quorum(mut self) -> Result<(AnsweredPartitionData, Vec<Node>), AdminError> {
         self.config.request_timeout = QUORUM_TIMEOUT;
         let partitions = vec![RequestedPartitionData { partition_index: 0 }];
         let topics = vec![RequestedTopicData { topic_name: METADATA_TOPIC.to_owned(), partitions }];
@@ -192,14 +198,8 @@ impl<R: Runtime> Admin<R> {
         check(response.error_code, response.error_message)?;
         let partition = response.topics.into_iter().flat_map(|topic| topic.partitions).next();
         let partition = partition.ok_or_else(AdminError::omitted)?;
-        check(partition.error_code, partition.error_message)?;
-        Ok(QuorumDescription {
-            leader: Some(partition.leader_id).filter(|leader| *leader >= 0),
-            epoch: partition.leader_epoch,
-            high_watermark: partition.high_watermark,
-            voters: partition.current_voters.iter().map(quorum_replica).collect(),
-            observers: partition.observers.iter().map(quorum_replica).collect(),
-        })
+        check(partition.error_code, partition.error_message.clone())?;
+        Ok((partition, response.nodes))
     }
 
     /// The features that the connected broker supports, sorted by name.
@@ -245,6 +245,16 @@ impl<R: Runtime> Admin<R> {
         let (response, _) = self.call_controller(&request, |response| response.error_code).await?;
         check(response.error_code, response.error_message)?;
         response.results.into_iter().try_for_each(|result| check(result.error_code, result.error_message))
+    }
+}
+
+fn quorum_description(partition: &AnsweredPartitionData) -> QuorumDescription {
+    QuorumDescription {
+        leader: Some(partition.leader_id).filter(|leader| *leader >= 0),
+        epoch: partition.leader_epoch,
+        high_watermark: partition.high_watermark,
+        voters: partition.current_voters.iter().map(quorum_replica).collect(),
+        observers: partition.observers.iter().map(quorum_replica).collect(),
     }
 }
 

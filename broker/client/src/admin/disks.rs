@@ -44,13 +44,6 @@ impl DiskState {
     }
 }
 
-/// The usable bytes that new replicas leave to the other logs, on a disk of `total` bytes: a twentieth, from
-/// 8 MiB to 10 GiB, and at most an eighth.
-#[doc(hidden)]
-pub fn copy_headroom(total: u64) -> u64 {
-    (total / 20).clamp(8 << 20, 10 << 30).min(total / 8)
-}
-
 /// What the brokers report about their disks and logs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[doc(hidden)]

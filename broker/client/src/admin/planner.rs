@@ -1,18 +1,19 @@
-//! Plans a reassignment that fills new brokers, drains brokers or balances the replica counts. It is pure.
+//! Plans an operator's reassignment, which fills new brokers, drains brokers or balances them. It is pure.
 //!
-//! The planner balances the number of replicas, and copies few of them:
-//!
-//! * A drain replaces only the replicas of the drained brokers. Each goes to the rack that has the fewest
-//!   replicas of its partition, and there to the broker with the fewest replicas.
-//! * Otherwise a replica moves only to a broker that has at least two replicas fewer, and only if its
-//!   partition stays on as many racks.
-//!
-//! It then chooses the preferred leaders of the changed partitions, which copies nothing. Fenced brokers
-//! never receive a replica, and lose one only if they are drained.
+//! The crate `balancer` has the rules. A drain moves only the replicas of the drained brokers. The other
+//! goals even out the bytes, if they are known, and then the numbers of replicas. Only the partitions that
+//! move get another preferred leader. Fenced brokers never receive a replica, and lose one only if they
+//! are drained.
 
-use super::{BrokerDescription, TopicDescription, TopicPartition};
+use super::balancing::add_log_dirs;
+use super::{BrokerDescription, LogDirDescriptions, TopicDescription, TopicPartition};
+use balancer::{
+    Broker, Cluster, Directory, DirectoryState, Goal, Intent, Partition, Presence, Replica, Role, Scope,
+    State,
+};
 use model::CollectByInsert;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// The replicas of each partition, with the preferred leader first.
 pub type Assignment = BTreeMap<TopicPartition, Vec<i32>>;
@@ -24,7 +25,7 @@ pub enum PlanGoal {
     Add(Vec<i32>),
     /// Moves all replicas off these brokers.
     Drain(Vec<i32>),
-    /// Evens out the replica counts of all live brokers.
+    /// Evens out all live brokers.
     Balance,
 }
 
@@ -55,186 +56,85 @@ pub fn assignment_of(topics: &[TopicDescription]) -> Assignment {
     partitions.collect_by_insert()
 }
 
+/// What a plan considers beside the replicas and the brokers. Each part may be missing.
+#[derive(Clone, Debug, Default)]
+#[doc(hidden)]
+pub struct PlanFacts {
+    pub directories: LogDirDescriptions,
+    /// A broker that is decommissioned or in maintenance gets no replica.
+    pub state: State,
+}
+
 /// Returns the new replicas of the partitions that must change to reach `goal`.
 pub fn plan_reassignment(
     current: &Assignment,
     brokers: &[BrokerDescription],
     goal: &PlanGoal,
 ) -> Result<Assignment, PlanError> {
-    let mut layout = Layout::new(current, brokers);
-    let live: BTreeSet<i32> =
-        brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| broker.id).collect_by_insert();
-    let named: BTreeSet<i32> = match goal {
-        PlanGoal::Add(ids) | PlanGoal::Drain(ids) => ids.iter().copied().collect_by_insert(),
-        PlanGoal::Balance => BTreeSet::new(),
+    plan_with_facts(current, brokers, &PlanFacts::default(), goal)
+}
+
+/// As [`plan_reassignment`], with the sizes of the replicas and the disks.
+#[doc(hidden)]
+pub fn plan_with_facts(
+    current: &Assignment,
+    brokers: &[BrokerDescription],
+    facts: &PlanFacts,
+    goal: &PlanGoal,
+) -> Result<Assignment, PlanError> {
+    let mut cluster = cluster_of(current, brokers, facts);
+    let (scope, named) = match goal {
+        PlanGoal::Add(ids) if ids.is_empty() => return Ok(Assignment::new()),
+        PlanGoal::Add(ids) => (Scope::ManualSpread(ids.clone()), &ids[..]),
+        PlanGoal::Drain(ids) => (Scope::ManualDrain, &ids[..]),
+        PlanGoal::Balance => (Scope::ManualSpread(Vec::new()), &[][..]),
     };
-    if let Some(id) = named.iter().find(|id| !layout.counts.contains_key(id)) {
+    if let Some(id) = named.iter().filter(|id| cluster.broker(**id).is_none()).min() {
         return Err(PlanError::UnknownBroker(*id));
     }
-    let others = &live - &named;
-    match goal {
-        PlanGoal::Add(_) => match named.difference(&live).next() {
-            Some(id) => return Err(PlanError::OfflineBroker(*id)),
-            None => layout.balance(&others, &named),
-        },
-        PlanGoal::Drain(_) => layout.drain(&named, &others)?,
-        PlanGoal::Balance => layout.balance(&live, &live),
+    for broker in cluster.brokers.iter_mut().filter(|broker| named.contains(&broker.id)) {
+        match (&scope, broker.presence) {
+            (Scope::ManualDrain, _) => broker.intent = Intent::Decommission,
+            (_, Presence::Online) => {}
+            _ => return Err(PlanError::OfflineBroker(broker.id)),
+        }
     }
-    let changed: Vec<usize> = (current.values().zip(&layout.replicas).enumerate())
-        .filter(|(_, (before, after))| after.iter().any(|id| !before.contains(id)))
-        .map(|(index, _)| index)
-        .collect();
-    layout.balance_leaders(&changed, &live);
-    Ok(changed
-        .iter()
-        .map(|index| (layout.partitions[*index].clone(), layout.replicas[*index].clone()))
-        .collect_by_insert())
+    let plan = balancer::plan(&cluster, &Goal::new(scope));
+    let name = |at: usize| TopicPartition::new(&*cluster.partitions[at].topic, cluster.partitions[at].index);
+    if let Some(at) = plan.blocked.iter().map(|blocked| blocked.partition).min() {
+        let replicas = cluster.partitions[at].replicas.len();
+        return Err(PlanError::TooFewBrokers { partition: name(at), replicas });
+    }
+    let copies = |(at, after): &(usize, Vec<i32>)| {
+        after.iter().any(|id| cluster.partitions[*at].replica(*id).is_none())
+    };
+    Ok(plan.assignment.into_iter().filter(copies).map(|(at, after)| (name(at), after)).collect_by_insert())
 }
 
-/// An assignment while the planner changes it. A partition is an index into `partitions` and `replicas`.
-struct Layout<'a> {
-    partitions: Vec<&'a TopicPartition>,
-    replicas: Vec<Vec<i32>>,
-    /// The number of replicas of each broker that is registered or has replicas.
-    counts: BTreeMap<i32, usize>,
-    racks: BTreeMap<i32, &'a str>,
-}
-
-impl<'a> Layout<'a> {
-    fn new(current: &'a Assignment, brokers: &'a [BrokerDescription]) -> Layout<'a> {
-        let mut counts: BTreeMap<i32, usize> =
-            brokers.iter().map(|broker| (broker.id, 0)).collect_by_insert();
-        for id in current.values().flatten() {
-            *counts.entry(*id).or_default() += 1;
-        }
-        Layout {
-            partitions: current.keys().collect(),
-            replicas: current.values().cloned().collect(),
-            counts,
-            racks: brokers
-                .iter()
-                .filter_map(|broker| Some((broker.id, broker.rack.as_deref()?)))
-                .collect_by_insert(),
-        }
+fn cluster_of(current: &Assignment, brokers: &[BrokerDescription], facts: &PlanFacts) -> Cluster {
+    let broker = |it: &BrokerDescription| {
+        let presence = if it.is_fenced { Presence::Offline } else { Presence::Online };
+        // Neither kind of request makes this plan move the broker's replicas.
+        let intent =
+            if facts.state.intent(it.id) == Intent::Serve { Intent::Serve } else { Intent::Maintenance };
+        Broker { intent, ..Broker::new(it.id, it.rack.clone(), presence) }
+    };
+    let partition = |(at, ids): (&TopicPartition, &Vec<i32>)| Partition {
+        topic: Arc::from(at.topic.as_str()),
+        index: at.partition,
+        replicas: ids.iter().map(|id| Replica::new(*id, Role::Stays, true)).collect(),
+        leader: ids.first().copied(),
+        min_isr: 1,
+        is_excluded: false,
+        has_own_move: false,
+    };
+    let partitions = current.iter().map(partition).collect();
+    let mut cluster = Cluster::new(brokers.iter().map(broker).collect(), partitions, Presence::Offline);
+    add_log_dirs(&mut cluster, &facts.directories);
+    for broker in cluster.brokers.iter_mut().filter(|broker| broker.directories.is_empty()) {
+        broker.directories.push(Directory::new(String::new(), DirectoryState::Open, None));
     }
-
-    fn drain(&mut self, drained: &BTreeSet<i32>, targets: &BTreeSet<i32>) -> Result<(), PlanError> {
-        for partition in 0..self.partitions.len() {
-            let leaving: Vec<i32> =
-                self.replicas[partition].iter().copied().filter(|id| drained.contains(id)).collect();
-            for source in leaving {
-                let replicas = &self.replicas[partition];
-                let staying: Vec<i32> = replicas.iter().copied().filter(|id| !drained.contains(id)).collect();
-                let free = targets.iter().copied().filter(|id| !replicas.contains(id));
-                let target = free.min_by_key(|id| (self.in_rack_of(*id, &staying), self.counts[id]));
-                let target = target.ok_or_else(|| PlanError::TooFewBrokers {
-                    partition: self.partitions[partition].clone(),
-                    replicas: replicas.len(),
-                })?;
-                self.move_replica(partition, source, target);
-            }
-        }
-        Ok(())
-    }
-
-    /// Moves replicas from the fullest sources to the emptiest targets until no move narrows a gap.
-    fn balance(&mut self, sources: &BTreeSet<i32>, targets: &BTreeSet<i32>) {
-        // A move can allow another that an earlier pass has ruled out. Each move lowers the sum of the
-        // squared counts, so the loop ends.
-        while self.balance_once(sources, targets) {}
-    }
-
-    /// Considers each replica at most once for each target. Returns whether it moved any.
-    fn balance_once(&mut self, sources: &BTreeSet<i32>, targets: &BTreeSet<i32>) -> bool {
-        let candidates: BTreeMap<i32, Vec<usize>> =
-            sources.iter().map(|id| (*id, self.move_order(*id))).collect_by_insert();
-        // For each target and source, the candidates that the pass has not yet considered.
-        let mut pairs: BTreeMap<i32, BTreeMap<i32, &[usize]>> = BTreeMap::new();
-        for target in targets {
-            let others = candidates.iter().filter(|(source, _)| *source != target);
-            pairs.insert(
-                *target,
-                others.map(|(source, order)| (*source, order.as_slice())).collect_by_insert(),
-            );
-        }
-        let mut has_moved = false;
-        while let Some(target) = pairs.keys().copied().min_by_key(|id| self.counts[id]) {
-            let remaining = pairs.get_mut(&target).expect("the target is a key");
-            let fullest = remaining.keys().copied().max_by_key(|id| self.counts[id]);
-            let Some(source) = fullest.filter(|id| self.counts[id] >= self.counts[&target] + 2) else {
-                pairs.remove(&target);
-                continue;
-            };
-            let order = remaining[&source];
-            match order.iter().position(|partition| self.can_move(*partition, source, target)) {
-                Some(position) => {
-                    remaining.insert(source, &order[position + 1..]);
-                    self.move_replica(order[position], source, target);
-                    has_moved = true;
-                }
-                None => drop(remaining.remove(&source)),
-            }
-        }
-        has_moved
-    }
-
-    /// A broker's partitions, ordered so that each prefix has about the same fraction of every topic. Thus a
-    /// new broker receives a part of each topic, and not a few whole topics.
-    fn move_order(&self, broker: i32) -> Vec<usize> {
-        let local: Vec<usize> =
-            (0..self.partitions.len()).filter(|at| self.replicas[*at].contains(&broker)).collect();
-        let mut ranked = Vec::new();
-        for topic in local.chunk_by(|a, b| self.partitions[*a].topic == self.partitions[*b].topic) {
-            let fraction = |rank: usize| ((2 * rank as u64 + 1) << 20) / topic.len() as u64;
-            ranked.extend(topic.iter().enumerate().map(|(rank, partition)| (fraction(rank), *partition)));
-        }
-        ranked.sort_unstable();
-        ranked.into_iter().map(|(_, partition)| partition).collect()
-    }
-
-    fn can_move(&self, partition: usize, source: i32, target: i32) -> bool {
-        let replicas = &self.replicas[partition];
-        if !replicas.contains(&source) || replicas.contains(&target) {
-            return false;
-        }
-        let staying: Vec<i32> = replicas.iter().copied().filter(|id| *id != source).collect();
-        self.in_rack_of(target, &staying) <= self.in_rack_of(source, &staying)
-    }
-
-    /// How many of `replicas` are in a broker's rack. A broker without a rack shares none.
-    fn in_rack_of(&self, broker: i32, replicas: &[i32]) -> usize {
-        let Some(rack) = self.racks.get(&broker) else { return 0 };
-        replicas.iter().filter(|id| self.racks.get(id) == Some(rack)).count()
-    }
-
-    fn move_replica(&mut self, partition: usize, source: i32, target: i32) {
-        let replica = self.replicas[partition].iter_mut().find(|id| **id == source);
-        *replica.expect("the source has a replica") = target;
-        *self.counts.entry(source).or_default() -= 1;
-        *self.counts.entry(target).or_default() += 1;
-    }
-
-    /// Reorders the replicas of `changed` while that evens out the numbers of preferred leaders.
-    fn balance_leaders(&mut self, changed: &[usize], live: &BTreeSet<i32>) {
-        let mut led: BTreeMap<i32, usize> = self.counts.keys().map(|id| (*id, 0)).collect_by_insert();
-        for leader in self.replicas.iter().filter_map(|replicas| replicas.first()) {
-            *led.entry(*leader).or_default() += 1;
-        }
-        let mut has_changed = true;
-        while std::mem::take(&mut has_changed) {
-            for partition in changed {
-                let replicas = &mut self.replicas[*partition];
-                let eligible = (0..replicas.len()).filter(|position| live.contains(&replicas[*position]));
-                let Some(best) = eligible.min_by_key(|position| led[&replicas[*position]]) else { continue };
-                if led[&replicas[0]] >= led[&replicas[best]] + 2 {
-                    *led.entry(replicas[0]).or_default() -= 1;
-                    *led.entry(replicas[best]).or_default() += 1;
-                    replicas.swap(0, best);
-                    has_changed = true;
-                }
-            }
-        }
-    }
+    cluster
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use super::*;
 use proptest::prelude::*;
+use std::collections::BTreeSet;
 
 fn broker(id: i32, rack: Option<u8>, is_fenced: bool) -> BrokerDescription {
     BrokerDescription { id, endpoint: None, rack: rack.map(|rack| format!("rack-{rack}")), is_fenced }

@@ -4,7 +4,7 @@ use super::plan_form::{self, Goal, Move, PlanForm};
 use super::{LIST, PLAN};
 use crate::partial::{self, SessionAdmin};
 use crate::prelude::*;
-use client::admin::{AdminError, Assignment, TopicDescription, TopicPartition, assignment_of};
+use client::admin::{AdminError, Assignment, PlanFacts, TopicDescription, TopicPartition, assignment_of};
 use futures_util::future::join;
 use model::CollectByInsert;
 use std::collections::BTreeMap;
@@ -67,12 +67,16 @@ pub(super) async fn preview(cx: Context, paging: Paging, Query(form): Query<Plan
 
 async fn plan(cx: &Context, form: &PlanForm, paging: &Paging) -> Result<Preview> {
     let (mut admin, mut other) = (partial::admin(cx).await?, partial::admin(cx).await?);
-    let (current, sizes) =
-        join(settled_assignment(&mut admin, &form.topics()), partial::optional(cx, sizes(&mut other))).await;
-    let mut moves = form.plan(&current?, &admin.brokers().await?).map_err(PageError::bad_request)?;
+    let facts = partial::optional(cx, async { Ok::<_, AdminError>(other.plan_facts().await) });
+    let (current, facts) = join(settled_assignment(&mut admin, &form.topics()), facts).await;
+    let (form, current, brokers, facts) =
+        (form.clone(), current?, admin.brokers().await?, facts.unwrap_or_default());
+    let (moves, sizes) =
+        partial::compute(cx, move || (form.plan(&current, &brokers, &facts), sizes(facts))).await;
+    let mut moves = moves.map_err(PageError::bad_request)?;
     let postponed = moves.len().saturating_sub(MOVES_MAX);
     moves.truncate(MOVES_MAX);
-    let (encoded, sizes) = (plan_form::encode(&moves), sizes.unwrap_or_default());
+    let encoded = plan_form::encode(&moves);
     let sized = moves.into_iter().map(|planned| {
         let bytes = sizes.get(&planned.partition).map(|size| size * planned.copies());
         (planned, bytes)
@@ -104,14 +108,14 @@ async fn settled_assignment(admin: &mut SessionAdmin, names: &[String]) -> Resul
 }
 
 /// The size of each partition's largest replica.
-async fn sizes(admin: &mut SessionAdmin) -> Result<BTreeMap<TopicPartition, u64>, AdminError> {
+fn sizes(facts: PlanFacts) -> BTreeMap<TopicPartition, u64> {
     let mut sizes = BTreeMap::new();
-    let directories = admin.log_dirs(None).await?.into_values().flatten().flatten();
+    let directories = facts.directories.into_values().flatten().flatten();
     for log in directories.flat_map(|directory| directory.replicas) {
         let size = sizes.entry(log.partition).or_default();
         *size = log.bytes.max(*size);
     }
-    Ok(sizes)
+    sizes
 }
 
 pub(super) async fn start(cx: Context, Form(form): Form<Previewed>) -> Result<Redirect> {

@@ -1,11 +1,11 @@
 //! Reads the form of a reassignment, and carries the previewed plan to the request that starts it.
 
-use client::admin::{Assignment, BrokerDescription, PlanGoal, TopicPartition, plan_reassignment};
+use client::admin::{Assignment, BrokerDescription, PlanFacts, PlanGoal, TopicPartition, plan_with_facts};
 use serde::Deserialize;
 use std::collections::BTreeSet;
 
 /// The form as the user has filled it in.
-#[derive(Default, Deserialize)]
+#[derive(Clone, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct PlanForm {
     pub goal: Goal,
@@ -44,10 +44,15 @@ impl PlanForm {
     }
 
     /// The changes that reach the form's goal. `current` has the partitions of the form's topics.
-    pub fn plan(&self, current: &Assignment, brokers: &[BrokerDescription]) -> Result<Vec<Move>, String> {
+    pub fn plan(
+        &self,
+        current: &Assignment,
+        brokers: &[BrokerDescription],
+        facts: &PlanFacts,
+    ) -> Result<Vec<Move>, String> {
         let named = || ids(&self.brokers).ok_or("Enter different broker IDs, such as 1, 2, 3.");
         let planned = |goal| {
-            plan_reassignment(current, brokers, &goal).map_err(|why| format!("There is no plan: {why}."))
+            plan_with_facts(current, brokers, facts, &goal).map_err(|why| format!("There is no plan: {why}."))
         };
         let plan = match self.goal {
             Goal::Balance => planned(PlanGoal::Balance)?,

@@ -7,7 +7,11 @@ fn plan(goal: Goal, brokers: &str, topics: &str, partition: &str) -> Result<Vec<
     let [brokers, topics, partition] = [brokers, topics, partition].map(str::to_owned);
     let cluster = [1, 2, 3].map(|id| BrokerDescription { id, endpoint: None, rack: None, is_fenced: false });
     let current = Assignment::from([(TopicPartition::new("a.b", 0), vec![1, 2])]);
-    PlanForm { goal, brokers, topics, partition, preview: true }.plan(&current, &cluster)
+    PlanForm { goal, brokers, topics, partition, preview: true }.plan(
+        &current,
+        &cluster,
+        &PlanFacts::default(),
+    )
 }
 
 #[test]

@@ -11,6 +11,7 @@ pub(super) const NAVIGATION: &[Entry] = &[
     Entry::new(Section::Data, "Transactions", "transactions", "/console/transactions"),
     Entry::new(Section::Cluster, "Brokers", "brokers", "/console/brokers"),
     Entry::new(Section::Cluster, "Quorum", "quorum", "/console/quorum"),
+    Entry::new(Section::Cluster, "Balance", "balance", "/console/balance"),
     Entry::new(Section::Cluster, "Reassignments", "reassignments", "/console/reassignments"),
     Entry::new(Section::Cluster, "Connections", "connections", "/console/connections"),
     Entry::new(Section::Cluster, "Timeline", "timeline", "/console/timeline"),

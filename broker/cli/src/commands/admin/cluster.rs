@@ -1,15 +1,20 @@
-//! `tidemark cluster`: brokers, log directories, the controller quorum, feature levels and leader elections.
+//! `tidemark cluster`: brokers, their balance, the controller quorum, feature levels and leader elections.
 
+use super::balancing::decommission::{self, Decommission};
+use super::balancing::maintenance::{self, Maintenance};
+use super::balancing::{Action, balance};
 use super::report::{
     Output, Report, Table, count, format_duration, optional, partition_json, split_failures,
     waiting_for_brokers,
 };
 use super::selection::{SELECTION, parse_selection};
-use super::{directories, status};
+use super::{directories, status, voters};
 use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap};
 use crate::exit::Exit;
+use crate::output::eprintln_escaped;
 use clap::{Args, Subcommand, value_parser};
+use client::Endpoint;
 use client::admin::{Admin, BrokerDescription, Election, Feature, TopicSelection};
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
@@ -42,6 +47,30 @@ pub enum Command {
         /// Show the replicas of this topic.
         #[arg(long, value_name = "NAME")]
         topic: Option<String>,
+    },
+    /// Preview the moves that repair and balance the cluster, or make them.
+    Balance(Action),
+    /// Move all replicas off brokers, and take them out of the controller quorum and the cluster.
+    Decommission(Decommission),
+    /// Check that a broker can stop, and move its leaders away. With --end, wait for it and move them back.
+    Maintenance(Maintenance),
+    /// List the voters and the observers of the controller quorum, with their directory IDs.
+    Voters,
+    /// Make a running controller a voter. If its disk was replaced, its earlier voter is removed first.
+    AddVoter {
+        /// The controller's node ID.
+        #[arg(value_parser = value_parser!(i32).range(0..))]
+        id: i32,
+        /// Its controller listener. Defaults to the one that it has registered.
+        /// A Kafka leader needs this option.
+        #[arg(long, value_name = "HOST:PORT")]
+        address: Option<Endpoint>,
+    },
+    /// Remove a voter from the controller quorum, if a majority of the others runs.
+    RemoveVoter {
+        /// The voter's node ID.
+        #[arg(value_parser = value_parser!(i32).range(0..))]
+        id: i32,
     },
     /// Show the active controller, and how far each node has replicated the metadata log.
     Quorum,
@@ -99,10 +128,32 @@ pub fn run(arguments: &Arguments, options: &Cluster) -> Result<(), Exit> {
             return status::status(rt, target, options.output).await;
         }
         let admin = &mut target.connect(&rt).await?;
+        // These show their own progress.
+        match command {
+            Command::Balance(action) => {
+                return options.output.print(balance::run(&rt, admin, *action).await?);
+            }
+            Command::Decommission(own) => {
+                return options.output.print(decommission::run(&rt, admin, own).await?);
+            }
+            Command::Maintenance(own) => {
+                return options.output.print(maintenance::run(&rt, admin, own).await?);
+            }
+            Command::AddVoter { id, address } => {
+                return options.output.print(voters::add(&rt, admin, *id, address.as_ref()).await?);
+            }
+            _ => {}
+        }
         let running = async {
             match command {
                 Command::Brokers => brokers(admin).await,
-                Command::Health => unreachable!("handled above"),
+                Command::Health
+                | Command::Balance(_)
+                | Command::Decommission(_)
+                | Command::Maintenance(_)
+                | Command::AddVoter { .. } => unreachable!("handled above"),
+                Command::Voters => voters::list(admin).await,
+                Command::RemoveVoter { id } => voters::remove(admin, *id).await,
                 Command::LogDirs { topic } => directories::list(admin, topic.as_deref()).await,
                 Command::Quorum => quorum(admin).await,
                 Command::Features => features(admin).await,
@@ -215,7 +266,7 @@ async fn unregister(admin: &mut Admin<TokioRuntime>, id: i32, force: bool) -> Re
             topics.iter().flat_map(|topic| &topic.partitions).filter(|at| at.replicas.contains(&id)).count();
         if replicas > 0 {
             return Err(Exit::Client(format!(
-                "broker {id} has {}: drain it with `tidemark reassign plan --drain-broker {id}`, or add --force",
+                "broker {id} has {}: drain it with `tidemark cluster decommission {id}`, or add --force",
                 count(replicas, "replica")
             )));
         }
@@ -224,6 +275,9 @@ async fn unregister(admin: &mut Admin<TokioRuntime>, id: i32, force: bool) -> Re
         }
     }
     admin.unregister_broker(id).await?;
+    if admin.quorum().await.is_ok_and(|quorum| quorum.voters.iter().any(|voter| voter.id == id)) {
+        eprintln_escaped!("node {id} is still a voter: remove it with `tidemark cluster remove-voter {id}`");
+    }
     Ok(Report::lines([format!("unregistered broker {id}")], json!({"unregistered": id})))
 }
 
@@ -234,7 +288,7 @@ async fn unregister_controller(
 ) -> Result<Report, Exit> {
     if !force && admin.quorum().await?.voters.iter().any(|voter| voter.id == id) {
         return Err(Exit::Client(format!(
-            "controller {id} is a voter: remove it from the quorum first, or add --force"
+            "controller {id} is a voter: remove it with `tidemark cluster remove-voter {id}`, or add --force"
         )));
     }
     admin.unregister_controller(id).await?;

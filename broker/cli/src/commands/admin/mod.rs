@@ -1,10 +1,12 @@
 //! The commands that describe and administer a running cluster. They share `report` and `selection`.
 
 pub(crate) mod acls;
+mod balancing;
 pub(crate) mod cluster;
 pub(crate) mod configs;
 mod directories;
 pub(crate) mod groups;
+mod progress_bar;
 pub(crate) mod quotas;
 pub(crate) mod reassign;
 pub(super) mod report;
@@ -14,3 +16,4 @@ pub(crate) mod status;
 pub(crate) mod topics;
 pub(crate) mod transactions;
 pub(crate) mod users;
+mod voters;

@@ -17,7 +17,7 @@ use crate::units;
 use clap::{Args, Subcommand};
 use client::admin::{
     Admin, Assignment, DirectoryMove, PlanGoal, Reassignment, ReplacedRates, TopicPartition, TopicSelection,
-    assignment_of, plan_reassignment,
+    assignment_of, plan_with_facts,
 };
 use file::Plan;
 use model::CollectByInsert;
@@ -96,7 +96,7 @@ pub struct Goal {
     /// Move all replicas off these brokers.
     #[arg(long, value_name = "ID,…", value_delimiter = ',')]
     drain_broker: Vec<i32>,
-    /// Even out the numbers of replicas of all live brokers.
+    /// Even out the bytes and the numbers of replicas of all live brokers.
     #[arg(long)]
     balance: bool,
 }
@@ -209,9 +209,17 @@ async fn generate(
         Goal { add_broker, .. } if !add_broker.is_empty() => PlanGoal::Add(add_broker.clone()),
         Goal { drain_broker, .. } => PlanGoal::Drain(drain_broker.clone()),
     };
-    let brokers = admin.brokers().await?;
-    let plan =
-        plan_reassignment(&current, &brokers, &goal).map_err(|error| Exit::Client(error.to_string()))?;
+    let (brokers, facts) = (admin.brokers().await?, admin.plan_facts().await);
+    for broker in
+        brokers.iter().filter(|it| !it.is_fenced && !matches!(facts.directories.get(&it.id), Some(Ok(_))))
+    {
+        eprintln_escaped!(
+            "broker {} has not described its log directories, so the plan lacks its sizes",
+            broker.id
+        );
+    }
+    let plan = plan_with_facts(&current, &brokers, &facts, &goal)
+        .map_err(|error| Exit::Client(error.to_string()))?;
 
     let mut counts: BTreeMap<i32, [usize; 2]> =
         brokers.iter().map(|broker| (broker.id, [0, 0])).collect_by_insert();

@@ -1,34 +1,30 @@
-//! Follows reassignments until they complete, with a progress bar on a terminal and occasional lines
-//! elsewhere.
+//! Follows reassignments until they complete.
 
 use super::blockers::Watch;
 use super::directory_moves::brokers_of;
 use super::directory_plan::{find, locate, of_broker};
 use super::{assignment_json, topics_of};
 use crate::commands::admin::directories::move_blocker;
-use crate::commands::admin::report::{Report, comma_list, count, format_duration, format_size};
+use crate::commands::admin::progress_bar::{ProgressBar, Totals};
+use crate::commands::admin::report::{Report, comma_list, count};
 use crate::exit::Exit;
-use crate::output::eprintln_escaped;
 use client::admin::{
     Admin, AdminError, Assignment, CopyProgress, DirectoryAssignment, DirectoryMove, LogDirDescriptions,
     Reassignment, TopicPartition, assignment_of,
 };
 use model::CollectByInsert;
-use model::time::{Duration, Instant};
+use model::time::Duration;
 use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, IsTerminal};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The time between two progress lines if standard error is not a terminal.
-const LINE_INTERVAL: Duration = Duration::from_secs(10);
 /// The time that a broker's metadata may take to show a change that the controller has made.
 const METADATA_DELAY_MAX: Duration = Duration::from_secs(3);
 /// The time for which the command reconnects if its broker fails.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(60);
-const BAR_WIDTH: usize = 20;
+const HINT: &str = "after Ctrl-C the reassignments continue; resume with `tidemark reassign wait`";
 
 /// The state of a plan.
 struct Progress {
@@ -46,7 +42,7 @@ pub async fn follow(
     mut plan: Assignment,
 ) -> Result<Report, Exit> {
     let mut progress = Progress { partitions: plan.len(), running: 0, copies: BTreeMap::new() };
-    let (mut display, mut watch) = (Display::new(rt.now()), Watch::default());
+    let (mut display, mut watch) = (ProgressBar::new(rt.now(), HINT), Watch::default());
     let (mut last_response, mut last_running) = (rt.now(), rt.now());
     let actual = loop {
         match poll(admin, &plan, &mut progress).await {
@@ -55,7 +51,7 @@ pub async fn follow(
                 // The next poll reports a failed connection.
                 let causes = watch.new_causes(rt.now(), admin, &running).await.unwrap_or_default();
                 causes.iter().for_each(|cause| display.notice(cause));
-                display.show(&progress, rt.now());
+                display.show(&progress.totals(), rt.now());
             }
             Ok(Polled::Ended(actual)) => {
                 last_response = rt.now();
@@ -106,7 +102,7 @@ pub async fn follow_directories(
     let brokers = brokers_of(plan);
     let partitions: BTreeSet<&TopicPartition> = plan.keys().map(|(at, _)| at).collect_by_insert();
     let mut progress = Progress { partitions: partitions.len(), running: 0, copies: BTreeMap::new() };
-    let (mut display, mut noticed) = (Display::new(rt.now()), BTreeSet::new());
+    let (mut display, mut noticed) = (ProgressBar::new(rt.now(), HINT), BTreeSet::new());
     let (mut last_response, mut last_running) = (rt.now(), rt.now());
     let mut seen = BTreeMap::new();
     let all = loop {
@@ -138,7 +134,7 @@ pub async fn follow_directories(
                 running.iter().filter_map(move_blocker).filter(|cause| noticed.insert(cause.clone()));
             causes.for_each(|cause| display.notice(&cause));
             progress.update_moves(&mut seen, &running);
-            display.show(&progress, rt.now());
+            display.show(&progress.totals(), rt.now());
         }
         rt.sleep_until(rt.now() + POLL_INTERVAL).await;
     };
@@ -212,76 +208,13 @@ impl Progress {
         }
     }
 
-    fn copied_bytes(&self) -> u64 {
-        self.copies.values().map(|copy| copy.copied_bytes).sum()
-    }
-
-    /// One line that fits in 80 columns. `bytes_per_second` is 0 if it is unknown.
-    fn line(&self, bytes_per_second: f64) -> String {
-        let (copied, total) =
-            (self.copied_bytes(), self.copies.values().map(|copy| copy.total_bytes).sum::<u64>());
-        let (complete, partitions) = (self.partitions - self.running, self.partitions);
-        let fraction =
-            if total > 0 { copied as f64 / total as f64 } else { complete as f64 / partitions as f64 };
-        let bar = "#".repeat((fraction * BAR_WIDTH as f64) as usize);
-        let percent = ((fraction * 100.0) as u32).min(99);
-        let mut line = format!(
-            "[{bar:-<BAR_WIDTH$}] {percent}% of {}, {complete}/{partitions} partitions",
-            format_size(total)
-        );
-        if bytes_per_second > 0.0 && copied < total {
-            line += &format!(
-                ", {} left",
-                format_duration(((total - copied) as f64 / bytes_per_second * 1e3) as u64)
-            );
-        }
-        line
-    }
-}
-
-/// Writes progress to standard error. Dropping it erases the bar.
-struct Display {
-    is_terminal: bool,
-    next_line: Instant,
-    /// The time and the copied bytes at the first update.
-    first: Option<(Instant, u64)>,
-}
-
-impl Display {
-    fn new(now: Instant) -> Display {
-        Display { is_terminal: io::stderr().is_terminal(), next_line: now, first: None }
-    }
-
-    /// Prints a line that stays above the bar.
-    fn notice(&self, line: &str) {
-        if self.is_terminal {
-            eprint!("\r\x1b[K");
-        }
-        eprintln_escaped!("{line}");
-    }
-
-    fn show(&mut self, progress: &Progress, now: Instant) {
-        if self.first.is_none() && self.is_terminal {
-            eprintln_escaped!(
-                "after Ctrl-C the reassignments continue; resume with `tidemark reassign wait`"
-            );
-        }
-        let (since, copied_then) = *self.first.get_or_insert((now, progress.copied_bytes()));
-        let seconds = (now - since).as_secs_f64().max(POLL_INTERVAL.as_secs_f64());
-        let line = progress.line(progress.copied_bytes().saturating_sub(copied_then) as f64 / seconds);
-        if self.is_terminal {
-            eprint!("\r{line}\x1b[K");
-        } else if now >= self.next_line {
-            eprintln!("{line}");
-            self.next_line = now + LINE_INTERVAL;
-        }
-    }
-}
-
-impl Drop for Display {
-    fn drop(&mut self) {
-        if self.is_terminal && self.first.is_some() {
-            eprint!("\r\x1b[K");
+    fn totals(&self) -> Totals {
+        Totals {
+            copied_bytes: self.copies.values().map(|copy| copy.copied_bytes).sum(),
+            bytes: self.copies.values().map(|copy| copy.total_bytes).sum(),
+            complete: self.partitions - self.running,
+            count: self.partitions,
+            unit: "partitions",
         }
     }
 }

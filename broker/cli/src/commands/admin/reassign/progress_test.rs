@@ -7,7 +7,7 @@ fn bar_shows_bytes_or_else_partitions_and_never_all_while_running() {
     let progress = |copied_bytes, total_bytes| {
         let copies =
             BTreeMap::from([(TopicPartition::new("t", 0), CopyProgress { copied_bytes, total_bytes })]);
-        Progress { partitions: 4, running: 1, copies }
+        Progress { partitions: 4, running: 1, copies }.totals()
     };
     assert_eq!(
         progress(1_000, 4_000).line(100.0),

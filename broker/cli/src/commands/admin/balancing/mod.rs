@@ -1,0 +1,63 @@
+//! `tidemark cluster balance`, `decommission` and `maintenance`.
+//!
+//! Each previews the balancer's own plan. With `--execute` it stores a request in the cluster's configs, and
+//! then only watches. The active controller does the work, so it continues after Ctrl-C.
+
+pub mod balance;
+pub mod decommission;
+mod follow;
+pub mod maintenance;
+mod preview;
+
+use crate::exit::Exit;
+use clap::Args;
+use client::admin::{Admin, BalanceView};
+use runtime_tokio::TokioRuntime;
+
+/// What to do instead of a preview.
+#[derive(Clone, Copy, Debug, Args)]
+pub struct Action {
+    /// Begin, and show the progress. Without this option, the command changes nothing.
+    #[arg(long)]
+    execute: bool,
+    /// Withdraw the request.
+    #[arg(long, conflicts_with = "execute", visible_alias = "end")]
+    cancel: bool,
+    /// Return once the cluster has the request.
+    #[arg(long)]
+    no_wait: bool,
+}
+
+/// The view for a command that needs the controller's balancer.
+async fn view_with_balancer(admin: &mut Admin<TokioRuntime>) -> Result<BalanceView, Exit> {
+    let view = admin.balance_view().await?;
+    if view.has_balancer {
+        return Ok(view);
+    }
+    Err(Exit::Client(NO_BALANCER.to_owned()))
+}
+
+const NO_BALANCER: &str = "this cluster has no balancer: move its replicas with `tidemark reassign`";
+
+fn check_brokers(view: &BalanceView, ids: &[i32]) -> Result<(), Exit> {
+    match ids.iter().find(|id| view.cluster.broker(**id).is_none()) {
+        Some(id) => Err(Exit::Client(format!("broker {id} is not registered and has no replicas"))),
+        None => Ok(()),
+    }
+}
+
+/// An obstacle if the checks could not see all partitions.
+fn hidden_topics(view: &BalanceView) -> Option<String> {
+    let topics = super::report::count(view.hidden_topics, "topic");
+    (view.hidden_topics > 0)
+        .then(|| format!("{topics} cannot be checked without Describe and DescribeConfigs on them"))
+}
+
+/// The error for a request that these obstacles prevent.
+fn refusal(what: &str, obstacles: &[String]) -> Exit {
+    let more = match obstacles.len() {
+        0 | 1 => String::new(),
+        all => format!(" (and {} more, which the preview lists)", all - 1),
+    };
+    Exit::Client(format!("{what}: {}{more}. Nothing was changed; --force overrides this check", obstacles[0]))
+}

@@ -1,0 +1,106 @@
+//! `tidemark cluster voters`, `add-voter` and `remove-voter`.
+
+use super::report::{Report, Table, optional};
+use crate::exit::Exit;
+use crate::output::eprintln_escaped;
+use client::Endpoint;
+use client::admin::{Admin, QuorumNode, QuorumNodes};
+use model::time::Duration;
+use runtime::Runtime;
+use runtime_tokio::TokioRuntime;
+use serde_json::json;
+
+/// The time that a controller which has just started gets to fetch the metadata log.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+pub const STATIC_QUORUM: &str = "the voters of a static quorum cannot change: make it dynamic with `tidemark \
+    cluster set-feature kraft.version 1`, and replace controller.quorum.voters with \
+    controller.quorum.bootstrap.servers on each node";
+
+pub async fn describe(admin: &mut Admin<TokioRuntime>) -> Result<QuorumNodes, Exit> {
+    admin.quorum_nodes().await.map_err(|error| match error.is_denied() {
+        true => Exit::from(error),
+        false => Exit::Client(format!("no active controller responded: {error}")),
+    })
+}
+
+pub async fn list(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
+    let quorum = describe(admin).await?;
+    let voters =
+        quorum.voters.iter().map(|it| (it, if quorum.leader == Some(it.id) { "leader" } else { "follower" }));
+    let mut table = Table::new(["NODE", "ROLE", "STATE", "ADDRESS", "DIRECTORY-ID"]);
+    let mut objects = Vec::new();
+    for (node, role) in voters.chain(quorum.observers.iter().map(|node| (node, "observer"))) {
+        let (address, directory) =
+            (node.address.as_ref().map(ToString::to_string), node.directory.map(|it| it.to_string()));
+        let state = if node.is_caught_up { "caught-up" } else { "behind" };
+        table.row([&node.id, &role, &state, &optional(address.as_ref()), &optional(directory.as_ref())]);
+        objects.push(json!({
+            "node": node.id, "role": role, "caught_up": node.is_caught_up, "address": address,
+            "directory_id": directory,
+        }));
+    }
+    let kind = if quorum.is_dynamic() { "dynamic" } else { "static" };
+    let text = format!("{kind} quorum\n\n{}", table.render());
+    Ok(Report::new(text, json!({"dynamic": quorum.is_dynamic(), "nodes": objects})))
+}
+
+/// If the node is a voter with another directory ID, its disk was replaced, and that voter is removed first.
+pub async fn add(
+    rt: &TokioRuntime,
+    admin: &mut Admin<TokioRuntime>,
+    id: i32,
+    address: Option<&Endpoint>,
+) -> Result<Report, Exit> {
+    let (deadline, mut has_waited) = (rt.now() + CATCH_UP_TIMEOUT, false);
+    let report = |line: String, is_new: bool| Report::lines([line], json!({"voter": id, "added": is_new}));
+    let (quorum, node) = loop {
+        let quorum = describe(admin).await?;
+        if !quorum.is_dynamic() {
+            return Err(Exit::Client(STATIC_QUORUM.to_owned()));
+        }
+        let observer = quorum.observers.iter().find(|node| node.id == id && node.is_caught_up).cloned();
+        match (quorum.voter(id).is_some_and(|voter| voter.is_caught_up), observer) {
+            (true, None) => return Ok(report(format!("node {id} is already a voter"), false)),
+            (false, Some(node)) => break (quorum, node),
+            (true, Some(_)) if rt.now() >= deadline => {
+                return Err(Exit::Client(format!("two nodes run with the ID {id}: stop one of them")));
+            }
+            _ if rt.now() >= deadline => {
+                return Err(Exit::Client(format!(
+                    "node {id} has not caught up with the metadata log: format it with --no-initial-controllers, \
+                     give it the controller role, and start it"
+                )));
+            }
+            _ if !std::mem::replace(&mut has_waited, true) => {
+                eprintln_escaped!("waiting for node {id} to catch up")
+            }
+            _ => {}
+        }
+        rt.sleep_until(rt.now() + POLL_INTERVAL).await;
+    };
+    if let Some(old) = quorum.voter(id) {
+        check_removal(&quorum, &[id])?;
+        admin.remove_voter(old).await?;
+        eprintln_escaped!("removed the voter with the earlier directory ID {}", optional(old.directory));
+    }
+    admin.add_voter(&QuorumNode { address: address.cloned(), ..node }, &quorum.listener).await?;
+    Ok(report(format!("node {id} is now a voter"), true))
+}
+
+pub async fn remove(admin: &mut Admin<TokioRuntime>, id: i32) -> Result<Report, Exit> {
+    let quorum = describe(admin).await?;
+    let voter = quorum.voter(id).ok_or_else(|| Exit::Client(format!("node {id} is not a voter")))?;
+    check_removal(&quorum, &[id])?;
+    admin.remove_voter(voter).await?;
+    Ok(Report::lines([format!("node {id} is no longer a voter")], json!({"removed": id})))
+}
+
+/// Fails unless the voters among `ids` can leave the quorum.
+pub fn check_removal(quorum: &QuorumNodes, ids: &[i32]) -> Result<(), Exit> {
+    let Some(voter) = ids.iter().find(|id| quorum.voter(**id).is_some()) else { return Ok(()) };
+    let obstacle =
+        if quorum.is_dynamic() { quorum.lacks_majority(&[], ids) } else { Some(STATIC_QUORUM.to_owned()) };
+    obstacle.map_or(Ok(()), |why| Err(Exit::Client(format!("node {voter} is a voter, and {why}"))))
+}

@@ -1,0 +1,261 @@
+"""A secured cluster grows, restarts node by node, replaces a voter, shrinks and loses a broker, under librdkafka's
+producers with acks=all and acks=1. Each step takes one command or none. A consumer then checks every record.
+
+usage: cluster_life.py BINARY DIRECTORY PORT…     (two ports for each of the six nodes)
+"""
+
+import json
+import subprocess
+import sys
+import threading
+import time
+from pathlib import Path
+
+import librdkafka
+from confluent_kafka import Producer
+
+TIMEOUT_S = 120
+PARTITIONS = 12
+NODES = range(1, 7)
+FIRST_VOTERS = (1, 2, 3)
+CONTROLLERS = (1, 2, 3, 4)
+SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"
+
+binary, home, ports = sys.argv[1], Path(sys.argv[2]), sys.argv[3:]
+address = {node: f"localhost:{ports[2 * node - 2]}" for node in NODES}
+controller = {node: f"localhost:{ports[2 * node - 1]}" for node in NODES}
+processes = {}
+CLIENT = {
+    "security.protocol": "SASL_SSL",
+    "sasl.mechanism": "SCRAM-SHA-512",
+    "sasl.username": "admin",
+    "sasl.password": "admin-secret",
+    "ssl.ca.location": str(home / "ca.pem"),
+}
+
+
+def run(*command):
+    return subprocess.run(command, cwd=home, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+
+
+def succeed(*command):
+    done = run(*command)
+    assert done.returncode == 0, f"{command}: {done.stdout}{done.stderr}"
+    return done.stdout
+
+
+def client_command(line):
+    servers = ",".join(address[node] for node in processes)
+    return binary, *line.split(), "-b", servers, "--command-config", "admin.properties"
+
+
+def tidemark(line):
+    printed = succeed(*client_command(line))
+    print(f"$ tidemark {line}\n{printed}", flush=True)
+    return printed
+
+
+def query(line):
+    return json.loads(succeed(*client_command(f"{line} --output json")))
+
+
+def refused(line, text):
+    done = run(*client_command(line))
+    assert done.returncode == 8 and text in done.stderr, f"{line}: {done.returncode} {done.stdout}{done.stderr}"
+
+
+def wait_until(what, is_done):
+    deadline = time.monotonic() + TIMEOUT_S
+    while not is_done():
+        assert time.monotonic() < deadline, f"timeout: {what}\n{run(*client_command('cluster balance')).stdout}"
+        time.sleep(1)
+
+
+def make_certificates():
+    """The commands of docs/operate/tls.md."""
+    key = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc"
+    succeed(*f"openssl req -x509 {key} -days 3650 -subj /CN=tidemark-ca -keyout ca.key -out ca.pem".split())
+    for node in NODES:
+        extensions = "-addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:localhost"
+        signer = f"-CA ca.pem -CAkey ca.key -days 365 -subj /OU=Nodes/CN=node{node}"
+        succeed(*f"openssl req -x509 {key} {signer} {extensions} -keyout node.key -out node.crt".split())
+        (home / f"node{node}.pem").write_text((home / "node.key").read_text() + (home / "node.crt").read_text())
+
+
+def write_settings():
+    login = "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\nssl.truststore.location=ca.pem\n"
+    (home / "admin.properties").write_text(f'{login}sasl.jaas.config={SCRAM} username="admin" password="admin-secret";\n')
+    for node in NODES:
+        is_controller = node in CONTROLLERS
+        (home / f"{node}.properties").write_text(f"""
+            process.roles=broker{",controller" if is_controller else ""}
+            node.id={node}
+            log.dirs=data{node}
+            controller.quorum.bootstrap.servers={",".join(controller[other] for other in CONTROLLERS)}
+            controller.listener.names=CONTROLLER
+            listeners=SASL_SSL://{address[node]}{f",CONTROLLER://{controller[node]}" if is_controller else ""}
+            listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SSL
+            inter.broker.listener.name=SASL_SSL
+            ssl.keystore.location=node{node}.pem
+            ssl.truststore.location=ca.pem
+            listener.name.controller.ssl.client.auth=required
+            ssl.principal.mapping.rules=RULE:^CN=[^,]*,OU=Nodes$/node/,DEFAULT
+            sasl.enabled.mechanisms=SCRAM-SHA-512
+            sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512
+            listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config={SCRAM} username="node" password="node-secret";
+            authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+            super.users=User:admin;User:node
+            default.replication.factor=3
+            min.insync.replicas=2
+            tidemark.balancer.join.delay.ms=2000
+            tidemark.balancer.disk.limit.percent=100
+        """)
+
+
+def format_nodes():
+    cluster_id = succeed(binary, "random-uuid").strip()
+    voters = ",".join(f"{node}@{controller[node]}:{succeed(binary, 'random-uuid').strip()}" for node in FIRST_VOTERS)
+    users = [f"--add-scram=SCRAM-SHA-512=[name={user},password={user}-secret]" for user in ("node", "admin")]
+    for node in NODES:
+        options = [f"--initial-controllers={voters}", *users] if node in FIRST_VOTERS else ["--no-initial-controllers"]
+        succeed(binary, "format", f"--cluster-id={cluster_id}", f"--config={node}.properties", *options)
+
+
+def start(*nodes):
+    for node in nodes:
+        with (home / f"{node}.log").open("a") as log:
+            processes[node] = subprocess.Popen([binary, f"--config={node}.properties"], cwd=home, stdout=log, stderr=log)
+
+
+def stop(node):
+    process = processes.pop(node)
+    process.terminate()
+    assert process.wait(TIMEOUT_S) == 0
+
+
+class Load(threading.Thread):
+    """Produces to a topic of its own, and remembers the offset of each acknowledged record."""
+
+    def __init__(self, acks):
+        super().__init__(daemon=True)
+        self.topic, self.acknowledged, self.errors, self.stopping = f"acks-{acks}", [], [], threading.Event()
+        settings = {"acks": acks, "enable.idempotence": acks == "all", "reconnect.backoff.max.ms": 500, "log_level": 2}
+        self.producer = Producer({"bootstrap.servers": ",".join(address.values()), **CLIENT, **settings})
+
+    def on_delivery(self, error, message):
+        if error:
+            self.errors.append(error)
+        else:
+            self.acknowledged.append((message.partition(), message.offset(), message.value()))
+
+    def run(self):
+        number = 0
+        while not self.stopping.wait(0.005):
+            number += 1
+            value = b"%010d" % number * 20
+            self.producer.produce(self.topic, value, partition=number % PARTITIONS, on_delivery=self.on_delivery)
+            self.producer.poll(0)
+        self.errors.extend(["a record was not sent"] * self.producer.flush(TIMEOUT_S))
+
+    def end(self):
+        self.stopping.set()
+        self.join()
+
+    def check(self):
+        assert not self.errors and len(self.acknowledged) > 100, f"{self.topic}: {self.errors[:3]}"
+        servers = ",".join(address[node] for node in processes)
+        stored = set()
+        for partition in range(PARTITIONS):
+            for record in librdkafka.read(servers, self.topic, partition, **CLIENT):
+                # librdkafka has no offset for a batch that the broker reports as a duplicate.
+                stored |= {(partition, record.offset(), record.value()), (partition, None, record.value())}
+        lost = [record[:2] for record in self.acknowledged if record not in stored]
+        assert not lost, f"{self.topic} has lost {len(lost)} acknowledged records: {lost[:5]}"
+        print(f"{self.topic}: all {len(self.acknowledged)} acknowledged records were read at their offsets")
+
+
+def is_healthy():
+    return run(*client_command("status")).returncode == 0
+
+
+def loads():
+    return {broker["broker"]: broker["now"] for broker in query("cluster balance")["brokers"]}
+
+
+def is_balanced(nodes):
+    view = query("cluster balance")
+    now = [broker["now"] for broker in view["brokers"] if broker["broker"] in nodes]
+    means = {"replicas": 6 * PARTITIONS / len(nodes), "leaders": 2 * PARTITIONS / len(nodes)}
+    is_even = all(abs(load[name] - mean) <= max(mean / 10, 1) for load in now for name, mean in means.items())
+    return len(now) == len(nodes) and is_even and not view["running"]
+
+
+def voters():
+    return [node["node"] for node in query("cluster voters")["nodes"] if node["role"] != "observer"]
+
+
+def grow():
+    refused("cluster decommission 3 --execute", "cannot leave broker 3: it has 3 replicas")
+    start(4, 5)
+    wait_until("the new brokers register", lambda: len(loads()) == 5 and is_healthy())
+    assert "add --execute" in tidemark("cluster balance") and loads()[4]["replicas"] == 0
+    assert "the cluster is balanced" in tidemark("cluster balance --execute") and is_balanced(range(1, 6))
+    tidemark("configs set --broker-defaults tidemark.balancer.enable=true")
+    start(6)
+    wait_until("the balancer fills broker 6", lambda: is_balanced(NODES))
+
+
+def restart_node_by_node():
+    for node in NODES:
+        tidemark(f"cluster maintenance {node} --execute")
+        assert loads()[node]["leaders"] == 0
+        if node == 1:
+            refused("cluster maintenance 2 --execute", "broker 2 cannot stop safely")
+        stop(node)
+        start(node)
+        tidemark(f"cluster maintenance {node} --end")
+    wait_until("the leaders return", lambda: is_balanced(NODES))
+
+
+def replace_a_voter_and_shrink():
+    tidemark("cluster add-voter 4")
+    assert "node 1 will leave the controller quorum" in tidemark("cluster decommission 1 5")
+    tidemark("cluster decommission 1 5 --execute")
+    assert sorted(voters()) == [2, 3, 4], tidemark("cluster voters")
+    stop(1)
+    stop(5)
+    wait_until("the remaining brokers are even", lambda: is_balanced([2, 3, 4, 6]))
+
+
+def lose_a_broker():
+    tidemark("configs set --broker-defaults tidemark.balancer.rebuild.delay.ms=1000")
+    process = processes.pop(6)
+    process.kill()
+    process.wait()
+    wait_until("the replicas are rebuilt", lambda: is_balanced([2, 3, 4]))
+    assert "broker 6 is empty and unregistered" in tidemark("cluster decommission 6 --execute")
+    wait_until("the stopped brokers are unregistered", lambda: sorted(loads()) == [2, 3, 4] and is_healthy())
+
+
+try:
+    make_certificates()
+    write_settings()
+    format_nodes()
+    start(*FIRST_VOTERS)
+    wait_until("the cluster starts", lambda: is_healthy() and len(loads()) == 3)
+    tidemark(f"topics create acks-all acks-1 --partitions {PARTITIONS}")
+    safe, fast = Load("all"), Load("1")
+    safe.start()
+    fast.start()
+    grow()
+    restart_node_by_node()
+    replace_a_voter_and_shrink()
+    # As in Kafka, a killed leader can lose records with acks=1.
+    fast.end()
+    lose_a_broker()
+    safe.end()
+    safe.check()
+    fast.check()
+finally:
+    for running in processes.values():
+        running.kill()
