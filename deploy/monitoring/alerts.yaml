@@ -120,6 +120,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has no space for {{ $value }} new replicas. Add space or cancel the reassignment."
+      - alert: TidemarkBalancerBlocked
+        expr: tidemark_balancer_blocked_replicas > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The balancer cannot move {{ $value }} lost or drained replicas. `tidemark cluster balance` names the cause."
       - alert: TidemarkReplicasNotOpen
         expr: tidemark_replicas_not_open > 0
         for: 10m

@@ -70,6 +70,8 @@ tests:
       - { series: 'tidemark_disk_usable_bytes{job="slow"}', values: 10000-10x20 }
       - { series: 'tidemark_reassignment_paused_replicas{job="bad"}', values: 1x20 }
       - { series: 'tidemark_reassignment_paused_replicas{job="resumed"}', values: 0x12 1x4 0x3 }
+      - { series: 'tidemark_balancer_blocked_replicas{job="bad"}', values: 3x20 }
+      - { series: 'tidemark_balancer_blocked_replicas{job="moved"}', values: 0x12 3x4 0x3 }
       - { series: 'tidemark_replicas_not_open{job="bad"}', values: 2x20 }
       - { series: 'tidemark_replicas_not_open{job="restart"}', values: 0x16 900x3 }
       - { series: 'tidemark_set_aside_committed_bytes{job="bad",instance="kept"}', values: 900x20 }
@@ -84,6 +86,7 @@ tests:
           - { labels: '{alertname="TidemarkDiskFull",job="bad"}', value: 1 }
           - { labels: '{alertname="TidemarkDiskAlmostFull",job="bad"}', value: 2 }
           - { labels: '{alertname="TidemarkReassignmentLacksSpace",job="bad"}', value: 1 }
+          - { labels: '{alertname="TidemarkBalancerBlocked",job="bad"}', value: 1 }
           - { labels: '{alertname="TidemarkReplicasNotOpen",job="bad"}', value: 1 }
           - { labels: '{alertname="TidemarkCommittedRecordsSetAside",job="bad"}', value: 2 }
           - { labels: '{alertname="TidemarkCorruptSegments",job="bad"}', value: 1 }

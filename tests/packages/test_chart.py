@@ -221,7 +221,7 @@ class Chart(unittest.TestCase):
             listed = pods[1].run("kcat", "-L", "-b", "localhost:9095")
             self.assertIn(f"broker 1 at {expected}", listed)
 
-    def test_further_replicas_are_only_brokers_and_must_be_drained(self):
+    def test_further_replicas_are_only_brokers_and_are_drained_by_a_job(self):
         values = [r"settings.log\.retention\.ms=604800000", r"settings.min\.insync\.replicas=1"]
         pods = self.install("replicas=4", *values)
         self.assertEqual(settings(self.objects)["log.retention.ms"], "604800000")
@@ -232,11 +232,12 @@ class Chart(unittest.TestCase):
         job = render_upgrade(self.objects, *values, "confirm.scaleDown=1")["Job", "tidemark-drain-check"]
         check = job["spec"]["template"]["spec"]["containers"][0]["command"]
         pods[0].run("tidemark", "topics", "create", "tide", "--partitions", "8", *AS_NODE)
-        self.assertRaisesRegex(AssertionError, r"broker 3 still has \d", pods[0].run, *check)
-        plan = pods[0].run("tidemark", "reassign", "plan", "--drain-broker", "3", *AS_NODE)
-        pods[0].run("tee", "/run/plan.json", stdin=plan)
-        pods[0].run("tidemark", "reassign", "start", "/run/plan.json", *AS_NODE)
+        pods[0].run("tidemark", "topics", "create", "wide", "--replication-factor", "4", *AS_NODE)
+        self.assertRaisesRegex(AssertionError, "wide-0 cannot leave broker 3", pods[0].run, *check)
+        pods[0].run("tidemark", "topics", "delete", "wide", *AS_NODE)
         pods[0].wait_for(*check)
+        brokers = json.loads(pods[0].run("tidemark", "cluster", "brokers", "--output", "json", *AS_NODE))
+        self.assertEqual([broker["replicas"] for broker in brokers], [8, 8, 8, 0])
 
     def test_one_node_with_tls_or_sasl_alone(self):
         for feature in ["tls", "sasl"]:

@@ -130,7 +130,7 @@ objects, so they also see what an older chart or kubectl has written.
 {{- define "tidemark.checkScaleDown" -}}
 {{- $installed := include "tidemark.installedReplicas" .root | int -}}
 {{- if lt (int .root.Values.replicas) $installed -}}
-{{- include "tidemark.rejectUnconfirmed" (list . "scaleDown" (printf "replicas falls from %d to %d, which removes brokers with their partitions. Drain them first; a job then checks that." $installed (int .root.Values.replicas))) -}}
+{{- include "tidemark.rejectUnconfirmed" (list . "scaleDown" (printf "replicas falls from %d to %d, which removes brokers. A job first moves their replicas to the others, and needs a --timeout that allows for the copy." $installed (int .root.Values.replicas))) -}}
 {{- end -}}
 {{- end -}}
 

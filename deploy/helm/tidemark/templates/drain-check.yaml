@@ -5,7 +5,7 @@
 {{- range until (int .Values.replicas) }}
 {{- $brokers = append $brokers (printf "%s-%d.%s:9093" $name . (include "tidemark.podDomain" $)) }}
 {{- end }}
-# Helm applies nothing of a scale-down unless this job succeeds. It uses the installed settings and secrets.
+# Helm applies nothing of a scale-down unless this job has drained the brokers. It uses the installed settings and secrets.
 apiVersion: batch/v1
 kind: Job
 metadata:
