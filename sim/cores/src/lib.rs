@@ -69,6 +69,7 @@ cores! {
     "producers": producers::Partition, 70_000;
     "registry": registry::SchemaRegistry, 3_500;
     "controller": controller::Node, 12_000;
+    "balancer": controller::BalancedCluster, 3_000;
     "raft": raft::Cluster, 60_000;
     "replica": replica::Cluster, 250_000;
     "log": log_model::Model<log_model::Segments>, 3_000;

@@ -9,6 +9,7 @@
 
 mod admin_requests;
 mod authorization;
+mod balancer;
 mod batches;
 mod cluster;
 mod compaction;

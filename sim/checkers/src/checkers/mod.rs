@@ -14,6 +14,7 @@ mod rule;
 pub mod admin;
 #[doc(hidden)]
 pub mod audits;
+pub mod balancing;
 pub(crate) mod context;
 pub mod durability;
 #[doc(hidden)]

@@ -2,6 +2,8 @@
 //! to be wrong to hide a bug.
 
 #[doc(hidden)]
+pub mod assignments;
+#[doc(hidden)]
 pub mod cleanup;
 #[doc(hidden)]
 pub mod committed_records;

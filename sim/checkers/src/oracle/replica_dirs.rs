@@ -59,7 +59,7 @@ pub fn check(broker: BrokerId, roots: &[Root], metadata: &Metadata) -> Result<()
 }
 
 /// Replays the latest snapshot and the log after it.
-fn image(metadata: &Metadata) -> Option<ClusterImage> {
+pub(super) fn image(metadata: &Metadata) -> Option<ClusterImage> {
     let mut image = ClusterImage::new(ClusterId("simulated".into()));
     let snapshot = metadata.snapshots.last();
     for record in snapshot.iter().flat_map(|it| &it.records) {

@@ -4,6 +4,7 @@
 #[cfg(test)]
 #[path = "additions_test.rs"]
 mod additions;
+mod balancing;
 mod brokers;
 mod directories;
 mod elections;
@@ -24,6 +25,7 @@ mod security;
 use crate::check::Checked;
 use crate::driver::{Kinds, Machine};
 use crate::log::LogEvent;
+pub(crate) use balancing::BalancedCluster;
 use brokers::heartbeat;
 use controller::{BrokerHeartbeat, ClusterImage, ReplicaAssignment, Settings, UpdateFeatures};
 use model::time::Duration;

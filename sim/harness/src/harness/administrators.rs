@@ -77,7 +77,10 @@ impl Run {
                 ClientKind::Reassigner { .. } | ClientKind::Transactional(TransactionalClient::Reassigner)
             )
         };
-        if !self.scenario.has_administrator(AdminTask::Reassign) && !self.scenario.clients.iter().any(moves) {
+        let has_mover = [AdminTask::Reassign, AdminTask::Balance]
+            .into_iter()
+            .any(|it| self.scenario.has_administrator(it));
+        if !has_mover && !self.scenario.clients.iter().any(moves) {
             return Ok(());
         }
         let completed = self.as_client("mover", workload::wait_for_reassignments).await;

@@ -2,6 +2,7 @@
 
 mod administrators;
 mod audit;
+mod balancing;
 mod broker;
 mod chaos;
 mod cluster;

@@ -63,6 +63,7 @@ const FEATURES: &[Hook] = &[
     |run, phase| Box::pin(readback::hook(run, phase)),
     |run, phase| Box::pin(voters::hook(run, phase)),
     |run, phase| Box::pin(lost_link::hook(run, phase)),
+    |run, phase| Box::pin(balancing::hook(run, phase)),
     |run, phase| Box::pin(administrators::hook(run, phase)),
     |run, phase| Box::pin(log_dirs::hook(run, phase)),
     |run, phase| Box::pin(security::hook(run, phase)),

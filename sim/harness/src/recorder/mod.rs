@@ -6,6 +6,7 @@
 
 mod broker_observer;
 mod client_errors;
+mod committed_metadata;
 mod connections;
 mod faults;
 mod leader_appends;
@@ -462,7 +463,7 @@ impl Recorder {
         // into the recorder.
         drop(inner);
         if let (Some(offsets), Some((_, inspector))) = (committed, &inspector) {
-            self.read_security_records(inspector, offsets);
+            self.read_metadata_records(inspector, offsets);
         }
         if concerns_voters && let Some((broker, inspector)) = &inspector {
             self.read_voter_files(*broker, inspector);

@@ -1,18 +1,13 @@
-//! The recorder's part in a secured run: it passes on what the security clients observe, and reads each newly
-//! committed security record from the disk of the node that first reports the commit.
+//! The recorder's part in a secured run: it passes on what the security clients observe.
 
-use super::{Inner, MachineInspector, Recorder};
-use model::{Instant, Offset};
-use runtime::internal::Event;
+use super::Recorder;
+use model::Instant;
 use sim_checkers::checkers::Audited;
 use sim_checkers::checkers::audits::Observation;
-use sim_checkers::checkers::quorum::committed::METADATA;
 use sim_checkers::checkers::security::observed::Observed;
 use sim_checkers::checkers::security::state::SecurityState;
 use sim_checkers::checkers::support::conditions::Conditions;
-use sim_runtime::trace::RecordKind;
 use std::hash::Hash;
-use std::ops::Range;
 
 impl Recorder {
     /// Reports an observation about security, whose request began at `began`.
@@ -36,24 +31,5 @@ impl Recorder {
     /// Reads from the latest committed ACLs, credentials and tokens.
     pub(crate) fn committed_security<T>(&self, read: impl FnOnce(&SecurityState) -> T) -> T {
         read(self.lock().checkers.committed_security())
-    }
-
-    /// Reports the security records at these offsets of a node's metadata log.
-    pub(super) fn read_security_records(&self, inspector: &MachineInspector, offsets: Range<Offset>) {
-        let now = self.world.now();
-        for (offset, record) in (inspector.metadata_records)(offsets) {
-            if SecurityState::depends_on(&record) {
-                self.security("harness", now, Observed::Committed(offset, Box::new(record)));
-            }
-        }
-    }
-}
-
-impl Inner {
-    /// The metadata offsets whose commit this record is the first to report, if the run tracks security.
-    pub(super) fn newly_committed(&mut self, what: &RecordKind) -> Option<Range<Offset>> {
-        let RecordKind::Event(Event::HighWatermark { partition: METADATA, to }) = what else { return None };
-        let is_new = *to > self.metadata_read && self.checkers.conditions().tracks_security;
-        is_new.then(|| std::mem::replace(&mut self.metadata_read, *to)..*to)
     }
 }

@@ -38,6 +38,7 @@ const SENTENCES: &[(&str, &str)] = &[
         "A broker used an offline log directory, or a fault of one directory affected the others.",
     ),
     ("replica_dirs", "A replica is not in the one log directory that the metadata and the last move name."),
+    ("balancing", "The balancer made a move that lowers a partition's safety, or did not reach a balance."),
     ("paused_leaders", "A leader that was replaced during its pause acknowledged a record afterwards."),
     ("isolated_leaders", "A broker kept acting as a leader after it was cut off."),
     ("degraded_service", "An operation kept failing in a state in which the manual says that it works."),

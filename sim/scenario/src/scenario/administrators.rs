@@ -29,6 +29,7 @@ pub enum AdminTask {
     CommitOffsets,
     ShareReads,
     MoveReplicas,
+    Balance,
 }
 
 impl AdminTask {

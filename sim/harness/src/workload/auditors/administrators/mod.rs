@@ -2,6 +2,7 @@
 //! the topics, groups and quotas of all other clients, and the coordinators' internal topics.
 
 mod appends;
+mod balancing;
 mod cluster;
 mod deletions;
 mod filters;
@@ -16,6 +17,7 @@ mod share_reader;
 mod targets;
 mod topics;
 
+pub(crate) use balancing::configure_balancer;
 pub(crate) use cluster::unregister;
 pub(super) use groups::describe_group;
 pub(crate) use moves::remove_move_limits;
@@ -97,6 +99,7 @@ async fn operate(
         AdminTask::AlterQuotas => quotas::alter(client, session, targets).await,
         AdminTask::ShareReads => share_reader::read(client, session).await,
         AdminTask::MoveReplicas => moves::operate(client, session).await,
+        AdminTask::Balance => balancing::operate(client, session).await,
         AdminTask::CommitOffsets => unreachable!("the task has its own loop"),
         AdminTask::Describe => {
             if let Some(group) = client.stream.pick(&targets.heartbeat_groups) {
