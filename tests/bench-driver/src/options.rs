@@ -3,7 +3,7 @@
 use super::page::Page;
 use super::rows::{ROWS, Row};
 use super::workloads::{Case, Kind, Library, System, WORKLOADS, Workload};
-use super::{comparison, everyday, log_dirs, recovery, volume};
+use super::{balancer, comparison, everyday, log_dirs, recovery, volume};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{ArgAction, Parser};
 use std::num::NonZeroUsize;
@@ -45,7 +45,7 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 #[command(bin_name = "cargo xtask bench", no_binary_name = true, args_override_self = true)]
 pub(super) struct Options {
     /// Rows or groups to measure, by default all but comparison, everyday, security, registry, files,
-    /// console, consumer-groups, share-groups, recovery, log-dirs, app and builds. sync-many and
+    /// console, consumer-groups, share-groups, recovery, log-dirs, balancer, app and builds. sync-many and
     /// inline-write must stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
@@ -113,7 +113,8 @@ fn names() -> PossibleValuesParser {
     let groups =
         [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, FILES, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS]
             .into_iter()
-            .chain([APP, recovery::NAME, log_dirs::NAME])
+            .chain([APP, recovery::NAME, log_dirs::NAME, balancer::NAME])
+            .chain(balancer::ROWS)
             .chain(recovery::ROWS)
             .chain(log_dirs::ROWS)
             .chain(Page::WORKLOADS.map(Page::name));
@@ -127,7 +128,9 @@ fn everyday_names() -> impl Iterator<Item = &'static str> {
 }
 
 fn uses_no_stock_client(name: &str) -> bool {
-    [REGISTRY, FILES, CONSOLE, BUILDS, APP, log_dirs::NAME].contains(&name) || log_dirs::ROWS.contains(&name)
+    [REGISTRY, FILES, CONSOLE, BUILDS, APP, log_dirs::NAME, balancer::NAME].contains(&name)
+        || balancer::ROWS.contains(&name)
+        || log_dirs::ROWS.contains(&name)
 }
 
 /// Accepts a name that fits in a cell of a Markdown table.
@@ -308,6 +311,11 @@ impl Options {
     /// Whether a row of the group `log-dirs` is selected. They run only if they or the group are named.
     pub(super) fn selects_log_dirs(&self, row: &str) -> bool {
         self.has_name(log_dirs::NAME) || self.has_name(row)
+    }
+
+    /// As [`Options::selects_log_dirs`], for the group `balancer`.
+    pub(super) fn selects_balancer(&self, row: &str) -> bool {
+        self.has_name(balancer::NAME) || self.has_name(row)
     }
 
     /// The partition count for a row that has only one.

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 const README: &str = "README.md";
 
-const SECTIONS: [&str; 11] = [
+const SECTIONS: [&str; 12] = [
     "volume",
     "three-volumes",
     "fast-volume",
@@ -19,6 +19,7 @@ const SECTIONS: [&str; 11] = [
     "registry",
     "files",
     "log-dirs",
+    "balancer",
     "app",
 ];
 
