@@ -24,7 +24,7 @@ SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"
 binary, home, ports = sys.argv[1], Path(sys.argv[2]), sys.argv[3:]
 address = {node: f"localhost:{ports[2 * node - 2]}" for node in NODES}
 controller = {node: f"localhost:{ports[2 * node - 1]}" for node in NODES}
-processes = {}
+processes: dict[int, subprocess.Popen[bytes]] = {}
 CLIENT = {
     "security.protocol": "SASL_SSL",
     "sasl.mechanism": "SCRAM-SHA-512",

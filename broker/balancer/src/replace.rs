@@ -106,6 +106,10 @@ fn obstacle(layout: &Layout<'_>, partition: usize, must_leave: Selection) -> Opt
     }
 }
 
+/// How good a target is. The lowest is best.
+/// The fields say whether it lacks space, how many other replicas its rack has, and how the replica fits.
+type Rank = (bool, usize, Fit);
+
 /// The node and the directory for a replica that must move. `racks` are those of all possible targets.
 fn best_target(
     layout: &Layout<'_>,
@@ -116,7 +120,7 @@ fn best_target(
     let others = |rack: Option<usize>| layout.others_in_rack(partition, position, rack);
     // Of more racks than replicas, one has none.
     let fewest = racks.iter().take(layout.slots[partition].len() + 1).map(|rack| others(*rack)).min();
-    let mut best: Option<((bool, usize, Fit), (usize, usize))> = None;
+    let mut best: Option<(Rank, (usize, usize))> = None;
     for &(.., node) in layout.by_bytes.iter().filter(|(.., node)| layout.position(partition, *node).is_none())
     {
         let Some((fit, disk)) = layout.nodes[node].best_disk(layout.bytes[partition], layout.goal) else {

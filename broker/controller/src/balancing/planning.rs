@@ -20,9 +20,12 @@ const DELETION_TIME: Duration = Duration::from_secs(10);
 #[derive(Clone, Debug)]
 pub struct DirectoryReport {
     pub directory: Directory,
-    /// By topic, each log's partition index, its size, and whether it is a future replica.
-    pub logs: Vec<(String, Vec<(i32, u64, bool)>)>,
+    /// The logs, by topic.
+    pub logs: Vec<(String, Vec<ReportedLog>)>,
 }
+
+/// A log's partition index, its size, and whether it is a future replica.
+type ReportedLog = (i32, u64, bool);
 
 /// The directory in which a broker is to have a replica.
 #[doc(hidden)]

@@ -35,7 +35,7 @@ fn known(slot: usize) -> FetchSlot {
         served_by: ServingReplicas::Leader,
         read_committed: false,
     };
-    FetchSlot { topic: no_name(), index: slot as i32, part: Ok(part), throttled: false }
+    FetchSlot { topic: no_name(), index: slot as i32, part: Ok(part), throttled: None }
 }
 
 fn no_name() -> TopicName {
@@ -43,7 +43,7 @@ fn no_name() -> TopicName {
 }
 
 fn unknown() -> FetchSlot {
-    FetchSlot { topic: no_name(), index: 9, part: Err(ErrorCode::UnknownTopicOrPartition), throttled: false }
+    FetchSlot { topic: no_name(), index: 9, part: Err(ErrorCode::UnknownTopicOrPartition), throttled: None }
 }
 
 fn found(records: Records) -> Result<PartitionRead, ErrorCode> {
