@@ -100,6 +100,8 @@ pub struct Blocked {
 pub enum Cause {
     TooFewBrokers,
     NoSpace,
+    /// A broker without the replica is online, but has no open directory.
+    NoOpenDirectory,
     NoLeader,
     /// The reassignment could not complete.
     BelowMinIsr,
@@ -110,12 +112,23 @@ pub enum Cause {
 /// Why a plan leaves out a stage, or does not reach its goal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notice {
-    TooManyOffline { offline: usize, limit: usize },
+    TooManyOffline {
+        offline: usize,
+        limit: usize,
+    },
     Offline(i32),
     Maintenance(i32),
     NotDescribed(i32),
-    OverDiskLimit { broker: i32, path: String },
-    NearDiskLimit(i32),
+    OverDiskLimit {
+        broker: i32,
+        path: String,
+    },
+    NearDiskLimit {
+        broker: i32,
+        percent: u64,
+    },
+    /// The first topic that has a lost replica, and that the balancer may not move.
+    Excluded(String),
 }
 
 /// What a broker holds.
@@ -275,6 +288,9 @@ impl Blocked {
                 format!("it has {replicas} replicas, and no other available broker is without one")
             }
             Cause::NoSpace => "no other broker has the disk space for it".to_owned(),
+            Cause::NoOpenDirectory => {
+                "the other brokers' log directories are full, cordoned or offline".to_owned()
+            }
             Cause::NoLeader => "it has no leader to copy from".to_owned(),
             Cause::BelowMinIsr => {
                 let needed = partition.needed();
@@ -291,7 +307,11 @@ impl fmt::Display for Notice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Notice::TooManyOffline { offline, limit } => {
-                write!(f, "no replica is rebuilt while {offline} brokers are offline; the limit is {limit}")
+                write!(
+                    f,
+                    "no replica is rebuilt while {offline} brokers are offline; \
+                     tidemark.balancer.rebuild.max.offline.percent allows {limit}"
+                )
             }
             Notice::Offline(id) => write!(f, "balancing waits while broker {id} is offline"),
             Notice::Maintenance(id) => write!(f, "balancing waits while broker {id} is in maintenance"),
@@ -299,11 +319,22 @@ impl fmt::Display for Notice {
                 write!(f, "balancing waits until broker {id} describes its log directories")
             }
             Notice::OverDiskLimit { broker, path } => {
-                write!(f, "{path} on broker {broker} stays over the disk limit: no move can free enough")
+                write!(
+                    f,
+                    "{path} on broker {broker} stays over the disk limit: no move frees enough \
+                     and keeps the partitions' racks and the other disks' limits"
+                )
             }
-            Notice::NearDiskLimit(id) => {
-                write!(f, "broker {id} gets no further replicas, because its disks are near the limit")
-            }
+            Notice::NearDiskLimit { broker, percent } => write!(
+                f,
+                "broker {broker} gets no further replicas, because its disks are near or over \
+                 tidemark.balancer.disk.limit.percent={percent}; reserved blocks count as used"
+            ),
+            Notice::Excluded(topic) => write!(
+                f,
+                "the lost replicas of {topic} are not rebuilt, because it has {}=true",
+                crate::EXCLUDE
+            ),
         }
     }
 }

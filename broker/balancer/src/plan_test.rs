@@ -86,6 +86,19 @@ fn nothing_is_rebuilt_while_many_brokers_are_offline() {
     let held = plan(&cluster, &all());
     assert_eq!((held.moves, &held.notices[0]), (vec![], &Notice::TooManyOffline { offline: 2, limit: 1 }));
     assert_eq!(plan(&cluster, &Goal { offline_percent_max: 25, ..all() }).moves.len(), 6);
+    // A preview does not know that broker 0 is lost.
+    stop(&mut cluster, 0, Presence::Offline);
+    assert_eq!(plan(&cluster, &all()).notices[0], held.notices[0]);
+}
+
+#[test]
+fn lost_replica_of_an_excluded_topic_stays_and_is_reported() {
+    let mut cluster =
+        cluster((0..3).map(|id| broker(id, None, &[1000])).collect(), vec![partition("t", 0, &[0, 1], MIB)]);
+    cluster.partitions[0].is_excluded = true;
+    stop(&mut cluster, 1, Presence::Lost);
+    let held = plan(&cluster, &all());
+    assert_eq!((held.moves, held.notices), (vec![], vec![Notice::Excluded("t".to_owned())]));
 }
 
 #[test]
@@ -125,7 +138,7 @@ fn drain_names_what_blocks_it() {
     assert_eq!(causes(2, |_| {}), [Cause::TooFewBrokers]);
     assert_eq!(
         causes(3, |it| it.brokers[2].directories[0].state = DirectoryState::Cordoned),
-        [Cause::TooFewBrokers]
+        [Cause::NoOpenDirectory]
     );
     assert_eq!(causes(3, |it| it.brokers[2] = broker(2, None, &[55])), [Cause::NoSpace]);
     assert_eq!(causes(3, |it| stop(it, 1, Presence::Offline)), [Cause::BelowMinIsr]);

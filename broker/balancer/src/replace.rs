@@ -3,7 +3,7 @@
 //! A new replica goes to the rack with the fewest replicas of its partition. Among those brokers, one that
 //! stays below the disk limit comes first, and then the one with the fewest bytes.
 
-use crate::cluster::{Intent, Presence};
+use crate::cluster::{Broker, Intent, Presence};
 use crate::layout::{Fit, Layout, Slot};
 use crate::plan::{Blocked, Cause, Notice, Reason};
 use std::cmp::Reverse;
@@ -12,11 +12,6 @@ use std::collections::BTreeSet;
 /// Rebuilds nothing while many brokers are offline: they probably share a cause that will end, and their
 /// replicas would overload the others.
 pub(crate) fn rebuild_lost(layout: &mut Layout<'_>) {
-    let mut lost = partitions_with(layout, |slot| slot.is_lost);
-    lost.retain(|partition| !layout.cluster.partitions[*partition].is_excluded);
-    if lost.is_empty() {
-        return;
-    }
     let counted = layout.cluster.brokers.iter().zip(layout.cluster.loads()).filter(|(broker, load)| {
         broker.intent != Intent::Decommission && (broker.presence == Presence::Online || load.replicas > 0)
     });
@@ -24,6 +19,12 @@ pub(crate) fn rebuild_lost(layout: &mut Layout<'_>) {
     let limit = ((online.len() + offline.len()) * layout.goal.offline_percent_max as usize / 100).max(1);
     if offline.len() > limit {
         return layout.plan.notices.push(Notice::TooManyOffline { offline: offline.len(), limit });
+    }
+    let lost = partitions_with(layout, |slot| slot.is_lost).into_iter();
+    let (excluded, mut lost): (Vec<_>, Vec<_>) =
+        lost.partition(|at| layout.cluster.partitions[*at].is_excluded);
+    if let Some(at) = excluded.first() {
+        layout.plan.notices.push(Notice::Excluded(layout.cluster.partitions[*at].topic.to_string()));
     }
     let in_sync = |partition: &usize| layout.slots[*partition].iter().filter(|it| it.is_in_sync).count();
     lost.sort_by_key(in_sync);
@@ -134,7 +135,12 @@ fn best_target(
             break;
         }
     }
+    let is_closed = |(node, broker): (usize, &Broker)| {
+        let is_serving = broker.presence == Presence::Online && broker.intent == Intent::Serve;
+        is_serving && !broker.directories.is_empty() && layout.position(partition, node).is_none()
+    };
     match best {
+        None if layout.cluster.brokers.iter().enumerate().any(is_closed) => Err(Cause::NoOpenDirectory),
         None => Err(Cause::TooFewBrokers),
         Some(((true, ..), _)) if !layout.goal.is_manual() => Err(Cause::NoSpace),
         Some((_, target)) => Ok(target),

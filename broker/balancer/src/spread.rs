@@ -57,7 +57,8 @@ pub(crate) fn spread(layout: &mut Layout<'_>, targets: &[i32]) {
     for &(stored, count, node) in &layout.by_bytes {
         let is_short = stored < bytes.outer.low || count < replicas.outer.low;
         if is_short && layout.nodes[node].best_disk(0, goal).is_some_and(|(fit, _)| fit != Fit::BelowLimit) {
-            layout.plan.notices.push(Notice::NearDiskLimit(layout.cluster.brokers[node].id));
+            let (broker, percent) = (layout.cluster.brokers[node].id, goal.disk_limit_percent);
+            layout.plan.notices.push(Notice::NearDiskLimit { broker, percent });
         }
     }
 }
