@@ -211,6 +211,7 @@ def restart_node_by_node():
         assert loads()[node]["leaders"] == 0
         if node == 1:
             refused("cluster maintenance 2 --execute", "broker 2 cannot stop safely")
+            assert query("status")["brokers_in_maintenance"] == [1]
         stop(node)
         start(node)
         tidemark(f"cluster maintenance {node} --end")

@@ -101,9 +101,15 @@ impl<R: Runtime> Admin<R> {
     /// What the cluster tells this client for a plan of its own. Errors leave that part out.
     #[doc(hidden)]
     pub async fn plan_facts(&mut self) -> PlanFacts {
-        let defaults = self.describe_configs(&ConfigResource::BrokerDefaults).await.unwrap_or_default();
         let directories = self.describe_log_dirs(None).await.unwrap_or_default();
-        PlanFacts { directories, state: State::of(&overrides(defaults)) }
+        PlanFacts { directories, state: self.balancer_state().await }
+    }
+
+    /// The operator's requests and the running moves. It is empty if this client cannot read them.
+    #[doc(hidden)]
+    pub async fn balancer_state(&mut self) -> State {
+        let defaults = self.describe_configs(&ConfigResource::BrokerDefaults).await;
+        State::of(&overrides(defaults.unwrap_or_default()))
     }
 
     /// Adds brokers to one of the balancer's lists, or removes them. Concurrent calls do not undo each other.

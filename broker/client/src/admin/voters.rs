@@ -4,11 +4,18 @@ use super::brokers::CAUGHT_UP_MS;
 use super::{Admin, AdminError, check};
 use crate::endpoint::Endpoint;
 use model::Uuid;
+use model::time::Duration;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
 use protocol::messages::describe_quorum::ReplicaState;
 use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use protocol::{ErrorCode, Request};
 use runtime::Runtime;
+
+/// A leader holds a fetch for up to half a second, and may record it again when it responds.
+const HELD_FETCH_MS: i64 = 600;
+/// The time that a running voter gets to send a new fetch.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A voter or an observer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,6 +28,14 @@ pub struct QuorumNode {
     pub address: Option<Endpoint>,
     /// Whether it had the leader's whole log within the last seconds.
     pub is_caught_up: bool,
+    /// The time since its last fetch, if this leader has had one.
+    pub silent_ms: Option<i64>,
+}
+
+impl QuorumNode {
+    pub fn is_offline(&self) -> bool {
+        self.silent_ms.is_none_or(|silent| silent > CAUGHT_UP_MS)
+    }
 }
 
 /// The nodes of the quorum, as the active controller sees them.
@@ -43,6 +58,30 @@ impl QuorumNodes {
     /// Whether the voters can be changed.
     pub fn is_dynamic(&self) -> bool {
         self.voters.iter().all(|voter| voter.directory.is_some())
+    }
+
+    /// Counts a follower as caught up only if it has sent a fetch in the last `elapsed_ms`. Returns whether
+    /// that changed nothing.
+    fn require_fetch_within(&mut self, elapsed_ms: i64) -> bool {
+        let mut is_unchanged = true;
+        for voter in self.voters.iter_mut().filter(|it| it.is_caught_up && self.leader != Some(it.id)) {
+            voter.is_caught_up = voter.silent_ms.is_some_and(|silent| silent + HELD_FETCH_MS < elapsed_ms);
+            is_unchanged &= voter.is_caught_up;
+        }
+        is_unchanged
+    }
+
+    /// A warning if the quorum tolerates fewer failures once `removed` have left.
+    pub fn lost_tolerance(&self, removed: &[i32]) -> Option<String> {
+        let remaining = self.voters.iter().filter(|voter| !removed.contains(&voter.id)).count();
+        let tolerated = |voters: usize| voters.saturating_sub(1) / 2;
+        (tolerated(remaining) < tolerated(self.voters.len())).then(|| {
+            format!(
+                "the quorum then tolerates the failure of {} of {remaining} voters: add one with `tidemark \
+                 cluster add-voter ID`",
+                tolerated(remaining)
+            )
+        })
     }
 
     /// Why the quorum would have no majority with `stopped` down and `removed` gone; `None` if it keeps one.
@@ -80,6 +119,7 @@ impl<R: Runtime> Admin<R> {
             address: listener(state.replica_id)
                 .and_then(|at| Endpoint::from_response(&at.host, at.port.into())),
             is_caught_up: state.last_caught_up_timestamp >= now - CAUGHT_UP_MS,
+            silent_ms: (state.last_fetch_timestamp >= 0).then(|| now - state.last_fetch_timestamp),
         };
         Ok(QuorumNodes {
             leader: Some(partition.leader_id).filter(|leader| *leader >= 0),
@@ -98,20 +138,50 @@ impl<R: Runtime> Admin<R> {
         })
     }
 
+    /// The quorum, for the decision to stop or remove `ids`. If one of them is a voter, a follower counts as
+    /// caught up only after it has fetched during this call, because it may have died a moment ago.
+    #[doc(hidden)]
+    pub async fn confirmed_quorum_nodes(&mut self, ids: &[i32]) -> Result<QuorumNodes, AdminError> {
+        let started = self.runtime.now();
+        loop {
+            let elapsed = self.runtime.now() - started;
+            let mut quorum = self.quorum_nodes().await?;
+            if ids.iter().all(|id| quorum.voter(*id).is_none())
+                || quorum.require_fetch_within(elapsed.as_millis() as i64)
+                || elapsed >= CONFIRM_TIMEOUT
+            {
+                return Ok(quorum);
+            }
+            self.runtime.sleep_until(self.runtime.now() + POLL_INTERVAL).await;
+        }
+    }
+
     /// Makes an observer a voter. Without an address, a Tidemark leader uses the one that the node has
     /// registered.
     #[doc(hidden)]
     pub async fn add_voter(&mut self, node: &QuorumNode, listener: &str) -> Result<(), AdminError> {
-        let (host, port) = node.address.as_ref().map_or((String::new(), 0), |at| (at.host.clone(), at.port));
         let request = AddRaftVoterRequest {
             cluster_id: None,
             timeout_ms: self.timeout_ms(),
             voter_id: node.id,
             voter_directory_id: node.directory.unwrap_or(Uuid::ZERO),
-            listeners: vec![Listener { name: listener.to_owned(), host, port }],
+            listeners: vec![requested_listener(listener, node.address.as_ref())],
             ack_when_committed: true,
         };
-        self.change_voters(&request, |it| (it.error_code, it.error_message), ErrorCode::DuplicateVoter).await
+        match self
+            .change_voters(&request, |it| (it.error_code, it.error_message), ErrorCode::DuplicateVoter)
+            .await
+        {
+            Err(error) if node.address.is_none() && error.code() == Some(ErrorCode::InvalidRequest) => {
+                let id = node.id;
+                let why = format!(
+                    "the leader knows no controller listener of node {id}: give the node the controller role, \
+                     or give its address if the leader is a Kafka node"
+                );
+                check(ErrorCode::InvalidRequest as i16, Some(why))
+            }
+            result => result,
+        }
     }
 
     /// Removes a voter, which continues as an observer if it runs.
@@ -141,6 +211,16 @@ impl<R: Runtime> Admin<R> {
             }
         }
     }
+}
+
+/// Without an address the name is empty too, so that Kafka rejects the request. Given the name of its own
+/// listener, a Kafka leader would connect to the empty host, and exit with a fatal error.
+fn requested_listener(name: &str, address: Option<&Endpoint>) -> Listener {
+    address.map_or_else(Listener::default, |at| Listener {
+        name: name.to_owned(),
+        host: at.host.clone(),
+        port: at.port,
+    })
 }
 
 #[cfg(test)]

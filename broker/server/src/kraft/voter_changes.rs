@@ -256,7 +256,7 @@ impl<R: Runtime> KraftDriver<R> {
     /// Replaces listeners without an address with those of the node's registration. A client of a broker
     /// listener has no other way to learn them.
     fn complete_listeners(&self, voter: &mut Voter) {
-        let is_blank = |at: &VoterEndpoint| at.host.is_empty() && at.port == 0;
+        let is_blank = |at: &VoterEndpoint| at.name.is_empty() && at.host.is_empty() && at.port == 0;
         if let Some(node) = self.controller.speculative().controller(BrokerId(voter.voter_id))
             && matches!(&voter.endpoints[..], [only] if is_blank(only))
         {

@@ -65,15 +65,31 @@ pub(super) async fn status(rt: TokioRuntime, target: Target, output: Output) -> 
     let collect = async {
         let StatusDetails { status, lags, directories, moving_partitions } = admin.status_details().await?;
         let storage = admin.storage_status(&status.topics, directories, FENCED_TIMEOUT).await;
-        Ok::<_, AdminError>((status, lags, storage, moving_partitions))
+        Ok::<_, AdminError>((status, lags, storage, moving_partitions, admin.balancer_state().await))
     };
-    let (status, lags, storage, moving) = bootstrap::with_progress(&rt, waiting_for_brokers, collect).await?;
+    let (status, lags, storage, moving, requests) =
+        bootstrap::with_progress(&rt, waiting_for_brokers, collect).await?;
     bootstrap::print(&if output.is_json() {
-        json_document(&to_json(&status, &lags, &storage, moving))
+        let mut document = to_json(&status, &lags, &storage, moving);
+        document["brokers_in_maintenance"] = json!(requests.maintenance);
+        document["decommissioned_brokers"] = json!(requests.decommissioned);
+        json_document(&document)
     } else {
-        render(&status, &lags, &storage, moving)
+        render(&status, &lags, &storage, moving) + &request_lines(&requests)
     })?;
     if status.is_healthy() && storage.is_healthy() { Ok(()) } else { Err(Exit::Unhealthy) }
+}
+
+/// A forgotten maintenance stops all balancing, so each request gets a line with the command that ends it.
+fn request_lines(requests: &balancer::State) -> String {
+    let maintenance = requests.maintenance.iter().map(|id| {
+        format!("broker {id} is in maintenance: end it with `tidemark cluster maintenance {id} --end`\n")
+    });
+    let leaving = requests
+        .decommissioned
+        .iter()
+        .map(|id| format!("broker {id} is being decommissioned: see `tidemark cluster decommission {id}`\n"));
+    maintenance.chain(leaving).collect()
 }
 
 /// The brokers that have not opened their log of a partition.

@@ -18,15 +18,16 @@ pub const STATIC_QUORUM: &str = "the voters of a static quorum cannot change: ma
     cluster set-feature kraft.version 1`, and replace controller.quorum.voters with \
     controller.quorum.bootstrap.servers on each node";
 
-pub async fn describe(admin: &mut Admin<TokioRuntime>) -> Result<QuorumNodes, Exit> {
-    admin.quorum_nodes().await.map_err(|error| match error.is_denied() {
+/// `leaving` are the nodes that the command is to stop or remove.
+pub async fn describe(admin: &mut Admin<TokioRuntime>, leaving: &[i32]) -> Result<QuorumNodes, Exit> {
+    admin.confirmed_quorum_nodes(leaving).await.map_err(|error| match error.is_denied() {
         true => Exit::from(error),
         false => Exit::Client(format!("no active controller responded: {error}")),
     })
 }
 
 pub async fn list(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
-    let quorum = describe(admin).await?;
+    let quorum = describe(admin, &[]).await?;
     let voters =
         quorum.voters.iter().map(|it| (it, if quorum.leader == Some(it.id) { "leader" } else { "follower" }));
     let mut table = Table::new(["NODE", "ROLE", "STATE", "ADDRESS", "DIRECTORY-ID"]);
@@ -34,11 +35,15 @@ pub async fn list(admin: &mut Admin<TokioRuntime>) -> Result<Report, Exit> {
     for (node, role) in voters.chain(quorum.observers.iter().map(|node| (node, "observer"))) {
         let (address, directory) =
             (node.address.as_ref().map(ToString::to_string), node.directory.map(|it| it.to_string()));
-        let state = if node.is_caught_up { "caught-up" } else { "behind" };
+        let state = match node.is_caught_up {
+            true => "caught-up",
+            false if node.is_offline() => "offline",
+            false => "behind",
+        };
         table.row([&node.id, &role, &state, &optional(address.as_ref()), &optional(directory.as_ref())]);
         objects.push(json!({
             "node": node.id, "role": role, "caught_up": node.is_caught_up, "address": address,
-            "directory_id": directory,
+            "directory_id": directory, "ms_since_fetch": node.silent_ms,
         }));
     }
     let kind = if quorum.is_dynamic() { "dynamic" } else { "static" };
@@ -56,7 +61,7 @@ pub async fn add(
     let (deadline, mut has_waited) = (rt.now() + CATCH_UP_TIMEOUT, false);
     let report = |line: String, is_new: bool| Report::lines([line], json!({"voter": id, "added": is_new}));
     let (quorum, node) = loop {
-        let quorum = describe(admin).await?;
+        let quorum = describe(admin, &[id]).await?;
         if !quorum.is_dynamic() {
             return Err(Exit::Client(STATIC_QUORUM.to_owned()));
         }
@@ -90,11 +95,12 @@ pub async fn add(
 }
 
 pub async fn remove(admin: &mut Admin<TokioRuntime>, id: i32) -> Result<Report, Exit> {
-    let quorum = describe(admin).await?;
+    let quorum = describe(admin, &[id]).await?;
     let voter = quorum.voter(id).ok_or_else(|| Exit::Client(format!("node {id} is not a voter")))?;
     check_removal(&quorum, &[id])?;
     admin.remove_voter(voter).await?;
-    Ok(Report::lines([format!("node {id} is no longer a voter")], json!({"removed": id})))
+    let lines = [format!("node {id} is no longer a voter")].into_iter().chain(quorum.lost_tolerance(&[id]));
+    Ok(Report::lines(lines, json!({"removed": id})))
 }
 
 /// Fails unless the voters among `ids` can leave the quorum.

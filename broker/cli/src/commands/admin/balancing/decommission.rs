@@ -35,11 +35,13 @@ pub async fn run(
     if action.cancel {
         return cancel(admin, &view, ids).await;
     }
-    check_brokers(&view, ids)?;
+    let quorum = voters::describe(admin, ids).await?;
+    // The controller unregisters an empty broker that has stopped, but leaves its voter to this command.
+    check_brokers(&view, &Vec::from_iter(ids.iter().copied().filter(|id| quorum.voter(*id).is_none())))?;
     let is_resumed = ids.iter().all(|id| view.state.decommissioned.contains(id));
     let leaving = view.cluster.brokers.iter_mut().filter(|broker| ids.contains(&broker.id));
     leaving.for_each(|broker| broker.intent = Intent::Decommission);
-    let (plan, quorum) = (view.plan(Scope::Drains), voters::describe(admin).await?);
+    let plan = view.plan(Scope::Drains);
     voters::check_removal(&quorum, ids)?;
     let blocked = plan.blocked.iter().map(|blocked| blocked.describe(&view.cluster));
     let obstacles = Vec::from_iter(blocked.chain(hidden_topics(&view)));
@@ -48,6 +50,7 @@ pub async fn run(
         for id in ids.iter().filter(|id| quorum.voter(**id).is_some()) {
             report = with_line(report, &format!("node {id} will leave the controller quorum"));
         }
+        let report = quorum.lost_tolerance(ids).iter().fold(report, |report, line| with_line(report, line));
         let line = format!("the plan has {}; add --execute to run it", preview::summary(&view, &plan));
         return Ok(if obstacles.is_empty() {
             with_line(report, &line)
@@ -84,8 +87,9 @@ async fn drain(rt: &TokioRuntime, admin: &mut Admin<TokioRuntime>, ids: &[i32]) 
 /// Removes the voters, and unregisters the brokers that are offline.
 async fn finish(admin: &mut Admin<TokioRuntime>, view: &BalanceView, ids: &[i32]) -> Result<Report, Exit> {
     let (mut lines, mut removed_voters, mut unregistered) = (Vec::new(), Vec::new(), Vec::new());
-    let mut quorum = voters::describe(admin).await?;
+    let mut quorum = voters::describe(admin, ids).await?;
     voters::check_removal(&quorum, ids)?;
+    let warning = quorum.lost_tolerance(ids);
     // Each step must leave a majority, so the voters that are down go first. The leader goes last.
     quorum.voters.retain(|voter| ids.contains(&voter.id));
     quorum.voters.sort_by_key(|voter| (voter.is_caught_up, quorum.leader == Some(voter.id)));
@@ -94,6 +98,7 @@ async fn finish(admin: &mut Admin<TokioRuntime>, view: &BalanceView, ids: &[i32]
         lines.push(format!("node {} is no longer a voter", voter.id));
         removed_voters.push(voter.id);
     }
+    lines.extend(warning);
     let registered = admin.brokers().await?;
     for &id in ids {
         if view.cluster.broker(id).is_some_and(|broker| broker.presence == Presence::Online) {

@@ -5,6 +5,7 @@ use super::{Action, check_brokers, hidden_topics, refusal, view_with_balancer};
 use crate::commands::admin::report::{Report, count, split_failures};
 use crate::commands::admin::voters;
 use crate::exit::Exit;
+use crate::output::eprintln_escaped;
 use balancer::{Intent, MAINTENANCE, Partition, Presence, min_isr_violations};
 use clap::{Args, value_parser};
 use client::admin::{Admin, BalanceView, Election, TopicPartition};
@@ -82,7 +83,7 @@ async fn obstacles(
     view: &BalanceView,
     id: i32,
 ) -> Result<Vec<String>, Exit> {
-    let quorum = voters::describe(admin).await?;
+    let quorum = voters::describe(admin, &[id]).await?;
     let stopped = Vec::from_iter(view.state.maintenance.iter().copied().chain([id]));
     let majority = quorum.voter(id).and_then(|_| quorum.lacks_majority(&stopped, &[]));
     let partitions = min_isr_violations(&view.cluster, id).into_iter().map(|it| it.describe(&view.cluster));
@@ -103,6 +104,7 @@ async fn end(
     let (id, json) = (*id, json!({"broker": id, "maintenance": false}));
     if !view.state.maintenance.contains(&id) {
         check_brokers(view, &[id])?;
+        eprintln_escaped!("broker {id} was not in maintenance");
     }
     admin.set_listed(MAINTENANCE, &[id], false).await?;
     if action.no_wait || view.cluster.broker(id).is_none() {

@@ -47,9 +47,10 @@ fn brokers(view: &BalanceView, plan: &Plan) -> Report {
     let mut objects = Vec::new();
     for ((broker, now), then) in view.cluster.brokers.iter().zip(view.cluster.loads()).zip(&plan.loads) {
         let [size, planned] = [now.bytes, then.bytes].map(format_size);
+        let is_absent = broker.intent != Intent::Serve && broker.presence != Presence::Online;
         table.row([
             &broker.id,
-            &state(broker),
+            &format!("{}{}", state(broker), if is_absent { ",offline" } else { "" }),
             &size,
             &planned,
             &now.replicas,

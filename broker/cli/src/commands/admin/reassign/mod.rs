@@ -122,7 +122,7 @@ pub struct Pace {
     /// Return at once. Use `tidemark reassign wait` later, which also removes the throttle.
     #[arg(long)]
     no_wait: bool,
-    /// Start even if the new replicas do not fit on a broker's disk.
+    /// Start even if the new replicas do not fit on a broker's disk, or their broker is decommissioned.
     #[arg(long)]
     force: bool,
 }
@@ -250,6 +250,25 @@ fn not_started(why: String) -> Exit {
     Exit::Client(format!("{why}; no reassignment was started"))
 }
 
+/// A decommissioned broker may be stopped at any moment once it is empty.
+async fn check_decommissions(
+    admin: &mut Admin<TokioRuntime>,
+    current: &Assignment,
+    plan: &Assignment,
+) -> Result<(), Exit> {
+    let leaving = admin.balancer_state().await.decommissioned;
+    for (at, replicas) in plan {
+        let is_new = |id: &i32| current.get(at).is_none_or(|now| !now.contains(id));
+        if let Some(id) = replicas.iter().find(|id| leaving.contains(id) && is_new(id)) {
+            let undo = format!("`tidemark cluster decommission {id} --cancel`");
+            return Err(not_started(format!(
+                "{at} would move to broker {id}, which is decommissioned; {undo} keeps that broker"
+            )));
+        }
+    }
+    Ok(())
+}
+
 fn lacks_space(why: &str) -> Exit {
     Exit::Client(format!("{why}; no reassignment was started. Free space, or add --force"))
 }
@@ -265,6 +284,9 @@ async fn start(
     current.extend(reassignments.iter().map(|at| (at.partition.clone(), at.original())));
     current.retain(|at, _| plan.contains_key(at));
     check(admin, &current, &plan).await?;
+    if !pace.force {
+        check_decommissions(admin, &current, &plan).await?;
+    }
     let described = admin.log_dirs_of_brokers(&directory_moves::brokers_of(&directories)).await;
     directory_moves::check(&mut directories, &described, pace.force)?;
     if !pace.force
