@@ -48,6 +48,8 @@ pub(crate) struct Disk {
     pub total: Option<u64>,
     /// The usable bytes. Copies in progress can make them negative.
     pub usable: i128,
+    /// Whether it has a copy in progress whose final size is unknown, because the sources are offline.
+    awaits_unknown_size: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -77,6 +79,7 @@ impl Node {
             stored: 0,
             total: directory.size.map(|size| size.total),
             usable: directory.size.map_or(0, |size| size.usable.into()),
+            awaits_unknown_size: false,
         };
         let disks: Vec<Disk> = broker.directories.iter().map(disk).collect();
         let is_serving = broker.presence == Presence::Online && broker.intent == Intent::Serve;
@@ -98,7 +101,7 @@ impl Disk {
         let limit = goal.disk_limit_percent.saturating_sub(LIMIT_MARGIN_PERCENT);
         if self.usable - i128::from(bytes) < i128::from(copy_headroom(total)) {
             Fit::Lacking
-        } else if self.excess(limit) + i128::from(bytes) > 0 {
+        } else if self.awaits_unknown_size || self.excess(limit) + i128::from(bytes) > 0 {
             Fit::AboveHeadroom
         } else {
             Fit::BelowLimit
@@ -169,7 +172,11 @@ impl<'a> Layout<'a> {
             let expected = || node.best_disk(bytes, self.goal).filter(|_| replica.role == Role::Adding);
             let disk = replica.future.or(replica.log).map(|log| log.directory);
             let disk = disk.or_else(|| expected().map(|(_, disk)| disk));
-            disk.into_iter().for_each(|disk| node.disks[disk].add(bytes));
+            if let Some(disk) = disk.map(|at| &mut node.disks[at]) {
+                let is_copied = replica.role == Role::Adding || replica.future.is_some();
+                disk.awaits_unknown_size |= is_copied && !self.cluster.partitions[partition].is_measured();
+                disk.add(bytes);
+            }
             node.load.bytes += bytes;
             node.load.replicas += 1;
             node.load.leaders += u64::from(slots.is_empty());

@@ -20,11 +20,9 @@ const SMALL_BYTES: u64 = 1 << 20;
 #[derive(Clone, Copy)]
 enum Pass {
     /// A move must gain at least a `divisor`th of the bytes that it copies.
-    Bytes {
-        band: Band,
-        divisor: i128,
-    },
-    Replicas,
+    Bytes { band: Band, divisor: i128 },
+    /// A receiver must have fewer replicas than `below`.
+    Replicas { below: u64 },
 }
 
 struct Spread<'a> {
@@ -51,7 +49,10 @@ pub(crate) fn spread(layout: &mut Layout<'_>, targets: &[i32]) {
     let passes = [
         moves_bytes.then_some(Pass::Bytes { band: bytes.inner, divisor: 1 }),
         moves_bytes.then_some(Pass::Bytes { band: bytes.outer, divisor: 4 }),
-        moves_replicas.then_some(Pass::Replicas),
+        // A receiver that is not short may have to give a replica away again, so it comes last.
+        moves_replicas.then_some(Pass::Replicas { below: replicas.inner.low }),
+        moves_replicas.then_some(Pass::Replicas { below: replicas.inner.high }),
+        moves_replicas.then_some(Pass::Replicas { below: u64::MAX }),
     ];
     while passes.iter().flatten().any(|pass| spread.run(layout, *pass)) {}
     for &(stored, count, node) in &layout.by_bytes {
@@ -78,7 +79,7 @@ impl Spread<'_> {
         let planned = layout.plan.moves.len();
         let load = |layout: &Layout<'_>, node: usize| match pass {
             Pass::Bytes { .. } => layout.nodes[node].load.bytes,
-            Pass::Replicas => layout.nodes[node].load.replicas,
+            Pass::Replicas { .. } => layout.nodes[node].load.replicas,
         };
         let sources = layout.by_bytes.iter().filter(|(.., node)| !self.targets.contains(&layout.id(*node)));
         let mut sources: BinaryHeap<_> = sources.map(|(.., it)| (load(layout, *it), Reverse(*it))).collect();
@@ -91,7 +92,8 @@ impl Spread<'_> {
             if let Some((replica, to)) =
                 order.find_map(|partition| self.find_move(layout, partition, source, pass))
             {
-                let reason = if matches!(pass, Pass::Replicas) { Reason::Replicas } else { Reason::Bytes };
+                let reason =
+                    if matches!(pass, Pass::Replicas { .. }) { Reason::Replicas } else { Reason::Bytes };
                 layout.reassign(replica, to, reason);
                 sources.push((load(layout, source), Reverse(source)));
             }
@@ -107,10 +109,11 @@ impl Spread<'_> {
         pass: Pass,
     ) -> impl Iterator<Item = usize> + 'a {
         let from = layout.nodes[source].load;
-        let ordered = if matches!(pass, Pass::Replicas) { &layout.by_replicas } else { &layout.by_bytes };
+        let ordered =
+            if matches!(pass, Pass::Replicas { .. }) { &layout.by_replicas } else { &layout.by_bytes };
         let is_short = move |(load, ..): &&(u64, u64, usize)| match pass {
             Pass::Bytes { band, .. } => band.gain(from.bytes, *load, from.bytes.min(1)) > 0,
-            Pass::Replicas => self.replicas.separates(from.replicas, *load),
+            Pass::Replicas { below } => *load < below && self.replicas.separates(from.replicas, *load),
         };
         let nodes = ordered.iter().take_while(is_short).map(|(.., node)| *node);
         nodes.filter(|node| self.targets.is_empty() || self.targets.contains(&layout.id(*node)))
@@ -133,7 +136,7 @@ impl Spread<'_> {
             Pass::Bytes { band, divisor } => receivers
                 .take_while(|node| gain(band, node) * divisor >= bytes.max(1).into())
                 .find_map(allowed),
-            Pass::Replicas => {
+            Pass::Replicas { .. } => {
                 let keeps_bytes =
                     |node: &usize| gain(self.bytes.outer, node).min(gain(self.bytes.inner, node)) >= 0;
                 receivers.filter(keeps_bytes).find_map(allowed)
@@ -153,7 +156,7 @@ impl Spread<'_> {
                 let share = ((2 * (topic.len() - rank) as u64 - 1) << 32) / self.topic_replicas[partition];
                 let bytes = layout.bytes[partition];
                 let class = match pass {
-                    Pass::Replicas => (bytes / SMALL_BYTES).checked_ilog2(),
+                    Pass::Replicas { .. } => (bytes / SMALL_BYTES).checked_ilog2(),
                     // Even all replicas of this size would change little, and they would upset the counts.
                     Pass::Bytes { .. } if bytes * held.len() as u64 <= self.tolerance() => continue,
                     Pass::Bytes { .. } => None,

@@ -138,3 +138,18 @@ fn unknown_and_offline_brokers_are_rejected() {
     assert_eq!(plan(PlanGoal::Drain(vec![7])), Err(PlanError::UnknownBroker(7)));
     assert_eq!(plan(PlanGoal::Add(vec![1])), Err(PlanError::OfflineBroker(1)));
 }
+
+#[test]
+fn replica_does_not_go_to_a_broker_that_has_its_share() {
+    let lists: [&[i32]; 5] = [&[1, 2], &[1], &[2], &[0, 2], &[1]];
+    let small = [1, 1, 1, 2, 2].into_iter().zip(lists);
+    let all = (0..).zip([(0, &[0, 1, 2][..]); 5].into_iter().chain(small));
+    let current: Assignment = all
+        .map(|(index, (topic, replicas))| {
+            (TopicPartition::new(format!("t{topic}"), index), replicas.to_vec())
+        })
+        .collect();
+    let brokers: Vec<_> = (0..4).map(|id| broker(id, None, false)).collect();
+    let plan = plan_reassignment(&current, &brokers, &PlanGoal::Balance).unwrap();
+    assert_eq!(copies(&current, &plan), [3; 5]);
+}

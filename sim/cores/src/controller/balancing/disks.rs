@@ -70,6 +70,20 @@ impl Disks {
         i128::from(capacity - copy_headroom(capacity)) - i128::from(needed)
     }
 
+    /// Whether a directory has an incomplete copy whose final size no active broker can report.
+    pub(super) fn awaits_offline_source(
+        &self,
+        image: &ClusterImage,
+        broker: BrokerId,
+        directory: usize,
+    ) -> bool {
+        let is_active = |id: &BrokerId| image.broker(*id).is_some_and(|it| it.is_active());
+        self.in_directory(broker, directory).any(|(key, bytes, _)| {
+            self.sizes.get(&key).is_some_and(|size| bytes < *size)
+                && image.partition(key).is_some_and(|it| !it.isr.iter().any(is_active))
+        })
+    }
+
     /// DescribeLogDirs, of each active broker.
     pub(super) fn reports(&self, image: &ClusterImage) -> BTreeMap<BrokerId, Vec<DirectoryReport>> {
         let report = |broker: BrokerId, directory: usize, total: u64| {

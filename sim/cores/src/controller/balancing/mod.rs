@@ -329,8 +329,11 @@ impl BalancedCluster {
             let replica = (BrokerId(running.to), key);
             let copy = self.disks.futures.get(&replica).filter(|_| running.from == running.to);
             let directory = copy.or(self.disks.logs.get(&replica)).required()?.directory;
+            // A rebuild or a drain does not wait for a broker that may never return.
+            let is_unknown = matches!(running.reason, Reason::Lost | Reason::Drain)
+                && self.disks.awaits_offline_source(after, replica.0, directory);
             ensure!(
-                self.is_space_outdated || self.disks.room(replica.0, directory) >= 0,
+                self.is_space_outdated || is_unknown || self.disks.room(replica.0, directory) >= 0,
                 "{running:?} fills a disk"
             );
             ensure!(!is_excluded || running.reason == Reason::Drain, "an excluded topic moves: {running:?}");
