@@ -46,8 +46,9 @@ fn documented_commands_parse() {
     let documented = [commands(EXAMPLES), commands(&text)].concat();
     assert!(documented.len() > 15, "{documented:?}");
     for words in documented {
-        // A shell removes the quotes.
-        let words: Vec<&str> = words.iter().map(|word| word.trim_matches('\'')).collect();
+        // A shell removes the quotes, and expands the variable of the cluster's recipe.
+        let expand = |word| if word == "$VOTERS" { "1@node1:9093:WM4GIgY_Sd61QYKi7JQP6w" } else { word };
+        let words: Vec<&str> = words.iter().map(|word| expand(word.trim_matches('\''))).collect();
         if let Err(error) = Arguments::from_words(&words) {
             panic!("{}\n{error}", words.join(" "));
         }

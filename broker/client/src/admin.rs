@@ -79,7 +79,7 @@ pub use transactions::{
 };
 pub use users::ScramUser;
 #[doc(hidden)]
-pub use voters::{QuorumNode, QuorumNodes};
+pub use voters::{QuorumNode, QuorumNodes, REGISTERED_LISTENERS};
 
 use crate::cluster::ClusterConfig;
 use crate::endpoint::Endpoint;

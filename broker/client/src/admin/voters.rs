@@ -11,6 +11,10 @@ use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use protocol::{ErrorCode, Request};
 use runtime::Runtime;
 
+/// In AddRaftVoter, the name of a listener that stands for those which the controller has registered.
+#[doc(hidden)]
+pub const REGISTERED_LISTENERS: &str = "TIDEMARK_REGISTERED_LISTENERS";
+
 /// A leader holds a fetch for up to half a second, and may record it again when it responds.
 const HELD_FETCH_MS: i64 = 600;
 /// The time that a running voter gets to send a new fetch.
@@ -213,14 +217,13 @@ impl<R: Runtime> Admin<R> {
     }
 }
 
-/// Without an address the name is empty too, so that Kafka rejects the request. Given the name of its own
-/// listener, a Kafka leader would connect to the empty host, and exit with a fatal error.
+/// Kafka rejects a request that lacks its own listener. Its leader exits with a fatal error if that listener
+/// has an empty host, or if any listener has an empty name.
 fn requested_listener(name: &str, address: Option<&Endpoint>) -> Listener {
-    address.map_or_else(Listener::default, |at| Listener {
-        name: name.to_owned(),
-        host: at.host.clone(),
-        port: at.port,
-    })
+    match address {
+        Some(at) => Listener { name: name.to_owned(), host: at.host.clone(), port: at.port },
+        None => Listener { name: REGISTERED_LISTENERS.to_owned(), ..Listener::default() },
+    }
 }
 
 #[cfg(test)]

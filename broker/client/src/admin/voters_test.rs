@@ -55,9 +55,9 @@ fn removal_warns_only_if_the_quorum_tolerates_fewer_failures() {
 }
 
 #[test]
-fn listener_without_an_address_has_no_name_that_kafka_would_connect_to() {
+fn listener_without_an_address_has_a_name_that_kafka_does_not_connect_to() {
     let blank = requested_listener("CONTROLLER", None);
-    assert_eq!((&*blank.name, &*blank.host, blank.port), ("", "", 0));
+    assert_eq!((&*blank.name, &*blank.host, blank.port), (REGISTERED_LISTENERS, "", 0));
     let given = requested_listener("CONTROLLER", Endpoint::from_response("node4", 9093).as_ref());
     assert_eq!((&*given.name, &*given.host, given.port), ("CONTROLLER", "node4", 9093));
 }

@@ -10,6 +10,7 @@ use super::error_codes;
 use super::handle::{Handle, Request};
 use super::members::voter_addresses::{AddressCheck, FoundVoter};
 use crate::storage::disk_full::client_message;
+use client::admin::REGISTERED_LISTENERS;
 use controller::{ApiError, Direction, Reason, UpdateFeatures, features};
 use log::AppendError;
 use model::config::Endpoint;
@@ -256,7 +257,7 @@ impl<R: Runtime> KraftDriver<R> {
     /// Replaces listeners without an address with those of the node's registration. A client of a broker
     /// listener has no other way to learn them.
     fn complete_listeners(&self, voter: &mut Voter) {
-        let is_blank = |at: &VoterEndpoint| at.name.is_empty() && at.host.is_empty() && at.port == 0;
+        let is_blank = |at: &VoterEndpoint| at.name == REGISTERED_LISTENERS && at.host.is_empty();
         if let Some(node) = self.controller.speculative().controller(BrokerId(voter.voter_id))
             && matches!(&voter.endpoints[..], [only] if is_blank(only))
         {

@@ -4,8 +4,8 @@
 //!   fetch timeout. Kafka sends it an ApiVersions request instead of checking the registration.
 //! * The leader stores a new or changed address only if the voter responds there. Otherwise it returns
 //!   REQUEST_TIMED_OUT.
-//! * A single listener with no name, no host and port 0 stands for those in the controller's registration.
-//!   Kafka rejects it with INVALID_REQUEST.
+//! * A single listener named `REGISTERED_LISTENERS`, with no host, stands for those in the controller's
+//!   registration. Kafka rejects it with INVALID_REQUEST.
 //! * Kafka's followers send UpdateRaftVoter also at `kraft.version` 0. It then succeeds and changes nothing.
 
 use crate::context::Context;

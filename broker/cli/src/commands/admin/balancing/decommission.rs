@@ -61,7 +61,10 @@ pub async fn run(
     if !obstacles.is_empty() && !force && !is_resumed {
         return Err(refusal(&format!("cannot decommission {}", brokers(ids)), &obstacles));
     }
-    admin.set_listed(DECOMMISSIONED, ids, true).await?;
+    let known = Vec::from_iter(ids.iter().copied().filter(|id| view.cluster.broker(*id).is_some()));
+    if !known.is_empty() {
+        admin.set_listed(DECOMMISSIONED, &known, true).await?;
+    }
     if action.no_wait {
         let line = format!("draining {}: run the command again to finish the decommission", brokers(ids));
         return Ok(Report::lines([line], json!({"started": ids})));
