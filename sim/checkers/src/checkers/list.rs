@@ -185,7 +185,7 @@ fn of_features() -> Vec<RegisteredChecker> {
         without_events(admin::conformance::Conformance),
         with_events(log_dirs::replica_dirs::ReplicaDirs::default()),
         with_events(log_dirs::offline_dirs::OfflineDirs::default()),
-        with_events(super::balancing::Balancer::default()),
+        without_events(admin::balancing::Balancer::default()),
         without_events(registry::schema_ids::SchemaIds::default()),
         without_events(registry::subject_versions::SubjectVersions::default()),
         without_events(membership::one_owner::OneOwner::default()),

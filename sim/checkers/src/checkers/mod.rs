@@ -14,7 +14,6 @@ mod rule;
 pub mod admin;
 #[doc(hidden)]
 pub mod audits;
-pub mod balancing;
 pub(crate) mod context;
 pub mod durability;
 #[doc(hidden)]

@@ -6,7 +6,7 @@ use crate::workload::administrators::configure_balancer;
 use model::BrokerId;
 use model::time::Duration;
 use sim_checkers::checkers::Rule;
-use sim_checkers::checkers::balancing::{CONVERGES, MAINTENANCE, Observed};
+use sim_checkers::checkers::admin::balancing::{CONVERGES, MAINTENANCE, Observed};
 use sim_checkers::oracle::assignments::Assignments;
 use sim_scenario::scenario::AdminTask;
 

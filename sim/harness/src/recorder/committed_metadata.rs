@@ -4,12 +4,13 @@
 use super::{Inner, MachineInspector, Recorder};
 use model::Offset;
 use runtime::internal::Event;
+use sim_checkers::checkers::Audited;
+use sim_checkers::checkers::admin::balancing;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::quorum::committed::METADATA;
 use sim_checkers::checkers::security::observed::Observed;
 use sim_checkers::checkers::security::state::SecurityState;
 use sim_checkers::checkers::support::conditions::Conditions;
-use sim_checkers::checkers::{Audited, balancing};
 use sim_runtime::trace::RecordKind;
 use sim_scenario::scenario::AdminTask;
 use std::ops::Range;

@@ -48,6 +48,8 @@ fn controller_without_the_name_of_the_leaders_listener_loses_nothing() {
                 ("listeners", &*listeners),
                 ("listener.security.protocol.map", &*protocols),
                 ("inter.broker.listener.name", inter_broker),
+                // The restarted controller would elect the preferred leader before the test does.
+                ("auto.leader.rebalance.enable", "false"),
             ];
             fixture.nodes[node].kill();
             cluster::boot_broker(&fixture.nodes[node], cluster::settings(&fixture.nodes, node, 1, &own));

@@ -3,8 +3,8 @@
 //! The checker replays the committed metadata. A round's partition changes precede its record of the running
 //! moves, so each new entry of that record is compared with the partition before its last change.
 
-use super::audits::{Audited, Observation};
-use super::{Checker, Context, Report, Rule, Seen};
+use crate::checkers::audits::{Audited, Observation};
+use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use balancer::{RUNNING_MOVES, Reason, RunningMove};
 use controller::{ClusterImage, Partition};
 use model::{BrokerId, ClusterId, Offset, PartitionIndex, PartitionKey, TopicId};
@@ -37,7 +37,7 @@ pub enum Observed {
     Compared(Rule, Option<String>),
 }
 
-/// The state of the `balancer` checker.
+/// The state of the `balancing` checker.
 pub(crate) struct Balancer {
     image: ClusterImage,
     /// Each partition before its last change.

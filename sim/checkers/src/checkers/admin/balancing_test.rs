@@ -9,6 +9,7 @@ fn start(isr: &[i32], reason: Reason) -> HistoryBuilder {
     let (topic_id, directory) = (T0.topic.0, model::DirectoryId::UNASSIGNED.0);
     let partition = PartitionRecord {
         topic_id,
+        partition_id: 0,
         replicas: vec![1, 2],
         directories: vec![directory; 2],
         isr: isr.to_vec(),
@@ -17,6 +18,7 @@ fn start(isr: &[i32], reason: Reason) -> HistoryBuilder {
     };
     let change = PartitionChangeRecord {
         topic_id,
+        partition_id: 0,
         replicas: Some(vec![3, 2, 1]),
         directories: Some(vec![directory; 3]),
         adding_replicas: Some(vec![3]),

@@ -1,6 +1,7 @@
 //! The checkers of what the [administrators](sim_scenario::scenario::AdminTask) observe.
 
 pub mod admin_responses;
+pub mod balancing;
 pub mod conformance;
 pub mod group_descriptions;
 pub mod offset_writes;

@@ -88,7 +88,7 @@ pub enum Observation {
     /// The harness or an administrator has observed the disks of a broker that has several.
     LogDirs(super::log_dirs::Observed),
     /// A metadata record was committed, or the harness has watched the balancer.
-    Balancer(super::balancing::Observed),
+    Balancer(super::admin::balancing::Observed),
     /// A member of a classic group has reset its position, or an administrator deletes the group's offsets.
     ClassicGroup(super::groups::Observed),
     /// The schema registry has responded.
