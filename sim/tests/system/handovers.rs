@@ -3,7 +3,8 @@
 mod elections;
 mod shutdowns;
 
-use super::retention::{Fixture, LATEST, PARTITION, PRODUCE, run, topic};
+use super::retention::{CREATE, Fixture, LATEST, PARTITION, PRODUCE, run, topic};
+use crate::admin_requests;
 use crate::net::{Latency, LinkParams};
 use ::client::single;
 use ::runtime::Runtime;
@@ -13,6 +14,7 @@ use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
+use protocol::messages::create_topics::CreatableReplicaAssignment;
 use records::batch::BatchBuilder;
 
 /// Latency between the brokers. A producer gets several responses in that time.
@@ -101,5 +103,30 @@ fn move_that_keeps_the_leader_delays_no_request() {
         let longest = fixture.produce_during(3, fixture.start_move(&[2, 3])).await;
         assert_eq!(fixture.leader().await, (1, 2));
         assert!(longest < Duration::from_millis(40), "{longest:?}");
+    });
+}
+
+/// The fetch that begins a session must not wait, or the follower cannot add the second partition.
+#[test]
+fn follower_of_a_new_leader_fetches_its_second_partition_at_once() {
+    run(0, &[], |fixture| async move {
+        fixture.in_sync(3).await;
+        let leader = (fixture.leader().await.0 + 1) % 3;
+        for name in ["first", "second"] {
+            let mut request = admin_requests::create(name, -1, -1, &[MIN_2]);
+            let broker_ids = Vec::from_iter([leader, (leader + 1) % 3].map(|node| node as i32 + 1));
+            request.topics[0].assignments =
+                vec![CreatableReplicaAssignment { partition_index: 0, broker_ids }];
+            assert_eq!(fixture.call(0, CREATE, &request).await.topics[0].error_code, 0);
+            fixture.world.sleep(Duration::from_millis(100)).await;
+        }
+        let (second, began) = (single::Topic { name: "second".into(), ..topic() }, fixture.client.now());
+        let mut batch = BatchBuilder::produced();
+        batch.push(Timestamp(fixture.client.wall_ms()), None, Some(b"x"));
+        let request = single::produce(&second, PARTITION, -1, 30_000, batch.build());
+        let response = fixture.call(leader, PRODUCE, &request).await;
+        assert_eq!(single::produced(&response).unwrap().error_code, 0);
+        let took = fixture.client.now().since(began);
+        assert!(took < Duration::from_millis(100), "{took:?}");
     });
 }

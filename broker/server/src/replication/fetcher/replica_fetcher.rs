@@ -2,7 +2,8 @@
 //! offset changes.
 //!
 //! A fetch waits at the leader until there are records. A second fetch ends that wait, so the leader learns
-//! of a local fsync at once. At most two are in flight.
+//! of a local fsync at once. At most two are in flight. The second needs the session ID, so the fetch that
+//! begins a session does not wait.
 //!
 //! Small batches share one fsync of the journal, which ends soon. The next fetch waits for it, so that one
 //! request reports all of them. Large batches are fsynced while the other partitions are fetched.
@@ -275,6 +276,8 @@ impl<R: Runtime> ReplicaFetcher<R> {
                 self.session_state.next_deadline()
             };
             wait = wanted_again.map_or(wait, |at| wait.min(at.max(sent_at).since(sent_at)));
+        } else if self.session_state.lacks_id() {
+            wait = Duration::ZERO;
         } else if self.is_idle && fetch.assigned.is_empty() {
             let brokers = self.cluster.image.load().brokers().filter(|broker| !broker.fenced).count();
             wait = idle_fetch_wait(&self.cluster.settings.replication, brokers);

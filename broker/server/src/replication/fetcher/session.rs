@@ -65,6 +65,8 @@ pub struct FollowerSession {
     /// Session epoch of the next request.
     epoch: i32,
     number: u64,
+    /// Whether the leader has created no session for the last full fetch.
+    is_refused: bool,
 }
 
 impl FollowerSession {
@@ -141,6 +143,11 @@ impl FollowerSession {
         self.id != 0 && self.changed.iter().any(|key| self.changed_position(*key).is_some())
     }
 
+    /// Whether the next response is expected to bring the session ID. No second fetch can be sent before it.
+    pub fn lacks_id(&self) -> bool {
+        self.id == 0 && !self.is_refused
+    }
+
     /// The partition's position, if it differs from the session's.
     fn changed_position(&self, key: PartitionKey) -> Option<FetchPosition> {
         let cached = self.session.get(&key).copied().flatten().map(|(cached, _)| cached);
@@ -180,7 +187,7 @@ impl FollowerSession {
 
     /// Records the session ID from the response to a full fetch; 0 if the leader created no session.
     pub fn begun(&mut self, id: i32) {
-        (self.id, self.epoch) = (id, 1);
+        (self.id, self.epoch, self.is_refused) = (id, 1, id == 0);
     }
 
     /// Records the loss of the session or the connection.

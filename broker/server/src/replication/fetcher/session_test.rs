@@ -178,3 +178,15 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn only_a_fetch_that_will_bring_the_session_id_is_urgent() {
+    assert!(FollowerSession::default().lacks_id());
+    let mut state = begun();
+    assert!(!state.lacks_id());
+    state.lost();
+    assert!(state.lacks_id());
+    // Otherwise the follower would poll a leader that has no session for it.
+    state.begun(0);
+    assert!(!state.lacks_id());
+}
