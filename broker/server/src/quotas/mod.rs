@@ -35,8 +35,11 @@ pub const MUTE_MAX: Duration = Duration::from_secs(600);
 /// For how long charges that are older than two quota windows can throttle a client or a replica.
 const OLD_DEFICIT_MAX: Duration = Duration::from_secs(60);
 
-/// The window of the balancer's throttle. With a longer one, each move would begin with a burst.
-const BALANCER_WINDOW: Duration = Duration::from_secs(1);
+/// The window of the balancer's throttle on a follower. With a longer one, each move would begin with a
+/// burst.
+const BALANCER_FOLLOWER_WINDOW: Duration = Duration::from_millis(100);
+/// The same on a leader. It is longer than a throttled fetch waits there, so that no quota goes unused.
+const BALANCER_LEADER_WINDOW: Duration = Duration::from_secs(1);
 
 /// The resource that a quota limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -117,12 +120,12 @@ impl Quotas {
 async fn run(mut inbox: mpsc::Receiver<Charge>, windows: Windows) {
     let mut clients = Buckets::new(windows.clients, OLD_DEFICIT_MAX);
     let mut replicas = Buckets::new(windows.replicas, OLD_DEFICIT_MAX);
-    let mut balancer = Buckets::new(BALANCER_WINDOW, OLD_DEFICIT_MAX);
+    let mut balancer_sent = Buckets::new(BALANCER_LEADER_WINDOW, OLD_DEFICIT_MAX);
+    let mut balancer_fetched = Buckets::new(BALANCER_FOLLOWER_WINDOW, OLD_DEFICIT_MAX);
     while let Some(Charge { key, per_second, amount, now, reply }) = inbox.recv().await {
         let buckets = match key.quota_type {
-            QuotaType::LeaderReplication | QuotaType::FollowerReplication if key.client.is_some() => {
-                &mut balancer
-            }
+            QuotaType::LeaderReplication if key.client.is_some() => &mut balancer_sent,
+            QuotaType::FollowerReplication if key.client.is_some() => &mut balancer_fetched,
             QuotaType::LeaderReplication | QuotaType::FollowerReplication => &mut replicas,
             _ => &mut clients,
         };

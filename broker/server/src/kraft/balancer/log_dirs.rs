@@ -9,10 +9,10 @@ use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerId, Instant};
 use protocol::messages::alter_replica_log_dirs::{
-    AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
+    AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse,
 };
 use protocol::messages::describe_log_dirs::{
-    DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResult,
+    DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirsResult,
 };
 use protocol::{ErrorCode, Request};
 use runtime::Runtime;
@@ -22,6 +22,10 @@ use tracing::{debug, warn};
 
 /// Timeout of a request. A hung broker delays each round by this much, until it is fenced.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// After this many requests, the next ones wait for [`BURST_PAUSE`]. The responses of hundreds of brokers at
+/// once would occupy the threads that also serve heartbeats.
+const BURST_MAX: usize = 4;
+const BURST_PAUSE: Duration = Duration::from_millis(4);
 /// Minimum interval between the warnings about failed requests.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -55,12 +59,9 @@ impl<R: Runtime> LogDirClient<R> {
         let active = image.brokers().filter(|broker| broker.is_active());
         let requests = active.map(|broker| (broker.id, DescribeLogDirsRequest { topics: None })).collect();
         let mut reports = BTreeMap::new();
-        for (id, response) in self.call(image, 1..=5, requests).await {
-            match response.map(|response| (ErrorCode::from_code(response.error_code), response.results)) {
-                Ok((ErrorCode::None, results)) => {
-                    drop(reports.insert(id, results.into_iter().map(report).collect()))
-                }
-                Ok((code, _)) => self.warn(id, "DescribeLogDirs", &code.to_string()),
+        for (id, response) in self.call(image, 1..=5, requests, reports_of).await {
+            match response {
+                Ok(own) => drop(reports.insert(id, own)),
                 Err(error) => self.warn(id, "DescribeLogDirs", &error),
             }
         }
@@ -82,13 +83,8 @@ impl<R: Runtime> LogDirClient<R> {
                 .push(AlterReplicaLogDir { path: path.clone(), topics });
         }
         let mut are_accepted = true;
-        for (id, response) in self.call(image, 1..=2, by_broker.into_iter().collect()).await {
-            let error = response.map(|response| {
-                let results = response.results.iter().flat_map(|topic| &topic.partitions);
-                let mut codes = results.map(|result| ErrorCode::from_code(result.error_code));
-                codes.find(|code| !matches!(code, ErrorCode::None | ErrorCode::ReplicaNotAvailable))
-            });
-            if let Some(error) = error.map_or_else(Some, |code| code.map(|code| code.to_string())) {
+        for (id, response) in self.call(image, 1..=2, by_broker.into_iter().collect(), accepted).await {
+            if let Err(error) = response {
                 self.warn(id, "AlterReplicaLogDirs", &error);
                 are_accepted = false;
             }
@@ -96,17 +92,22 @@ impl<R: Runtime> LogDirClient<R> {
         are_accepted
     }
 
-    async fn call<Q: Request + Send + Sync + 'static>(
+    /// Each request has its own task, which also applies `read` to the response.
+    async fn call<Q: Request + Send + Sync + 'static, T: Send + 'static>(
         &mut self,
         image: &ClusterImage,
         versions: RangeInclusive<i16>,
         requests: Vec<(BrokerId, Q)>,
-    ) -> Vec<(BrokerId, Result<Q::Response, String>)>
+        read: fn(Q::Response) -> Result<T, String>,
+    ) -> Vec<(BrokerId, Result<T, String>)>
     where
         Q::Response: Send,
     {
         let mut pending = Vec::new();
         for (id, request) in requests {
+            if !pending.is_empty() && pending.len() % BURST_MAX == 0 {
+                self.rt.sleep_until(self.rt.now() + BURST_PAUSE).await;
+            }
             let Some(broker) = image.broker(id) else { continue };
             let Some(at) = broker.endpoint(&self.listener).or(broker.endpoints.first()) else { continue };
             let mut link = self.links.remove(&id).filter(|link| link.to() == at).unwrap_or_else(|| {
@@ -115,7 +116,10 @@ impl<R: Runtime> LogDirClient<R> {
             let versions = versions.clone();
             let calling = async move {
                 let response = link.call(versions, link.deadline(REQUEST_TIMEOUT), |_| Some(request)).await;
-                (link, response.map(|(_, response)| response).map_err(|error| format!("{error:?}")))
+                (
+                    link,
+                    response.map_err(|error| format!("{error:?}")).and_then(|(_, response)| read(response)),
+                )
             };
             pending.push((id, self.rt.spawn("balancer-request", calling)));
         }
@@ -139,6 +143,20 @@ impl<R: Runtime> LogDirClient<R> {
              Describe and Alter on the cluster"
         );
     }
+}
+
+fn reports_of(response: DescribeLogDirsResponse) -> Result<Vec<DirectoryReport>, String> {
+    match ErrorCode::from_code(response.error_code) {
+        ErrorCode::None => Ok(response.results.into_iter().map(report).collect()),
+        code => Err(code.to_string()),
+    }
+}
+
+fn accepted(response: AlterReplicaLogDirsResponse) -> Result<(), String> {
+    let results = response.results.iter().flat_map(|topic| &topic.partitions);
+    let mut codes = results.map(|result| ErrorCode::from_code(result.error_code));
+    let failure = codes.find(|code| !matches!(code, ErrorCode::None | ErrorCode::ReplicaNotAvailable));
+    failure.map_or(Ok(()), |code| Err(code.to_string()))
 }
 
 fn report(result: DescribeLogDirsResult) -> DirectoryReport {
