@@ -44,9 +44,9 @@ def succeed(*command):
     return done.stdout
 
 
-def client_command(line):
+def client_command(line, user="admin"):
     servers = ",".join(address[node] for node in processes)
-    return binary, *line.split(), "-b", servers, "--command-config", "admin.properties"
+    return binary, *line.split(), "-b", servers, "--command-config", f"{user}.properties"
 
 
 def tidemark(line):
@@ -84,7 +84,9 @@ def make_certificates():
 
 def write_settings():
     login = "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\nssl.truststore.location=ca.pem\n"
-    (home / "admin.properties").write_text(f'{login}sasl.jaas.config={SCRAM} username="admin" password="admin-secret";\n')
+    for user in ("admin", "viewer"):
+        jaas = f'{SCRAM} username="{user}" password="{user}-secret";'
+        (home / f"{user}.properties").write_text(f"{login}sasl.jaas.config={jaas}\n")
     for node in NODES:
         is_controller = node in CONTROLLERS
         (home / f"{node}.properties").write_text(f"""
@@ -115,7 +117,7 @@ def write_settings():
 def format_nodes():
     cluster_id = succeed(binary, "random-uuid").strip()
     voters = ",".join(f"{node}@{controller[node]}:{succeed(binary, 'random-uuid').strip()}" for node in FIRST_VOTERS)
-    users = [f"--add-scram=SCRAM-SHA-512=[name={user},password={user}-secret]" for user in ("node", "admin")]
+    users = [f"--add-scram=SCRAM-SHA-512=[name={user},password={user}-secret]" for user in ("node", "admin", "viewer")]
     for node in NODES:
         options = [f"--initial-controllers={voters}", *users] if node in FIRST_VOTERS else ["--no-initial-controllers"]
         succeed(binary, "format", f"--cluster-id={cluster_id}", f"--config={node}.properties", *options)
@@ -238,6 +240,23 @@ def lose_a_broker():
     wait_until("the stopped brokers are unregistered", lambda: sorted(loads()) == [2, 3, 4] and is_healthy())
 
 
+def warn_of_a_skipped_check():
+    tidemark("acls add viewer --operation describe --cluster --topic *")
+    warning = "cannot check for decommissioned brokers"
+    wait_until("the plan warns", lambda: warning in run(*client_command("reassign plan --balance", "viewer")).stderr)
+    assert warning not in run(*client_command("reassign plan --balance")).stderr
+
+
+def keep_the_majority_just_after_a_kill():
+    """The quorum's leader still reports the killed voter as caught up."""
+    killed, other = (node["node"] for node in query("cluster voters")["nodes"] if node["role"] == "follower")
+    process = processes.pop(killed)
+    process.kill()
+    process.wait()
+    refused(f"cluster remove-voter {other}", "would lose its majority")
+    assert len(voters()) == 3
+
+
 try:
     make_certificates()
     write_settings()
@@ -257,6 +276,8 @@ try:
     safe.end()
     safe.check()
     fast.check()
+    warn_of_a_skipped_check()
+    keep_the_majority_just_after_a_kill()
 finally:
     for running in processes.values():
         running.kill()

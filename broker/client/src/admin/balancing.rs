@@ -102,14 +102,13 @@ impl<R: Runtime> Admin<R> {
     #[doc(hidden)]
     pub async fn plan_facts(&mut self) -> PlanFacts {
         let directories = self.describe_log_dirs(None).await.unwrap_or_default();
-        PlanFacts { directories, state: self.balancer_state().await }
+        PlanFacts { directories, state: self.balancer_state().await.unwrap_or_default() }
     }
 
-    /// The operator's requests and the running moves. It is empty if this client cannot read them.
+    /// The operator's requests and the running moves. It needs DescribeConfigs on the cluster.
     #[doc(hidden)]
-    pub async fn balancer_state(&mut self) -> State {
-        let defaults = self.describe_configs(&ConfigResource::BrokerDefaults).await;
-        State::of(&overrides(defaults.unwrap_or_default()))
+    pub async fn balancer_state(&mut self) -> Result<State, AdminError> {
+        Ok(State::of(&overrides(self.describe_configs(&ConfigResource::BrokerDefaults).await?)))
     }
 
     /// Adds brokers to one of the balancer's lists, or removes them. Concurrent calls do not undo each other.

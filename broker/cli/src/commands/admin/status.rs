@@ -65,7 +65,8 @@ pub(super) async fn status(rt: TokioRuntime, target: Target, output: Output) -> 
     let collect = async {
         let StatusDetails { status, lags, directories, moving_partitions } = admin.status_details().await?;
         let storage = admin.storage_status(&status.topics, directories, FENCED_TIMEOUT).await;
-        Ok::<_, AdminError>((status, lags, storage, moving_partitions, admin.balancer_state().await))
+        let requests = super::balancing::requests_or_warn(&mut admin).await;
+        Ok::<_, AdminError>((status, lags, storage, moving_partitions, requests))
     };
     let (status, lags, storage, moving, requests) =
         bootstrap::with_progress(&rt, waiting_for_brokers, collect).await?;

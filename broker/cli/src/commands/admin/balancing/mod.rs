@@ -10,6 +10,8 @@ pub mod maintenance;
 mod preview;
 
 use crate::exit::Exit;
+use crate::output::eprintln_escaped;
+use balancer::State;
 use clap::Args;
 use client::admin::{Admin, BalanceView};
 use runtime_tokio::TokioRuntime;
@@ -38,6 +40,16 @@ async fn view_with_balancer(admin: &mut Admin<TokioRuntime>) -> Result<BalanceVi
 }
 
 const NO_BALANCER: &str = "this cluster has no balancer: move its replicas with `tidemark reassign`";
+
+/// The operators' requests, for a command that also works without them.
+pub(super) async fn requests_or_warn(admin: &mut Admin<TokioRuntime>) -> State {
+    admin.balancer_state().await.unwrap_or_else(|error| {
+        eprintln_escaped!(
+            "cannot check for decommissioned brokers, which needs DescribeConfigs on the cluster: {error}"
+        );
+        State::default()
+    })
+}
 
 fn check_brokers(view: &BalanceView, ids: &[i32]) -> Result<(), Exit> {
     match ids.iter().find(|id| view.cluster.broker(**id).is_none()) {

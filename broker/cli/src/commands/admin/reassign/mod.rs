@@ -16,8 +16,8 @@ use crate::output::eprintln_escaped;
 use crate::units;
 use clap::{Args, Subcommand};
 use client::admin::{
-    Admin, Assignment, DirectoryMove, PlanGoal, Reassignment, ReplacedRates, TopicPartition, TopicSelection,
-    assignment_of, plan_with_facts,
+    Admin, Assignment, DirectoryMove, PlanFacts, PlanGoal, Reassignment, ReplacedRates, TopicPartition,
+    TopicSelection, assignment_of, plan_with_facts,
 };
 use file::Plan;
 use model::CollectByInsert;
@@ -209,7 +209,9 @@ async fn generate(
         Goal { add_broker, .. } if !add_broker.is_empty() => PlanGoal::Add(add_broker.clone()),
         Goal { drain_broker, .. } => PlanGoal::Drain(drain_broker.clone()),
     };
-    let (brokers, facts) = (admin.brokers().await?, admin.plan_facts().await);
+    let brokers = admin.brokers().await?;
+    let directories = admin.describe_log_dirs(None).await.unwrap_or_default();
+    let facts = PlanFacts { directories, state: super::balancing::requests_or_warn(admin).await };
     for broker in
         brokers.iter().filter(|it| !it.is_fenced && !matches!(facts.directories.get(&it.id), Some(Ok(_))))
     {
@@ -256,7 +258,7 @@ async fn check_decommissions(
     current: &Assignment,
     plan: &Assignment,
 ) -> Result<(), Exit> {
-    let leaving = admin.balancer_state().await.decommissioned;
+    let leaving = super::balancing::requests_or_warn(admin).await.decommissioned;
     for (at, replicas) in plan {
         let is_new = |id: &i32| current.get(at).is_none_or(|now| !now.contains(id));
         if let Some(id) = replicas.iter().find(|id| leaving.contains(id) && is_new(id)) {
