@@ -10,7 +10,7 @@ pub struct Usage {
     pub memory_bytes: u64,
     /// Open files and connections of one broker.
     pub descriptors: u64,
-    /// Live tasks of one broker.
+    /// Live tasks of one broker, without two for each of its connections. `descriptors` limits those.
     pub tasks: u64,
     /// Bytes on one broker's disk.
     pub disk_bytes: u64,

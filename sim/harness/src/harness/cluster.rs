@@ -18,6 +18,9 @@ use std::sync::Arc;
 /// disks.
 const USAGE_EVERY: Duration = Duration::from_secs(1);
 const USAGES: u32 = 10;
+/// The tasks that read and write a connection. The number of connections depends on the peers and the faults,
+/// and has its own budget, so these tasks do not count as the broker's.
+const TASKS_PER_SOCKET: usize = 2;
 
 /// Time allowed after healing for followers to time out on lost responses.
 const SETTLING: Duration = Duration::from_secs(10);
@@ -179,12 +182,14 @@ impl Run {
                 // Global figures take a full walk, so compute them once for all brokers.
                 let tasks = madsim::runtime::Handle::current().metrics().num_tasks_by_node();
                 let (memory_bytes, connections) = (crate::memory::in_use(), world.net().connections());
+                let sockets = world.net().sockets_by_node();
                 for broker in &brokers {
+                    let serving = TASKS_PER_SOCKET * sockets.get(&broker.node.id()).unwrap_or(&0);
                     let open_files: usize = broker.disks.iter().map(DiskControl::open_files).sum();
                     let usage = Usage {
                         memory_bytes,
                         descriptors: (open_files + connections) as u64,
-                        tasks: tasks.get(&broker.node.name()).copied().unwrap_or(0) as u64,
+                        tasks: tasks.get(&broker.node.name()).unwrap_or(&0).saturating_sub(serving) as u64,
                         // The budget is for each disk, because each has a reserve.
                         disk_bytes: broker.disks.iter().map(DiskControl::used_bytes).max().unwrap_or(0),
                     };

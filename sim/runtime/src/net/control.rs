@@ -4,6 +4,7 @@ use super::connection::{Handshake, Segment};
 use super::params::{LinkParams, NetParams};
 use super::traffic::Traffic;
 use crate::runtime::{NodeId, World};
+use std::collections::BTreeMap;
 
 /// A cheap handle that controls the network. Changes take effect immediately.
 pub struct NetControl {
@@ -134,6 +135,16 @@ impl NetControl {
     /// The number of connections that are still known to a kernel.
     pub fn connections(&self) -> usize {
         self.world.shared.lock().net.connections.len()
+    }
+
+    /// The number of sockets of established or attempted connections that each node's process holds.
+    #[doc(hidden)]
+    pub fn sockets_by_node(&self) -> BTreeMap<NodeId, usize> {
+        let (state, mut sockets) = (self.world.shared.lock(), BTreeMap::new());
+        let ends = state.net.connections.values().flat_map(|connection| &connection.ends);
+        ends.filter(|end| end.owned && end.incarnation != 0)
+            .for_each(|end| *sockets.entry(end.node).or_default() += 1);
+        sockets
     }
 
     /// The time of the last packet that was lost by chance since the previous call.
