@@ -16,10 +16,13 @@ const TIMEOUT: Duration = Duration::from_secs(600);
 /// The topics of `three-to-six`, each with its partitions and its records of 10 KB.
 const TOPICS: [(&str, usize, usize); 3] =
     [("large", 12, 36_000), ("medium", 24, 24_000), ("small", 24, 6_000)];
-/// The load during the moves, which goes to the first of those topics.
-const LOAD: &str = "perf produce large --keys 1000 --rate 1000 --record-size 100 --linger-ms 0 --output json";
+/// The load during the moves, which goes to the first of those topics. It alone does not saturate two cores.
+const LOAD: &str = "perf produce large --keys 1000 --rate 200 --record-size 100 --linger-ms 0 --output json";
 const USUAL_SECONDS: u64 = 20;
 const HUNDRED_PARTITIONS: usize = 1000;
+/// In a larger cluster, the nodes that are not controllers run with the lowest priority. On a few cores they
+/// would otherwise take so much CPU time from the controllers that the quorum's fetches time out.
+const PEERS_MAX: usize = 6;
 const REBUILD_DELAY: Duration = Duration::from_secs(10);
 
 struct Nodes<'a> {
@@ -72,7 +75,7 @@ pub(super) fn three_to_six(programs: &Programs) -> Measurement<Vec<Figure>> {
 pub(super) fn lost_of_100(programs: &Programs) -> Measurement<Vec<Figure>> {
     let mut nodes = Nodes::start(programs, 100)?;
     nodes.run(&format!("topics create bench --partitions {HUNDRED_PARTITIONS} --replication-factor 3"))?;
-    nodes.run(&format!("perf produce bench --keys 100000 --records {}", 100 * HUNDRED_PARTITIONS))?;
+    nodes.run(&format!("perf produce bench --keys 100000 --records {}", 10 * HUNDRED_PARTITIONS))?;
     let delay = format!("tidemark.balancer.rebuild.delay.ms={}", REBUILD_DELAY.as_millis());
     nodes.run(&format!("configs set --broker-defaults tidemark.balancer.enable=true {delay}"))?;
     let lost = *nodes.loads("replicas")?.last().ok_or("the cluster has no broker")?;
@@ -86,7 +89,7 @@ pub(super) fn lost_of_100(programs: &Programs) -> Measurement<Vec<Figure>> {
                 && !isr.contains(&100.into())
                 && partition["replicas"].as_array().map(Vec::len) == Some(3)
         };
-        Ok(topic["partitions"].as_array().ok_or("the topic has no partitions")?.iter().all(is_replicated))
+        Ok(topic[0]["partitions"].as_array().ok_or("the topic has no partitions")?.iter().all(is_replicated))
     })?;
     let seconds = (killed.elapsed() - REBUILD_DELAY).as_secs_f64();
     Ok(vec![
@@ -125,6 +128,9 @@ impl<'a> Nodes<'a> {
                 "tidemark.disk.reserve.bytes=8388608",
             ] {
                 spec.set(setting);
+            }
+            if id > self.controllers.len() && count > PEERS_MAX {
+                spec.command.splice(0..0, ["nice", "-n", "19"].map(str::to_string));
             }
             self.running.push(Broker::spawn(spec)?);
         }
