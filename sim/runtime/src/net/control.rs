@@ -141,7 +141,7 @@ impl NetControl {
     #[doc(hidden)]
     pub fn sockets_by_node(&self) -> BTreeMap<NodeId, usize> {
         let (state, mut sockets) = (self.world.shared.lock(), BTreeMap::new());
-        let ends = state.net.connections.values().flat_map(|connection| &connection.ends);
+        let ends = state.net.connections.iter().flat_map(|(_, connection)| &connection.ends);
         ends.filter(|end| end.owned && end.incarnation != 0)
             .for_each(|end| *sockets.entry(end.node).or_default() += 1);
         sockets
