@@ -26,6 +26,8 @@ pub mod group;
 mod group_records;
 pub mod message;
 pub mod metadata;
+#[doc(hidden)]
+pub mod remote_log;
 pub mod share_group;
 pub mod share_state;
 pub mod snapshot;

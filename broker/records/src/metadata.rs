@@ -191,34 +191,48 @@ impl MetadataRecord {
 
     /// Encodes the record at `version`, for a cluster with a lower `metadata.version`.
     pub fn encode_at(&self, version: i16) -> Result<Bytes, EncodeError> {
-        let mut writer = Writer::with_capacity(RECORD_BYTES);
-        writer.uvarint(FRAME_VERSION);
-        writer.uvarint(self.record_type() as u32);
-        writer.uvarint(version as u32);
+        let mut writer = begin_frame(self.record_type(), version);
         self.encode_body(&mut writer, version)?;
         Ok(writer.into_bytes())
     }
 
     /// Decodes the value of a log record. Trailing bytes are an error.
     pub fn decode(value: Bytes) -> Result<MetadataRecord, RecordError> {
-        let mut reader = Reader::new(value);
-        let mut number = || reader.uvarint().map_err(RecordError::Frame);
-        let frame_version = number()?;
-        if frame_version != FRAME_VERSION {
-            return Err(RecordError::FrameVersion(frame_version));
-        }
-        let ty = number()?;
-        // A version beyond int16 is reported as unsupported.
-        let version = i16::try_from(number()?).unwrap_or(i16::MAX);
-        let record = MetadataRecord::decode_body(ty, &mut reader, version)?;
-        match reader.remaining() {
-            0 => Ok(record),
-            count => Err(RecordError::Garbage(count)),
-        }
+        decode_frame(value, MetadataRecord::decode_body)
     }
 }
 
-fn body<M: Message>(reader: &mut Reader, version: i16) -> Result<M, RecordError> {
+/// A writer that has everything before a record's fields.
+pub(crate) fn begin_frame(record_type: i16, version: i16) -> Writer {
+    let mut writer = Writer::with_capacity(RECORD_BYTES);
+    writer.uvarint(FRAME_VERSION);
+    writer.uvarint(record_type as u32);
+    writer.uvarint(version as u32);
+    writer
+}
+
+/// `decode_body` gets the record's type, its fields and its version.
+pub(crate) fn decode_frame<T>(
+    value: Bytes,
+    decode_body: fn(u32, &mut Reader, i16) -> Result<T, RecordError>,
+) -> Result<T, RecordError> {
+    let mut reader = Reader::new(value);
+    let mut number = || reader.uvarint().map_err(RecordError::Frame);
+    let frame_version = number()?;
+    if frame_version != FRAME_VERSION {
+        return Err(RecordError::FrameVersion(frame_version));
+    }
+    let ty = number()?;
+    // A version beyond int16 is reported as unsupported.
+    let version = i16::try_from(number()?).unwrap_or(i16::MAX);
+    let record = decode_body(ty, &mut reader, version)?;
+    match reader.remaining() {
+        0 => Ok(record),
+        count => Err(RecordError::Garbage(count)),
+    }
+}
+
+pub(crate) fn body<M: Message>(reader: &mut Reader, version: i16) -> Result<M, RecordError> {
     M::decode(reader, version).map_err(|cause| RecordError::Body {
         record: M::SCHEMA.name,
         version,

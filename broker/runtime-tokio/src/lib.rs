@@ -22,6 +22,7 @@
 //! platform/         the system calls of Linux, and portable ones for development
 //! host.rs           the hostname and the user
 //! errno.rs          error numbers as DiskErrors
+//! bucket/           S3, Google Cloud Storage and Azure Blob Storage
 //! counters.rs       events as counters
 //! process_stats.rs  the process's resource usage
 //! ```
@@ -32,6 +33,7 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod background;
+mod bucket;
 mod buffers;
 mod config_file;
 mod counters;
@@ -69,6 +71,7 @@ use lookups::Lookups;
 use model::time::Instant;
 use platform::Platform;
 use runtime::internal::Event;
+use runtime::store::{Bucket, BucketOptions, ObjectStore, StoreError};
 use runtime::{Aborted, DiskMetrics, LatencyHistogram, Loggers, Runtime, RuntimeMetrics, Task};
 use std::cell::RefCell;
 use std::future::Future;
@@ -230,6 +233,16 @@ impl Runtime for TokioRuntime {
 
     fn boot_of(&self, disk: &TokioDisk) -> Option<String> {
         disk.boot_id.as_deref().map(str::to_owned)
+    }
+
+    async fn open_bucket(
+        &self,
+        bucket: &Bucket,
+        options: &BucketOptions,
+    ) -> Result<Arc<dyn ObjectStore>, StoreError> {
+        let (bucket, options) = (bucket.clone(), options.to_vec());
+        // The client reads certificates and credentials from files.
+        self.compute(move || bucket::open(bucket, &options)).await
     }
 
     async fn read_file(&self, path: &str, bytes_max: usize) -> io::Result<Vec<u8>> {

@@ -12,6 +12,8 @@ mod clock;
 mod files;
 mod names;
 mod net;
+#[doc(hidden)]
+pub mod store;
 mod syncs;
 mod tasks;
 

@@ -13,6 +13,8 @@ mod loggers;
 mod metrics;
 mod net;
 mod replay_check;
+#[doc(hidden)]
+pub mod store;
 mod task;
 
 pub mod conformance;
@@ -49,6 +51,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
+use store::{Bucket, BucketOptions, ObjectStore, StoreError, StoreErrorKind};
 
 /// The environment of one process. Cheap to clone, and all clones share the same state.
 pub trait Runtime: Clone + Send + Sync + 'static {
@@ -122,6 +125,17 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     #[doc(hidden)]
     fn boot_of(&self, _disk: &Self::Disk) -> Option<String> {
         self.boot()
+    }
+
+    /// Creates a client of a bucket. It sends no request yet.
+    #[doc(hidden)]
+    fn open_bucket(
+        &self,
+        bucket: &Bucket,
+        _options: &BucketOptions,
+    ) -> impl Future<Output = Result<Arc<dyn ObjectStore>, StoreError>> + Send {
+        let (url, detail) = (bucket.to_string(), "this runtime has no buckets".to_owned());
+        std::future::ready(Err(StoreError { kind: StoreErrorKind::Config, op: "open", url, detail }))
     }
 
     /// Reads a file outside the data directory that a setting names, such as a keystore. It fails if the file

@@ -474,7 +474,25 @@ pub fn share_records() -> Vec<Subject> {
     ]
 }
 
+/// The values of `__remote_log_metadata`.
+pub fn remote_log_records() -> Vec<Subject> {
+    use records::remote_log;
+    vec![
+        subject::<remote_log::RemoteLogSegmentMetadataRecord>("storage"),
+        subject::<remote_log::RemoteLogSegmentMetadataUpdateRecord>("storage"),
+        subject::<remote_log::RemotePartitionDeleteMetadataRecord>("storage"),
+    ]
+}
+
 /// All declared messages.
 pub fn all() -> Vec<Subject> {
-    [messages(), control_records(), metadata_records(), group_records(), share_records()].concat()
+    [
+        messages(),
+        control_records(),
+        metadata_records(),
+        group_records(),
+        share_records(),
+        remote_log_records(),
+    ]
+    .concat()
 }

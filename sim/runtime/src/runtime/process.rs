@@ -4,11 +4,13 @@ use super::Shared;
 use super::scheduler::ProcessScheduler;
 use super::sleep::Sleep;
 use super::world::NodeId;
+use crate::bucket::SimBucket;
 use crate::disk::SimDisk;
 use crate::net::{Dial, SimListener, SimStream};
 use crate::random::Stream;
 use crate::trace::RecordKind;
 use ::runtime::internal::Event;
+use ::runtime::store::{Bucket, BucketOptions, ObjectStore, StoreError};
 use ::runtime::{Aborted, Runtime, RuntimeMetrics, Task};
 use madsim::task::JoinHandle;
 use model::time::Instant;
@@ -163,6 +165,14 @@ impl Runtime for SimRuntime {
     /// A path exists if a disk was added there. `create` makes no other.
     async fn open_disk(&self, path: &Path, _create: bool) -> io::Result<SimDisk> {
         SimDisk::at(self.inner.process.clone(), path)
+    }
+
+    async fn open_bucket(
+        &self,
+        bucket: &Bucket,
+        _: &BucketOptions,
+    ) -> Result<Arc<dyn ObjectStore>, StoreError> {
+        Ok(Arc::new(SimBucket { process: self.inner.process.clone(), bucket: bucket.clone() }))
     }
 
     fn observe(&self, event: ::runtime::Event) {

@@ -5,6 +5,7 @@
 
 use super::world::{NodeId, WorldParams};
 use super::{EventQueue, MachineObserver, Scheduler, Shared};
+use crate::bucket::BucketState;
 use crate::clock::Clock;
 use crate::disk::{DiskId, DiskState};
 use crate::net::{Fabric, NetDue};
@@ -55,6 +56,7 @@ pub(crate) struct State {
     pub(crate) params: WorldParams,
     pub(crate) queue: EventQueue<ScheduledEvent>,
     pub(crate) net: Fabric,
+    pub(crate) buckets: BTreeMap<String, BucketState>,
     pub(crate) machines: Vec<Machine>,
     pub(crate) by_name: BTreeMap<String, NodeId>,
     pub(crate) by_ip: BTreeMap<IpAddr, NodeId>,

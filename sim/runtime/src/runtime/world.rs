@@ -107,6 +107,7 @@ impl World {
             params,
             queue: EventQueue::new(TimeHandle::current()),
             net: Fabric::new(seed, params.net),
+            buckets: BTreeMap::new(),
             machines: Vec::new(),
             by_name: BTreeMap::new(),
             by_ip: BTreeMap::new(),

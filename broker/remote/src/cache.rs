@@ -1,0 +1,150 @@
+//! The parts of remote segments that were read last. Readers of the same part share one request.
+//!
+//! A part is loaded by its own task. So the load continues when a fetch has timed out, and the next fetch
+//! finds the result.
+
+use crate::RemoteError;
+use bytes::Bytes;
+use model::Uuid;
+use runtime::Runtime;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use sync::Locked;
+use tiering::IndexKind;
+use tokio::sync::{Semaphore, watch};
+
+/// The loads that send requests at a time. Their bytes come on top of the cache's limit.
+const RUNNING_MAX: usize = 16;
+/// The loads that run or wait. A further read fails with [`RemoteError::Busy`].
+const LOADING_MAX: usize = 256;
+/// A prefetch begins only while fewer loads run, so that it delays no other reader.
+const PREFETCH_BELOW: usize = 12;
+/// What an entry costs beside its bytes.
+const ENTRY_BYTES: usize = 256;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Part {
+    Manifest,
+    Index(IndexKind),
+    Chunk(u32),
+}
+
+/// A segment's ID, and one of its parts.
+pub(crate) type Key = (Uuid, Part);
+
+type Loading = watch::Receiver<Option<Result<Bytes, RemoteError>>>;
+
+#[derive(Clone)]
+pub(crate) struct Cache {
+    state: Arc<Locked<State>>,
+    running: Arc<Semaphore>,
+}
+
+#[derive(Default)]
+struct State {
+    loading: BTreeMap<Key, Loading>,
+    /// Each with the time of its last use. At the limit, the least recently used ones are dropped.
+    loaded: BTreeMap<Key, (u64, Bytes)>,
+    by_use: BTreeMap<u64, Key>,
+    uses: u64,
+    bytes: usize,
+    bytes_max: usize,
+}
+
+impl Cache {
+    pub(crate) fn new(bytes_max: usize) -> Cache {
+        let state = Arc::new(Locked::new(State { bytes_max, ..State::default() }));
+        Cache { state, running: Arc::new(Semaphore::new(RUNNING_MAX)) }
+    }
+
+    /// Returns a part, and starts `load` unless the part is there or on its way. An error is not kept.
+    pub(crate) async fn get<F>(
+        &self,
+        rt: &impl Runtime,
+        key: Key,
+        load: impl FnOnce() -> F,
+    ) -> Result<Bytes, RemoteError>
+    where
+        F: Future<Output = Result<Bytes, RemoteError>> + Send + 'static,
+    {
+        let mut loading = self.find_or_load(rt, key, LOADING_MAX, load).ok_or(RemoteError::Busy)?;
+        // The sender disappears only when the process shuts down.
+        let loaded = loading.wait_for(Option::is_some).await.map_err(|_| RemoteError::Busy)?;
+        loaded.clone().expect("waited for it")
+    }
+
+    pub(crate) fn prefetch<F>(&self, rt: &impl Runtime, key: Key, load: impl FnOnce() -> F)
+    where
+        F: Future<Output = Result<Bytes, RemoteError>> + Send + 'static,
+    {
+        self.find_or_load(rt, key, PREFETCH_BELOW, load);
+    }
+
+    pub(crate) fn has(&self, key: Key) -> bool {
+        self.state.with(|state| state.loaded.contains_key(&key))
+    }
+
+    /// Drops the loaded parts of a segment.
+    pub(crate) fn forget(&self, id: Uuid) {
+        self.state.with(|state| {
+            let keys = Vec::from_iter(
+                state.loaded.range((id, Part::Manifest)..=(id, Part::Chunk(u32::MAX))).map(|(key, _)| *key),
+            );
+            keys.into_iter().for_each(|key| drop(state.remove(key)));
+        });
+    }
+
+    fn find_or_load<F>(
+        &self,
+        rt: &impl Runtime,
+        key: Key,
+        loading_max: usize,
+        load: impl FnOnce() -> F,
+    ) -> Option<Loading>
+    where
+        F: Future<Output = Result<Bytes, RemoteError>> + Send + 'static,
+    {
+        let (sender, receiver) = watch::channel(None);
+        let (found, is_new) = self.state.with(|state| {
+            if let Some(bytes) = state.remove(key) {
+                state.insert(key, bytes.clone());
+                sender.send_replace(Some(Ok(bytes)));
+                return (Some(receiver), false);
+            }
+            let is_new = !state.loading.contains_key(&key) && state.loading.len() < loading_max;
+            state.loading.extend(is_new.then_some((key, receiver)));
+            (state.loading.get(&key).cloned(), is_new)
+        });
+        if is_new {
+            let (cache, load) = (self.clone(), load());
+            rt.spawn_detached("remote-read", async move {
+                let _turn = cache.running.acquire().await;
+                let result = load.await;
+                cache.state.with(|state| {
+                    state.loading.remove(&key);
+                    result.iter().for_each(|bytes| state.insert(key, bytes.clone()));
+                });
+                sender.send_replace(Some(result));
+            });
+        }
+        found
+    }
+}
+
+impl State {
+    fn insert(&mut self, key: Key, bytes: Bytes) {
+        (self.uses, self.bytes) = (self.uses + 1, self.bytes + bytes.len() + ENTRY_BYTES);
+        self.loaded.insert(key, (self.uses, bytes));
+        self.by_use.insert(self.uses, key);
+        while self.bytes > self.bytes_max {
+            self.remove(*self.by_use.values().next().expect("the bytes belong to entries"));
+        }
+    }
+
+    fn remove(&mut self, key: Key) -> Option<Bytes> {
+        let (used, bytes) = self.loaded.remove(&key)?;
+        self.by_use.remove(&used);
+        self.bytes -= bytes.len() + ENTRY_BYTES;
+        Some(bytes)
+    }
+}

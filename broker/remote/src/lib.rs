@@ -1,0 +1,110 @@
+//! Uploads, reads and deletes the segments in an object store. It is not meant for other programs.
+//!
+//! `tiering` decides which segments, and has their formats. This crate adds the requests, with their timeouts,
+//! retries and checks. `docs/internals/tiered-storage.md` explains the rules.
+
+#![doc(hidden)]
+
+mod cache;
+mod delete;
+mod directory;
+mod error;
+mod objects;
+mod owner;
+mod read;
+mod requests;
+mod scan;
+mod upload;
+
+pub use directory::DirectoryStore;
+pub use error::RemoteError;
+pub use read::{Aborted, FoundRecord, RemoteRecords, SegmentEnd};
+
+use cache::Cache;
+use model::{ClusterId, Uuid};
+use requests::Requests;
+use runtime::Runtime;
+use runtime::store::{BucketOptions, ObjectKey, ObjectStore, StoreError, StoreErrorKind, StoreUrl};
+use std::sync::Arc;
+use tiering::{Layout, Object, RemoteSegment, TopicPartition};
+
+/// The settings of a store's reads.
+#[derive(Clone, Copy, Debug)]
+pub struct ReadSettings {
+    /// The layout of the segments that Tidemark has not written.
+    pub foreign_layout: Layout,
+    /// The limit of the cached chunks and indexes.
+    pub cache_bytes: usize,
+    /// The number of chunks that are read ahead of a sequential reader.
+    pub prefetch_chunks: u32,
+}
+
+/// An object store that belongs to this cluster. Cheap to clone.
+#[derive(Clone)]
+pub struct RemoteStore<R: Runtime> {
+    requests: Requests<R>,
+    cluster: ClusterId,
+    id: Uuid,
+    settings: ReadSettings,
+    cache: Cache,
+}
+
+/// Creates the client of a store. A missing directory is not created, because it may be an unmounted volume.
+pub async fn connect<R: Runtime>(
+    rt: &R,
+    url: &StoreUrl,
+    options: &BucketOptions,
+) -> Result<Arc<dyn ObjectStore>, StoreError> {
+    let path = match url {
+        StoreUrl::Bucket(bucket) => return rt.open_bucket(bucket, options).await,
+        StoreUrl::Directory(path) => path,
+    };
+    let error =
+        |detail| StoreError { kind: StoreErrorKind::Config, op: "open", url: url.to_string(), detail };
+    if let Some((name, _)) = options.first() {
+        return Err(error(format!("a directory has no option {name}")));
+    }
+    let disk = rt.open_disk(path, false).await.map_err(|why| error(why.to_string()))?;
+    Ok(Arc::new(DirectoryStore::new(rt.clone(), disk, url.to_string())))
+}
+
+impl<R: Runtime> RemoteStore<R> {
+    /// Connects to a store, and claims it for the cluster. It fails if another cluster has claimed it.
+    pub async fn open(
+        rt: &R,
+        (url, options): (&StoreUrl, &BucketOptions),
+        cluster: ClusterId,
+        settings: ReadSettings,
+    ) -> Result<RemoteStore<R>, RemoteError> {
+        let requests =
+            Requests { rt: rt.clone(), store: connect(rt, url, options).await?, url: url.to_string().into() };
+        let id = owner::claim(&requests, &cluster).await?;
+        Ok(RemoteStore { requests, cluster, id, settings, cache: Cache::new(settings.cache_bytes) })
+    }
+
+    /// The random ID that the store got when it was claimed. Brokers that get different IDs do not share a
+    /// store, although they may have the same URL.
+    pub fn id(&self) -> Uuid {
+        self.id
+    }
+
+    /// An unfinished copy has no checksum yet, so for it this may be wrong.
+    fn layout_of(&self, segment: &RemoteSegment) -> Layout {
+        if segment.manifest_checksum().is_some() { Layout::Aiven } else { self.settings.foreign_layout }
+    }
+
+    /// The layouts that the store may have.
+    fn layouts(&self) -> impl Iterator<Item = Layout> + use<R> {
+        [Layout::Aiven]
+            .into_iter()
+            .chain(Some(self.settings.foreign_layout).filter(|it| *it != Layout::Aiven))
+    }
+}
+
+fn valid_key(text: &str) -> ObjectKey {
+    ObjectKey::new(text).expect("a topic's name is valid in a key")
+}
+
+fn key_of(layout: Layout, partition: &TopicPartition, segment: &RemoteSegment, object: Object) -> ObjectKey {
+    valid_key(&layout.key(partition, segment, object))
+}

@@ -1,0 +1,153 @@
+//! Reads the manifest, the indexes and the chunks of one remote segment through the cache.
+//!
+//! What Tidemark has written is compared with its checksum. Of a segment that Kafka has written, the manifest
+//! and the indexes are read twice, and `scan` checks the batches.
+
+use crate::cache::Part;
+use crate::requests::Requests;
+use crate::{RemoteError, RemoteStore, key_of};
+use bytes::Bytes;
+use records::batch::crc32c;
+use runtime::Runtime;
+use runtime::store::{ObjectKey, ObjectRange};
+use std::ops::Range;
+use tiering::{
+    CHUNK_BYTES, IndexKind, Layout, Manifest, ManifestError, Object, RemoteSegment, TopicPartition,
+};
+
+/// The limit of a manifest or an index. A producer snapshot of this size has five million producers.
+const INDEX_BYTES_MAX: u64 = 256 << 20;
+
+/// A segment whose manifest has been read.
+pub(crate) struct OpenSegment<'a, R: Runtime> {
+    store: &'a RemoteStore<R>,
+    partition: &'a TopicPartition,
+    pub(crate) segment: &'a RemoteSegment,
+    /// `None` in the layout without one.
+    manifest: Option<Manifest>,
+}
+
+/// How the bytes of a read are checked.
+#[derive(Clone, Copy)]
+enum Check {
+    Checksum(u32),
+    ReadTwice,
+    /// The caller checks each batch.
+    Batches,
+}
+
+/// One read. Without a range, it is of the whole object.
+struct Load<R: Runtime> {
+    requests: Requests<R>,
+    key: ObjectKey,
+    range: Option<Range<u64>>,
+    check: Check,
+}
+
+impl<'a, R: Runtime> OpenSegment<'a, R> {
+    pub(crate) async fn new(
+        store: &'a RemoteStore<R>,
+        partition: &'a TopicPartition,
+        segment: &'a RemoteSegment,
+    ) -> Result<OpenSegment<'a, R>, RemoteError> {
+        let mut open = OpenSegment { store, partition, segment, manifest: None };
+        if store.layout_of(segment) == Layout::Aiven {
+            let check = segment.manifest_checksum().map_or(Check::ReadTwice, Check::Checksum);
+            let bytes = open.get(Part::Manifest, || open.load(Object::Manifest, None, check)).await?;
+            open.manifest = Some(Manifest::decode(&bytes, segment).map_err(|error| match error {
+                ManifestError::Corrupt(problem) => open.corrupt(Object::Manifest, problem),
+                ManifestError::Transformed => {
+                    RemoteError::Transformed { url: store.requests.url_of(&open.key(Object::Manifest)) }
+                }
+            })?);
+        }
+        Ok(open)
+    }
+
+    pub(crate) fn has_checksums(&self) -> bool {
+        self.checksums().is_some()
+    }
+
+    /// Reads an index, and decodes it. `decode` returns `None` if it is malformed.
+    pub(crate) async fn index<T>(
+        &self,
+        kind: IndexKind,
+        decode: impl FnOnce(Bytes) -> Option<T>,
+    ) -> Result<T, RemoteError> {
+        let place = self.manifest.as_ref().map(|manifest| manifest.index(kind));
+        let object = place.map_or(Object::Index(kind), |_| Object::Indexes);
+        let check = place.and_then(|it| it.checksum).map_or(Check::ReadTwice, Check::Checksum);
+        let bytes = match place.map(|it| it.range.clone()) {
+            Some(range) if range.is_empty() => Bytes::new(),
+            range => self.get(Part::Index(kind), || self.load(object, range, check)).await?,
+        };
+        decode(bytes).ok_or_else(|| self.corrupt(object, "an index is malformed"))
+    }
+
+    /// Reads a chunk. If the one before it is cached, the reader is sequential, and the next ones are prefetched.
+    pub(crate) async fn chunk(&self, number: u32) -> Result<Bytes, RemoteError> {
+        let reading = self.get(Part::Chunk(number), || self.load_chunk(number));
+        let is_sequential = number > 0 && self.store.cache.has((self.segment.id, Part::Chunk(number - 1)));
+        let prefetching = async { is_sequential.then(|| self.prefetch(number + 1)) };
+        tokio::join!(biased; reading, prefetching).0
+    }
+
+    /// Begins to load the chunks from this one on.
+    pub(crate) fn prefetch(&self, first: u32) {
+        let (RemoteStore { cache, settings, requests, .. }, chunks) =
+            (self.store, self.segment.bytes.div_ceil(CHUNK_BYTES as u32));
+        // A chunk that is dropped before its use would be read twice.
+        let count = (settings.prefetch_chunks as usize).min(settings.cache_bytes / CHUNK_BYTES / 4);
+        for number in (first..chunks).take(count) {
+            cache.prefetch(&requests.rt, (self.segment.id, Part::Chunk(number)), || {
+                self.load_chunk(number).run()
+            });
+        }
+    }
+
+    /// Drops the segment's cached parts, since any of them may be the wrong one.
+    pub(crate) fn corrupt(&self, object: Object, problem: &'static str) -> RemoteError {
+        self.store.cache.forget(self.segment.id);
+        self.store.requests.corrupt(&self.key(object), problem)
+    }
+
+    async fn get(&self, part: Part, load: impl FnOnce() -> Load<R>) -> Result<Bytes, RemoteError> {
+        self.store.cache.get(&self.store.requests.rt, (self.segment.id, part), || load().run()).await
+    }
+
+    fn checksums(&self) -> Option<&[u32]> {
+        self.manifest.as_ref()?.chunk_checksums.as_deref()
+    }
+
+    fn load_chunk(&self, number: u32) -> Load<R> {
+        let from = u64::from(number) * CHUNK_BYTES as u64;
+        let check = self.checksums().map_or(Check::Batches, |all| Check::Checksum(all[number as usize]));
+        self.load(Object::Log, Some(from..(from + CHUNK_BYTES as u64).min(self.segment.bytes.into())), check)
+    }
+
+    fn load(&self, object: Object, range: Option<Range<u64>>, check: Check) -> Load<R> {
+        Load { requests: self.store.requests.clone(), key: self.key(object), range, check }
+    }
+
+    fn key(&self, object: Object) -> ObjectKey {
+        key_of(self.store.layout_of(self.segment), self.partition, self.segment, object)
+    }
+}
+
+impl<R: Runtime> Load<R> {
+    async fn run(self) -> Result<Bytes, RemoteError> {
+        let Load { requests, key, range, check } = self;
+        let from = range.as_ref().map_or(0, |range| range.start);
+        let limited = from..range.as_ref().map_or(u64::MAX, |range| range.end).min(from + INDEX_BYTES_MAX);
+        let ObjectRange { bytes, len } = match check {
+            Check::ReadTwice => requests.get_twice(&key, limited).await?,
+            Check::Checksum(_) | Check::Batches => requests.get(&key, limited).await?,
+        };
+        if from + bytes.len() as u64 != range.map_or(len, |range| range.end) {
+            return Err(requests.corrupt(&key, "it has a wrong size"));
+        }
+        let Check::Checksum(expected) = check else { return Ok(bytes) };
+        let checked = requests.rt.compute(move || (crc32c(&bytes) == expected).then_some(bytes)).await;
+        checked.ok_or_else(|| requests.corrupt(&key, "its checksum is wrong"))
+    }
+}

@@ -1,0 +1,42 @@
+//! Tests that a bucket's errors name their cause and hide secrets.
+
+use super::*;
+use model::security::Secret;
+use runtime::store::Provider;
+
+fn convert(error: Error) -> StoreError {
+    let bucket = Bucket { provider: Provider::S3, name: "logs".into(), prefix: None };
+    let options = [("secret.access.key".to_owned(), Secret::new("hunter2".to_owned()))];
+    let environment = [("AWS_SESSION_TOKEN".into(), "hunter3".into())];
+    Errors::new(&bucket, &options, environment.into_iter()).of_request(
+        "get",
+        ObjectKey::new("a").ok().as_ref(),
+        &error,
+    )
+}
+
+fn status_404(body: &str) -> Error {
+    Error::NotFound { path: "a".into(), source: body.into() }
+}
+
+#[test]
+fn missing_bucket_is_not_a_missing_object() {
+    let error = convert(status_404("<Error><Code>NoSuchBucket</Code></Error>"));
+    assert_eq!(error.kind, StoreErrorKind::Config);
+    assert_eq!(error.to_string(), "get s3://logs/a: the bucket does not exist (NoSuchBucket)");
+    assert_eq!(convert(status_404("<Error><Code>NoSuchKey</Code></Error>")).kind, StoreErrorKind::NotFound);
+}
+
+#[test]
+fn only_the_code_and_the_message_of_a_response_are_shown() {
+    let body = "<Code>Odd</Code><Message>one\n\u{1b}two</Message><CanonicalRequest>token</CanonicalRequest>";
+    assert_eq!(convert(status_404(body)).detail, "Odd: one\\n\\u{1b}two");
+}
+
+#[test]
+fn secrets_and_queries_are_hidden() {
+    let source = "hunter2 and hunter3 in https://host/a?sig=hunter4 have failed".into();
+    let error = convert(Error::Generic { store: "S3", source });
+    assert_eq!(error.kind, StoreErrorKind::Unavailable);
+    assert!(error.detail.ends_with("[hidden] and [hidden] in https://host/a have failed"), "{error}");
+}

@@ -1,0 +1,31 @@
+//! The decisions and the formats of tiered storage (KIP-405). It performs no I/O, and is not meant for other
+//! programs. `docs/internals/tiered-storage.md` explains the rules.
+//!
+//! ```text
+//! __remote_log_metadata ─replay─▶ RemoteSegments ─┬─▶ Tiers: what to read, copy and delete
+//!                  a replica's log ─▶ LocalLog ───┘
+//! a segment's bytes ─▶ SegmentVerifier ─▶ indexes and checksums ─▶ Manifest
+//! ```
+
+#![doc(hidden)]
+
+#[cfg(test)]
+#[path = "fixture_test.rs"]
+mod fixture;
+mod indexes;
+mod layout;
+mod manifest;
+mod replay;
+mod retention;
+mod segment;
+mod tiers;
+mod verify;
+
+pub use indexes::{Abort, IndexKind, decode_aborts, decode_epochs, index_entry_below, time_entry_below};
+pub use layout::{Layout, Object, segment_id_of};
+pub use manifest::{CHUNK_BYTES, IndexRange, Manifest, ManifestError};
+pub use replay::{InvalidRecord, RemoteLogs, RemoteSegments};
+pub use retention::{CopyLag, LocalSegment, Retention};
+pub use segment::{Author, RemoteSegment, SegmentState, TopicPartition};
+pub use tiers::{Gap, LocalLog, Piece, Tiers};
+pub use verify::{SegmentFacts, SegmentVerifier, VerifiedSegment, VerifyError};

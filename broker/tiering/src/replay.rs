@@ -1,0 +1,137 @@
+//! Replays `__remote_log_metadata` into the list of each partition's remote segments.
+
+use crate::segment::{RemoteSegment, SegmentState};
+use model::{EpochEnd, Offset, PartitionIndex, PartitionKey, TopicId, Uuid};
+use records::remote_log::{RemoteLogRecord, RemoteLogSegmentMetadataUpdateRecord};
+use std::collections::{BTreeMap, VecDeque};
+
+/// The state of a partition whose segments have all been deleted.
+const PARTITION_DELETE_FINISHED: i8 = 2;
+
+/// The remote segments of all partitions. Size limit: the partitions that have had one, until their deletion.
+#[derive(Debug, Default)]
+pub struct RemoteLogs(BTreeMap<PartitionKey, RemoteSegments>);
+
+/// The remote segments of one partition. Several leaders may have copied the same offsets, and after an unclean
+/// election with different records.
+#[derive(Clone, Debug, Default)]
+pub struct RemoteSegments {
+    /// Ordered by start offset and ID. Size limit: the segments that are not deleted.
+    segments: VecDeque<RemoteSegment>,
+    /// The most offsets that a segment has had, which bounds a search.
+    longest: i64,
+    /// The highest end of a finished copy whose deletion has started.
+    pub(crate) deleted_end: Offset,
+}
+
+/// The reason why a record changes nothing. A former leader's late record is a normal cause.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidRecord {
+    #[error("the record has impossible offsets, epochs, or an unknown state")]
+    Malformed,
+    #[error("segment {0} is unknown, or already deleted")]
+    UnknownSegment(Uuid),
+    #[error("segment {0} cannot change from {1:?} to {2:?}")]
+    Transition(Uuid, SegmentState, SegmentState),
+}
+
+impl RemoteLogs {
+    pub fn replay(&mut self, record: &RemoteLogRecord) -> Result<(), InvalidRecord> {
+        let named = record.partition();
+        let key = PartitionKey { topic: TopicId(named.id), index: PartitionIndex(named.partition) };
+        match record {
+            RemoteLogRecord::Segment(record) => {
+                let is_started = record.remote_log_segment_state == SegmentState::CopyStarted as i8;
+                let segment = RemoteSegment::from_record(record)
+                    .filter(|_| is_started)
+                    .ok_or(InvalidRecord::Malformed)?;
+                self.0.entry(key).or_default().add(segment)
+            }
+            RemoteLogRecord::Update(record) => {
+                let unknown = InvalidRecord::UnknownSegment(record.remote_log_segment_id.id);
+                self.0.get_mut(&key).ok_or(unknown)?.update(record)
+            }
+            RemoteLogRecord::PartitionDelete(record) => {
+                if record.remote_partition_delete_state == PARTITION_DELETE_FINISHED {
+                    self.0.remove(&key);
+                }
+                Ok(())
+            }
+        }
+    }
+
+    /// It is empty for a partition that has never had a remote segment.
+    pub fn of(&self, key: PartitionKey) -> &RemoteSegments {
+        static NONE: RemoteSegments =
+            RemoteSegments { segments: VecDeque::new(), longest: 0, deleted_end: Offset::ZERO };
+        self.0.get(&key).unwrap_or(&NONE)
+    }
+}
+
+impl RemoteSegments {
+    /// All segments in any state, by start offset.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = &RemoteSegment> {
+        self.segments.iter()
+    }
+
+    /// A finished copy that ends here. A follower takes its epochs and producers, and fetches from its end.
+    pub fn ending_at(&self, end: EpochEnd) -> Option<&RemoteSegment> {
+        self.finished_with(end.end.plus(-1)).find(|segment| segment.last_epoch() == end)
+    }
+
+    /// The finished copies that contain an offset.
+    pub(crate) fn finished_with(&self, offset: Offset) -> impl Iterator<Item = &RemoteSegment> {
+        let earlier = self.segments.range(..self.segments.partition_point(|it| it.start <= offset)).rev();
+        let near = earlier.take_while(move |it| offset.0 - it.start.0 < self.longest);
+        near.filter(move |it| offset < it.end && it.state == SegmentState::CopyFinished)
+    }
+
+    /// The finished copies that start above an offset, in order.
+    pub(crate) fn finished_after(&self, offset: Offset) -> impl Iterator<Item = &RemoteSegment> {
+        let later = self.segments.range(self.segments.partition_point(|it| it.start <= offset)..);
+        later.filter(|it| it.state == SegmentState::CopyFinished)
+    }
+
+    fn add(&mut self, segment: RemoteSegment) -> Result<(), InvalidRecord> {
+        match self.segments.binary_search_by_key(&(segment.start, segment.id), |it| (it.start, it.id)) {
+            // A retry has appended the record twice.
+            Ok(at) if self.segments[at].state == SegmentState::CopyStarted => Ok(()),
+            Ok(at) => Err(InvalidRecord::Transition(segment.id, self.segments[at].state, segment.state)),
+            Err(at) => {
+                self.longest = self.longest.max(segment.end.0 - segment.start.0);
+                // Doubling would waste up to half of a long list.
+                if self.segments.len() == self.segments.capacity() {
+                    self.segments.reserve_exact(self.segments.len() / 4 + 1);
+                }
+                self.segments.insert(at, segment);
+                Ok(())
+            }
+        }
+    }
+
+    fn update(&mut self, record: &RemoteLogSegmentMetadataUpdateRecord) -> Result<(), InvalidRecord> {
+        let id = record.remote_log_segment_id.id;
+        let state =
+            SegmentState::from_code(record.remote_log_segment_state).ok_or(InvalidRecord::Malformed)?;
+        // Copies finish near the back, and deletions are near the front.
+        let len = self.segments.len();
+        let mut positions = (0..len.div_ceil(2)).flat_map(|distance| [len - 1 - distance, distance]);
+        let at = positions.find(|at| self.segments[*at].id == id).ok_or(InvalidRecord::UnknownSegment(id))?;
+        let segment = &mut self.segments[at];
+        if !segment.state.may_become(state) {
+            return Err(InvalidRecord::Transition(id, segment.state, state));
+        }
+        if (segment.state, state) == (SegmentState::CopyFinished, SegmentState::DeleteStarted) {
+            self.deleted_end = self.deleted_end.max(segment.end);
+        }
+        (segment.state, segment.custom) = (state, record.custom_metadata.as_deref().map(Box::from));
+        if state == SegmentState::DeleteFinished {
+            self.segments.remove(at);
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+#[path = "replay_test.rs"]
+mod tests;

@@ -1,0 +1,130 @@
+//! Combines a replica's log with its partition's remote segments: where each offset is, and what is copied.
+//!
+//! Two logs that have the same leader epoch at an offset have the same records up to there. So a remote
+//! segment belongs to this replica's log up to the last offset at which their epochs agree. After an unclean
+//! election, that can be a part of the segment or none of it.
+
+use crate::replay::RemoteSegments;
+use crate::segment::{RemoteSegment, epoch_ranges};
+use model::{EpochStart, Offset, Timestamp};
+
+/// The offsets and the epochs of a replica's log.
+#[derive(Clone, Copy, Debug)]
+pub struct LocalLog<'a> {
+    /// The log start offset, in either tier.
+    pub start: Offset,
+    /// The first offset on the local disk. It is not below `start`.
+    pub local_start: Offset,
+    pub end: Offset,
+    /// The leader epochs from `start` on.
+    pub epochs: &'a [EpochStart],
+}
+
+/// Both tiers of one replica.
+#[derive(Clone, Copy, Debug)]
+pub struct Tiers<'a> {
+    pub remote: &'a RemoteSegments,
+    pub local: LocalLog<'a>,
+}
+
+/// The offsets `from..below` of the log, and a segment that has them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Piece<'a> {
+    pub segment: &'a RemoteSegment,
+    pub from: Offset,
+    /// It is below the segment's end if the segment diverges from the log there.
+    pub below: Offset,
+}
+
+/// Offsets of the log that are in neither tier. A reader gets an error, and never skips them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("no local or remote segment has the offsets from {from} to {}", below.plus(-1))]
+pub struct Gap {
+    pub from: Offset,
+    pub below: Offset,
+}
+
+impl<'a> Tiers<'a> {
+    /// The remote segment that has `offset` and the most of the following offsets.
+    pub fn locate(self, offset: Offset) -> Option<Piece<'a>> {
+        let piece = |segment| Piece { segment, from: offset, below: self.agreed_end(segment) };
+        self.remote.finished_with(offset).map(piece).filter(|it| offset < it.below).max_by_key(|it| it.below)
+    }
+
+    /// The offsets from `from` up to the local start, in order. The last piece may reach further.
+    pub fn pieces(self, from: Offset) -> impl Iterator<Item = Result<Piece<'a>, Gap>> {
+        let mut next = from.max(self.local.start);
+        std::iter::from_fn(move || {
+            let from = Some(next).filter(|next| *next < self.local.local_start)?;
+            let found = self.locate(from).ok_or_else(|| {
+                let later = self.remote.finished_after(from).find(|it| it.start < self.agreed_end(it));
+                Gap {
+                    from,
+                    below: later.map_or(self.local.local_start, |it| it.start.min(self.local.local_start)),
+                }
+            });
+            next = found.map_or_else(|gap| gap.below, |piece| piece.below);
+            Some(found)
+        })
+    }
+
+    /// The pieces in which a search for a timestamp must look, in order, before it looks at the local log.
+    pub fn pieces_with(self, timestamp: Timestamp) -> impl Iterator<Item = Result<Piece<'a>, Gap>> {
+        self.pieces(self.local.start)
+            .filter(move |it| !it.is_ok_and(|it| it.segment.max_timestamp < timestamp))
+    }
+
+    /// The offset up to which the store has the local records. The leader copies from here, and each replica
+    /// may delete its segments below.
+    ///
+    /// A segment that diverges does not count, because its producers and aborted transactions belong to
+    /// another log. Nor does one beyond the log end, which may yet turn out to diverge.
+    pub fn copied_end(self) -> Offset {
+        self.covered_ends(self.local.local_start).last().expect("it has the first offset")
+    }
+
+    /// The log start offset that follows from the deletions in the store. A new leader may have a lower one,
+    /// if its predecessor has deleted segments before the followers learned of it.
+    pub fn log_start(self) -> Offset {
+        let deleted_end = self.remote.deleted_end;
+        let early = self
+            .pieces(self.local.start)
+            .take_while(|it| it.map_or_else(|it| it.from, |it| it.from) < deleted_end);
+        early.filter_map(Result::err).last().map_or(self.local.start, |gap| gap.below.min(deleted_end))
+    }
+
+    /// Whether segments that belong to the log entirely have the offsets `from..below`.
+    pub(crate) fn is_covered(self, from: Offset, below: Offset) -> bool {
+        self.covered_ends(from).any(|end| end >= below)
+    }
+
+    /// `from`, and the end of each of the consecutive segments from there that belong to the log entirely.
+    fn covered_ends(self, from: Offset) -> impl Iterator<Item = Offset> {
+        let step = move |offset: &Offset| {
+            self.remote
+                .finished_with(*offset)
+                .filter(|it| self.agreed_end(it) == it.end)
+                .map(|it| it.end)
+                .max()
+        };
+        std::iter::successors(Some(from), step)
+    }
+
+    /// The offset up to which the segment has this log's records. It is the segment's start if it has none.
+    pub(crate) fn agreed_end(self, segment: &RemoteSegment) -> Offset {
+        let LocalLog { epochs, end, .. } = self.local;
+        let common_ends = epoch_ranges(&segment.epochs, segment.end).filter_map(|(epoch, theirs)| {
+            let at = epochs.binary_search_by_key(&epoch, |it| it.epoch).ok()?;
+            let (_, ours) = epoch_ranges(&epochs[at..], end).next()?;
+            Some(ours.end.min(theirs.end)).filter(|end| ours.start.max(theirs.start) < *end)
+        });
+        common_ends.max().unwrap_or(segment.start)
+    }
+}
+
+#[cfg(test)]
+#[path = "tiers_prop.rs"]
+mod properties;
+#[cfg(test)]
+#[path = "tiers_test.rs"]
+mod tests;

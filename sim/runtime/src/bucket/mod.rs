@@ -1,0 +1,163 @@
+//! A simulated bucket. It belongs to no machine, so it outlives their processes and disks.
+//!
+//! A request travels, takes effect, and its response travels back. A task of the world carries it, so it takes
+//! effect also if its sender has died. [`BucketParams`] sets the delays and the faults.
+
+mod client;
+
+pub(crate) use client::SimBucket;
+
+use crate::random::Stream;
+use crate::runtime::World;
+use ::runtime::store::ObjectKey;
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The behaviour of a bucket. Chances are in parts per million, for each request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct BucketParams {
+    /// The minimum and the maximum time of a request, and again of its response, in microseconds.
+    pub delay_us: (u64, u64),
+    /// The maximum further delay of a slow response or a late request, in microseconds.
+    pub long_delay_us: u64,
+    /// See [`BucketFault::Slow`].
+    pub slow_ppm: u32,
+    /// See [`BucketFault::Unavailable`].
+    pub unavailable_ppm: u32,
+    /// See [`BucketFault::LostResponse`].
+    pub lost_response_ppm: u32,
+    /// See [`BucketFault::Late`].
+    pub late_ppm: u32,
+    /// See [`BucketFault::ShortRead`].
+    pub short_read_ppm: u32,
+    /// See [`BucketFault::CorruptRead`].
+    pub corrupt_read_ppm: u32,
+}
+
+impl Default for BucketParams {
+    fn default() -> BucketParams {
+        BucketParams {
+            delay_us: (2_000, 20_000),
+            long_delay_us: 120_000_000,
+            slow_ppm: 0,
+            unavailable_ppm: 0,
+            lost_response_ppm: 0,
+            late_ppm: 0,
+            short_read_ppm: 0,
+            corrupt_read_ppm: 0,
+        }
+    }
+}
+
+/// What can happen to one request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum BucketFault {
+    /// The response has a long delay.
+    Slow,
+    /// The request gets status 503, and has no effect.
+    Unavailable,
+    /// The request takes effect, and its sender gets an error.
+    LostResponse,
+    /// The sender gets an error, and the request takes effect after a long delay.
+    Late,
+    /// A read returns only a prefix of its bytes.
+    ShortRead,
+    /// One bit of a read is flipped.
+    CorruptRead,
+}
+
+/// A bucket's content.
+pub(crate) struct BucketState {
+    params: BucketParams,
+    random: Stream,
+    /// By their whole names, with any prefix.
+    objects: BTreeMap<String, Bytes>,
+    /// The parts of each upload that is neither complete nor aborted, by their numbers.
+    uploads: BTreeMap<u64, BTreeMap<usize, Bytes>>,
+    next_upload: u64,
+    requests: BTreeMap<&'static str, u64>,
+    faults: BTreeMap<BucketFault, u64>,
+}
+
+impl BucketState {
+    /// Counts a request, and draws its fault.
+    fn receive(&mut self, op: &'static str) -> Option<BucketFault> {
+        *self.requests.entry(op).or_default() += 1;
+        let (params, is_read) = (self.params, op == "get");
+        let chances = [
+            (BucketFault::Unavailable, params.unavailable_ppm),
+            (BucketFault::Slow, params.slow_ppm),
+            (BucketFault::LostResponse, params.lost_response_ppm),
+            (BucketFault::Late, params.late_ppm),
+            (BucketFault::ShortRead, if is_read { params.short_read_ppm } else { 0 }),
+            (BucketFault::CorruptRead, if is_read { params.corrupt_read_ppm } else { 0 }),
+        ];
+        let (fault, _) = chances.into_iter().find(|(_, ppm)| self.random.chance(*ppm))?;
+        *self.faults.entry(fault).or_default() += 1;
+        Some(fault)
+    }
+}
+
+/// Inspects and changes a bucket from outside.
+#[derive(Clone)]
+pub struct BucketControl {
+    world: World,
+    name: String,
+}
+
+impl World {
+    /// The bucket of this name, created when there is none.
+    #[doc(hidden)]
+    pub fn bucket(&self, name: &str) -> BucketControl {
+        let random = self.stream(&format!("bucket/{name}"));
+        let (params, objects, uploads, requests, faults) = Default::default();
+        let empty = BucketState { params, random, objects, uploads, next_upload: 0, requests, faults };
+        self.shared.lock().buckets.entry(name.to_owned()).or_insert(empty);
+        BucketControl { world: self.clone(), name: name.to_owned() }
+    }
+}
+
+impl BucketControl {
+    fn with<T>(&self, action: impl FnOnce(&mut BucketState) -> T) -> T {
+        action(self.world.shared.lock().buckets.get_mut(&self.name).expect("a bucket is never removed"))
+    }
+
+    /// Applies to the requests that are sent from now on.
+    pub fn set_params(&self, params: BucketParams) {
+        self.with(|bucket| bucket.params = params);
+    }
+
+    /// All objects, by their whole names.
+    pub fn objects(&self) -> BTreeMap<String, Bytes> {
+        self.with(|bucket| bucket.objects.clone())
+    }
+
+    /// Replaces an object, or with `None` removes it, as an operator might.
+    pub fn set_object(&self, name: &ObjectKey, content: Option<Bytes>) {
+        self.with(|bucket| match content {
+            Some(content) => bucket.objects.insert(name.to_string(), content),
+            None => bucket.objects.remove(name.as_str()),
+        });
+    }
+
+    /// The number of uploads that are neither complete nor aborted.
+    pub fn open_uploads(&self) -> usize {
+        self.with(|bucket| bucket.uploads.len())
+    }
+
+    /// The number of requests so far of one operation: `get`, `put`, `list` or `delete`.
+    pub fn requests(&self, op: &str) -> u64 {
+        self.with(|bucket| bucket.requests.get(op).copied().unwrap_or(0))
+    }
+
+    /// How often each fault has happened.
+    pub fn faults(&self) -> BTreeMap<BucketFault, u64> {
+        self.with(|bucket| bucket.faults.clone())
+    }
+}
+
+#[cfg(test)]
+#[path = "bucket_test.rs"]
+mod tests;
