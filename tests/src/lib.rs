@@ -10,6 +10,7 @@
 //!   built.
 //! * `TIDEMARK_PEER` (`127.0.0.1:19092`) is a running Apache Kafka to test instead, to confirm that a test
 //!   expects only Kafka's behaviour. Tests that control the broker process are then skipped.
+//! * `TIDEMARK_WEED` is a SeaweedFS binary, which then serves the tests of tiered storage in place of moto.
 //! * `TIDEMARK_FULL=1` uses a gigabyte of data and many kills, instead of megabytes and three kills.
 //! * `CI=true` fails a test that would otherwise be skipped because a tool is missing.
 //! * `TIDEMARK_SKIP_LOG` is a file to which skipped tests append their names. `cargo xtask ci` sets it.
@@ -26,6 +27,7 @@ mod namespace;
 mod peer;
 mod peers;
 mod registry;
+mod s3_server;
 mod secured;
 mod skip;
 mod storage;
@@ -39,6 +41,7 @@ pub use namespace::rerun_in_own_network;
 pub use peer::Peer;
 pub use peers::Peers;
 pub use registry::run_with_registry_failover;
+pub use s3_server::S3Server;
 pub use secured::{SecuredCluster, assert_no_secret, stores};
 pub use storage::{batches, dump, files};
 pub use tools::{

@@ -10,6 +10,7 @@ mod avro;
 mod integrations;
 pub(crate) mod kafka;
 mod suites;
+mod tiered;
 
 use crate::{Outcome, cargo, python};
 use std::io::{BufRead, BufReader};
@@ -34,6 +35,7 @@ These run only by name:
   kafka         Apache Kafka's own tests
   integrations  the examples
   avro          compares our Avro schemas with Apache Avro's Java library
+  tiered        tiered storage against SeaweedFS
   upgrade       upgrades a cluster of the last release under load
   applications  applications and stock clients under the simulator's faults";
 
@@ -51,6 +53,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         Some((name, rest)) if name == "suites" => return suites::run(rest),
         Some((name, rest)) if name == "integrations" => return integrations::run(rest),
         Some((name, rest)) if name == "kafka" => return kafka::run(rest),
+        Some((name, rest)) if name == "tiered" => return tiered::run(rest),
         Some((name, rest)) if name == "avro" => return avro::run(rest),
         Some((name, rest)) if name == "upgrade" => return crate::released::upgrade(rest, build_release),
         Some((name, rest)) if name == "applications" => return applications::run(rest),

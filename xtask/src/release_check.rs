@@ -19,7 +19,11 @@ const STAGES: &[Stage] = &[
     Stage { name: "upgrade", commands: &["xtask conformance upgrade"] },
     Stage {
         name: "conformance",
-        commands: &["xtask conformance --skip migration", "xtask conformance avro"],
+        commands: &[
+            "xtask conformance --skip migration",
+            "xtask conformance avro",
+            "xtask conformance tiered",
+        ],
     },
     Stage { name: "migration", commands: &["xtask conformance migration"] },
     Stage { name: "suites", commands: &["xtask conformance suites"] },

@@ -154,6 +154,7 @@ fn node(loaded: settings::Loaded, supervised: bool, logging: Logging) -> Result<
         info!("{}", loaded.startup_message());
     }
     let mut settings = loaded.settings;
+    settings::add_default_store(&mut settings);
     if let Some(limit) = cgroup::memory_limit()
         && let Some(percent) = pool_sizes::fit(&mut settings, limit)
     {

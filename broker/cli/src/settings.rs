@@ -156,6 +156,17 @@ fn load(
     Ok(Loaded { settings, references, redaction, first_start, warnings })
 }
 
+/// Gives a node that no other can join an object store in its own directory. A path beside that directory
+/// could be outside a container's volume.
+pub fn add_default_store(settings: &mut BrokerSettings) {
+    let is_alone =
+        settings.roles.broker && settings.roles.controller && settings.controller_listeners.is_empty();
+    if let Some(directory) = std::path::absolute(settings.metadata_dir()).ok().filter(|_| is_alone) {
+        let store = settings.default_store(&directory);
+        settings.given.extend(store.into_iter().map(|(name, value)| (name.into(), value.into())));
+    }
+}
+
 /// The cluster id of a container's new directory if `tidemark.cluster.id` is not set.
 fn new_cluster_id(given: &Given, first_start: &FirstStart, errors: &mut Vec<String>) -> Option<ClusterId> {
     let id = first_start.cluster_id.as_deref();

@@ -246,6 +246,9 @@ fn check_topic(
     check_topic_name(name)?;
     let below = image.layers_below(settings.node, &settings.fixed);
     TopicConfig::validate(configs, below).map_err(misconfigured)?;
+    let before = image.overrides(&ConfigResource::topic(name));
+    model::config::TieredTopic::check_change(before, &Layers { own: configs, ..below })
+        .map_err(misconfigured)?;
     if image.topic_named(name).is_none() {
         let message = format!("The topic '{name}' does not exist.");
         return Err(ApiError::new(Reason::UnknownTopicOrPartition, message));

@@ -41,6 +41,14 @@ impl AbortedTransactions {
             .filter(move |aborted| aborted.first < below)
     }
 
+    /// These transactions, together with those of the remote segments.
+    #[doc(hidden)]
+    pub fn with(&self, remote: impl IntoIterator<Item = AbortedTransaction>) -> AbortedTransactions {
+        let mut all = self.clone();
+        remote.into_iter().for_each(|entry| _ = all.insert(entry));
+        all
+    }
+
     /// The transactions whose markers are at or above `from`.
     pub(crate) fn ended_from(&self, from: Offset) -> impl Iterator<Item = &AbortedTransaction> {
         let (first, later) = match self.chunks()[self.chunk_of(from)..].split_first() {

@@ -15,6 +15,7 @@ impl<D: Disk> Log<D> {
             dir: self.dir.clone(),
             config: self.config.clone(),
             start: self.start,
+            remote_start: self.remote_start,
             end: self.end,
             sealed: self.sealed.clone(),
             active: ActiveSegment {

@@ -18,6 +18,7 @@ mod detach;
 mod dir;
 mod epochs;
 mod evidence;
+mod export;
 mod index;
 mod index_match;
 mod inspect;
@@ -53,6 +54,7 @@ mod staged_files;
 mod swap;
 mod sync;
 mod temp_segment;
+mod tiered;
 mod time_index;
 mod transaction_index;
 mod truncate;
@@ -81,6 +83,8 @@ pub use batch_scanner::InvalidBatch;
 pub use dir::meta_properties::MetaProperties;
 #[doc(hidden)]
 pub use evidence::{Action, Defect, is_log_start_exact};
+#[doc(hidden)]
+pub use export::{ExportedSegment, SealedSegments};
 pub use inspect::inspect;
 pub use journal::{
     JournalDone, JournalPin, JournalReplay, JournalTicket, JournalWriter, Replayed, TICKET_BYTES_MAX,
@@ -112,6 +116,8 @@ pub use swap::{Replacement, Swap, Swapped};
 #[doc(hidden)]
 pub use sync::group_commit_descriptors;
 pub use sync::{SyncDone, SyncTicket, group_commit};
+#[doc(hidden)]
+pub use tiered::RemoteEnd;
 pub use truncate::TruncateError;
 #[doc(hidden)]
 pub use write_buffer::WriteTicket;

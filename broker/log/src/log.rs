@@ -34,9 +34,11 @@ pub struct Log<D: Disk> {
     /// The log's directory, relative to the data directory.
     pub(crate) dir: Arc<Path>,
     pub(crate) config: LogConfig,
-    /// The log start offset. `move_start` and `reset_to` change it, and so does a `truncate` within the batch
-    /// that contains it.
+    /// The first offset on this disk. `move_start`, `offload` and `reset_to` change it, and so does a
+    /// `truncate` within the batch that contains it.
     pub(crate) start: Offset,
+    /// The log start offset, if it is below `start`. See `tiered`.
+    pub(crate) remote_start: Option<Offset>,
     /// The log end offset. Only `append`, `truncate` and `reset_to` change it.
     pub(crate) end: LogEnd,
     /// The segments before the active one, in offset order. Slices share the list, so it is replaced and
@@ -61,7 +63,7 @@ pub struct Log<D: Disk> {
 }
 
 impl<D: Disk> Log<D> {
-    /// The log start offset.
+    /// The log start offset. With tiered storage, the first offset on this disk.
     pub fn start(&self) -> Offset {
         self.start
     }
@@ -102,7 +104,7 @@ impl<D: Disk> Log<D> {
     /// [`LeaderEpoch::UNKNOWN`] and the log start offset. An epoch without records is skipped, because other
     /// replicas do not know it.
     pub fn records_up_to(&self, epoch: LeaderEpoch) -> EpochEnd {
-        let none = EpochEnd { epoch: LeaderEpoch::UNKNOWN, end: self.start() };
+        let none = EpochEnd { epoch: LeaderEpoch::UNKNOWN, end: self.log_start() };
         self.epochs.records_up_to(epoch, self.end.0).unwrap_or(none)
     }
 
@@ -240,6 +242,7 @@ impl<D: Disk> Log<D> {
 
     pub(crate) fn assert_invariants(&self) {
         assert!(self.start <= self.end.0, "start {} beyond end {}", self.start, self.end);
+        assert!(self.remote_start < Some(self.start), "an empty remote prefix at {}", self.start);
         assert!(
             self.durability.end().0 <= self.end.0,
             "durable end {} beyond end {}",

@@ -13,10 +13,10 @@
 //! has seen. Without a checkpoint, a reopened log starts at its first segment. If a crash leaves a segment
 //! below the checkpointed start, the next removal deletes it.
 
-use crate::Log;
 use crate::producers::files;
 use crate::segment::remove_segment;
 use crate::segment_list::{self, OldList, PlannedList};
+use crate::{Log, tiered};
 use model::Offset;
 use runtime::{Disk, DiskError};
 use std::path::Path;
@@ -32,6 +32,8 @@ pub struct Removal<D: Disk> {
     /// The base offsets of the segments to delete.
     segments: Vec<Offset>,
     list: Option<(PlannedList, OldList)>,
+    /// Whether the segments have offsets of the remote prefix.
+    is_offload: bool,
     done: Removed,
 }
 
@@ -51,7 +53,10 @@ pub struct Removed {
 impl<D: Disk> Removal<D> {
     /// Removes the files. After an error the caller must take the log directory offline.
     pub async fn run(self) -> Result<Removed, DiskError> {
-        let Removal { disk, segments, list, mut done } = self;
+        let Removal { disk, segments, list, is_offload, mut done } = self;
+        if is_offload {
+            tiered::mark(&disk, &done.dir).await?;
+        }
         if let Some((list, old)) = list {
             done.is_listed = segment_list::store(&disk, &done.dir, &list.build(), old).await?;
         }
@@ -82,7 +87,8 @@ impl<D: Disk> Log<D> {
             self.recovery_point()
         );
         self.start = self.start.max(to);
-        if self.epochs.truncate_from_start(self.start) {
+        self.remote_start = self.remote_start.map(|start| start.max(to)).filter(|start| *start < self.start);
+        if self.epochs.truncate_from_start(self.log_start()) {
             self.durability.epochs_changed();
         }
         self.assert_invariants();
@@ -136,9 +142,10 @@ impl<D: Disk> Log<D> {
             is_listed: false,
         };
         // A start ignores the entries below the checkpointed log start offset.
-        let old = if first <= self.start { OldList::Incomplete } else { OldList::Wrong };
+        let old = if first <= self.log_start() { OldList::Incomplete } else { OldList::Wrong };
         let list = self.begin_list_write(first..segment_list::ALL.end).map(|list| (list, old));
-        Some(Removal { disk: self.disk.clone(), segments, list, done })
+        let is_offload = self.remote_start.is_some_and(|start| start < first);
+        Some(Removal { disk: self.disk.clone(), segments, list, is_offload, done })
     }
 
     /// Plans a write of the segment list, as a removal of no segment. Returns `None` if none is needed, or
@@ -152,7 +159,7 @@ impl<D: Disk> Log<D> {
         let list = self.begin_list_write(segment_list::ALL).map(|list| (list, OldList::Incomplete));
         let done =
             Removed { dir: self.dir.clone(), first: Offset::ZERO, snapshots: Vec::new(), is_listed: false };
-        Some(Removal { disk: self.disk.clone(), segments: Vec::new(), list, done })
+        Some(Removal { disk: self.disk.clone(), segments: Vec::new(), list, is_offload: false, done })
     }
 
     /// Completes a removal that has run.
@@ -167,7 +174,10 @@ impl<D: Disk> Log<D> {
             self.producer_state.snapshots.remove(&at);
         }
         self.drop_deleted_aborted();
-        self.move_start(removed.first);
+        match self.remote_start {
+            Some(_) => self.start = self.start.max(removed.first),
+            None => self.move_start(removed.first),
+        }
     }
 
     /// Advances the log start offset, and durably deletes the sealed segments that are entirely below it. An

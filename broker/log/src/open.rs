@@ -21,7 +21,7 @@ use crate::segment::{ActiveSegment, SealedSegment};
 use crate::segment_list::compare::{Comparison, Corrections, Expectations};
 use crate::sync::Durability;
 use crate::time_index::TimeEntry;
-use crate::{Log, LogConfig, Recovery, corruption, journal, recovery, reset, segment_list, swap};
+use crate::{Log, LogConfig, Recovery, corruption, journal, recovery, reset, segment_list, swap, tiered};
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -164,6 +164,8 @@ impl<D: Disk> Log<D> {
     ) -> Result<(Log<D>, Recovered, Corrections), OpenError> {
         let entries = list_or_create(&disk, &dir, entries, &recovery).await?;
         let mut files = list_files(&disk, &dir, entries).await?;
+        files.is_tiered |= expected.is_tiered;
+        let expected = Expectations { is_tiered: files.is_tiered, ..expected };
         let mut comparison =
             if files.has_list { Comparison::load(&disk, &dir).await? } else { Comparison::default() };
         if files.reset_markers.is_empty() {
@@ -181,6 +183,23 @@ impl<D: Disk> Log<D> {
     }
 
     async fn open_files(
+        disk: D,
+        dir: PathBuf,
+        config: LogConfig,
+        recovery: Recovery,
+        files: DirListing,
+        comparison: Option<&Comparison>,
+    ) -> Result<(Log<D>, Recovered), OpenError> {
+        let DirListing { is_tiered, has_remote_marker, .. } = files;
+        let stored = if is_tiered { epochs::load(&disk, &dir).await? } else { None };
+        let (mut log, found) = Log::open_segments(disk, dir, config, recovery, files, comparison).await?;
+        if is_tiered {
+            log.attach_remote_prefix(recovery.log_start, stored, has_remote_marker).await?;
+        }
+        Ok((log, found))
+    }
+
+    async fn open_segments(
         disk: D,
         dir: PathBuf,
         config: LogConfig,
@@ -224,7 +243,7 @@ impl<D: Disk> Log<D> {
         }
         // Opening a missing file takes longer than reading an existing one.
         let epochs = if has_epochs { epochs::load(&disk, &dir).await? } else { None };
-        let epochs = usable_epochs(epochs, &segments, recovery.log_start);
+        let epochs = usable_epochs(epochs, &segments, recovery.log_start, files.is_tiered);
         let sealed = &segments[..segments.len() - 1];
         let unindexed =
             sealed.iter().find(|segment| segment.offset_index.is_none()).map(|segment| segment.base);
@@ -244,6 +263,7 @@ impl<D: Disk> Log<D> {
         }
         log.durability.snapshot.mark = mark;
         log.durability.journal.tokens = journal_tokens;
+        log.remote_start = Some(recovery.log_start).filter(|start| files.is_tiered && *start < log.start);
         log.load_producers(ProducerFiles { snapshots, transaction_indexes, unindexed }, &recovery).await?;
         Ok((log, found))
     }
@@ -310,10 +330,15 @@ async fn list_or_create<D: Disk>(
 
 /// The leader epochs according to the `stored` checkpoint, or `None` if recovery must rebuild them.
 fn usable_epochs(
-    stored: Option<LeaderEpochCache>,
+    mut stored: Option<LeaderEpochCache>,
     segments: &[FoundSegment],
     log_start: Offset,
+    is_tiered: bool,
 ) -> Option<LeaderEpochCache> {
+    // The epochs of a remote prefix are added later.
+    if let Some(stored) = stored.as_mut().filter(|_| is_tiered) {
+        stored.truncate_from_start(segments[0].base);
+    }
     if segments.iter().all(|segment| segment.size == 0) {
         // An empty log has at most one epoch, at its base offset. A checkpoint with other entries
         // describes deleted records or the log before a reset (see `reset`), and must be replaced.
@@ -342,6 +367,9 @@ struct DirListing {
     has_list: bool,
     /// Whether an earlier start left a corruption marker.
     is_corrupt: bool,
+    has_remote_marker: bool,
+    /// Whether the log may have a remote prefix.
+    is_tiered: bool,
     journal_tokens: Vec<u64>,
     index_marks: Vec<IndexMark>,
 }
@@ -356,6 +384,7 @@ async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> R
         entries = disk.list(dir).await?;
     }
     let has_list = entries.iter().any(|entry| entry.name == segment_list::FILE);
+    let has_remote_marker = entries.iter().any(|entry| entry.name == tiered::MARKER);
     for entry in entries {
         let EntryKind::File { len } = entry.kind else { continue };
         match FileName::parse(&entry.name) {
@@ -397,6 +426,8 @@ async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> R
         has_epochs,
         has_list,
         is_corrupt,
+        has_remote_marker,
+        is_tiered: has_remote_marker,
         journal_tokens,
         index_marks,
     })
@@ -457,6 +488,7 @@ pub(crate) fn without_records<D: Disk>(
         dir,
         config,
         start,
+        remote_start: None,
         end,
         sealed,
         active,
@@ -503,6 +535,7 @@ async fn open_clean<D: Disk>(
         dir: dir.clone(),
         config: config.clone(),
         start,
+        remote_start: None,
         end: LogEnd(end),
         sealed: Arc::new(sealed),
         active,

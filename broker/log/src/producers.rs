@@ -12,7 +12,7 @@
 //!        too many producers
 //! ```
 
-mod encoding;
+pub(crate) mod encoding;
 pub(crate) mod files;
 mod in_memory;
 mod marker;
@@ -105,12 +105,12 @@ impl Producers {
     }
 
     /// Whether any of the producers uses transactions.
-    fn has_transactions(&self) -> bool {
+    pub(crate) fn has_transactions(&self) -> bool {
         !self.open.is_empty() || self.has_markers()
     }
 
     /// Closes all open transactions, without a marker.
-    fn forget_transactions(&mut self) {
+    pub(crate) fn forget_transactions(&mut self) {
         for (_, id) in std::mem::take(&mut self.open) {
             Arc::make_mut(&mut self.known)
                 .get_mut(&id)

@@ -168,6 +168,7 @@ pub(crate) async fn recover<D: Disk>(
         dir,
         config,
         start,
+        remote_start: None,
         end: LogEnd(end),
         sealed: Arc::new(sealed),
         active,

@@ -83,7 +83,9 @@ pub struct ValidPrefix {
     start: Offset,
     end: Offset,
     epochs: LeaderEpochCache,
-    /// The segment of the last valid batch, and the position after it. `None` without a valid batch.
+    /// Whether the log may have a remote prefix, which needs the first segment and its producer snapshot.
+    is_tiered: bool,
+    /// The segment of the last valid batch, and the position after it. `None` if no segment stays.
     last: Option<(Offset, u64)>,
     /// The size of the prefix, and that of the rest of the segments.
     bytes: (u64, u64),
@@ -113,7 +115,17 @@ impl<D: Disk> Log<D> {
     pub fn as_prefix(&self, damage: Damage) -> ValidPrefix {
         let last = Some((self.active.base, self.active.size));
         let (start, end, epochs) = (self.start, self.end.0, self.epochs.clone());
-        ValidPrefix { damage, start, end, epochs, last, bytes: (self.size_bytes(), 0), copied_bytes: 0 }
+        let is_tiered = self.has_remote_prefix();
+        ValidPrefix {
+            damage,
+            start,
+            end,
+            epochs,
+            is_tiered,
+            last,
+            bytes: (self.size_bytes(), 0),
+            copied_bytes: 0,
+        }
     }
 
     /// The size of the segments from the one with `offset` on.
@@ -153,8 +165,11 @@ impl ValidPrefix {
             }
             other => other,
         };
-        let empty =
-            ValidPrefix { damage, start, end: start, epochs, last: None, bytes: (0, total), copied_bytes: 0 };
+        let is_tiered =
+            recovery.log_start < start && listing.iter().any(|it| it.name == crate::tiered::MARKER);
+        let copied_bytes = segments.first().filter(|it| is_tiered && it.0 == start).map_or(0, |it| it.1);
+        let (last, bytes) = (is_tiered.then_some((start, 0)), (0, total));
+        let empty = ValidPrefix { damage, start, end: start, epochs, is_tiered, last, bytes, copied_bytes };
         let (first, stored) = match damage {
             Damage::Whole => return Ok(empty.into_nothing()),
             Damage::AnyFile => (0, None),
@@ -192,7 +207,8 @@ impl ValidPrefix {
                 ..empty
             });
         }
-        Ok(empty)
+        let epochs = stored.filter(|_| is_tiered).unwrap_or_default().within(recovery.log_start, start);
+        Ok(ValidPrefix { epochs, ..empty })
     }
 
     /// A prefix without records, from which a replica fetches the whole log again.
@@ -202,11 +218,17 @@ impl ValidPrefix {
             start,
             end,
             epochs,
+            is_tiered: false,
             last: None,
             bytes: (0, self.bytes.0 + self.bytes.1),
             copied_bytes: 0,
             ..self
         }
+    }
+
+    /// Whether only the object store has its batches. The producer snapshot after them may be lost too.
+    pub fn is_only_remote(&self) -> bool {
+        self.is_tiered && self.bytes.0 == 0
     }
 
     /// The damage that follows the prefix.
@@ -269,6 +291,11 @@ impl ValidPrefix {
             Err(error) if error.kind == DiskErrorKind::NotFound && self.last.is_none() => return Ok(()),
             listing => listing?,
         };
+        if self.is_only_remote()
+            && !listing.iter().any(|it| FileName::parse(&it.name) == FileName::Log(self.start))
+        {
+            disk.open(&segment_file(dir, self.start, names::LOG), OpenMode::Truncate).await?;
+        }
         let mut names = AsideNames::new(dir, &listing);
         for entry in listing.iter().filter(|entry| self.is_outdated(&entry.name)) {
             disk.remove_file(&dir.join(&entry.name)).await?;
@@ -317,6 +344,10 @@ impl ValidPrefix {
     /// Whether the file is derived from the batches, and may be corrupt or describe the rest. Opening the log
     /// rebuilds it.
     fn is_outdated(&self, name: &str) -> bool {
+        // No batch on this disk shows the transactions that are open there.
+        if self.is_tiered && FileName::parse(name) == FileName::Producers(self.start) {
+            return false;
+        }
         let Some((last, _)) = self.last.filter(|_| self.damage != Damage::AnyFile) else {
             // The journal's entries continue the prefix, if there is one.
             let is_token = self.last.is_none() && journal::parse_token(name).is_some();

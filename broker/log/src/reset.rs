@@ -64,7 +64,7 @@ impl<D: Disk> Log<D> {
         transactions.aborted = Default::default();
         self.producer_state = ProducerState { transactions, ..ProducerState::default() };
         self.oldest = None;
-        self.start = at;
+        (self.start, self.remote_start) = (at, None);
         self.end = LogEnd(at);
         self.epochs = LeaderEpochCache::default();
         self.durability.reset(self.end);

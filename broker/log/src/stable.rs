@@ -94,7 +94,7 @@ impl<D: Disk> Log<D> {
     pub fn last_stable_offset(&self, high_watermark: Offset) -> Offset {
         let ended = self.producer_state.unstable.first_ended_from(high_watermark);
         match ended.into_iter().chain(self.producers().first_open_offset()).min() {
-            Some(first) => first.max(self.start).min(high_watermark),
+            Some(first) => first.max(self.log_start()).min(high_watermark),
             None => high_watermark,
         }
     }

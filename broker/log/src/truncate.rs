@@ -125,6 +125,7 @@ impl<D: Disk> Log<D> {
                 }
             }
             self.start = self.start.min(self.end.0);
+            self.remote_start.take_if(|start| *start >= self.start);
             self.oldest = None;
             self.compaction.truncated(self.end.0);
             self.durability.truncated(self.end);

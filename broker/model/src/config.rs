@@ -45,6 +45,7 @@ mod socket_buffers;
 mod static_configs;
 mod subsystems;
 mod throttled;
+mod tiering;
 mod topic;
 mod topic_table;
 mod transactions;
@@ -81,6 +82,8 @@ pub use subsystems::{
     GroupSettings, ProducerSettings, QuorumSettings, ReplicationSettings, SnapshotSettings,
 };
 pub use throttled::ThrottledReplicas;
+#[doc(hidden)]
+pub use tiering::{StoreSettings, TierLimits, TieredTopic};
 pub use topic::{Cleanup, CompressionType, Durability, ElectionConfig, TimestampType, TopicConfig};
 pub use transactions::TransactionSettings;
 #[doc(hidden)]

@@ -14,6 +14,7 @@ use runtime::{Disk, DiskError, DiskErrorKind, EntryKind, File, OpenMode, Runtime
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use tokio::sync::SetOnce;
 
 /// The lock that a conditional put holds between its check and its rename.
 const LOCK: &str = "~lock";
@@ -38,6 +39,7 @@ struct Staged<R: Runtime> {
     key: ObjectKey,
     temporary: PathBuf,
     file: <R::Disk as Disk>::File,
+    is_completing: Arc<SetOnce<()>>,
 }
 
 struct DirectoryListing<R: Runtime> {
@@ -101,7 +103,7 @@ impl<R: Runtime> DirectoryStore<R> {
         }
         let temporary = path.with_file_name(format!("{TEMPORARY_PREFIX}{:016x}", self.rt.draw()));
         let file = self.disk.open(&temporary, OpenMode::Truncate).await?;
-        Ok(Staged { store: self, key, temporary, file })
+        Ok(Staged { store: self, key, temporary, file, is_completing: Arc::default() })
     }
 
     async fn write(self, key: ObjectKey, bytes: Bytes) -> Result<(), DiskError> {
@@ -210,6 +212,11 @@ impl<R: Runtime> ObjectStore for DirectoryStore<R> {
 impl<R: Runtime> Staged<R> {
     async fn publish(&self) -> Result<(), DiskError> {
         let path = path_of(&self.key);
+        // A second fsync could succeed without the data.
+        if self.is_completing.set(()).is_err() {
+            let (kind, path) = (DiskErrorKind::Io, self.temporary.clone());
+            return Err(DiskError { kind, op: "sync", path, detail: "the upload has already ended".into() });
+        }
         self.file.sync().await?;
         self.store.disk.rename(&self.temporary, &path).await?;
         self.store.sync_ancestors(&path).await

@@ -1,7 +1,7 @@
 //! Uploads, reads and deletes the segments in an object store. It is not meant for other programs.
 //!
-//! `tiering` decides which segments, and has their formats. This crate adds the requests, with their timeouts,
-//! retries and checks. `docs/internals/tiered-storage.md` explains the rules.
+//! `tiering` decides which segments, and has their formats. This crate adds the requests, with their
+//! timeouts, retries and checks. `docs/internals/tiered-storage.md` explains the rules.
 
 #![doc(hidden)]
 
@@ -19,9 +19,10 @@ mod upload;
 pub use directory::DirectoryStore;
 pub use error::RemoteError;
 pub use read::{Aborted, FoundRecord, RemoteRecords, SegmentEnd};
+pub use upload::ReadAt;
 
 use cache::Cache;
-use model::{ClusterId, Uuid};
+use model::ClusterId;
 use requests::Requests;
 use runtime::Runtime;
 use runtime::store::{BucketOptions, ObjectKey, ObjectStore, StoreError, StoreErrorKind, StoreUrl};
@@ -44,7 +45,6 @@ pub struct ReadSettings {
 pub struct RemoteStore<R: Runtime> {
     requests: Requests<R>,
     cluster: ClusterId,
-    id: Uuid,
     settings: ReadSettings,
     cache: Cache,
 }
@@ -78,14 +78,8 @@ impl<R: Runtime> RemoteStore<R> {
     ) -> Result<RemoteStore<R>, RemoteError> {
         let requests =
             Requests { rt: rt.clone(), store: connect(rt, url, options).await?, url: url.to_string().into() };
-        let id = owner::claim(&requests, &cluster).await?;
-        Ok(RemoteStore { requests, cluster, id, settings, cache: Cache::new(settings.cache_bytes) })
-    }
-
-    /// The random ID that the store got when it was claimed. Brokers that get different IDs do not share a
-    /// store, although they may have the same URL.
-    pub fn id(&self) -> Uuid {
-        self.id
+        owner::claim(&requests, &cluster).await?;
+        Ok(RemoteStore { requests, cluster, settings, cache: Cache::new(settings.cache_bytes) })
     }
 
     /// An unfinished copy has no checksum yet, so for it this may be wrong.

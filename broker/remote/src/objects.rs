@@ -84,7 +84,7 @@ impl<'a, R: Runtime> OpenSegment<'a, R> {
         decode(bytes).ok_or_else(|| self.corrupt(object, "an index is malformed"))
     }
 
-    /// Reads a chunk. If the one before it is cached, the reader is sequential, and the next ones are prefetched.
+    /// Reads a chunk. If the one before it is cached, the reader is sequential, and gets a prefetch.
     pub(crate) async fn chunk(&self, number: u32) -> Result<Bytes, RemoteError> {
         let reading = self.get(Part::Chunk(number), || self.load_chunk(number));
         let is_sequential = number > 0 && self.store.cache.has((self.segment.id, Part::Chunk(number - 1)));

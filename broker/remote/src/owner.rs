@@ -3,8 +3,8 @@
 use crate::requests::{Requests, reread};
 use crate::{RemoteError, valid_key};
 use bytes::Bytes;
+use model::ClusterId;
 use model::text::escape;
-use model::{ClusterId, Uuid};
 use runtime::Runtime;
 use runtime::store::StoreErrorKind;
 
@@ -12,13 +12,11 @@ use runtime::store::StoreErrorKind;
 const KEY: &str = "tidemark-owner.properties";
 const BYTES_MAX: u64 = 4096;
 
-/// Returns the store's ID.
 pub(crate) async fn claim<R: Runtime>(
     requests: &Requests<R>,
     cluster: &ClusterId,
-) -> Result<Uuid, RemoteError> {
-    let (key, id) = (valid_key(KEY), Uuid::from_random_bits(requests.rt.draw(), requests.rt.draw()));
-    let own = Bytes::from(format!("cluster.id={}\nstore.id={id}\n", cluster.0));
+) -> Result<(), RemoteError> {
+    let (key, own) = (valid_key(KEY), Bytes::from(format!("cluster.id={}\n", cluster.0)));
     let read = || reread(|| requests.get_twice(&key, 0..BYTES_MAX));
     // Reading first protects the object on a server that ignores the condition of a put.
     let found = match read().await {
@@ -31,14 +29,12 @@ pub(crate) async fn claim<R: Runtime>(
         result => result?,
     };
     let text = String::from_utf8_lossy(&found.bytes);
-    let value =
-        |name: &str| text.lines().find_map(|line| Some(line.strip_prefix(name)?.strip_prefix('=')?.trim()));
-    match (value("cluster.id"), value("store.id").and_then(|id| id.parse().ok())) {
-        (Some(owner), Some(id)) if owner == &*cluster.0 => Ok(id),
-        (Some(owner), Some(_)) => Err(RemoteError::OtherCluster {
+    match text.lines().find_map(|line| Some(line.strip_prefix("cluster.id=")?.trim())) {
+        Some(owner) if owner == &*cluster.0 => Ok(()),
+        Some(owner) => Err(RemoteError::OtherCluster {
             url: requests.url.to_string(),
             owner: escape(owner).into_owned(),
         }),
-        _ => Err(requests.corrupt(&key, "it lacks cluster.id or store.id")),
+        None => Err(requests.corrupt(&key, "it lacks cluster.id")),
     }
 }

@@ -3,7 +3,7 @@
 use crate::objects::OpenSegment;
 use crate::requests::reread;
 use crate::scan::Scanner;
-use crate::{RemoteError, RemoteStore};
+use crate::{RemoteError, RemoteStore, key_of};
 use bytes::Bytes;
 use model::{EpochStart, LeaderEpoch, Offset, Timestamp};
 use records::batch::records;
@@ -73,6 +73,20 @@ impl<R: Runtime> RemoteStore<R> {
             Ok(RemoteRecords { batches: batches.into(), next: piece.below })
         })
         .await
+    }
+
+    /// Fails unless this store has the segment in a form that can be read. It does not read the batches.
+    pub async fn confirm(
+        &self,
+        partition: &TopicPartition,
+        segment: &RemoteSegment,
+    ) -> Result<(), RemoteError> {
+        reread(|| OpenSegment::new(self, partition, segment)).await?;
+        let key = key_of(self.layout_of(segment), partition, segment, Object::Log);
+        match self.requests.get(&key, 0..1).await?.len == u64::from(segment.bytes) {
+            true => Ok(()),
+            false => Err(self.requests.corrupt(&key, "it has a wrong size")),
+        }
     }
 
     /// Begins to load the start of the segment that a sequential reader needs next.

@@ -65,7 +65,7 @@ impl<R: Runtime> Requests<R> {
         self.retry(("get", key), request).await
     }
 
-    /// For bytes without a checksum. Two reads must agree, which detects damage on the way but not in the store.
+    /// For bytes without a checksum. Two reads must agree, which detects only damage on the way.
     pub(crate) async fn get_twice(
         &self,
         key: &ObjectKey,

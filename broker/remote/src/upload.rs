@@ -5,16 +5,21 @@
 use crate::{RemoteError, RemoteStore, key_of};
 use bytes::Bytes;
 use runtime::store::{ObjectKey, PART_BYTES, Upload};
-use runtime::{File, Runtime};
+use runtime::{DiskError, Runtime};
+use std::pin::Pin;
 use tiering::{
     Author, Layout, Manifest, Object, RemoteSegment, SegmentFacts, SegmentVerifier, TopicPartition,
     VerifiedSegment,
 };
 
+/// Reads the bytes of a local segment at a position, up to a length.
+pub type ReadAt =
+    dyn Fn(u64, usize) -> Pin<Box<dyn Future<Output = Result<Bytes, DiskError>> + Send>> + Send + Sync;
+
 /// Reads a segment's file part by part, and verifies it.
-struct Source<'a, R: Runtime, F: File> {
+struct Source<'a, R: Runtime> {
     rt: &'a R,
-    file: F,
+    file: &'a ReadAt,
     len: usize,
     /// `None` while a part is being verified.
     verifier: Option<SegmentVerifier>,
@@ -22,13 +27,13 @@ struct Source<'a, R: Runtime, F: File> {
 
 impl<R: Runtime> RemoteStore<R> {
     /// The record that starts the copy must be committed first. Returns the segment with the custom metadata
-    /// for the record that finishes it. After an error, [`RemoteStore::delete`] removes what was written.
+    /// for the record that finishes it. After an error it may be repeated with the same arguments.
     ///
     /// It has at most two parts in memory.
     pub async fn upload(
         &self,
         (partition, segment): (&TopicPartition, &RemoteSegment),
-        file: impl File,
+        file: &ReadAt,
         facts: SegmentFacts,
         by: Author,
     ) -> Result<RemoteSegment, RemoteError> {
@@ -45,7 +50,7 @@ impl<R: Runtime> RemoteStore<R> {
     async fn put_log(
         &self,
         key: &ObjectKey,
-        mut source: Source<'_, R, impl File>,
+        mut source: Source<'_, R>,
     ) -> Result<VerifiedSegment, RemoteError> {
         let first = source.part(0).await?;
         if source.len <= PART_BYTES {
@@ -66,7 +71,7 @@ impl<R: Runtime> RemoteStore<R> {
         &self,
         key: &ObjectKey,
         upload: &dyn Upload,
-        mut source: Source<'_, R, impl File>,
+        mut source: Source<'_, R>,
         mut part: Bytes,
     ) -> Result<VerifiedSegment, RemoteError> {
         let len = source.len;
@@ -82,12 +87,12 @@ impl<R: Runtime> RemoteStore<R> {
     }
 }
 
-impl<R: Runtime, F: File> Source<'_, R, F> {
+impl<R: Runtime> Source<'_, R> {
     /// The part after the last is empty.
     async fn part(&mut self, number: usize) -> Result<Bytes, RemoteError> {
         let from = self.len.min(number * PART_BYTES);
         let len = PART_BYTES.min(self.len - from);
-        let part = self.file.read_once(from as u64, len).await?;
+        let part = (self.file)(from as u64, len).await?;
         let mut verifier = self.verifier.take().expect("an upload ends with its first error");
         if part.len() < len {
             return Err(verifier.finish().expect_err("the verifier lacks bytes").into());

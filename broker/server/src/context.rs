@@ -12,6 +12,7 @@ use crate::kraft;
 use crate::kraft::QuorumMembers;
 use crate::quotas::Quotas;
 use crate::registry::SchemaRegistry;
+use crate::remote_tier::RemoteReads;
 use crate::replication::suspect_leaders::SuspectLeaders;
 use crate::security::logins::Logins;
 use crate::security::{Audit, Authorizer};
@@ -86,6 +87,8 @@ pub struct Context {
     pub shares: Shares,
     /// What this node records for the console.
     pub diagnostics: Diagnostics,
+    /// The object store, if the broker has one.
+    pub remote: Option<Arc<dyn RemoteReads>>,
     image: Arc<Snapshot<ClusterImage>>,
     request_settings: Arc<Snapshot<RequestSettings>>,
     /// The secured listeners, and what their logins share.
@@ -147,6 +150,8 @@ pub struct TaskHandles {
     pub shares: Shares,
     /// What this node records for the console.
     pub diagnostics: Diagnostics,
+    /// The object store, if the broker has one.
+    pub remote: Option<Arc<dyn RemoteReads>>,
 }
 
 impl Context {
@@ -187,6 +192,7 @@ impl Context {
             registry: handles.registry,
             shares: handles.shares,
             diagnostics: handles.diagnostics,
+            remote: handles.remote,
             image,
             request_settings,
             logins,

@@ -44,6 +44,8 @@ mod metrics;
 mod network;
 mod quotas;
 mod registry;
+mod remote_log_manager;
+mod remote_tier;
 mod replication;
 mod security;
 mod shard;

@@ -26,6 +26,6 @@ pub use layout::{Layout, Object, segment_id_of};
 pub use manifest::{CHUNK_BYTES, IndexRange, Manifest, ManifestError};
 pub use replay::{InvalidRecord, RemoteLogs, RemoteSegments};
 pub use retention::{CopyLag, LocalSegment, Retention};
-pub use segment::{Author, RemoteSegment, SegmentState, TopicPartition};
+pub use segment::{Author, RemoteSegment, SegmentState, TopicPartition, partitioning_key};
 pub use tiers::{Gap, LocalLog, Piece, Tiers};
 pub use verify::{SegmentFacts, SegmentVerifier, VerifiedSegment, VerifyError};

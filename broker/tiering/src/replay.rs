@@ -1,19 +1,18 @@
 //! Replays `__remote_log_metadata` into the list of each partition's remote segments.
 
-use crate::segment::{RemoteSegment, SegmentState};
+use crate::segment::{PARTITION_DELETE_FINISHED, RemoteSegment, SegmentState, TopicPartition};
 use model::{EpochEnd, Offset, PartitionIndex, PartitionKey, TopicId, Uuid};
 use records::remote_log::{RemoteLogRecord, RemoteLogSegmentMetadataUpdateRecord};
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 
-/// The state of a partition whose segments have all been deleted.
-const PARTITION_DELETE_FINISHED: i8 = 2;
-
-/// The remote segments of all partitions. Size limit: the partitions that have had one, until their deletion.
+/// The remote segments of all partitions, with their topics' names. Size limit: the partitions that have had
+/// one, until their deletion.
 #[derive(Debug, Default)]
-pub struct RemoteLogs(BTreeMap<PartitionKey, RemoteSegments>);
+pub struct RemoteLogs(BTreeMap<PartitionKey, (Arc<str>, RemoteSegments)>);
 
-/// The remote segments of one partition. Several leaders may have copied the same offsets, and after an unclean
-/// election with different records.
+/// The remote segments of one partition. Several leaders may have copied the same offsets, and after an
+/// unclean election with different records.
 #[derive(Clone, Debug, Default)]
 pub struct RemoteSegments {
     /// Ordered by start offset and ID. Size limit: the segments that are not deleted.
@@ -43,13 +42,17 @@ impl RemoteLogs {
             RemoteLogRecord::Segment(record) => {
                 let is_started = record.remote_log_segment_state == SegmentState::CopyStarted as i8;
                 let segment = RemoteSegment::from_record(record)
-                    .filter(|_| is_started)
+                    .filter(|_| is_started && is_topic_name(&named.name))
                     .ok_or(InvalidRecord::Malformed)?;
-                self.0.entry(key).or_default().add(segment)
+                self.0
+                    .entry(key)
+                    .or_insert_with(|| (named.name.as_str().into(), Default::default()))
+                    .1
+                    .add(segment)
             }
             RemoteLogRecord::Update(record) => {
                 let unknown = InvalidRecord::UnknownSegment(record.remote_log_segment_id.id);
-                self.0.get_mut(&key).ok_or(unknown)?.update(record)
+                self.0.get_mut(&key).ok_or(unknown)?.1.update(record)
             }
             RemoteLogRecord::PartitionDelete(record) => {
                 if record.remote_partition_delete_state == PARTITION_DELETE_FINISHED {
@@ -64,8 +67,19 @@ impl RemoteLogs {
     pub fn of(&self, key: PartitionKey) -> &RemoteSegments {
         static NONE: RemoteSegments =
             RemoteSegments { segments: VecDeque::new(), longest: 0, deleted_end: Offset::ZERO };
-        self.0.get(&key).unwrap_or(&NONE)
+        self.0.get(&key).map_or(&NONE, |(_, segments)| segments)
     }
+
+    /// The partitions that have had a remote segment.
+    pub fn partitions(&self) -> impl Iterator<Item = TopicPartition> {
+        self.0.iter().map(|(key, (name, _))| TopicPartition { name: name.clone(), key: *key })
+    }
+}
+
+/// The name becomes a part of the objects' keys.
+fn is_topic_name(name: &str) -> bool {
+    (1..=249).contains(&name.len())
+        && name.bytes().all(|it| it.is_ascii_alphanumeric() || b"._-".contains(&it))
 }
 
 impl RemoteSegments {
@@ -77,6 +91,12 @@ impl RemoteSegments {
     /// A finished copy that ends here. A follower takes its epochs and producers, and fetches from its end.
     pub fn ending_at(&self, end: EpochEnd) -> Option<&RemoteSegment> {
         self.finished_with(end.end.plus(-1)).find(|segment| segment.last_epoch() == end)
+    }
+
+    /// The state of a segment, unless it is deleted or unknown.
+    pub fn state_of(&self, RemoteSegment { start, id, .. }: &RemoteSegment) -> Option<SegmentState> {
+        let at = self.segments.binary_search_by_key(&(*start, *id), |it| (it.start, it.id)).ok()?;
+        Some(self.segments[at].state)
     }
 
     /// The finished copies that contain an offset.

@@ -29,11 +29,12 @@ pub struct LocalSegment {
 }
 
 impl Retention {
-    fn is_too_old(self, latest: Timestamp, now: Timestamp) -> bool {
+    /// Whether records up to this timestamp have expired.
+    pub fn is_too_old(self, latest: Timestamp, now: Timestamp) -> bool {
         self.ms.is_some_and(|ms| now.0.saturating_sub(latest.0) > ms)
     }
 
-    /// The end of the last of the oldest ranges that expire. Each has its end, its size and its latest timestamp.
+    /// The end of the last of the oldest ranges that expire. Each has its end, size and latest timestamp.
     fn expired_end(
         self,
         ranges: impl Iterator<Item = (Offset, u64, Timestamp)>,

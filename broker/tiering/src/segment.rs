@@ -4,16 +4,67 @@ use bytes::Bytes;
 use model::{BrokerId, EpochEnd, EpochStart, LeaderEpoch, Offset, PartitionKey, Timestamp, Uuid};
 use records::remote_log::{
     RemoteLogRecord, RemoteLogSegmentIdEntry, RemoteLogSegmentMetadataRecord,
-    RemoteLogSegmentMetadataUpdateRecord, SegmentLeaderEpochEntry, TopicIdPartitionEntry,
+    RemoteLogSegmentMetadataUpdateRecord, RemotePartitionDeleteMetadataRecord, SegmentLeaderEpochEntry,
+    TopicIdPartitionEntry,
 };
 use std::ops::Range;
 use std::sync::Arc;
+
+/// The state of a partition whose segments have all been deleted.
+pub(crate) const PARTITION_DELETE_FINISHED: i8 = 2;
 
 /// A partition with its topic's name, which the records and the objects' keys contain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicPartition {
     pub name: Arc<str>,
     pub key: PartitionKey,
+}
+
+impl TopicPartition {
+    /// The record that ends the deletion of a deleted topic's partition.
+    pub fn deleted(&self, by: Author) -> RemoteLogRecord {
+        RemoteLogRecord::PartitionDelete(RemotePartitionDeleteMetadataRecord {
+            topic_id_partition: self.entry(),
+            broker_id: by.broker.0,
+            event_timestamp_ms: by.now.0,
+            remote_partition_delete_state: PARTITION_DELETE_FINISHED,
+        })
+    }
+
+    /// A record that changes nothing, because no segment has this `id`. A broker that has read it back knows
+    /// every record that was committed before.
+    pub fn barrier(&self, id: Uuid, by: Author) -> RemoteLogRecord {
+        self.update(id, None, SegmentState::DeleteFinished, by)
+    }
+
+    fn update(&self, id: Uuid, custom: Option<&[u8]>, state: SegmentState, by: Author) -> RemoteLogRecord {
+        RemoteLogRecord::Update(RemoteLogSegmentMetadataUpdateRecord {
+            remote_log_segment_id: RemoteLogSegmentIdEntry { topic_id_partition: self.entry(), id },
+            broker_id: by.broker.0,
+            event_timestamp_ms: by.now.0,
+            custom_metadata: custom.map(Bytes::copy_from_slice),
+            remote_log_segment_state: state as i8,
+        })
+    }
+
+    fn entry(&self) -> TopicIdPartitionEntry {
+        TopicIdPartitionEntry {
+            name: self.name.to_string(),
+            id: self.key.topic.0,
+            partition: self.key.index.0,
+        }
+    }
+}
+
+/// The bytes whose hash selects a partition's partition of `__remote_log_metadata`: Java's `Objects.hash` of
+/// the topic ID's low half, its high half and the index.
+pub fn partitioning_key(PartitionKey { topic, index }: PartitionKey) -> [u8; 4] {
+    let id = u128::from_be_bytes(topic.0.0);
+    let [low, high] = [id as u64, (id >> 64) as u64].map(|half| (half ^ (half >> 32)) as i32);
+    [low, high, index.0]
+        .into_iter()
+        .fold(1i32, |hash, it| hash.wrapping_mul(31).wrapping_add(it))
+        .to_be_bytes()
 }
 
 /// The broker that writes a record, and its wall clock.
@@ -73,7 +124,10 @@ impl RemoteSegment {
         let epoch =
             |it: &EpochStart| SegmentLeaderEpochEntry { leader_epoch: it.epoch.0, offset: it.start.0 };
         RemoteLogRecord::Segment(RemoteLogSegmentMetadataRecord {
-            remote_log_segment_id: self.id_entry(partition),
+            remote_log_segment_id: RemoteLogSegmentIdEntry {
+                topic_id_partition: partition.entry(),
+                id: self.id,
+            },
             start_offset: self.start.0,
             end_offset: self.end.0 - 1,
             broker_id: by.broker.0,
@@ -89,13 +143,7 @@ impl RemoteSegment {
 
     /// The record that gives the segment a later state.
     pub fn changed(&self, partition: &TopicPartition, state: SegmentState, by: Author) -> RemoteLogRecord {
-        RemoteLogRecord::Update(RemoteLogSegmentMetadataUpdateRecord {
-            remote_log_segment_id: self.id_entry(partition),
-            broker_id: by.broker.0,
-            event_timestamp_ms: by.now.0,
-            custom_metadata: self.custom.as_deref().map(Bytes::copy_from_slice),
-            remote_log_segment_state: state as i8,
-        })
+        partition.update(self.id, self.custom.as_deref(), state, by)
     }
 
     /// The epoch of the segment's last offset, and its end.
@@ -133,12 +181,6 @@ impl RemoteSegment {
             custom: record.custom_metadata.as_deref().map(Box::from),
             state: SegmentState::CopyStarted,
         })
-    }
-
-    fn id_entry(&self, TopicPartition { name, key }: &TopicPartition) -> RemoteLogSegmentIdEntry {
-        let topic_id_partition =
-            TopicIdPartitionEntry { name: name.to_string(), id: key.topic.0, partition: key.index.0 };
-        RemoteLogSegmentIdEntry { topic_id_partition, id: self.id }
     }
 }
 

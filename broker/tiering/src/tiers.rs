@@ -93,6 +93,33 @@ impl<'a> Tiers<'a> {
         early.filter_map(Result::err).last().map_or(self.local.start, |gap| gap.below.min(deleted_end))
     }
 
+    /// The offset from which the log knows its epochs. It is above the log start offset if the replica has
+    /// lost its epoch checkpoint, or has a log start offset that is too low.
+    pub fn epochs_start(self) -> Offset {
+        self.local.epochs.first().map_or(self.local.local_start, |it| it.start.min(self.local.local_start))
+    }
+
+    /// The epochs below [`Tiers::epochs_start`], as far as the remote segments show them. Of segments that
+    /// differ, one that continues with the known epoch counts, and otherwise the one with the later epoch.
+    pub fn earlier_epochs(self) -> Vec<EpochStart> {
+        let (mut from, mut next) = (self.epochs_start(), self.local.epochs.first().map(|it| it.epoch));
+        let mut found = Vec::new();
+        while from > self.local.start {
+            let rank = |segment: &RemoteSegment| {
+                let epoch =
+                    segment.epoch_at(from.plus(-1)).filter(|it| next.is_none_or(|next| *it <= next))?;
+                Some((from < segment.end && segment.epoch_at(from) == next, epoch))
+            };
+            let candidates = self.remote.finished_with(from.plus(-1)).filter(|it| rank(it).is_some());
+            let Some(segment) = candidates.max_by_key(|it| rank(it)) else { break };
+            found.extend(segment.epochs.iter().rev().filter(|it| it.start < from));
+            (from, next) = (segment.epochs[0].start, Some(segment.epochs[0].epoch));
+        }
+        found.reverse();
+        found.dedup_by_key(|it: &mut EpochStart| it.epoch);
+        found
+    }
+
     /// Whether segments that belong to the log entirely have the offsets `from..below`.
     pub(crate) fn is_covered(self, from: Offset, below: Offset) -> bool {
         self.covered_ends(from).any(|end| end >= below)

@@ -145,3 +145,14 @@ fn search_for_a_timestamp_begins_at_the_log_start() {
         [Some(13), Some(20), None]
     );
 }
+
+#[test]
+fn lost_epochs_come_from_the_segments_that_lead_to_the_known_ones() {
+    let (first, own) = (segment(1, 0..10, &[(0, 0), (1, 5)]), segment(2, 10..30, &[(1, 10), (4, 20)]));
+    let logs =
+        finished(&[first, own, segment(3, 10..20, &[(1, 10), (3, 15)]), segment(4, 10..20, &[(6, 10)])]);
+    let known = epochs(&[(4, 20)]);
+    assert_eq!(tiers(&logs, [0, 20, 40], &known).earlier_epochs(), epochs(&[(0, 0), (1, 5)]));
+    assert_eq!(tiers(&logs, [20, 20, 40], &known).earlier_epochs(), []);
+    assert_eq!(tiers(&logs, [0, 35, 40], &epochs(&[(4, 35)])).earlier_epochs(), []);
+}

@@ -19,8 +19,6 @@ const KEPT_BYTES_MAX: usize = 256;
 /// What the log knows about a segment beside its batches.
 #[derive(Clone, Debug)]
 pub struct SegmentFacts {
-    /// Whether offsets may be missing, because the topic has been compacted.
-    pub may_have_holes: bool,
     /// The transactions whose abort markers are in the segment, in that order.
     pub aborts: Vec<Abort>,
     /// The log's leader epochs up to the segment's end.
@@ -133,10 +131,6 @@ impl SegmentVerifier {
     /// Checks that nothing is missing.
     pub fn finish(mut self) -> Result<VerifiedSegment, VerifyError> {
         self.require(self.position == self.segment.bytes, "the file ends early, or within a batch")?;
-        self.require(
-            self.next_offset == self.segment.end || self.facts.may_have_holes,
-            "the last offsets are missing",
-        )?;
         self.require(self.found_aborts == self.facts.aborts.len(), "an aborted transaction has no marker")?;
         self.require(
             self.segment.may_have_aborts || self.found_aborts == 0,
@@ -164,7 +158,8 @@ impl SegmentVerifier {
     fn end_batch(&mut self, header: &BatchHeader, crc: u32) -> Result<(), VerifyError> {
         self.require(crc == header.crc, "a batch with a wrong CRC")?;
         let (base, segment) = (header.base_offset, &self.segment);
-        let is_next = base == self.next_offset || (base > self.next_offset && self.facts.may_have_holes);
+        // A topic that was once compacted has gaps. Without any, a wrong offset overlaps a neighbour.
+        let is_next = base >= self.next_offset;
         let fits = base < segment.end && i64::from(header.last_offset_delta) < segment.end.0 - base.0;
         self.require(is_next && fits, "a batch with wrong offsets")?;
         let epoch =

@@ -32,12 +32,7 @@ fn build(batches: &[(usize, i64)]) -> (Vec<Vec<u8>>, RemoteSegment, SegmentFacts
     all.push(batch);
     let (bytes, max_timestamp) = (all.concat().len() as u32, Timestamp(100));
     let aborts = vec![Abort { producer: PRODUCER, first: Offset(3), marker, last_stable: marker.plus(1) }];
-    let facts = SegmentFacts {
-        may_have_holes: false,
-        aborts,
-        epochs: epochs(&[(0, 0), (2, 50)]),
-        producers: "p".into(),
-    };
+    let facts = SegmentFacts { aborts, epochs: epochs(&[(0, 0), (2, 50)]), producers: "p".into() };
     (all, RemoteSegment { bytes, max_timestamp, ..segment(1, BASE..marker.0 + 1, &[(2, BASE)]) }, facts)
 }
 
@@ -87,15 +82,11 @@ proptest! {
 }
 
 #[test]
-fn missing_batch_is_accepted_only_after_compaction() {
+fn gap_from_a_compaction_is_accepted() {
     let (mut all, segment, facts) = build(&[(1, 1), (1, 2), (1, 3)]);
     all.remove(1);
     let segment = RemoteSegment { bytes: all.concat().len() as u32, ..segment };
-    assert_eq!(
-        verify(&all.concat(), 50, &segment, &facts).unwrap_err().problem,
-        "a batch with wrong offsets"
-    );
-    assert!(verify(&all.concat(), 50, &segment, &SegmentFacts { may_have_holes: true, ..facts }).is_ok());
+    assert!(verify(&all.concat(), 50, &segment, &facts).is_ok());
 }
 
 #[test]
@@ -118,9 +109,6 @@ fn metadata_must_match_the_batches() {
         problem(&RemoteSegment { max_timestamp: Timestamp(59), ..segment.clone() }, abort).contains("later")
     );
     assert!(problem(&RemoteSegment { may_have_aborts: false, ..segment.clone() }, abort).contains("omits"));
-    assert!(
-        problem(&RemoteSegment { end: segment.end.plus(1), ..segment.clone() }, abort).contains("missing")
-    );
 }
 
 #[test]

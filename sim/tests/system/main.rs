@@ -55,6 +55,7 @@ mod share_added_partitions;
 mod simulation;
 mod snapshot_downloads;
 mod throttle;
+mod tiered_storage;
 mod tiered_topics;
 mod unregistered;
 mod voter_addresses;

@@ -1,4 +1,4 @@
-//! Tests that no node starts while its cluster has topics in Apache Kafka's tiered storage.
+//! Tests that no node without an object store starts while its cluster has tiered topics.
 
 use crate::CONTROLLER_PORT;
 use crate::kafka_files::run;
@@ -39,7 +39,7 @@ fn tiered_topic_prevents_a_start_in_any_role_and_no_file_changes() {
             let error = fixture.start(overrides).await.unwrap().unwrap_err();
             fixture.node.ended().await;
             assert!(
-                error.starts_with("1 topic(s) use tiered storage, which is not supported (t)"),
+                error.starts_with("1 topic(s) use tiered storage, but this node has no object store (t)"),
                 "{error}"
             );
             assert!(fixture.files() == before, "the directory has changed with {overrides:?}");

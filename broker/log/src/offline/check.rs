@@ -262,6 +262,11 @@ impl<'a, D: Disk> Checker<'a, D> {
         if checkpointed >= start || self.check.plan.has_swap || self.around.is_contiguous {
             return;
         }
+        // A salvage must not raise this log's start offset, which would delete its remote segments.
+        if self.has_file(|name| name == crate::tiered::MARKER) {
+            let message = format!("the offsets from {checkpointed} below {start} are in tiered storage");
+            return self.remark(Severity::Note, &message);
+        }
         let has_entry = self.data.checkpointed(Checkpoint::LogStarts, self.name.as_ref()).is_some();
         let has_topic_id = self.has_file(|name| name == partition_metadata::FILE);
         let is_exact = is_log_start_exact(has_entry, self.data.clean, has_topic_id);

@@ -68,7 +68,7 @@ fn put(bytes: &mut Vec<u8>, id: ProducerId, producer: &Producer, batch: Option<B
 }
 
 /// Decodes a snapshot that was taken at offset `end`. Returns `None` if it is invalid or incomplete.
-pub(super) fn decode(bytes: &[u8], end: Offset) -> Option<Producers> {
+pub(crate) fn decode(bytes: &[u8], end: Offset) -> Option<Producers> {
     let entries = bytes.get(ENTRIES_AT..)?;
     let count = usize::try_from(i32::from_be_bytes(field(bytes, COUNT_AT))).ok()?;
     let is_valid = i16::from_be_bytes(field(bytes, 0)) == VERSION

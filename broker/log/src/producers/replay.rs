@@ -19,7 +19,7 @@ use records::batch::{BatchHeader, HEADER_LEN};
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
 use std::collections::BTreeSet;
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// Why the producer state could not be rebuilt.
@@ -32,6 +32,15 @@ pub(crate) enum ReplayError {
         position: u64,
         flaw: InvalidBatch,
     },
+}
+
+impl ReplayError {
+    /// Without the snapshot at the first segment, a transaction that began in the remote prefix would seem to
+    /// begin later, and consumers would get its aborted records.
+    pub(crate) fn no_first_snapshot(dir: &Path, first: Offset) -> ReplayError {
+        let path = segment_file(dir, first, names::PRODUCERS);
+        ReplayError::Corrupt { path, position: 0, flaw: InvalidBatch::missing_bytes(1) }
+    }
 }
 
 impl From<DiskError> for ReplayError {
@@ -157,13 +166,14 @@ impl<D: Disk> Log<D> {
     }
 
     /// Replays the batches from the last snapshot at or below `offsets` to their end into a new state, which
-    /// has the history of the markers from there on.
+    /// has the history of the markers from there on. The snapshot at the first segment always counts, because
+    /// only it knows where the transactions began that are open there.
     pub(crate) async fn rescan(
         &self,
         offsets: Range<Offset>,
         unstable: UnstableHistory,
     ) -> Result<ProducerState, ReplayError> {
-        let (table, at) = self.snapshot_at_or_below(offsets.start).await?;
+        let (table, at) = self.snapshot_at_or_below(offsets.start.max(self.first_base())).await?;
         let mut state = ProducerState { table, unstable, ..ProducerState::default() };
         self.replay(&mut state, at, offsets.end).await?;
         Ok(state)
@@ -197,6 +207,10 @@ impl<D: Disk> Log<D> {
         let ends = segments.iter().skip(1).map(|(base, _)| *base).chain([self.end.0]);
         for (segment, end) in segments.iter().zip(ends).filter(|((base, _), end)| *end > from && *base < to) {
             self.replay_segment(state, *segment, from, end.min(to)).await?;
+        }
+        let has_transactions = state.table.has_transactions() || state.transactions.has_files();
+        if from < self.first_base() && self.has_remote_prefix() && has_transactions {
+            return Err(ReplayError::no_first_snapshot(&self.dir, self.first_base()));
         }
         Ok(())
     }

@@ -73,6 +73,7 @@ pub struct RangeRepair<D: Disk> {
     aborted: AbortedTransactions,
     /// The log start offset.
     start: Offset,
+    has_remote_prefix: bool,
     /// Whether compaction may have changed the segment, or later ones.
     is_compacted: bool,
     /// A token that expires when the log is truncated or closed.
@@ -94,7 +95,8 @@ impl<D: Disk> Log<D> {
         let is_compacted = is_compacted || self.clean_to() > base.max(self.start);
         let (config, alive) = (self.config.clone(), self.compaction.begin());
         let aborted = self.aborted_transactions();
-        Some(RangeRepair { scrub, config, aborted, start: self.start, is_compacted, alive })
+        let (start, has_remote_prefix) = (self.start, self.has_remote_prefix());
+        Some(RangeRepair { scrub, config, aborted, start, has_remote_prefix, is_compacted, alive })
     }
 
     /// Records the result of an inspection, before [`Log::end_cleaning`]. Returns false if it is outdated.

@@ -208,7 +208,7 @@ fn first_segments_that_are_lost_with_the_list_are_fetched_if_the_checkpoint_is_e
     let [mut log, from_kafka] = [true, false].map(|is_log_start_exact| {
         restart_expecting(
             three_segments(),
-            Expectations { is_log_start_exact, is_compacted: false },
+            Expectations { is_log_start_exact, ..Expectations::default() },
             |disk| {
                 disk.paths()
                     .into_iter()
@@ -229,7 +229,7 @@ fn a_backup_that_is_copied_over_a_compacted_log_leaves_a_gap_that_is_repaired() 
     let mut earlier = written(&[&[Write(1), Write(2), Commit(1), Abort(2)]]);
     append(&mut earlier, &[Write(1)]);
     finish(earlier.sync_now()).unwrap();
-    let compacted = Expectations { is_compacted: true, is_log_start_exact: true };
+    let compacted = Expectations { is_compacted: true, is_log_start_exact: true, is_tiered: false };
     let mut log = restart_expecting(three_segments(), compacted, |disk| {
         [LIST, &path(4, "log")].into_iter().for_each(|it| disk.put(it, &earlier.disk.content(it).unwrap()));
     });

@@ -9,7 +9,7 @@ use crate::evidence::{Action, Defect, Place, action};
 use crate::names::{self, segment_file};
 use crate::producers::Producers;
 use crate::producers::files::{self, ProducerState};
-use crate::producers::replay::replay_batches;
+use crate::producers::replay::{ReplayError, replay_batches};
 use crate::scrub::Evidence;
 use crate::stable::UnstableHistory;
 use crate::{ReadError, segment_list};
@@ -44,6 +44,10 @@ impl<D: Disk> RangeRepair<D> {
         let table = loop {
             match files::read(&view.disk, &view.dir, from).await? {
                 Some(table) => break table,
+                // The segment goes once the object store has it.
+                None if first == 0 && is_needed && self.has_remote_prefix => {
+                    return Err(ReplayError::no_first_snapshot(&view.dir, from).into());
+                }
                 None if first == 0 || from <= stable || !is_needed => break Producers::default(),
                 None => (from, first) = (earlier[first - 1].0.base, first - 1),
             }

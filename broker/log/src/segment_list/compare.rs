@@ -33,6 +33,8 @@ pub struct Expectations {
     pub is_compacted: bool,
     /// See [`crate::is_log_start_exact`].
     pub is_log_start_exact: bool,
+    /// Whether the topic uses tiered storage, so that the first segments may be in an object store.
+    pub is_tiered: bool,
 }
 
 /// What a start has corrected by itself. The caller logs it.
@@ -133,6 +135,7 @@ impl Comparison {
             recovery.recovery_point = recovery.recovery_point.max(end);
         } else if let Some(&first) = all.keys().next()
             && expected.is_log_start_exact
+            && !expected.is_tiered
             && (recovery.log_start.plus(1)..=recovery.recovery_point).contains(&first)
         {
             self.add_missing(&mut all, recovery.log_start);

@@ -87,7 +87,7 @@ const TOPIC: &[(&str, &str)] = &[
     ("remote.copy.lag.ms", "The age at which tiered storage copies a segment, in milliseconds."),
     ("remote.log.copy.disable", "Whether copying segments to tiered storage is disabled."),
     ("remote.log.delete.on.disable", "Whether remote data is deleted when tiered storage is disabled."),
-    ("remote.storage.enable", "Whether older segments move to tiered storage. Tidemark has no tiered storage and rejects true."),
+    ("remote.storage.enable", "Whether closed segments are copied to the object store. The nodes need tidemark.remote.storage.url."),
     ("retention.bytes", "How large a partition may grow before its oldest segments are removed; -1 for no limit."),
     ("retention.ms", "How long records are kept, in milliseconds; -1 for no limit."),
     ("segment.bytes", "The size at which a new segment is rolled, in bytes."),
@@ -333,6 +333,18 @@ const BROKER: &[(&str, &str)] = &[
     ("queued.max.requests", "The maximum number of queued requests."),
     ("quota.window.num", "The number of windows over which client quotas are measured, including the current one."),
     ("quota.window.size.seconds", "The length of a client quota window, in seconds."),
+    ("remote.fetch.max.wait.ms", "How long a fetch waits for the object store. The read continues afterwards, and the \
+     next fetch gets its result."),
+    ("remote.log.manager.copy.max.bytes.per.second", "The rate at which a broker copies segments to the object store, on \
+     average."),
+    ("remote.log.manager.fetch.max.bytes.per.second", "The rate at which a broker serves records from the object store, \
+     on average."),
+    ("remote.log.manager.task.interval.ms", "How often the retention of tiered topics is checked. A new segment is \
+     copied within a second in any case."),
+    ("remote.log.storage.manager.class.name", "The plugin with which Apache Kafka has stored segments. Tidemark reads \
+     the layouts of Aiven's plugin and of LocalTieredStorage."),
+    ("remote.log.storage.system.enable", "Whether the directory of Kafka's LocalTieredStorage is the object store. \
+     tidemark.remote.storage.url needs no such switch."),
     ("replica.alter.log.dirs.io.max.bytes.per.second", "The maximum rate of replica moves between log directories, in bytes per second."),
     ("replica.fetch.max.bytes", "The maximum number of bytes that a follower fetches per partition in one request."),
     ("replica.fetch.min.bytes", "How many bytes a follower's fetch waits for."),
@@ -346,6 +358,17 @@ const BROKER: &[(&str, &str)] = &[
     ("replication.quota.window.num", "The number of windows over which replication quotas are measured, including the current one."),
     ("replication.quota.window.size.seconds", "The length of a replication quota window, in seconds."),
     ("request.timeout.ms", "How long the broker waits for the response to a request that it sent, in milliseconds."),
+    ("rlmm.config.remote.log.metadata.topic.min.isr", "The min.insync.replicas of a new __remote_log_metadata. By \
+     default 2 if it has three or more replicas, and otherwise 1."),
+    ("rlmm.config.remote.log.metadata.topic.num.partitions", "The number of partitions of a new \
+     __remote_log_metadata."),
+    ("rlmm.config.remote.log.metadata.topic.replication.factor", "The replication factor of a new __remote_log_metadata. \
+     By default 3, or the number of brokers if there are fewer."),
+    ("rsm.config.compression.enabled", "Whether Aiven's plugin has compressed the remote segments. A node with an object \
+     store then does not start."),
+    ("rsm.config.dir", "The directory of Kafka's LocalTieredStorage."),
+    ("rsm.config.encryption.enabled", "Whether Aiven's plugin has encrypted the remote segments. A node with an object \
+     store then does not start."),
     ("sasl.enabled.mechanisms", "The mechanisms of SASL listeners: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER. GSSAPI is not \
      supported."),
     ("sasl.jaas.config", "The JAAS entry of one listener and mechanism: the users of PLAIN, and this node's own login."),
@@ -463,6 +486,17 @@ const BROKER: &[(&str, &str)] = &[
         "A shard checkpoints its recovery points early after it has fsynced this many bytes. This \
          roughly bounds the data per shard to recover at startup, besides that in the journal.",
     ),
+    ("tidemark.remote.cache.bytes", "Memory for the chunks and indexes that were last read from the object store."),
+    ("tidemark.remote.storage.access.key.id", "The ID of the S3 access key. Without it, the credentials come from the \
+     environment or the platform."),
+    ("tidemark.remote.storage.endpoint", "The URL of the object store's server, if it is not the provider's own."),
+    ("tidemark.remote.storage.on.demand", "Whether the object store is a directory that the first tiered topic creates."),
+    ("tidemark.remote.storage.options", "Further options of the bucket's client, as NAME=VALUE pairs with spaces between \
+     them."),
+    ("tidemark.remote.storage.region", "The region of the S3 bucket."),
+    ("tidemark.remote.storage.secret.access.key", "The secret of the S3 access key."),
+    ("tidemark.remote.storage.url", "The object store of tiered storage: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, \
+     az://CONTAINER/PREFIX or file:///PATH. Every node needs the same one."),
     ("tidemark.response.memory.bytes", "Memory for responses that clients have not read yet. Followers have a separate budget of the same \
      size."),
     ("tidemark.schema.registry.enable", "Whether this broker serves the schema registry. With false, it never reads or writes _schemas \

@@ -180,11 +180,7 @@ impl TopicConfig {
     pub fn validate(overrides: &Overrides, below: Layers<'_>) -> Result<TopicConfig, ConfigError> {
         check_own(Scope::Topic, overrides)?;
         let layers = Layers { own: overrides, ..below };
-        if layers.value("remote.storage.enable")?.is_some_and(Value::bool) {
-            let message = "Tiered Storage functionality is disabled in the broker. \
-                           Topic cannot be configured with remote log storage.";
-            return Err(ConfigError::Conflict(message.to_owned()));
-        }
+        super::tiering::check(&layers)?;
         TopicConfig::in_force(&layers).consistent()
     }
 

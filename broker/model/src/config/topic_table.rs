@@ -48,8 +48,8 @@ pub(super) static TOPIC: &[Entry] = &[
     Entry::topic("index.interval.bytes", Kind::Int, "4096").check(Check::AtLeast(0)).obeyed().from(&[same("log.index.interval.bytes")]),
     Entry::topic("internal.segment.bytes", Kind::Int, "").unset().obeyed().internal(),
     Entry::topic("leader.replication.throttled.replicas", Kind::List, "").check(Check::ThrottledReplicas).obeyed(),
-    Entry::topic("local.retention.bytes", Kind::Long, "-2").check(Check::AtLeast(-2)).from(&[same("log.local.retention.bytes")]),
-    Entry::topic("local.retention.ms", Kind::Long, "-2").check(Check::AtLeast(-2)).from(&[same("log.local.retention.ms")]),
+    Entry::topic("local.retention.bytes", Kind::Long, "-2").check(Check::AtLeast(-2)).from(&[same("log.local.retention.bytes")]).obeyed(),
+    Entry::topic("local.retention.ms", Kind::Long, "-2").check(Check::AtLeast(-2)).from(&[same("log.local.retention.ms")]).obeyed(),
     Entry::topic("max.compaction.lag.ms", Kind::Long, MAX).check(Check::AtLeast(1)).obeyed().from(&[same("log.cleaner.max.compaction.lag.ms")]),
     Entry::topic("max.decompressed.message.bytes", Kind::Int, "2147483639").check(Check::Between(1, 2_147_483_639)).obeyed()
         .from(&[same("max.decompressed.message.bytes")]),
@@ -66,12 +66,11 @@ pub(super) static TOPIC: &[Entry] = &[
     Entry::topic("min.insync.replicas", Kind::Int, "1").check(Check::AtLeast(1)).obeyed().from(&[same("min.insync.replicas")]),
     Entry::topic("preallocate", Kind::Bool, "false").from(&[same("log.preallocate")]),
     Entry::topic("remote.copy.lag.bytes", Kind::Long, "-1").check(Check::AtLeast(-1))
-        .from(&[same("log.remote.copy.lag.bytes")]),
+        .from(&[same("log.remote.copy.lag.bytes")]).obeyed(),
     Entry::topic("remote.copy.lag.ms", Kind::Long, "0").check(Check::AtLeast(-1))
-        .from(&[same("log.remote.copy.lag.ms")]),
-    Entry::topic("remote.log.copy.disable", Kind::Bool, "false"),
-    Entry::topic("remote.log.delete.on.disable", Kind::Bool, "false"),
-    // Implemented as in a Kafka broker without tiered storage: `true` is rejected.
+        .from(&[same("log.remote.copy.lag.ms")]).obeyed(),
+    Entry::topic("remote.log.copy.disable", Kind::Bool, "false").obeyed(),
+    Entry::topic("remote.log.delete.on.disable", Kind::Bool, "false").obeyed(),
     Entry::topic("remote.storage.enable", Kind::Bool, "false").obeyed(),
     Entry::topic("retention.bytes", Kind::Long, "-1").obeyed().from(&[same("log.retention.bytes")]),
     Entry::topic("retention.ms", Kind::Long, WEEK_MS).check(Check::AtLeast(-1)).obeyed()

@@ -95,24 +95,23 @@ static TABLE: &[(Origin, Treatment, &[&str])] = &[
     (Kafka, Ignored, &[
         "config.providers",
     ]),
-    // Tiered storage. A topic cannot enable it, and a node does not start while the metadata has such a
-    // topic.
+    // The threads, caches and plugins of Kafka's tiered storage.
     (Kafka, Ignored, &[
-        "follower.fetch.last.tiered.offset.enable", "remote.fetch.max.wait.ms",
+        "follower.fetch.last.tiered.offset.enable",
         "remote.list.offsets.request.timeout.ms", "remote.log.index.file.cache.total.size.bytes",
         "remote.log.index.file.cache.ttl.ms", "remote.log.manager.copier.thread.pool.size",
-        "remote.log.manager.copy.max.bytes.per.second", "remote.log.manager.copy.quota.window.num",
+        "remote.log.manager.copy.quota.window.num",
         "remote.log.manager.copy.quota.window.size.seconds", "remote.log.manager.expiration.thread.pool.size",
-        "remote.log.manager.fetch.max.bytes.per.second", "remote.log.manager.fetch.quota.window.num",
+        "remote.log.manager.fetch.quota.window.num",
         "remote.log.manager.fetch.quota.window.size.seconds", "remote.log.manager.follower.thread.pool.size",
-        "remote.log.manager.task.interval.ms", "remote.log.manager.task.retry.backoff.max.ms",
+        "remote.log.manager.task.retry.backoff.max.ms",
         "remote.log.manager.task.retry.backoff.ms", "remote.log.manager.task.retry.jitter",
         "remote.log.manager.thread.pool.size", "remote.log.metadata.custom.metadata.max.bytes",
         "remote.log.metadata.manager.class.name", "remote.log.metadata.manager.class.path",
         "remote.log.metadata.manager.impl.prefix", "remote.log.metadata.manager.listener.name",
         "remote.log.reader.max.pending.tasks", "remote.log.reader.threads",
-        "remote.log.storage.manager.class.name", "remote.log.storage.manager.class.path",
-        "remote.log.storage.manager.impl.prefix", "remote.log.storage.system.enable",
+        "remote.log.storage.manager.class.path",
+        "remote.log.storage.manager.impl.prefix",
     ]),
     // Tidemark writes dead letters itself.
     (Kafka, Ignored, &["group.share.dlq.manager.class.name"]),

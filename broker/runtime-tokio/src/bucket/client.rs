@@ -22,7 +22,10 @@ impl<T: ObjectStore + MultipartStore> Client for T {}
 
 pub(super) fn build(bucket: &Bucket, options: &BucketOptions) -> Result<Arc<dyn Client>, String> {
     // The HTTP client uses the process's default. An error means that it is set already.
-    #[allow(deprecated, reason = "rustls prefers a provider with post-quantum key exchange, which ring lacks")]
+    #[allow(
+        deprecated,
+        reason = "rustls prefers a provider with post-quantum key exchange, which ring lacks"
+    )]
     let _ = rustls::crypto::ring::default_provider().install_default();
     let retry = RetryConfig { max_retries: 0, ..RetryConfig::default() };
     let is_plain =

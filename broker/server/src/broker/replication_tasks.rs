@@ -110,6 +110,7 @@ impl<R: Runtime> Startup<R> {
             request_settings: metadata.request_settings.clone(),
             space: dir.space.clone(),
             directory: storage.dirs.data[index].id(),
+            remote: storage.remote.clone(),
         };
         removed_replicas::start(rt, cluster.clone(), dir);
         segment_repair::start(rt, cluster.clone(), shards.clone(), self.channel("repair"), corruption);

@@ -100,6 +100,7 @@ impl<R: Runtime> Startup<R> {
             registry: SchemaRegistry::new(rt, settings, handles(&metadata.image_changed.registry)),
             shares: Shares::new(rt, handles(&metadata.image_changed.shares), Arc::new(context.clone())),
             diagnostics,
+            remote: storage.remote.clone(),
             suspect_leaders: SuspectLeaders::default(),
             quotas: Quotas::start(rt, windows),
             remote_offsets: EndOffsetLookup::start(rt, settings, security.clone(), metadata.image.clone()),

@@ -17,6 +17,8 @@ use crate::kraft::{self, Inspection};
 use crate::network::acceptor::{Acceptors, ConnectionPermits};
 use crate::network::connection::Port;
 use crate::network::http::HttpServer;
+use crate::remote_log_manager;
+use crate::remote_tier::{RemoteReads, RemoteTier};
 use crate::security::logins::{LoginTasks, Logins};
 use crate::startup_checks;
 use crate::storage::dir_survey::Surveyed;
@@ -63,7 +65,10 @@ impl<R: Runtime> Broker<R> {
             check(&rt, &settings).await?;
         let (directories, incarnation) = open_all(&rt, &settings, others).await?;
         let descriptors = allocate_descriptors(&settings, descriptors_max);
-        let (storage, from_shards) = StorageTasks::start(&rt, &settings, directories, &descriptors);
+        let store = settings.store().expect("the settings were checked").filter(|_| settings.roles.broker);
+        let tier = store.map(|store| Arc::new(RemoteTier::new(rt.clone(), store)));
+        let reads = tier.clone().map(|tier| tier as Arc<dyn RemoteReads>);
+        let (storage, from_shards) = StorageTasks::start(&rt, &settings, directories, &descriptors, reads);
         storage.complete_moves().await?;
 
         let (meta, DirHandles { checkpoints, space, boot, .. }) = (&incarnation.meta, &storage.dirs.metadata);
@@ -106,6 +111,9 @@ impl<R: Runtime> Broker<R> {
             broker.join(lifecycle, lacks_controller).await?;
             broker.context.open();
             crate::inspection::sampler::start(&broker.rt, &broker.context);
+            if let Some(tier) = tier {
+                remote_log_manager::start(&broker.rt, broker.context.clone(), startup.security.clone(), tier);
+            }
         }
         broker.rt.report(Event::Started { broker: startup.settings.node_id, epoch: *broker.epoch.load() });
         Ok(broker)
@@ -170,6 +178,7 @@ struct Checked<R: Runtime> {
 /// Runs every step that can reject the start, without a write to a log directory.
 async fn check<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Result<Checked<R>, StartError> {
     let mut rejected = startup_checks::invalid_settings(settings);
+    rejected.extend(remote_log_manager::invalid_settings(settings));
     let logins = Logins::load(rt, settings).await.map_err(|errors| rejected.extend(errors));
     let security =
         NodeSecurity::load(rt, settings).await.map_err(|why| rejected.push(why)).unwrap_or_default();

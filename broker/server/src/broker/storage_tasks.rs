@@ -3,6 +3,7 @@
 use super::directories::{Opened, data_dirs};
 use crate::cluster::log_dirs::Disks;
 use crate::error::StartError;
+use crate::remote_tier::RemoteReads;
 use crate::shard::corruption::{CorruptionReceiver, CorruptionReporter};
 use crate::shard::fetch::tail_cache::TailCache;
 use crate::shard::handle::Shards;
@@ -29,6 +30,7 @@ pub(super) struct StorageTasks<D: Disk> {
     pub disks: Disks<D>,
     pub shards: Shards,
     pub pauses: Pauses,
+    pub remote: Option<Arc<dyn RemoteReads>>,
 }
 
 /// What the shards of one directory send to the replication tasks, which start later.
@@ -46,6 +48,7 @@ impl<D: Disk> StorageTasks<D> {
         settings: &BrokerSettings,
         opened: Vec<Opened<D>>,
         descriptors: &FdBudget,
+        remote: Option<Arc<dyn RemoteReads>>,
     ) -> (StorageTasks<D>, Vec<ShardOutputs>) {
         let (dirs, disks) = start_dirs(rt, settings, opened, descriptors);
         let (pauses, file_ranges) = (Pauses::default(), FileRangeLimit::default());
@@ -62,6 +65,7 @@ impl<D: Disk> StorageTasks<D> {
                 corruption: corruption.clone(),
                 pauses: pauses.clone(),
                 has_other_dirs: disks.len() > 1,
+                remote: remote.clone(),
             };
             outputs.push(ShardOutputs { index, assignments, proposals, corruption: (corruption, reports) });
             Some(
@@ -69,7 +73,7 @@ impl<D: Disk> StorageTasks<D> {
             )
         };
         let shards = Shards::of_dirs(disks.iter().enumerate().map(start).collect(), dirs.placements.clone());
-        (StorageTasks { dirs: Arc::new(dirs), disks, shards, pauses }, outputs)
+        (StorageTasks { dirs: Arc::new(dirs), disks, shards, pauses, remote }, outputs)
     }
 
     /// Completes the moves that an operator has made by hand. No log may have been opened yet.

@@ -26,6 +26,7 @@ use crate::storage::dir_rename::{DirOwner, RenameTo};
 use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::log_dir::LogDir;
 use crate::storage::placements::Placed;
+use crate::storage::tiered_topics;
 use crate::support::topic_stats::TopicStatsRegistry;
 use controller::{
     Changes, ClusterImage, ConfigResource, LeaderRecovery, METADATA_TOPIC, PartitionChange, ResourceKind,
@@ -441,7 +442,8 @@ impl<R: Runtime> LocalReplicas<R> {
         let mut leading = Vec::with_capacity(leaders.len());
         // Leaders first, because clients are waiting for them.
         for (key, topic, partition) in leaders.into_iter().chain(followers) {
-            let config = configs.entry(topic).or_insert_with(|| config(&self.settings, image, topic)).clone();
+            let resolve = || (config(&self.settings, image, topic), tiered_topics::is_tiered(image, topic));
+            let (config, is_tiered) = configs.entry(topic).or_insert_with(resolve).clone();
             let (epoch, leader) = (partition.leader_epoch, partition.leader);
             let role = if leader == Some(me) {
                 let min = config.min_insync_replicas as usize;
@@ -455,8 +457,17 @@ impl<R: Runtime> LocalReplicas<R> {
             let (topic, has_others) = (topic.clone(), partition.replicas.len() > 1);
             let is_lost = partition.directory(me) == Some(DirectoryId::LOST);
             let traffic = self.traffic.with(|traffic| traffic.get_or_create(key.topic, &topic));
-            let assignment =
-                AssignReplica { partition: *key, topic, role, has_others, is_lost, config, traffic, done };
+            let assignment = AssignReplica {
+                partition: *key,
+                topic,
+                role,
+                has_others,
+                is_lost,
+                config,
+                is_tiered,
+                traffic,
+                done,
+            };
             self.send(*key, Message::AssignReplica(Box::new(assignment))).await?;
             if leader == Some(me) {
                 leading.push(opened);

@@ -71,7 +71,7 @@ pub async fn inspect<R: Runtime>(rt: &R, settings: &BrokerSettings, security: &N
         _ => {}
     }
     let mut errors = findings.errors();
-    let mut configs = findings.unsupported_configs();
+    let mut configs = findings.unsupported_configs(settings);
     for other in settings.other_controllers() {
         if !configs.is_empty()
             && let Some(mut link) = connect(rt, settings, security, other).await
@@ -248,8 +248,8 @@ impl Findings {
         formats.chain(unsupported).chain(unknown).collect()
     }
 
-    fn unsupported_configs(&self) -> UnsupportedConfigs {
-        UnsupportedConfigs { tiered_topics: tiered_topics::find(self.image.visible()) }
+    fn unsupported_configs(&self, settings: &BrokerSettings) -> UnsupportedConfigs {
+        UnsupportedConfigs { tiered_topics: tiered_topics::without_store(self.image.visible(), settings) }
     }
 }
 

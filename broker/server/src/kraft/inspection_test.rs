@@ -18,7 +18,11 @@ fn findings(records: &[MetadataRecord]) -> Findings {
 }
 
 fn config_errors(records: &[MetadataRecord]) -> Vec<String> {
-    findings(records).unsupported_configs().error().into_iter().collect()
+    findings(records)
+        .unsupported_configs(&BrokerSettings::from_pairs([("node.id", "1")]).unwrap().0)
+        .error()
+        .into_iter()
+        .collect()
 }
 
 #[test]

@@ -20,6 +20,7 @@ mod partitions;
 mod prometheus;
 mod quorum;
 mod registry;
+mod remote;
 mod scrub;
 mod share;
 mod topics;
@@ -87,6 +88,7 @@ pub async fn page(
     quorum::write_raft(&mut text, context).await;
     groups::write_states(&mut text, context).await;
     transactions::write(&mut text, context).await;
+    remote::write(&mut text, context);
     share::write(&mut text, context).await;
     registry::write(&mut text, context).await;
     write(&MetricsInputs { me, is_broker, controller, image, given, logs, groups, ends, metrics_snapshot })

@@ -10,6 +10,7 @@ pub use super::produce::messages::{
 
 use super::cleanup::io_throttler::IoRateLimit;
 use super::produce::describe_producers::DescribeProducers;
+use super::tiered::TierRequest;
 use crate::shard::cleanup::messages::{CleaningWork, DeleteRecords, DirtyLog};
 use crate::shard::fetch::messages::{DelayFetch, Fetch};
 use crate::shard::fetch::offset_messages::{ListOffsets, OffsetQuery, Target};
@@ -47,6 +48,8 @@ pub enum Message {
     DescribeReplica(PartitionKey, oneshot::Sender<Option<ReplicaLog>>),
     /// List the logs to scrub, or plan a step in one.
     Scrub(Box<super::scrub::ScrubRequest>),
+    /// Describe or change logs with tiered storage.
+    Tiered(Box<TierRequest>),
     /// List the logs that may need compaction.
     ListDirtyLogs(oneshot::Sender<Vec<DirtyLog>>),
     /// Begin the compaction of a log, if that is possible now.
@@ -117,6 +120,10 @@ impl Message {
             Message::ListOffsets(list) => match list.parts[..] {
                 [OffsetQuery { partition, target: Target::EndOf(_), .. }] => Some(partition),
                 _ => None,
+            },
+            Message::Tiered(request) => match **request {
+                TierRequest::Change(partition, ..) => Some(partition),
+                TierRequest::List(..) | TierRequest::Describe(..) => None,
             },
             Message::Scrub(request) => match **request {
                 super::scrub::ScrubRequest::Step { partition, .. } => Some(partition),

@@ -36,9 +36,11 @@ pub(crate) mod repair;
 pub(crate) mod replica;
 pub(crate) mod scrub;
 mod stop;
+pub(crate) mod tiered;
 
 pub use produce::placement::produce_rules;
 
+use crate::remote_tier::RemoteReads;
 use crate::storage::checkpoints::LogOffsets;
 use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::log_dir::LogDir;
@@ -144,6 +146,8 @@ pub struct ShardHandles {
     pub pauses: Pauses,
     /// Whether the broker has other log directories.
     pub has_other_dirs: bool,
+    /// The object store, if the broker has one.
+    pub remote: Option<Arc<dyn RemoteReads>>,
 }
 
 impl<R: Runtime> Shard<R> {
@@ -338,6 +342,7 @@ impl<R: Runtime> Shard<R> {
                 let _ = reply.send(self.partitions.get(&key).map(|partition| partition.describe_replica()));
             }
             Message::Scrub(request) => request.serve(&mut self.partitions),
+            Message::Tiered(request) => self.serve_tiered(*request),
             Message::ListDirtyLogs(reply) => drop(reply.send(self.dirty())),
             Message::Clean { partition, up_to, all_in_sync_at, settings, rate, reply } => {
                 let _ = reply.send(self.clean(partition, up_to, all_in_sync_at, *settings, rate));
@@ -403,6 +408,6 @@ fn log_offsets<D: Disk>(partition: &Partition<D>) -> LogOffsets {
         log_start: partition
             .pending_log_start
             .or(partition.start_before_loss())
-            .unwrap_or(partition.log.start()),
+            .unwrap_or(partition.log.log_start()),
     }
 }

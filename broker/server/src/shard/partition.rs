@@ -12,6 +12,7 @@ use super::replica::messages::{FetchPosition, Role};
 use super::replica::missing_prefix::MissingPrefix;
 use super::replica::open_log::{OpenedLog, log_config};
 use super::replica::open_queue::PendingReplica;
+use crate::remote_tier::RemoteReads;
 use crate::support::file_records::FileRangeLimit;
 use crate::support::topic_stats::TopicStats;
 use log::{Log, PartitionName};
@@ -74,7 +75,7 @@ pub struct Partition<D: Disk> {
 }
 
 /// Settings and handles common to all partitions of a broker.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct BrokerEnv {
     /// The broker.
     pub me: BrokerId,
@@ -86,6 +87,8 @@ pub struct BrokerEnv {
     pub corruption: CorruptionReporter,
     /// The limit on records that responses send from files.
     pub file_ranges: FileRangeLimit,
+    /// The object store, if the broker has one.
+    pub remote: Option<Arc<dyn RemoteReads>>,
 }
 
 /// The replication state for a partition's current role.
@@ -166,6 +169,7 @@ impl<D: Disk> Partition<D> {
                 self.log.attached().begin_epoch(leadership.epoch);
                 self.missing_prefix.iter_mut().for_each(MissingPrefix::accept);
                 let rules = LeaderConfig { durability: self.durability, lag_max: self.host.lag_max };
+                let ends = Ends { start: self.log.log_start(), ..ends };
                 let leader = Leader::new(self.host.me, leadership, rules, ends, committed, now);
                 let to = leader.high_watermark();
                 self.state = RoleState::Leader(leader);
@@ -186,14 +190,14 @@ impl<D: Disk> Partition<D> {
     /// Compares the log start with the leader's `start`, if the log may have lost its first segments. Returns
     /// whether it has.
     pub(super) fn compare_start(&mut self, start: Offset) -> Option<bool> {
-        let is_confirmed = self.missing_prefix.as_ref()?.is_confirmed(self.log.start(), start);
+        let is_confirmed = self.missing_prefix.as_ref()?.is_confirmed(self.log.log_start(), start);
         self.missing_prefix.take_if(|_| !is_confirmed);
         Some(is_confirmed)
     }
 
     /// The log start offset to keep in the checkpoint, if the log may have lost its prefix.
     pub(super) fn start_before_loss(&self) -> Option<Offset> {
-        self.missing_prefix.as_ref()?.start_to_checkpoint(self.log.start())
+        self.missing_prefix.as_ref()?.start_to_checkpoint(self.log.log_start())
     }
 
     /// The leader epoch of the current role.
@@ -253,7 +257,7 @@ impl<D: Disk> Partition<D> {
             epoch: follower.epoch(),
             from: follower.position()?,
             last: self.log.latest_epoch().unwrap_or(LeaderEpoch::UNKNOWN),
-            start: self.log.start(),
+            start: self.log.log_start(),
         };
         Some((follower.leader()?, position))
     }
@@ -295,7 +299,7 @@ impl<D: Disk> Partition<D> {
         Some(Event::InSync { partition: self.key, epoch: leader.epoch(), partition_epoch, members })
     }
 
-    /// The log's start offset, durable end and log end.
+    /// The log's local start offset, durable end and log end.
     pub fn ends(&self) -> Ends {
         ends(&self.log)
     }
@@ -312,20 +316,19 @@ impl<D: Disk> Partition<D> {
         if self.log.is_truncating() { Weak::new() } else { Arc::downgrade(&self.open) }
     }
 
-    /// Passes the log start offset to the replication state. Returns whether it has changed.
-    pub fn start_moved(&mut self) -> bool {
-        let start = self.log.start();
-        let before = match &mut self.state {
-            RoleState::Leader(leader) => leader.ends().start,
-            RoleState::Follower(follower) => follower.ends().start,
-        };
+    /// Passes the start offset to the replication state: the log's to a leader, which reports it, and the
+    /// local one to a follower, which cannot truncate below it. Returns whether the log start offset differs
+    /// from `before`.
+    pub fn start_moved(&mut self, before: Offset) -> bool {
         match &mut self.state {
-            _ if before == start => return false,
-            RoleState::Leader(leader) => leader.start_moved(start),
-            RoleState::Follower(follower) => follower.start_moved(start),
+            RoleState::Leader(leader) => leader.start_moved(self.log.log_start()),
+            RoleState::Follower(follower) => follower.start_moved(self.log.start()),
         }
-        self.notify_watchers();
-        true
+        let has_moved = self.log.log_start() != before;
+        if has_moved {
+            self.notify_watchers();
+        }
+        has_moved
     }
 
     /// The mutable leader state, or NOT_LEADER_OR_FOLLOWER.
@@ -375,7 +378,7 @@ impl<D: Disk> Partition<D> {
             if let Ok(header) = BatchHeader::parse(batch) {
                 self.sequence_gate.rejected(&header, code, now);
             }
-            error_codes::with_log_start(code.into(), self.log.start())
+            error_codes::with_log_start(code.into(), self.log.log_start())
         })
     }
 

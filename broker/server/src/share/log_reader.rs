@@ -33,22 +33,12 @@ impl ShareService {
         bytes_max: usize,
         read_committed: bool,
     ) -> Result<LogRead, ErrorCode> {
-        let (last, served_by) = (LeaderEpoch::UNKNOWN, ServingReplicas::LocalSharePartition);
-        let part = FetchPart {
-            slot: 0,
-            partition,
-            epoch,
-            from,
-            last,
-            bytes_max,
-            replica: None,
-            served_by,
-            read_committed,
-        };
+        let local = FetchPart::local(partition, from, bytes_max, ServingReplicas::LocalSharePartition);
+        let part = FetchPart { epoch, read_committed, ..local };
         let (reply, response) = oneshot::channel();
         let fetch = Fetch { parts: vec![part], bytes_max, watchers: Vec::new(), reply };
         self.shards.send(self.shards.shard_of(partition), Message::Fetch(fetch)).await;
-        let found =
+        let mut found =
             response.await.ok().and_then(|mut all| all.pop()).ok_or(ErrorCode::KafkaStorageError)?.result?;
         if found.is_isolated {
             return Err(ErrorCode::NotLeaderOrFollower);
@@ -57,6 +47,11 @@ impl ShareService {
             Records::Disk { read, .. } => {
                 let _open = self.cold_reads.acquire().await;
                 read.await?
+            }
+            Records::Remote { read, .. } => {
+                let records;
+                (records, found.aborted) = read.await?;
+                records
             }
             records => records,
         };
@@ -104,9 +99,9 @@ impl ShareService {
             .send(self.shards.shard_of(partition), Message::ListOffsets(ListOffsets { parts, reply }))
             .await;
         let listed = response.await.ok().and_then(|mut all| all.pop()).ok_or(ErrorCode::KafkaStorageError)?;
-        let found = match listed.result? {
+        let found = match listed.result?.after_remote().await? {
             Listing::Known(found) => found,
-            Listing::Incomplete(_) => return Err(ErrorCode::NotLeaderOrFollower),
+            Listing::Incomplete(_) | Listing::Remote(_) => return Err(ErrorCode::NotLeaderOrFollower),
             Listing::Search(search) => {
                 let _open = self.cold_reads.acquire().await;
                 search(None).await.expect("a search without limits has a result")?

@@ -1,7 +1,7 @@
 //! A simulated bucket. It belongs to no machine, so it outlives their processes and disks.
 //!
-//! A request travels, takes effect, and its response travels back. A task of the world carries it, so it takes
-//! effect also if its sender has died. [`BucketParams`] sets the delays and the faults.
+//! A request travels, takes effect, and its response travels back. A task of the world carries it, so it
+//! takes effect also if its sender has died. [`BucketParams`] sets the delays and the faults.
 
 mod client;
 

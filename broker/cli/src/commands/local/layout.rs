@@ -94,6 +94,11 @@ impl Layout {
         let mut settings = self.common.clone();
         let own = own.into_iter().chain(self.security.iter().flat_map(|files| files.settings(id)));
         settings.extend(own.map(|(name, value)| (name.to_owned(), value)));
+        // The node reports invalid settings itself.
+        let resolved = settings::for_local_node(self.config.as_deref(), settings.clone()).ok();
+        let store =
+            resolved.zip(std::path::absolute(&self.data).ok()).map(|(it, data)| it.default_store(&data));
+        settings.extend(store.into_iter().flatten().map(|(name, value)| (name.to_owned(), value)));
         let (mut arguments, mut secrets) = (Vec::new(), Vec::new());
         if let Some(file) = &self.config {
             arguments.extend(["--config".to_owned(), file.display().to_string()]);

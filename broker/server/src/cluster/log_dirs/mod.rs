@@ -151,7 +151,8 @@ impl<R: Runtime> ReplicaDirs<R> {
     /// The steps before any replica is opened. The error is a reason not to start.
     async fn begin(&mut self, image: &ClusterImage) -> Result<(), String> {
         // The startup checks miss the topics that the local metadata log did not have yet.
-        tiered_topics::start_error(&tiered_topics::find(image)).map_or(Ok(()), Err)?;
+        tiered_topics::start_error(&tiered_topics::without_store(image, &self.settings))
+            .map_or(Ok(()), Err)?;
         let mut futures = self.discover(image).await?;
         let movers = self.movers.take().filter(|_| self.disks.len() > 1);
         let Some(movers) = movers else { return Ok(()) };

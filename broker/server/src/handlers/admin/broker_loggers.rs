@@ -49,6 +49,8 @@ const NAMES: &[&str] = &[
     "tidemark_server.kraft",
     "tidemark_server.network",
     "tidemark_server.registry",
+    "tidemark_server.remote_log_manager",
+    "tidemark_server.remote_tier",
     "tidemark_server.replication",
     "tidemark_server.security",
     "tidemark_server.security.audit",

@@ -22,6 +22,7 @@ use crate::handlers::common::{
 };
 use crate::handlers::connection_state::ConnectionState;
 use crate::shard::fetch::offset_messages::{FoundOffset, Listing, OffsetRequester, OffsetSearch, Target};
+use crate::storage::tiered_topics;
 use crate::support::decompression::SizeClass;
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
@@ -89,6 +90,7 @@ async fn apply(
                     let key = PartitionKey { topic: topic.id, index };
                     let position = (topics.len(), partitions.len());
                     let epoch = LeaderEpoch(partition.current_leader_epoch);
+                    let target = for_topic(target, || tiered_topics::is_tiered(&image, &topic.name));
                     queries.push(context, position, key, epoch, target);
                     if matches!(target, Target::At(_) | Target::MaxTimestamp) {
                         searches.insert(position, (key, epoch, target));
@@ -140,10 +142,11 @@ async fn resolve(
     mut listing: Result<Listing, ErrorCode>,
 ) -> Result<Option<FoundOffset>, ErrorCode> {
     for _ in 0..SEARCHES_MAX {
-        let result = match listing? {
-            Listing::Known(known) => return Ok(known),
-            Listing::Incomplete(_) => break,
-            Listing::Search(search) => run_search(context, memory, &search).await,
+        let result = match listing?.after_remote().await {
+            Ok(Listing::Known(known)) => return Ok(known),
+            Ok(Listing::Incomplete(_) | Listing::Remote(_)) => break,
+            Ok(Listing::Search(search)) => run_search(context, memory, &search).await,
+            Err(code) => Err(code),
         };
         let is_outdated = matches!(result, Err(ErrorCode::NotLeaderOrFollower | ErrorCode::OffsetOutOfRange));
         let Some((key, epoch, target)) = query.filter(|_| is_outdated) else { return result };
@@ -212,6 +215,14 @@ fn requester(replica_id: i32, isolation_level: i8) -> OffsetRequester {
     }
 }
 
+/// A topic without tiered storage has no offsets in the store, but the leader still checks the request.
+fn for_topic(target: Target, is_tiered: impl Fn() -> bool) -> Target {
+    match target {
+        Target::LatestTiered | Target::EarliestPendingUpload if !is_tiered() => Target::Nothing,
+        target => target,
+    }
+}
+
 /// The lookup that a timestamp selects. Negative timestamps are special values, each with a minimum version.
 fn target(timestamp: i64, version: i16) -> Result<Target, ErrorCode> {
     match timestamp {
@@ -219,9 +230,9 @@ fn target(timestamp: i64, version: i16) -> Result<Target, ErrorCode> {
         -1 => Ok(Target::Latest),
         -2 => Ok(Target::Earliest),
         -3 if version >= 7 => Ok(Target::MaxTimestamp),
-        -4 if version >= 8 => Ok(Target::Earliest),
+        -4 if version >= 8 => Ok(Target::EarliestLocal),
         -5 if version >= 9 => Ok(Target::LatestTiered),
-        -6 if version >= 11 => Ok(Target::LatestTiered),
+        -6 if version >= 11 => Ok(Target::EarliestPendingUpload),
         _ => Err(ErrorCode::UnsupportedVersion),
     }
 }

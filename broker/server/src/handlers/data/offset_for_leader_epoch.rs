@@ -154,7 +154,7 @@ fn set_result(response: &mut EpochEndOffset, result: Result<Listing, ErrorCode>)
             (response.leader_epoch, response.end_offset) = (end.epoch.0, end.end.0);
             ErrorCode::CorruptMessage as i16
         }
-        Ok(Listing::Search(_)) => unreachable!("an epoch lookup needs no search"),
+        Ok(Listing::Search(_) | Listing::Remote(_)) => unreachable!("an epoch lookup needs no search"),
         Err(code) => code as i16,
     };
 }

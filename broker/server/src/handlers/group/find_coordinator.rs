@@ -22,6 +22,7 @@ use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, denial, encode, metadata_view,
 };
 use crate::handlers::forward;
+use crate::remote_tier;
 use crate::share::SHARE_STATE_TOPIC;
 use crate::transactions::TRANSACTION_STATE_TOPIC;
 use controller::ClusterImage;
@@ -178,6 +179,13 @@ fn internal_topic(
         configs.push(("compression.type", "producer".to_owned()));
         configs.push(("segment.bytes", groups.topic_segment_bytes.to_string()));
         (groups.topic_partitions, replicas.ok_or("offsets.topic.replication.factor")?)
+    } else if let Some(store) =
+        settings.store().ok().flatten().filter(|_| name == remote_tier::METADATA_TOPIC)
+    {
+        let replicas = store.topic_replication_factor.or(default_replicas);
+        let replicas = replicas.ok_or("rlmm.config.remote.log.metadata.topic.replication.factor")?;
+        configs = remote_metadata_configs(store.topic_min_isr.unwrap_or(if replicas >= 3 { 2 } else { 1 }));
+        (store.topic_partitions.unsigned_abs(), replicas)
     } else if name == SHARE_STATE_TOPIC {
         let share = &settings.share;
         let replicas =
@@ -215,6 +223,19 @@ fn internal_topic(
         configs: configs.into_iter().map(config).collect(),
         ..CreatableTopic::default()
     })
+}
+
+/// A lost record of `__remote_log_metadata` loses a segment, so no default of the brokers may apply.
+fn remote_metadata_configs(min_isr: u16) -> Vec<(&'static str, String)> {
+    let fixed = [
+        ("cleanup.policy", "delete"),
+        ("flush.messages", "1"),
+        ("retention.bytes", "-1"),
+        ("retention.ms", "-1"),
+        ("unclean.leader.election.enable", "false"),
+    ];
+    let fixed = fixed.into_iter().map(|(name, value)| (name, value.to_owned()));
+    fixed.chain([("min.insync.replicas", min_isr.to_string())]).collect()
 }
 
 /// Creates a coordinator's internal topic. If that succeeds within the timeout, the topic is in the image on

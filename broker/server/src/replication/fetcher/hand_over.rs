@@ -81,7 +81,9 @@ impl HandOver {
                         Content::Other
                     }
                 }
-                ReplicatedPayload::Diverges(_) | ReplicatedPayload::OutOfRange => Content::Other,
+                ReplicatedPayload::Diverges(_)
+                | ReplicatedPayload::OutOfRange
+                | ReplicatedPayload::Tiered(_) => Content::Other,
             };
             let partition = part.partition;
             if content != Content::Offsets {

@@ -57,6 +57,8 @@ pub struct Cluster {
     pub space: DiskSpaceMonitor,
     /// The id of that directory.
     pub directory: Option<DirectoryId>,
+    /// The object store, if the broker has one.
+    pub remote: Option<Arc<dyn crate::remote_tier::RemoteReads>>,
 }
 
 impl Cluster {

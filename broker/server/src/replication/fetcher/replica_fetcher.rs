@@ -21,6 +21,7 @@ use super::session::{FollowerSession, SessionRequest};
 use super::throttle::FollowerThrottle;
 use super::{Cluster, link};
 use crate::quotas::Quotas;
+use crate::remote_tier::MovedFetch;
 use crate::replication::suspect_leaders::ContactLostAt;
 use crate::shard::handle::Shards;
 use crate::shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
@@ -378,6 +379,17 @@ impl<R: Runtime> ReplicaFetcher<R> {
                     None
                 }
             },
+            ErrorCode::OffsetMovedToTieredStorage => {
+                let fetch = MovedFetch { leader: self.leader, epoch: requested.epoch, from: requested.from };
+                match &self.cluster.remote {
+                    Some(remote) => remote.offset_moved(key, fetch),
+                    None => {
+                        warn!(partition = %key, "cannot replicate a tiered topic without tidemark.remote.storage.url")
+                    }
+                }
+                self.back_off(key, requested);
+                None
+            }
             code => {
                 debug!(partition = %key, %code, "fetch failed for a partition; will retry");
                 self.back_off(key, requested);

@@ -49,7 +49,7 @@ impl<R: Runtime> Shard<R> {
                 Some(partition) => partition.deletable(&part),
             };
             if let Ok(to) = to {
-                if to > self.partitions[&key].log.start() {
+                if to > self.partitions[&key].log.log_start() {
                     self.log_starts.request(key, to);
                 }
                 waits.push(Wait { partition: key, watched: WatchedOffset::Deleted, threshold: to });

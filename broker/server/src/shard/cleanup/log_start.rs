@@ -214,7 +214,7 @@ impl<R: Runtime> Shard<R> {
     fn checkpoint_log_starts(&mut self) {
         let mut starts = Vec::new();
         // A published log start offset never decreases.
-        self.log_starts.requested.retain(|key, to| *to > self.partitions[key].log.start());
+        self.log_starts.requested.retain(|key, to| *to > self.partitions[key].log.log_start());
         for (key, to) in &self.log_starts.requested {
             let partition =
                 self.partitions.get_mut(key).expect("requests of removed partitions are cancelled");
@@ -230,7 +230,7 @@ impl<R: Runtime> Shard<R> {
             // If the disk has no space for the log's write buffer, the fsynced part goes first and frees
             // some.
             let to = synced.min(*to);
-            if to > partition.log.start() {
+            if to > partition.log.log_start() {
                 partition.pending_log_start = Some(to);
                 starts.push((*key, partition.name.clone(), to));
             }
@@ -314,13 +314,13 @@ impl<R: Runtime> Shard<R> {
         // The partition may have been removed meanwhile.
         let Some(partition) = self.partitions.get_mut(&key) else { return };
         partition.pending_log_start = None;
-        let needed = partition.log.first_needed();
+        let (before, needed) = (partition.log.log_start(), partition.log.first_needed());
         partition.log.attached().move_start(to);
         if partition.log.first_needed() > needed {
             let delay = Duration::from_millis(partition.config.file_delete_delay_ms);
             self.log_starts.garbage.insert((now + delay, key), partition.log.first_needed());
         }
-        self.start_moved(key);
+        self.start_moved(key, before);
     }
 
     pub(crate) fn segments_removed(
@@ -331,11 +331,12 @@ impl<R: Runtime> Shard<R> {
         now: Instant,
     ) {
         let Some(partition) = self.partitions.get_mut(&key) else { return };
+        let before = partition.log.log_start();
         partition.log.attached().finish_removal(removed);
         if partition.log.has_deletable_segments() && partition.log.segment_bases().nth(1) <= Some(below) {
             self.log_starts.garbage.insert((now, key), below);
         }
-        self.start_moved(key);
+        self.start_moved(key, before);
     }
 
     /// Deletes whole segments because there is no space for the checkpoint. That also advances the start
@@ -356,12 +357,12 @@ impl<R: Runtime> Shard<R> {
     }
 
     /// Publishes a log's start offset, if it has changed.
-    fn start_moved(&mut self, key: PartitionKey) {
+    fn start_moved(&mut self, key: PartitionKey, before: Offset) {
         let partition = self.partitions.get_mut(&key).expect("checked by the caller");
-        if !partition.start_moved() {
+        if !partition.start_moved(before) {
             return;
         }
-        let start = partition.log.start();
+        let start = partition.log.log_start();
         debug!(partition = %key, %start, "advanced the log start offset");
         self.tail.remove_below(key, start);
         self.rt.report(Event::Trimmed { partition: key, start });

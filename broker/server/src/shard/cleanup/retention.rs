@@ -318,12 +318,14 @@ impl<R: Runtime> Shard<R> {
 }
 
 impl<D: Disk> Partition<D> {
-    /// The topic's retention limits; `None` if only DeleteRecords removes records.
+    /// The topic's retention limits; `None` if only DeleteRecords removes records, or while the remote prefix
+    /// has older ones.
     fn retention(&self) -> Option<Retention> {
         let config = &self.config;
         let ms = config.retention_ms.map(|ms| i64::try_from(ms).unwrap_or(i64::MAX));
         let retention = Retention { bytes: config.retention_bytes, ms };
-        (config.cleanup.delete && (retention.bytes.is_some() || ms.is_some())).then_some(retention)
+        let has_limit = config.cleanup.delete && (retention.bytes.is_some() || ms.is_some());
+        (has_limit && !self.log.has_remote_prefix()).then_some(retention)
     }
 }
 

@@ -52,7 +52,8 @@ impl<R: Runtime> Shard<R> {
             let result = result.map(|(mut found, bytes)| {
                 left = left.saturating_sub(bytes);
                 any |= !matches!(found.records, Records::None);
-                disk_reads += usize::from(matches!(found.records, Records::Disk { .. }));
+                disk_reads +=
+                    usize::from(matches!(found.records, Records::Disk { .. } | Records::Remote { .. }));
                 if part.replica.is_none() && part.from >= found.read_limit {
                     // KafkaJS, which sends no leader epoch, would rejoin its group after every fetch.
                     found.is_isolated =

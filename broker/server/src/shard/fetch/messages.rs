@@ -1,6 +1,7 @@
 //! The messages that read records from a shard, and their results.
 
 use super::watchers::Watcher;
+use crate::remote_tier::Pending;
 use crate::shard::purgatory::WatchedOffset;
 use crate::support::file_records::FileRecords;
 use crate::support::topic_stats::TopicStats;
@@ -47,6 +48,29 @@ pub struct FetchPart {
     pub read_committed: bool,
 }
 
+impl FetchPart {
+    /// The only part of a read for this broker itself, in any leader epoch.
+    pub fn local(
+        partition: PartitionKey,
+        from: Offset,
+        bytes_max: usize,
+        served_by: ServingReplicas,
+    ) -> FetchPart {
+        let (epoch, last) = (LeaderEpoch::UNKNOWN, LeaderEpoch::UNKNOWN);
+        FetchPart {
+            slot: 0,
+            partition,
+            epoch,
+            from,
+            last,
+            bytes_max,
+            replica: None,
+            served_by,
+            read_committed: false,
+        }
+    }
+}
+
 /// Which replicas may serve a fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ServingReplicas {
@@ -58,7 +82,8 @@ pub enum ServingReplicas {
     Nearest,
     /// Only the leader, up to its log end. For this broker's own coordinators.
     LocalCoordinator,
-    /// Only the leader, and never as a range of a file. For this broker's share-partitions.
+    /// Only the leader, and never as a range of a file. For this broker's share-partitions, and its
+    /// catalog of remote segments.
     LocalSharePartition,
 }
 
@@ -150,6 +175,14 @@ pub enum Records {
         /// The future that reads them.
         read: ColdRead,
     },
+    /// In the object store, to be read outside the shard.
+    Remote {
+        /// Maximum bytes that `read` returns. The first batch may exceed it.
+        bytes_max: usize,
+        /// The future that reads them within a time limit, as a [`ColdRead`] does. It also returns the
+        /// aborted transactions of both tiers.
+        read: Pending<(Records, log::AbortedTransactions)>,
+    },
     /// Compaction replaced the segment before a [`ColdRead`] opened it. The reader must query the shard
     /// again.
     Replaced,
@@ -169,7 +202,7 @@ impl Records {
         match self {
             Records::Memory { bytes, to, .. } => Some((*bytes, *to)),
             Records::File { records, to } => Some((records.range.remaining(), *to)),
-            Records::None | Records::Disk { .. } | Records::Replaced => None,
+            Records::None | Records::Disk { .. } | Records::Remote { .. } | Records::Replaced => None,
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The messages that look up offsets in a shard, and their results.
 
+use crate::remote_tier::Pending;
 use model::{EpochEnd, LeaderEpoch, Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use records::compression::DecodeLimits;
@@ -46,16 +47,22 @@ pub enum OffsetRequester {
 /// Which offset a client wants (ListOffsetsRequest's special timestamps).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
-    /// The first offset (-2), or the first in local storage (-4): the same without tiered storage.
+    /// The first offset (-2).
     Earliest,
+    /// The first offset on the broker's disk (-4).
+    EarliestLocal,
     /// The end of the visible log (-1): the high watermark or the last stable offset for a consumer.
     Latest,
     /// The record with the greatest timestamp (-3, KIP-734).
     MaxTimestamp,
     /// The first record at or after this time.
     At(Timestamp),
-    /// The last tiered offset (-5): there is none.
+    /// The last offset in the object store (-5). Only for a tiered topic.
     LatestTiered,
+    /// The first offset that the object store lacks (-6). Only for a tiered topic.
+    EarliestPendingUpload,
+    /// No offset.
+    Nothing,
     /// One past the last offset of this epoch, or of the last one before it (OffsetForLeaderEpoch).
     EndOf(LeaderEpoch),
     /// Like `EndOf`, but only for epochs with records here, and served by any replica. If there is none, the
@@ -77,8 +84,17 @@ pub enum Listing {
     Known(Option<FoundOffset>),
     /// Segments have to be searched, outside the shard.
     Search(OffsetSearch),
+    /// The object store has to be asked first. The result is `Known` or `Search`.
+    Remote(Pending<Listing>),
     /// Only for [`Target::RecordsUpTo`]: the result for the valid prefix of a log that is closed as corrupt.
     Incomplete(EpochEnd),
+}
+
+impl Listing {
+    /// Asks the object store, if that is necessary.
+    pub async fn after_remote(self) -> Result<Listing, ErrorCode> {
+        if let Listing::Remote(pending) = self { pending.await } else { Ok(self) }
+    }
 }
 
 /// Starts a search through segments, within the given limits or without any.

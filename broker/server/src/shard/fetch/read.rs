@@ -2,7 +2,7 @@
 
 use super::follower_reads::PlannedRead;
 use super::messages::{FetchPart, LogDivergence, PartitionRead, Records, ReplicaFetch, ServingReplicas};
-use super::offset_messages::{FoundOffset, Listing, OffsetQuery, OffsetRequester, Target};
+use super::offset_messages::{FoundOffset, Listing, OffsetQuery, OffsetRequester, OffsetSearch, Target};
 use super::tail_cache::TailCache;
 use super::watchers::Watcher;
 use crate::shard::corruption::CorruptionReporter;
@@ -45,7 +45,7 @@ impl<D: Disk> Partition<D> {
         LogStats {
             partition: self.key,
             bytes: self.log.size_bytes(),
-            start: self.log.start(),
+            start: self.log.log_start(),
             end: self.log.end(),
             high_watermark: self.high_watermark(),
             last_stable: self.last_stable_offset(),
@@ -130,7 +130,7 @@ impl<D: Disk> Partition<D> {
         let found = PartitionRead {
             high_watermark,
             last_stable,
-            log_start: self.log.start(),
+            log_start: self.log.log_start(),
             read_limit,
             divergence,
             is_led: self.leader().is_ok(),
@@ -155,7 +155,7 @@ impl<D: Disk> Partition<D> {
 
     /// How the fetcher's log diverges from this one, if it does. Fails if the offset is below the log start.
     fn divergence(&self, part: &FetchPart) -> Result<Option<LogDivergence>, ErrorCode> {
-        let start = self.log.start();
+        let start = self.log.log_start();
         let known = self.log.epoch_end_offset(part.last);
         match replica::fit(part.from, part.last, start, known) {
             Fit::Diverges(ours) => Ok(Some(LogDivergence::At(ours))),
@@ -181,7 +181,10 @@ impl<D: Disk> Partition<D> {
         if divergence == Some(LogDivergence::Beyond) {
             return Err(ErrorCode::OffsetOutOfRange);
         }
-        let (start, end) = (self.log.start(), self.log.end());
+        if divergence.is_none() && part.from < self.log.start() {
+            return Err(ErrorCode::OffsetMovedToTieredStorage);
+        }
+        let (start, end) = (self.log.log_start(), self.log.end());
         let leader = self.leader_mut()?;
         let mut step = Step::default();
         if divergence.is_none() {
@@ -235,6 +238,11 @@ impl<D: Disk> Partition<D> {
         let ReadLimits { bytes_max, at_least_one, tail, may_read_disk } = limits;
         let (from, below) = (part.from, found.read_limit);
         if from >= below || (bytes_max == 0 && !at_least_one) {
+            return (found, 0);
+        }
+        if from < self.log.start() {
+            let (mut found, _) = self.fill(found, &FetchPart { from: self.log.start(), ..*part }, limits);
+            self.read_remote(part, bytes_max, &mut found);
             return (found, 0);
         }
         found.traffic = Some(self.traffic.clone());
@@ -306,13 +314,15 @@ impl<D: Disk> Partition<D> {
         let end =
             |offset, epoch| Listing::Known(Some(FoundOffset { offset, timestamp: Timestamp::NONE, epoch }));
         let search = match query.target {
-            Target::Earliest => {
-                let start = self.log.start();
+            Target::Earliest | Target::EarliestLocal => {
+                let start =
+                    if query.target == Target::Earliest { self.log.log_start() } else { self.log.start() };
                 return Ok(end(start, self.log.epoch_at(start).unwrap_or(LeaderEpoch::UNKNOWN)));
             }
             Target::Latest if !knows_all => return Err(ErrorCode::OffsetNotAvailable),
             Target::Latest => return Ok(end(below, self.epoch())),
-            Target::LatestTiered => return Ok(Listing::Known(None)),
+            Target::Nothing => return Ok(Listing::Known(None)),
+            Target::LatestTiered | Target::EarliestPendingUpload => return self.copied_offset(query.target),
             Target::EndOf(epoch) => {
                 let found = self.log.epoch_end_offset(epoch);
                 return Ok(found.map_or(Listing::Known(None), |found| end(found.end, found.epoch)));
@@ -325,7 +335,7 @@ impl<D: Disk> Partition<D> {
             Target::At(timestamp) => self.log.offset_for_timestamp(timestamp),
         };
         let planned = Arc::new((search, self.validator()));
-        Ok(Listing::Search(Box::new(move |limits| {
+        let local: OffsetSearch = Box::new(move |limits| {
             let planned = planned.clone();
             Box::pin(async move {
                 let (search, validator) = &*planned;
@@ -341,7 +351,11 @@ impl<D: Disk> Partition<D> {
                     _ => Ok(None),
                 }))
             })
-        })))
+        });
+        match self.log.has_remote_prefix() {
+            true => self.search_remote(query.target, below, local),
+            false => Ok(Listing::Search(local)),
+        }
     }
 }
 

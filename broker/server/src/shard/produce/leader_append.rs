@@ -60,7 +60,9 @@ impl<D: Disk> Partition<D> {
                     results.push(Ok(placed));
                 }
                 Ok(Placement::Duplicate(placed)) => results.push(Ok(placed)),
-                Err(rejection) => results.push(Err(error_codes::with_log_start(rejection, self.log.start()))),
+                Err(rejection) => {
+                    results.push(Err(error_codes::with_log_start(rejection, self.log.log_start())))
+                }
             }
         }
         (self.sequence_gate, self.verifications) = (state.sequence_gate, state.verifications);

@@ -75,7 +75,7 @@ impl<D: Disk> Partition<D> {
             log_append_time = wall;
         }
         header.assign_offset(base, self.epoch());
-        let log_start = self.log.start();
+        let log_start = self.log.log_start();
         let origin = if led_in.is_some() { AppendOrigin::Coordinator } else { AppendOrigin::Client };
         if origin == AppendOrigin::Client && !header.is_control() {
             let WriteState { producers, sequence_gate, .. } = state;

@@ -37,7 +37,7 @@ impl<R: Runtime> Shard<R> {
                 let before_loss = partition.start_before_loss();
                 unclean += usize::from(before_loss.is_some());
                 let Partition { name, log, .. } = *partition;
-                let log_start = before_loss.unwrap_or(log.start());
+                let log_start = before_loss.unwrap_or(log.log_start());
                 let permits = self.dir.fd_permits.clone();
                 let task = self.rt.spawn("closing", async move {
                     let _permit = permits.open_or_close().await;

@@ -99,7 +99,7 @@ impl<R: Runtime> Shard<R> {
         else {
             return None;
         };
-        let start = self.partitions[&key].start_before_loss().unwrap_or(log.start());
+        let start = self.partitions[&key].start_before_loss().unwrap_or(log.log_start());
         let closed_at = Some((log.recovery_point(), start));
         Some(CorruptLog { stage: Stage::Searching(*damage), closed_at, ..CorruptLog::default() })
     }
@@ -129,7 +129,7 @@ impl<R: Runtime> Shard<R> {
     /// The part of `prefix` that the replica keeps if it fetches the rest.
     fn follower_prefix(&self, key: PartitionKey, prefix: &ValidPrefix) -> Option<ValidPrefix> {
         let is_compacted = self.open_queue.get(key)?.config.cleanup.compact;
-        Some(if keeps_prefix(prefix.damage(), is_compacted) {
+        Some(if keeps_prefix(prefix.damage(), is_compacted) && !prefix.is_only_remote() {
             prefix.clone()
         } else {
             prefix.clone().into_nothing()

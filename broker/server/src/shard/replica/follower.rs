@@ -15,7 +15,7 @@ use super::fetch_responses::PartId;
 use super::messages::{
     FetchAssignment, FetchContinuation, FetchPosition, ReplicatedData, ReplicatedPart, ReplicatedPayload,
 };
-use super::truncation::Removal;
+use super::truncation::{Removal, Sequel};
 use crate::shard::Shard;
 use crate::shard::operations::queues::Resource;
 use crate::shard::operations::{Operation, Progress};
@@ -67,9 +67,12 @@ impl<R: Runtime> Shard<R> {
             return Progress::Done;
         };
         let response = leader_response(partition, &part);
-        let action = follower.handle_response(&response);
         // An assignment that the fetcher received late can have replaced a newer position.
         let is_current = follower.position() == Some(response.from);
+        let action = match part.found {
+            ReplicatedPayload::Tiered(_) if is_current => FollowerAction::StartOver(part.log_start),
+            _ => keeping_remote_prefix(follower.handle_response(&response), partition, &response),
+        };
         let divergent = follower.divergent_records(&response, partition.config.cleanup.compact);
         let removal = match action {
             FollowerAction::Cut(to) => Some(self.removal_from(key, to, part.log_start)),
@@ -95,21 +98,22 @@ impl<R: Runtime> Shard<R> {
         }
         // The leader's offset range has changed since it responded.
         let must_retry = is_current && matches!(part.found, ReplicatedPayload::OutOfRange);
-        let batches = match (action, part.found) {
-            (FollowerAction::Append | FollowerAction::AppendFrom(_), ReplicatedPayload::Records(bytes)) => {
-                Some(bytes)
-            }
-            _ => None,
-        };
         let decision = Decision { id, key, action, response };
-        match (removal, batches) {
-            (Some(removal), batches) => self.begin_truncation(removal, decision, batches),
-            (None, Some(batches)) => self.append_replicated(decision, &batches),
-            (None, None) => {
-                self.part_applied(&decision, Ok(!must_retry));
-                Progress::Done
+        let sequel = match (action, part.found) {
+            (FollowerAction::Append | FollowerAction::AppendFrom(_), ReplicatedPayload::Records(bytes)) => {
+                Sequel::Append(bytes)
             }
+            (_, ReplicatedPayload::Tiered(remote)) => Sequel::SkipTo(remote),
+            _ => Sequel::None,
+        };
+        match (removal, sequel) {
+            (Some(removal), sequel) => return self.begin_truncation(removal, decision, sequel),
+            (None, Sequel::Append(batches)) => return self.append_replicated(decision, &batches),
+            (None, Sequel::SkipTo(_)) => self.update_fetcher(key),
+            (None, Sequel::None) => {}
         }
+        self.part_applied(&decision, Ok(!must_retry));
+        Progress::Done
     }
 
     /// Records the fetcher's next step. `applied` is false if the data cannot be applied now.
@@ -136,8 +140,9 @@ impl<R: Runtime> Shard<R> {
             return;
         }
         let lacks_start = partition.compare_start(response.start);
-        let (advance, start) =
-            partition.follower_mut().expect("checked by the caller").update_offsets(response);
+        let (advance, _) = partition.follower_mut().expect("checked by the caller").update_offsets(response);
+        let start = response.start.min(partition.high_watermark());
+        let start = (start > partition.log.log_start()).then_some(start);
         if let Some(lacks_start) = lacks_start {
             self.set_lacks_start(key, lacks_start);
         }
@@ -156,13 +161,30 @@ impl<R: Runtime> Shard<R> {
     }
 }
 
+/// Adapts an action that would discard a log with a remote prefix.
+fn keeping_remote_prefix<D: Disk>(
+    action: FollowerAction,
+    partition: &Partition<D>,
+    response: &LeaderResponse,
+) -> FollowerAction {
+    let (FollowerAction::StartOver(at) | FollowerAction::AppendFrom(at)) = action else { return action };
+    match response.found {
+        _ if !partition.log.has_remote_prefix() => action,
+        // The prefix agrees. This replica may be in the ISR, and must keep its committed offsets.
+        FetchOutcome::Diverges { .. } if at == partition.log.start() => FollowerAction::Cut(at),
+        // A log that began there would give up remote segments that the leader still has.
+        _ if at > response.start => FollowerAction::StartOver(response.start),
+        _ => action,
+    }
+}
+
 fn leader_response<D: Disk>(partition: &Partition<D>, part: &ReplicatedPart) -> LeaderResponse {
     let found = match &part.found {
         ReplicatedPayload::Records(bytes) => FetchOutcome::Records { first: first_of(bytes, part.from) },
         ReplicatedPayload::Diverges(theirs) => {
             FetchOutcome::Diverges { theirs: *theirs, ours: partition.log.epoch_end_offset(theirs.epoch) }
         }
-        ReplicatedPayload::OutOfRange => FetchOutcome::OutOfRange,
+        ReplicatedPayload::OutOfRange | ReplicatedPayload::Tiered(_) => FetchOutcome::OutOfRange,
     };
     LeaderResponse { from: part.from, high_watermark: part.high_watermark, start: part.log_start, found }
 }

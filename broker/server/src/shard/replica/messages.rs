@@ -57,6 +57,9 @@ pub enum ReplicatedPayload {
     Diverges(EpochEnd),
     /// The fetch offset is out of range.
     OutOfRange,
+    /// Only the object store has the fetch offset. The log continues after this remote segment. No fetcher
+    /// sends this, so the fetcher gets the new position as an assignment.
+    Tiered(Box<log::RemoteEnd>),
 }
 
 /// The fetcher's next step for a partition.
@@ -121,6 +124,8 @@ pub struct AssignReplica {
     pub is_lost: bool,
     /// The topic's configuration.
     pub config: TopicConfig,
+    /// Whether the topic uses tiered storage.
+    pub is_tiered: bool,
     /// The topic's counters.
     pub traffic: Arc<TopicStats>,
     /// Sent when the role is applied, or on failure. A full disk counts as success, and the shard keeps

@@ -215,7 +215,7 @@ impl<R: Runtime> Shard<R> {
 
 fn closed_log<D: Disk>(partition: &Partition<D>) -> ClosedLog {
     let log = &partition.log;
-    let (recovery_point, log_start, clean_to) = (log.recovery_point(), log.start(), log.clean_to());
+    let (recovery_point, log_start, clean_to) = (log.recovery_point(), log.log_start(), log.clean_to());
     let recovery = Recovery { recovery_point, log_start, clean_to, ..Recovery::default() };
     ClosedLog { recovery, high_watermark: partition.high_watermark() }
 }

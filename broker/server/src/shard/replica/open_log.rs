@@ -94,7 +94,7 @@ pub async fn open<D: Disk>(
     checkpoints: &Checkpoints,
     key: PartitionKey,
     topic: &str,
-    config: &TopicConfig,
+    (config, is_tiered): (&TopicConfig, bool),
     (corrupt, usable_bytes, now): (&CorruptLog, u64, Instant),
 ) -> Result<OpenedLog<D>, OpenLogError> {
     let name = PartitionName::new(topic, key.index);
@@ -105,7 +105,7 @@ pub async fn open<D: Disk>(
         Stage::Searching(damage) => {
             Err(Failure::Corrupt("it was found corrupt while open".to_owned(), damage))
         }
-        _ => try_open(&disk, checkpoints, key, &name, config, corrupt).await,
+        _ => try_open(&disk, checkpoints, key, &name, (config, is_tiered), corrupt).await,
     };
     let (evidence, mut damage) = match attempt {
         Ok(opened) => return Ok(opened),
@@ -133,7 +133,7 @@ async fn try_open<D: Disk>(
     checkpoints: &Checkpoints,
     key: PartitionKey,
     name: &PartitionName,
-    config: &TopicConfig,
+    (config, is_tiered): (&TopicConfig, bool),
     corrupt: &CorruptLog,
 ) -> Result<OpenedLog<D>, Failure> {
     let repaired = if let Stage::Repairing(prefix) = &corrupt.stage { Some(prefix) } else { None };
@@ -155,6 +155,7 @@ async fn try_open<D: Disk>(
         is_compacted: config.cleanup.compact,
         is_log_start_exact: repaired.is_none()
             && log::is_log_start_exact(has_log_start, recovery.clean, owned),
+        is_tiered,
     };
     // The directory of another topic has been renamed.
     let dir = (name.dir(), entries.filter(|_| owned));
@@ -190,7 +191,7 @@ async fn try_open<D: Disk>(
     if !owned {
         partition_metadata::write(disk, log.dir(), key.topic).await?;
     }
-    let lost_start = MissingPrefix::suspect(recovery.log_start, log.start()).filter(|_| !recovery.clean);
+    let lost_start = MissingPrefix::suspect(recovery.log_start, log.log_start()).filter(|_| !recovery.clean);
     Ok(OpenedLog { log, recovered, high_watermark, lost_start })
 }
 

@@ -54,6 +54,8 @@ pub struct PendingReplica {
     pub is_lost: bool,
     /// Its topic's configuration.
     pub config: TopicConfig,
+    /// Whether the topic used tiered storage at the latest assignment.
+    pub is_tiered: bool,
     /// Its topic's counters.
     pub traffic: Arc<TopicStats>,
     state: OpenState,
@@ -114,9 +116,10 @@ impl<R: Runtime> OpenQueue<R> {
     /// Queues an assigned partition that is not open. One that is already pending is opened only once, and
     /// one that is backing off is retried at once.
     pub fn enqueue(&mut self, assignment: AssignReplica) {
-        let AssignReplica { partition, topic, role, has_others, is_lost, config, traffic, done } = assignment;
+        let AssignReplica { partition, topic, role, has_others, is_lost, config, is_tiered, traffic, done } =
+            assignment;
         if let Some(pending) = self.pending.get_mut(&partition) {
-            (pending.role, pending.config) = (role, config);
+            (pending.role, pending.config, pending.is_tiered) = (role, config, is_tiered);
             (pending.has_others, pending.is_lost) = (has_others, is_lost);
             pending.waiting.push(done);
             match pending.state {
@@ -133,7 +136,7 @@ impl<R: Runtime> OpenQueue<R> {
         let waiting = vec![done];
         self.pending.insert(
             partition,
-            PendingReplica { topic, role, has_others, is_lost, config, traffic, state, waiting },
+            PendingReplica { topic, role, has_others, is_lost, config, is_tiered, traffic, state, waiting },
         );
         self.queue(partition);
     }
@@ -189,7 +192,8 @@ impl<R: Runtime> OpenQueue<R> {
             let Some((_, key)) = self.queued.pop_first() else { return };
             let pending = self.pending.get_mut(&key).expect("a queued partition is pending");
             pending.state = OpenState::InProgress;
-            let (topic, config) = (pending.topic.clone(), pending.config.clone());
+            let (topic, config, is_tiered) =
+                (pending.topic.clone(), pending.config.clone(), pending.is_tiered);
             let (dir, finished) = (dir.clone(), self.finished.clone());
             let corrupt = corrupt.get(&key).cloned().unwrap_or_default();
             let usable_bytes = dir.space.usable_bytes();
@@ -201,7 +205,7 @@ impl<R: Runtime> OpenQueue<R> {
                     &dir.checkpoints,
                     key,
                     &topic,
-                    &config,
+                    (&config, is_tiered),
                     (&corrupt, usable_bytes, now),
                 );
                 let result = dir.disk.in_background(Box::pin(opening)).await;

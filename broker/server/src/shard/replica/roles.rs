@@ -129,6 +129,7 @@ impl<R: Runtime> Shard<R> {
                     has_journal: self.dir.journal.file_bytes() > 0,
                     corruption: self.others.corruption.clone(),
                     file_ranges: self.others.file_ranges.clone(),
+                    remote: self.others.remote.clone(),
                 };
                 let partition = Partition::new(host, key, &pending, opened, self.rt.now());
                 if !self.dir.checkpoints.record(crate::shard::log_offsets(&partition)) {
@@ -136,6 +137,10 @@ impl<R: Runtime> Shard<R> {
                 }
                 if partition.log.has_deletable_segments() {
                     self.log_starts.sweep(key, partition.log.start(), self.rt.now());
+                }
+                // Tiering was disabled while the log was closed, and no manager will notice.
+                if partition.log.has_remote_prefix() && !pending.is_tiered && self.others.remote.is_none() {
+                    self.log_starts.request(key, partition.log.start());
                 }
                 if partition.needs_tick() {
                     self.isr_checks.watch(key);

@@ -13,7 +13,7 @@ use crate::shard::operations::jobs::{Job, Length, Steps};
 use crate::shard::{Shard, log_offsets};
 use crate::storage::checkpoints::LogOffsets;
 use bytes::Bytes;
-use log::{AppendError, Log, TruncateError};
+use log::{AppendError, Log, RemoteEnd, TruncateError};
 use model::{Offset, PartitionKey};
 use runtime::internal::Event;
 use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
@@ -29,14 +29,21 @@ pub(super) enum Removal {
     All(Offset),
 }
 
+/// What follows a removal.
+pub(super) enum Sequel {
+    None,
+    Append(Bytes),
+    /// The empty log continues after a remote segment.
+    SkipTo(Box<RemoteEnd>),
+}
+
 /// The arguments of the job.
 pub(crate) struct Truncation {
     removal: Removal,
     /// The log's offsets before it.
     offsets: LogOffsets,
     decision: Decision,
-    /// The batches to append afterwards.
-    then_append: Option<Bytes>,
+    sequel: Sequel,
 }
 
 /// The step at which the job has failed.
@@ -78,6 +85,13 @@ impl Truncation {
                 points.log_start = points.log_start.min(at);
                 steps.watch(checkpoints.record_truncation(points, at)).await?;
                 steps.run(Length::Long, log.reset_to(at)).await??;
+                if let Sequel::SkipTo(remote) = &self.sequel {
+                    match steps.run(Length::Long, log.skip_to(remote)).await? {
+                        // The log is empty, and its next fetch leads here again.
+                        Err(error) if error.kind == DiskErrorKind::NoSpace => {}
+                        skipped => skipped?,
+                    }
+                }
             }
         }
         Ok(())
@@ -105,22 +119,25 @@ impl<R: Runtime> Shard<R> {
         &mut self,
         removal: Removal,
         decision: Decision,
-        then_append: Option<Bytes>,
+        sequel: Sequel,
     ) -> Progress {
         let key = decision.key;
         self.log_starts.cancel(key);
         let partition = self.partitions.get_mut(&key).expect("checked by the caller");
         let end = partition.log.end();
-        match removal {
-            Removal::EpochsFrom(_) => {}
-            Removal::RecordsFrom(to) => {
+        match (removal, &sequel) {
+            (_, Sequel::SkipTo(remote)) => {
+                info!(partition = %key, at = %remote.offset(), %end, "continuing the log after its remote segments");
+            }
+            (Removal::EpochsFrom(_), _) => {}
+            (Removal::RecordsFrom(to), _) => {
                 info!(partition = %key, %to, %end, "truncating the log where it diverges from the leader's");
             }
-            Removal::All(at) => {
+            (Removal::All(at), _) => {
                 info!(partition = %key, %at, %end, "discarding the whole log and replicating it again from the leader");
             }
         }
-        let truncation = Truncation { removal, offsets: log_offsets(partition), decision, then_append };
+        let truncation = Truncation { removal, offsets: log_offsets(partition), decision, sequel };
         if truncation.removes_records() {
             let before = partition.invalidate_reads();
             self.divergent.token_replaced(key, &before, &partition.open);
@@ -159,11 +176,15 @@ impl<R: Runtime> Shard<R> {
         truncation: Truncation,
         result: Result<(), TruncationError>,
     ) -> Progress {
-        let Truncation { decision, then_append, .. } = truncation;
+        let Truncation { decision, sequel, .. } = truncation;
         let key = decision.key;
-        let applied = match (result, then_append) {
-            (Ok(()), Some(batches)) => return self.append_replicated(decision, &batches),
-            (Ok(()), None) => Ok(true),
+        let applied = match (result, sequel) {
+            (Ok(()), Sequel::Append(batches)) => return self.append_replicated(decision, &batches),
+            (Ok(()), Sequel::SkipTo(_)) => {
+                self.update_fetcher(key);
+                Ok(true)
+            }
+            (Ok(()), Sequel::None) => Ok(true),
             (Err(TruncationError::Buffer(error)), _) => {
                 self.buffer_write_failed(key, &error, self.rt.now());
                 Ok(false)

@@ -60,7 +60,7 @@ pub(super) async fn can_complete(
     bytes_min: usize,
 ) -> bool {
     let urgent = |(slot, found): (&FetchSlot, &Result<PartitionRead, ErrorCode>)| match found {
-        Ok(found) => found.divergence.is_some(),
+        Ok(found) => found.divergence.is_some() || matches!(found.records, Records::Remote { .. }),
         Err(_) => slot.part.is_ok(),
     };
     if slots.iter().zip(found.iter()).any(urgent) {
@@ -115,7 +115,7 @@ fn unused_limit(part: &FetchPart, found: &PartitionRead) -> usize {
         Records::Memory { bytes, to, .. } => (bytes, to),
         Records::File { ref records, to } => (records.range.remaining(), to),
         Records::None if !part.replica.is_some_and(|replica| replica.throttled) => (0, part.from),
-        Records::None | Records::Disk { .. } | Records::Replaced => return 0,
+        Records::None | Records::Disk { .. } | Records::Remote { .. } | Records::Replaced => return 0,
     };
     if to < found.read_limit { part.bytes_max.saturating_sub(bytes) } else { 0 }
 }

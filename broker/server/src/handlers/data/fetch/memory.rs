@@ -77,7 +77,7 @@ impl Sizing<'_> {
 /// to all of them, except to its first batch.
 fn estimate(found: &[Result<PartitionRead, ErrorCode>], bytes_max: usize) -> usize {
     let sizes = found.iter().flatten().map(|found| match found.records {
-        Records::Disk { bytes_max, .. } => bytes_max,
+        Records::Disk { bytes_max, .. } | Records::Remote { bytes_max, .. } => bytes_max,
         ref records => records.extent().map_or(0, |(bytes, _)| bytes),
     });
     let (sum, longest) =

@@ -38,7 +38,8 @@
 
 pub(crate) mod delay;
 mod memory;
-pub(crate) mod replica_selector;
+pub(crate) mod remote;
+mod replica_selector;
 mod response;
 mod serve;
 pub(crate) mod session;

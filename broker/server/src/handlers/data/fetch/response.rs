@@ -91,9 +91,10 @@ pub(super) async fn load(
     context: &Context,
     pool: &Pool,
     slots: &[FetchSlot],
-    found: Vec<Result<PartitionRead, ErrorCode>>,
+    mut found: Vec<Result<PartitionRead, ErrorCode>>,
     allowance: Allowance,
 ) -> Result<LoadedRecords, LoadError> {
+    super::remote::read_all(context, &mut found, allowance.bytes_max).await;
     let mut budget =
         ResponseBudget { used: 0, missing: None, has_replaced: false, is_full: false, allowance, pool };
     let mut partitions = Vec::with_capacity(found.len());
@@ -344,7 +345,9 @@ async fn fill(
     let (records, file, to) = match records {
         Records::Memory { pieces, to, .. } => (RecordBytes::from(pieces), None, to),
         Records::File { records, to } => (RecordBytes::gap(len), Some(records), to),
-        Records::None | Records::Disk { .. } | Records::Replaced => (RecordBytes::new(), None, Offset::ZERO),
+        Records::None | Records::Disk { .. } | Records::Remote { .. } | Records::Replaced => {
+            (RecordBytes::new(), None, Offset::ZERO)
+        }
     };
     budget.used += records.len();
     Ok(LoadedPartition {

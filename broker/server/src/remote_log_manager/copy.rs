@@ -1,0 +1,128 @@
+//! The leader's copy of a segment: commit its start, upload its objects, and commit its end.
+
+use super::schedule::Next;
+use super::{JobError, Manager, retention};
+use crate::shard::tiered::TieredLog;
+use log::{AbortedTransaction, ExportedSegment};
+use model::{EpochStart, Instant, PartitionKey};
+use remote::{ReadAt, RemoteError};
+use runtime::Runtime;
+use tiering::{Abort, Author, CopyLag, LocalSegment, RemoteSegment, SegmentFacts, SegmentState};
+use tracing::debug;
+
+/// A copy whose start is committed. A retry writes the same objects, so an outage of the store adds no
+/// records to the metadata topic, and a late put changes nothing.
+#[derive(Clone)]
+pub(super) struct Attempt {
+    segment: RemoteSegment,
+    facts: SegmentFacts,
+    by: Author,
+}
+
+impl<R: Runtime> Manager<R> {
+    /// Copies the next segment, if one is due.
+    pub(super) async fn copy(&self, key: PartitionKey, since: Instant) -> Result<Next, JobError> {
+        let log =
+            self.describe(key).await.filter(|log| log.summary.led_in.is_some() && log.segments.len() > 1);
+        let (Some(mut log), Some(config)) = (log, self.config(key).filter(|it| it.copies)) else {
+            return Ok(Next::Later);
+        };
+        self.refresh(key, since).await?;
+        let copied_end = self.tier.with_tiers(&log.view, |tiers| tiers.copied_end());
+        let at = log.segments.partition_point(|segment| segment.end <= copied_end);
+        if at + 1 >= log.segments.len() {
+            return Ok(Next::Later);
+        }
+        self.load_timestamp(&mut log, at).await?;
+        let limits = retention(&config, |limits| limits.copy_lag);
+        let bytes = if log.summary.lacks_space { 0 } else { limits.bytes.unwrap_or(u64::MAX) };
+        let lag = CopyLag { bytes, ms: limits.ms.unwrap_or(i64::MAX) };
+        let next =
+            self.tier.with_tiers(&log.view, |tiers| tiers.next_copy(&log.segments, log.stable, lag, log.now));
+        match next.filter(|next| *next == log.segments[at] && self.copy_pace.next() <= self.rt.now()) {
+            Some(next) => self.upload(&log, next).await.map(|()| Next::Now),
+            None => Ok(Next::Soon),
+        }
+    }
+
+    async fn upload(&self, log: &TieredLog, local: LocalSegment) -> Result<(), JobError> {
+        let (store, partition) = (self.store()?, &log.view.partition);
+        let exported = log.files.export(local.base).await?;
+        // The name may have been another log's by the time that the file was opened.
+        if log.open.strong_count() == 0 {
+            return Err(JobError::Cluster("the log has been truncated or closed".to_owned()));
+        }
+        let Attempt { segment, facts, by } = self.begin_attempt(log, local, &exported).await?;
+        self.copy_pace.charge(segment.bytes, self.rt.now());
+        let uploaded = store.upload((partition, &segment), &*exported.file, facts, by).await;
+        let segment = uploaded.inspect_err(|error| {
+            if matches!(error, RemoteError::Local(_) | RemoteError::LocalCorrupt(_)) {
+                log.files.report_corruption(local.base);
+            }
+        })?;
+        // From here on the objects may be in use, and must not be written again.
+        self.with_memo_of(log, |memo| memo.attempt = None);
+        self.commit(partition.key, [segment.changed(partition, SegmentState::CopyFinished, self.author())])
+            .await?;
+        self.tier.stats.copied_bytes.add(segment.bytes.into());
+        self.tier.stats.copied_segments.add(1);
+        debug!(partition = %partition.key, start = %segment.start, end = %segment.end, id = %segment.id, "copied a segment");
+        Ok(())
+    }
+
+    /// Continues the previous attempt if it was for the same segment, and otherwise commits a new one.
+    async fn begin_attempt(
+        &self,
+        log: &TieredLog,
+        local: LocalSegment,
+        exported: &ExportedSegment<Box<ReadAt>>,
+    ) -> Result<Attempt, JobError> {
+        let new = self.describe_attempt(log, local, exported)?;
+        let previous = self.with_memo_of(log, |memo| memo.attempt.clone()).filter(
+            |Attempt { segment, facts, .. }| {
+                let state = self.tier.with_tiers(&log.view, |tiers| tiers.remote.state_of(segment));
+                let is_same = *segment == RemoteSegment { id: segment.id, ..new.segment.clone() };
+                is_same && facts.aborts == new.facts.aborts && state == Some(SegmentState::CopyStarted)
+            },
+        );
+        if let Some(previous) = previous {
+            return Ok(previous);
+        }
+        self.commit(log.view.partition.key, [new.segment.started(&log.view.partition, new.by)]).await?;
+        self.with_memo_of(log, |memo| memo.attempt = Some(new.clone()));
+        Ok(new)
+    }
+
+    fn describe_attempt(
+        &self,
+        log: &TieredLog,
+        LocalSegment { base, end, bytes, max_timestamp }: LocalSegment,
+        exported: &ExportedSegment<Box<ReadAt>>,
+    ) -> Result<Attempt, JobError> {
+        let epochs = &log.view.epochs[..log.view.epochs.partition_point(|it| it.start < end)];
+        let own = &epochs[epochs.partition_point(|it| it.start <= base).saturating_sub(1)..];
+        if own.is_empty() {
+            return Err(JobError::Cluster(format!("the segment at offset {base} has no leader epoch")));
+        }
+        let abort = |it: &AbortedTransaction| Abort {
+            producer: it.producer,
+            first: it.first,
+            marker: it.marker,
+            last_stable: it.last_stable,
+        };
+        let aborts = Vec::from_iter(exported.aborts.iter().map(abort));
+        let segment = RemoteSegment {
+            id: self.new_id(),
+            start: base,
+            end,
+            max_timestamp,
+            bytes: u32::try_from(bytes).expect("a segment is less than 2 GiB"),
+            epochs: own.iter().map(|it| EpochStart { start: it.start.max(base), ..*it }).collect(),
+            may_have_aborts: !aborts.is_empty(),
+            custom: None,
+            state: SegmentState::CopyStarted,
+        };
+        let facts = SegmentFacts { aborts, epochs: epochs.to_vec(), producers: exported.producers.clone() };
+        Ok(Attempt { segment, facts, by: self.author() })
+    }
+}

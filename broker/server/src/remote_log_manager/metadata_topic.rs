@@ -1,0 +1,123 @@
+//! Reads `__remote_log_metadata` into the catalog, and appends to it. A broker reads a partition only when
+//! one of its jobs needs it.
+
+use super::{JobError, Manager};
+use crate::handlers::create_internal_topic;
+use crate::remote_tier::METADATA_TOPIC;
+use model::{Instant, Offset, PartitionKey};
+use protocol::ErrorCode;
+use records::batch::BatchBuilder;
+use records::remote_log::RemoteLogRecord;
+use runtime::Runtime;
+use runtime::store::StoreUrl;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use sync::Locked;
+use tiering::TopicPartition;
+use tokio::sync::Semaphore;
+use tracing::warn;
+
+/// Lets the jobs share their reads. Size limit: the topic's partitions.
+pub(super) struct Readers(Locked<BTreeMap<PartitionKey, Arc<Reader>>>);
+
+impl Default for Readers {
+    fn default() -> Readers {
+        Readers(Locked::new(BTreeMap::new()))
+    }
+}
+
+struct Reader {
+    turn: Semaphore,
+    /// When the last read began, and its error.
+    last: Locked<Option<(Instant, Option<String>)>>,
+}
+
+impl<R: Runtime> Manager<R> {
+    /// Only this creates a store's directory. Once the topic exists, a missing one may have had segments.
+    pub(super) async fn create_topic(&self) {
+        if self.tier.settings.is_on_demand
+            && let Ok(StoreUrl::Directory(path)) = self.tier.settings.url.parse()
+            && let Err(error) = self.rt.open_disk(&path, true).await
+        {
+            return warn!(path = %path.display(), %error, "cannot create the directory for tiered storage");
+        }
+        create_internal_topic(&self.context, METADATA_TOPIC).await;
+    }
+
+    /// Reads the records about `key` that its leader had committed at `since`. A leader that is new, or has
+    /// been replaced, may omit the latest ones: see [`Manager::barrier`].
+    pub(super) async fn refresh(&self, key: PartitionKey, since: Instant) -> Result<(), JobError> {
+        self.refresh_partition(self.partition_for(key)?, since).await
+    }
+
+    /// As [`Manager::refresh`], for a partition of the metadata topic.
+    pub(super) async fn refresh_partition(
+        &self,
+        partition: PartitionKey,
+        since: Instant,
+    ) -> Result<(), JobError> {
+        let new = || Arc::new(Reader { turn: Semaphore::new(1), last: Locked::new(None) });
+        let reader = self.readers.0.with(|all| all.entry(partition).or_insert_with(new).clone());
+        let _turn = reader.turn.acquire().await;
+        // A failure is shared too, so that the jobs do not each wait for a broker that is down.
+        if let Some((_, error)) = reader.last.with(|last| last.clone()).filter(|(began, _)| *began > since) {
+            return error.map_or(Ok(()), |error| Err(JobError::Cluster(error)));
+        }
+        let (began, result) = (self.rt.now(), self.read_to_end(partition).await);
+        reader.last.with(|last| *last = Some((began, result.as_ref().err().map(ToString::to_string))));
+        result
+    }
+
+    /// Appends records about `key` in one batch, and reads them back. After an error they may still be
+    /// committed.
+    pub(super) async fn commit(
+        &self,
+        key: PartitionKey,
+        records: impl IntoIterator<Item = RemoteLogRecord>,
+    ) -> Result<(), JobError> {
+        let (partition, mut batch) = (self.partition_for(key)?, BatchBuilder::produced());
+        for record in records {
+            batch.push(self.author().now, None, Some(&record.encode().expect("a topic's name is short")));
+        }
+        let leader = self.links.leader_of(partition)?;
+        let base = self.links.produce(&leader, batch.build()).await?;
+        self.refresh_partition(partition, self.rt.now()).await?;
+        let is_read = self.tier.catalog.with(|catalog| catalog.position(partition)) > Some(base);
+        if is_read { Ok(()) } else { Err(leader.error(ErrorCode::OffsetNotAvailable)) }
+    }
+
+    /// Afterwards the catalog has every record about the partition that was committed before the call.
+    pub(super) async fn barrier(&self, partition: &TopicPartition) -> Result<(), JobError> {
+        self.commit(partition.key, [partition.barrier(self.new_id(), self.author())]).await
+    }
+
+    fn partition_for(&self, key: PartitionKey) -> Result<PartitionKey, JobError> {
+        let found = self.tier.catalog.with(|catalog| catalog.partition_for(key));
+        found.ok_or_else(|| JobError::Cluster(format!("{METADATA_TOPIC} has no partitions")))
+    }
+
+    async fn read_to_end(&self, partition: PartitionKey) -> Result<(), JobError> {
+        let (leader, catalog, mut end) = (self.links.leader_of(partition)?, &self.tier.catalog, None);
+        loop {
+            let position = || catalog.with(|catalog| catalog.position(partition));
+            let from = position().ok_or_else(|| leader.error(ErrorCode::UnknownTopicId))?;
+            if let Some((batches, high_watermark)) = self.links.fetch(&leader, from).await? {
+                let end: Offset = *end.get_or_insert(high_watermark);
+                let replayed = catalog.with(|catalog| catalog.replay(partition, batches, end));
+                if replayed.map_err(|_| leader.error(ErrorCode::CorruptMessage))? {
+                    self.tier.loaded.notify_waiters();
+                    return Ok(());
+                }
+            } else {
+                let start = self.links.earliest(&leader).await?;
+                catalog.with(|catalog| catalog.skip_to(partition, start));
+                if start > from {
+                    warn!(partition = %partition.index, %start, "records of {METADATA_TOPIC} have been deleted; their segments cannot be read");
+                }
+            }
+            if position() == Some(from) {
+                return Err(leader.error(ErrorCode::OffsetOutOfRange));
+            }
+        }
+    }
+}

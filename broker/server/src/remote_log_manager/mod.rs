@@ -1,0 +1,310 @@
+//! Moves segments between the tiers (KIP-405). `docs/internals/tiered-storage.md` explains the rules.
+//!
+//! One task lists the tiered logs every second, and starts the jobs that are due. Each kind of job has its
+//! own limit, so that long uploads delay no deletion. A job looks at its log and at the catalog afresh, and
+//! may be repeated at any point.
+
+mod copy;
+mod expire;
+mod links;
+mod metadata_topic;
+mod offload;
+mod purge;
+mod schedule;
+mod skip;
+
+use crate::context::Context;
+use crate::remote_tier::{METADATA_TOPIC, MovedFetch, Pace, RemoteTier};
+use crate::shard::messages::Message;
+use crate::shard::tiered::{LogSummary, TierChange, TierRequest, TieredLog};
+use crate::storage::tiered_topics;
+use crate::support::node_security::NodeSecurity;
+use links::Links;
+use log::ReadError;
+use model::config::{BrokerSettings, StoreSettings, TierLimits, TieredTopic};
+use model::time::Duration;
+use model::{Instant, Offset, PartitionKey, Timestamp, TopicId, Uuid};
+use remote::{ReadSettings, RemoteError, RemoteStore};
+use runtime::Runtime;
+use runtime::store::StoreUrl;
+use schedule::{Job, Next, Schedule};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Weak};
+use sync::Locked;
+use tiering::{Author, Layout, Retention};
+use tokio::sync::{Semaphore, oneshot};
+use tracing::{error, info, warn};
+
+/// The longest interval between two listings.
+const TICK: Duration = Duration::from_secs(1);
+/// The longest backoff after the store could not be opened.
+const OPEN_BACKOFF_MAX: Duration = Duration::from_secs(30);
+/// The chunks that are read ahead of a sequential reader.
+const PREFETCH_CHUNKS: u32 = 4;
+/// The jobs of each kind that run at a time. An upload has two parts of 8 MiB in memory.
+const RUNNING_MAX: usize = 4;
+
+struct Manager<R: Runtime> {
+    rt: R,
+    context: Arc<Context>,
+    tier: Arc<RemoteTier<R>>,
+    links: Links<R>,
+    schedule: Locked<Schedule>,
+    /// Size limit: the partitions in the schedule.
+    memos: Locked<BTreeMap<PartitionKey, Memo>>,
+    readers: metadata_topic::Readers,
+    turns: [Semaphore; Job::ALL.len()],
+    copy_pace: Pace,
+}
+
+/// What the jobs of one partition remember. None of it is needed after a restart.
+#[derive(Default)]
+struct Memo {
+    /// The token of the log that `timestamps` and `attempt` describe.
+    open: Weak<()>,
+    /// The latest timestamp of sealed segments, by their base offsets.
+    timestamps: BTreeMap<Offset, Timestamp>,
+    attempt: Option<copy::Attempt>,
+    moved: Option<MovedFetch>,
+    next_sweep: Instant,
+    next_roll: Instant,
+    /// For a partition of the metadata topic: when each deleted partition was found to have no segment left.
+    emptied: BTreeMap<PartitionKey, Instant>,
+}
+
+/// The reason why a job has to be repeated.
+#[derive(Debug, thiserror::Error)]
+enum JobError {
+    /// This is normal while brokers start or leaders change.
+    #[error("{0}")]
+    Cluster(String),
+    #[error(transparent)]
+    Store(#[from] RemoteError),
+    #[error(transparent)]
+    Local(#[from] ReadError),
+    #[error(transparent)]
+    Gap(#[from] tiering::Gap),
+}
+
+/// The reason not to start with these settings, if there is one.
+pub(crate) fn invalid_settings(settings: &BrokerSettings) -> Option<String> {
+    match settings.store() {
+        Ok(store) => {
+            store?.url.parse::<StoreUrl>().err().map(|why| format!("tidemark.remote.storage.url: {why}"))
+        }
+        Err(error) => Some(error.to_string()),
+    }
+}
+
+/// Starts the tasks. They end when the broker closes its connections.
+pub(crate) fn start<R: Runtime>(
+    rt: &R,
+    context: Arc<Context>,
+    security: NodeSecurity,
+    tier: Arc<RemoteTier<R>>,
+) {
+    let interval = Duration::from_millis(tier.settings.interval_ms);
+    let manager = Arc::new(Manager {
+        rt: rt.clone(),
+        links: Links::new(rt.clone(), context.clone(), security),
+        context,
+        tier,
+        schedule: Locked::new(Schedule::new(interval)),
+        memos: Locked::new(BTreeMap::new()),
+        readers: metadata_topic::Readers::default(),
+        turns: Job::ALL.map(|_| Semaphore::new(RUNNING_MAX)),
+        copy_pace: Pace::default(),
+    });
+    manager.spawn("remote-log-manager", manager.clone().run());
+}
+
+impl<R: Runtime> Manager<R> {
+    fn spawn(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
+        let context = self.context.clone();
+        self.rt.spawn_detached(name, async move {
+            tokio::select! { biased;
+                () = context.closing() => {}
+                () = task => {}
+            }
+        });
+    }
+
+    /// A store that is down prevents no start, because the local segments need none.
+    async fn open_store(self: Arc<Self>) {
+        let StoreSettings { ref url, ref options, has_local_layout, cache_bytes, .. } = self.tier.settings;
+        let url: StoreUrl = url.parse().expect("the settings were checked");
+        let foreign_layout = if has_local_layout { Layout::LocalTieredStorage } else { Layout::Aiven };
+        let settings = ReadSettings { foreign_layout, cache_bytes, prefetch_chunks: PREFETCH_CHUNKS };
+        let (cluster, mut backoff) = (self.context.image().cluster_id().clone(), TICK);
+        loop {
+            match RemoteStore::open(&self.rt, (&url, options), cluster.clone(), settings).await {
+                Ok(store) => {
+                    info!(%url, "opened the object store");
+                    return drop(self.tier.store.set(store));
+                }
+                Err(error) => error!(%error, "cannot open the object store; will retry"),
+            }
+            self.rt.sleep_until(self.rt.now() + backoff).await;
+            backoff = (backoff * 2).min(OPEN_BACKOFF_MAX);
+        }
+    }
+
+    async fn run(self: Arc<Self>) {
+        let (mut image_end, mut tiered) = (None, Arc::<BTreeSet<TopicId>>::default());
+        let mut opening = Some(self.clone());
+        loop {
+            let image = self.context.image();
+            let is_needed = !self.tier.settings.is_on_demand || image.topic_named(METADATA_TOPIC).is_some();
+            if let Some(manager) = opening.take_if(|_| is_needed) {
+                self.spawn("remote-store", manager.open_store());
+            }
+            if image_end.replace(image.end()) != Some(image.end()) {
+                let topics = image.topics().filter(|it| tiered_topics::is_tiered(&image, &it.name));
+                tiered = Arc::new(topics.map(|it| it.id).collect());
+                self.apply_rates(&image);
+            }
+            match image.topic_named(METADATA_TOPIC) {
+                Some(topic) => {
+                    self.tier.catalog.with(|catalog| catalog.set_topic(topic.id, topic.partitions.len()));
+                    let me = Some(self.context.settings.node_id);
+                    let led = topic.partitions.iter().filter(|(_, it)| it.leader == me);
+                    let led = Vec::from_iter(led.map(|(index, _)| topic.key(*index)));
+                    self.start_due_jobs(self.list_logs(&tiered).await, led);
+                }
+                None if tiered.is_empty() => {}
+                None => self.create_topic().await,
+            }
+            self.rt.sleep_until(self.rt.now() + TICK.min(self.interval())).await;
+        }
+    }
+
+    fn apply_rates(&self, image: &controller::ClusterImage) {
+        let layers = image.layers_below(self.context.settings.node_id, &self.context.settings.given);
+        for (pace, name) in [(&self.copy_pace, "copy"), (&self.tier.fetch_pace, "fetch")] {
+            let rate = layers.broker_value(&format!("remote.log.manager.{name}.max.bytes.per.second"));
+            pace.set_rate(rate.expect("a config with a default").number().unsigned_abs());
+        }
+    }
+
+    async fn list_logs(&self, topics: &Arc<BTreeSet<TopicId>>) -> BTreeMap<PartitionKey, LogSummary> {
+        let mut all = BTreeMap::new();
+        for shard in 0..self.context.shards.count() {
+            let (reply, response) = oneshot::channel();
+            let request = Message::Tiered(Box::new(TierRequest::List(topics.clone(), reply)));
+            self.context.shards.send(shard, request).await;
+            all.extend(response.await.unwrap_or_default());
+        }
+        all
+    }
+
+    /// `led` has the partitions of the metadata topic that this broker leads.
+    fn start_due_jobs(self: &Arc<Self>, logs: BTreeMap<PartitionKey, LogSummary>, led: Vec<PartitionKey>) {
+        let (now, moved) = (self.rt.now(), self.tier.moved.with(std::mem::take));
+        let skipping = BTreeSet::from_iter(moved.keys().copied());
+        self.memos.with(|memos| {
+            moved.into_iter().for_each(|(key, fetch)| memos.entry(key).or_default().moved = Some(fetch));
+            memos.retain(|key, _| logs.contains_key(key) || led.contains(key));
+        });
+        for (job, key) in self.schedule.with(|schedule| schedule.take_due(&logs, &skipping, &led, now)) {
+            self.spawn("remote-log-job", self.clone().run_job(job, key, now));
+        }
+    }
+
+    /// The job sees at least the records that the metadata topic had at `since`.
+    async fn run_job(self: Arc<Self>, job: Job, key: PartitionKey, since: Instant) {
+        let result = loop {
+            let _turn = self.turns[job as usize].acquire().await;
+            let result = match job {
+                Job::Copy => Box::pin(self.copy(key, since)).await,
+                Job::Offload => Box::pin(self.offload(key, since)).await,
+                Job::Expire => Box::pin(self.expire(key, since)).await,
+                Job::Skip => Box::pin(self.skip(key)).await,
+                Job::Purge => Box::pin(self.purge(key, since)).await,
+            };
+            if !matches!(result, Ok(Next::Now)) {
+                break result;
+            }
+        };
+        let next = result.as_ref().ok().copied();
+        let failures = self.schedule.with(|schedule| schedule.ended(job, key, next, self.rt.now()));
+        let Err(error) = result else { return };
+        self.tier.stats.failed_jobs.add(1);
+        let quiet_failures = if matches!(error, JobError::Cluster(_)) { 4 } else { 0 };
+        if failures > quiet_failures && failures.is_power_of_two() {
+            let topic =
+                self.context.image().topic(key.topic).map(|topic| topic.name.clone()).unwrap_or_default();
+            warn!(%topic, partition = %key.index, %error, failures, "cannot {}; will retry", job.purpose());
+        }
+    }
+
+    fn interval(&self) -> Duration {
+        Duration::from_millis(self.tier.settings.interval_ms)
+    }
+
+    fn store(&self) -> Result<&RemoteStore<R>, JobError> {
+        self.tier.store.get().ok_or_else(|| JobError::Cluster("the object store is not open".to_owned()))
+    }
+
+    fn author(&self) -> Author {
+        Author { broker: self.context.settings.node_id, now: Timestamp(self.rt.wall_ms()) }
+    }
+
+    fn new_id(&self) -> Uuid {
+        Uuid::from_random_bits(self.rt.draw(), self.rt.draw())
+    }
+
+    /// `None` unless the topic exists and is tiered.
+    fn config(&self, key: PartitionKey) -> Option<TieredTopic> {
+        let (image, BrokerSettings { node_id, given, .. }) = (self.context.image(), &self.context.settings);
+        TieredTopic::resolve(&image.layers(&image.topic(key.topic)?.name, *node_id, given))
+    }
+
+    fn with_memo<T>(&self, key: PartitionKey, action: impl FnOnce(&mut Memo) -> T) -> T {
+        self.memos.with(|memos| action(memos.entry(key).or_default()))
+    }
+
+    /// The memo of `log`, without what describes the records before a truncation.
+    fn with_memo_of<T>(&self, log: &TieredLog, action: impl FnOnce(&mut Memo) -> T) -> T {
+        self.with_memo(log.view.partition.key, |memo| {
+            if !memo.open.ptr_eq(&log.open) || log.open.strong_count() == 0 {
+                (memo.open, memo.timestamps, memo.attempt) = (log.open.clone(), BTreeMap::new(), None);
+            }
+            action(memo)
+        })
+    }
+
+    async fn send(&self, key: PartitionKey, message: Message) {
+        self.context.shards.send(self.context.shards.shard_of(key), message).await;
+    }
+
+    async fn describe(&self, key: PartitionKey) -> Option<TieredLog> {
+        let (reply, response) = oneshot::channel();
+        self.send(key, Message::Tiered(Box::new(TierRequest::Describe(key, reply)))).await;
+        response.await.ok()?
+    }
+
+    async fn change(&self, log: &TieredLog, change: TierChange) {
+        let key = log.view.partition.key;
+        self.send(key, Message::Tiered(Box::new(TierRequest::Change(key, log.open.clone(), change)))).await;
+    }
+
+    /// Gives the sealed segment at this position in `log.segments` its latest timestamp.
+    async fn load_timestamp(&self, log: &mut TieredLog, at: usize) -> Result<(), JobError> {
+        let (first, base) = (log.segments[0].base, log.segments[at].base);
+        let latest = match self.with_memo_of(log, |memo| memo.timestamps.get(&base).copied()) {
+            Some(latest) => latest,
+            None => log.files.latest(base).await?,
+        };
+        self.with_memo_of(log, |memo| {
+            memo.timestamps = memo.timestamps.split_off(&first);
+            memo.timestamps.insert(base, latest);
+        });
+        log.segments[at].max_timestamp = latest;
+        Ok(())
+    }
+}
+
+/// The limits that `of` selects in both dimensions.
+fn retention(config: &TieredTopic, of: fn(TierLimits) -> Option<u64>) -> Retention {
+    Retention { bytes: of(config.bytes), ms: of(config.ms).map(|ms| i64::try_from(ms).unwrap_or(i64::MAX)) }
+}

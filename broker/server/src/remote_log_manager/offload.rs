@@ -1,0 +1,100 @@
+//! Local retention, which each replica applies to the segments that the store has.
+
+use super::schedule::Next;
+use super::{JobError, Manager, retention};
+use crate::remote_tier::ReplicaView;
+use crate::shard::tiered::{TierChange, TieredLog};
+use model::{Instant, Offset, PartitionKey};
+use runtime::Runtime;
+use tiering::Retention;
+
+/// The segments that one run gives up.
+const SEGMENTS_MAX: usize = 64;
+
+impl<R: Runtime> Manager<R> {
+    pub(super) async fn offload(&self, key: PartitionKey, since: Instant) -> Result<Next, JobError> {
+        let Some(mut log) = self.describe(key).await else { return Ok(Next::Later) };
+        let Some(config) = self.config(key) else { return self.drop_remote_prefix(&log).await };
+        self.refresh(key, since).await?;
+        let earlier = self.tier.with_tiers(&log.view, |tiers| tiers.earlier_epochs());
+        if !earlier.is_empty() {
+            self.change(&log, TierChange::RestoreEpochs(earlier)).await;
+            return Ok(Next::Soon);
+        }
+        let mut limits = retention(&config, |limits| limits.local);
+        let active = *log.segments.last().expect("a log has an active segment");
+        // Otherwise the last records of an idle partition would never be copied.
+        let is_expired =
+            config.copies && active.bytes > 0 && limits.is_too_old(active.max_timestamp, log.now);
+        // A producer of old timestamps would get a segment for each run.
+        if is_expired && self.with_memo(key, |memo| since >= memo.next_roll) {
+            self.with_memo(key, |memo| memo.next_roll = since + self.interval());
+            self.change(&log, TierChange::Roll(active.base)).await;
+        }
+        limits.bytes = if log.summary.lacks_space { Some(0) } else { limits.bytes };
+        let (to, copied_end) = self.expired_end(&mut log, limits).await?;
+        if to > log.view.local_start {
+            self.confirm(&log, to).await?;
+            self.change(&log, TierChange::Offload(to)).await;
+        }
+        let is_waiting = to > log.view.local_start || (config.copies && copied_end < active.base);
+        Ok(if is_waiting { Next::Soon } else { Next::Later })
+    }
+
+    /// Gives up the remote prefix of a topic that is no longer tiered.
+    async fn drop_remote_prefix(&self, log: &TieredLog) -> Result<Next, JobError> {
+        let is_disabled = || self.config(log.view.partition.key).is_none();
+        // A shard gets a new image before the other tasks do.
+        if log.view.start < log.view.local_start
+            && self.context.is_current(self.rt.now()).await
+            && is_disabled()
+        {
+            self.change(log, TierChange::AdvanceStart(log.view.local_start)).await;
+        }
+        Ok(Next::Soon)
+    }
+
+    /// The local start offset that follows from `limits`, and the offset up to which the store has the log.
+    async fn expired_end(
+        &self,
+        log: &mut TieredLog,
+        limits: Retention,
+    ) -> Result<(Offset, Offset), JobError> {
+        let copied_end = self.tier.with_tiers(&log.view, |tiers| tiers.copied_end());
+        let sealed = &log.segments[..log.segments.len() - 1];
+        let copied = sealed.partition_point(|segment| segment.end <= copied_end).min(SEGMENTS_MAX);
+        let Some(last) = sealed[..copied].last().map(|segment| segment.end) else {
+            return Ok((log.view.local_start, copied_end));
+        };
+        // The store's copy of a damaged segment needs no repair.
+        let damaged_end = log.damaged_end.filter(|end| *end <= copied_end).unwrap_or_default();
+        let mut at = 0;
+        loop {
+            let expired = |tiers: tiering::Tiers<'_>| tiers.local_start_after(&log.segments, limits, log.now);
+            let to = self.tier.with_tiers(&log.view, expired).max(damaged_end).min(last);
+            // Only the first segment that stays needs its timestamp, which may let it expire too.
+            let next = log.segments.partition_point(|segment| segment.end <= to);
+            if limits.ms.is_none() || next >= copied || next < at {
+                return Ok((to, copied_end));
+            }
+            self.load_timestamp(log, next).await?;
+            at = next + 1;
+        }
+    }
+
+    /// Checks that this broker can read the offsets below `to` from the store. Its settings may name another
+    /// store than the leader's, and objects may have been deleted by hand.
+    async fn confirm(&self, log: &TieredLog, to: Offset) -> Result<(), JobError> {
+        let after = ReplicaView { local_start: to, ..log.view.clone() };
+        let segments = self.tier.with_tiers(&after, |tiers| {
+            tiers
+                .pieces(log.view.local_start)
+                .map(|it| Ok(it?.segment.clone()))
+                .collect::<Result<Vec<_>, JobError>>()
+        })?;
+        for segment in &segments {
+            self.store()?.confirm(&log.view.partition, segment).await?;
+        }
+        Ok(())
+    }
+}

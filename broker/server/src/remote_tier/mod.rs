@@ -1,0 +1,139 @@
+//! What a broker knows about its object store, and its reads from there. `remote_log_manager` opens the
+//! store, fills the catalog, and copies and deletes segments.
+
+mod catalog;
+mod pace;
+mod reads;
+
+pub(crate) use catalog::{Catalog, METADATA_TOPIC};
+pub(crate) use pace::Pace;
+
+use bytes::Bytes;
+use model::config::StoreSettings;
+use model::{BrokerId, EpochStart, Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
+use protocol::ErrorCode;
+use remote::{FoundRecord, RemoteStore};
+use runtime::Runtime;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::pin::Pin;
+use std::sync::Arc;
+use sync::{Counter, Locked};
+use tiering::{Abort, LocalLog, Tiers, TopicPartition};
+use tokio::sync::{Notify, SetOnce};
+
+/// The result of a read that does not run in the shard.
+pub type Pending<T> = Pin<Box<dyn Future<Output = Result<T, ErrorCode>> + Send>>;
+
+/// The offsets and the epochs of a replica at one moment.
+#[derive(Clone, Debug)]
+pub struct ReplicaView {
+    pub partition: TopicPartition,
+    /// The log start offset, in either tier.
+    pub start: Offset,
+    pub local_start: Offset,
+    pub end: Offset,
+    pub epochs: Vec<EpochStart>,
+}
+
+/// The result of a fetch from the store.
+pub enum RemoteFetch {
+    /// Whole batches up to `to`, with the aborted transactions that overlap them and end in the store.
+    Batches { batches: Bytes, to: Offset, aborts: Vec<Abort> },
+    /// The time is up. The read continues, and the next fetch finds its result.
+    NotYet,
+    /// Compaction has removed the rest of the remote prefix.
+    Local,
+}
+
+/// A follower's fetch that its leader has answered with OFFSET_MOVED_TO_TIERED_STORAGE.
+#[derive(Clone, Copy, Debug)]
+pub struct MovedFetch {
+    pub leader: BrokerId,
+    pub epoch: LeaderEpoch,
+    pub from: Offset,
+}
+
+/// Totals since the start.
+#[derive(Default)]
+pub struct RemoteStats {
+    pub copied_bytes: Counter,
+    pub copied_segments: Counter,
+    pub deleted_segments: Counter,
+    pub fetched_bytes: Counter,
+    pub failed_reads: Counter,
+    pub failed_jobs: Counter,
+}
+
+/// A [`RemoteTier`] for code that is not generic. An error is retriable, and the broker logs its cause.
+pub trait RemoteReads: Send + Sync {
+    /// Reads from `offsets.start`, which is in the remote prefix. It returns no batch beyond `offsets.end`.
+    fn fetch(
+        self: Arc<Self>,
+        log: ReplicaView,
+        offsets: Range<Offset>,
+        bytes_max: usize,
+        read_committed: bool,
+    ) -> Pending<RemoteFetch>;
+
+    /// The first record of the remote prefix whose timestamp is at least `timestamp`.
+    fn search(self: Arc<Self>, log: ReplicaView, timestamp: Timestamp) -> Pending<Option<FoundRecord>>;
+
+    /// The latest timestamp of the segments in the remote prefix.
+    fn latest_timestamp(self: Arc<Self>, log: ReplicaView) -> Pending<Option<Timestamp>>;
+
+    /// The offset up to which the store has the log.
+    fn copied_end(self: Arc<Self>, log: ReplicaView) -> Pending<Offset>;
+
+    /// Asks for the follower's log to continue at the end of the remote segments.
+    fn offset_moved(&self, key: PartitionKey, fetch: MovedFetch);
+
+    fn stats(&self) -> &RemoteStats;
+}
+
+/// The state that the reads share with the manager.
+pub struct RemoteTier<R: Runtime> {
+    rt: R,
+    pub(crate) settings: StoreSettings,
+    /// Set once the store is reachable, and known to belong to this cluster.
+    pub(crate) store: SetOnce<RemoteStore<R>>,
+    pub(crate) catalog: Locked<Catalog>,
+    /// Notified when the catalog has loaded a partition of its topic.
+    pub(crate) loaded: Notify,
+    /// Size limit: the partitions that this broker follows.
+    pub(crate) moved: Locked<BTreeMap<PartitionKey, MovedFetch>>,
+    pub(crate) fetch_pace: Pace,
+    pub(crate) stats: RemoteStats,
+    /// The earliest time for the next message about a failed read.
+    next_warning: Locked<Instant>,
+}
+
+impl<R: Runtime> RemoteTier<R> {
+    pub fn new(rt: R, settings: StoreSettings) -> RemoteTier<R> {
+        RemoteTier {
+            rt,
+            settings,
+            store: SetOnce::new(),
+            catalog: Locked::new(Catalog::default()),
+            loaded: Notify::new(),
+            moved: Locked::new(BTreeMap::new()),
+            fetch_pace: Pace::default(),
+            stats: RemoteStats::default(),
+            next_warning: Locked::new(Instant::default()),
+        }
+    }
+
+    /// Looks at both tiers of a replica, as far as the catalog knows them.
+    pub(crate) fn with_tiers<T>(&self, log: &ReplicaView, look: impl FnOnce(Tiers<'_>) -> T) -> T {
+        let ReplicaView { ref partition, start, local_start, end, ref epochs } = *log;
+        let local = LocalLog { start, local_start, end, epochs };
+        self.catalog.with(|catalog| look(Tiers { remote: catalog.logs.of(partition.key), local }))
+    }
+}
+
+impl ReplicaView {
+    /// The leader epoch of an offset.
+    pub fn epoch_at(&self, offset: Offset) -> LeaderEpoch {
+        self.epochs.iter().rfind(|it| it.start <= offset).map_or(LeaderEpoch::UNKNOWN, |it| it.epoch)
+    }
+}

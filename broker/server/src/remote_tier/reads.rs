@@ -1,0 +1,197 @@
+//! Serves fetches and offset lookups from the store, each within a time limit.
+
+use super::{MovedFetch, Pending, RemoteFetch, RemoteReads, RemoteStats, RemoteTier, ReplicaView};
+use model::time::Duration;
+use model::{Offset, PartitionKey, Timestamp};
+use protocol::ErrorCode;
+use remote::{FoundRecord, RemoteError, RemoteRecords};
+use runtime::Runtime;
+use std::ops::Range;
+use std::sync::Arc;
+use tiering::{Abort, Gap, Piece, RemoteSegment, Tiers};
+use tracing::error;
+
+/// The timeout of an offset lookup.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
+/// The minimum interval between two messages about failed reads.
+const WARNING_INTERVAL: Duration = Duration::from_secs(5);
+/// The next segment is prefetched when a reader has this many more reads of the current one.
+const PREFETCH_READS_LEFT: i64 = 8;
+
+#[derive(Debug, thiserror::Error)]
+enum ReadError {
+    #[error(transparent)]
+    Store(#[from] RemoteError),
+    #[error(transparent)]
+    Gap(#[from] Gap),
+}
+
+/// A [`Piece`] that outlives the catalog's lock.
+struct OwnedPiece(RemoteSegment, Range<Offset>);
+
+impl OwnedPiece {
+    fn borrow(&self) -> Piece<'_> {
+        Piece { segment: &self.0, from: self.1.start, below: self.1.end }
+    }
+}
+
+impl<R: Runtime> RemoteReads for RemoteTier<R> {
+    fn fetch(
+        self: Arc<Self>,
+        log: ReplicaView,
+        offsets: Range<Offset>,
+        bytes_max: usize,
+        read_committed: bool,
+    ) -> Pending<RemoteFetch> {
+        Box::pin(async move {
+            let timeout = Duration::from_millis(self.settings.fetch_wait_ms);
+            let read = self.read(&log, offsets, bytes_max, read_committed);
+            self.within(timeout, &log, read).await.unwrap_or(Ok(RemoteFetch::NotYet))
+        })
+    }
+
+    fn search(self: Arc<Self>, log: ReplicaView, timestamp: Timestamp) -> Pending<Option<FoundRecord>> {
+        Box::pin(async move {
+            let search = async {
+                let mut from = log.start;
+                while let Some(piece) = self.next_piece(&log, from, |it| it.max_timestamp >= timestamp)? {
+                    let found =
+                        self.store.wait().await.search(&log.partition, piece.borrow(), timestamp).await?;
+                    if found.is_some() {
+                        return Ok(found);
+                    }
+                    from = piece.1.end;
+                }
+                Ok(None)
+            };
+            self.within(LOOKUP_TIMEOUT, &log, search).await.ok_or(ErrorCode::RequestTimedOut)?
+        })
+    }
+
+    fn latest_timestamp(self: Arc<Self>, log: ReplicaView) -> Pending<Option<Timestamp>> {
+        self.look_up(log, |tiers| {
+            let mut pieces = tiers.pieces(tiers.local.start);
+            pieces.try_fold(None, |latest, piece| Ok(latest.max(Some(piece?.segment.max_timestamp))))
+        })
+    }
+
+    fn copied_end(self: Arc<Self>, log: ReplicaView) -> Pending<Offset> {
+        self.look_up(log, |tiers| Ok(tiers.copied_end()))
+    }
+
+    fn offset_moved(&self, key: PartitionKey, fetch: MovedFetch) {
+        self.moved.with(|moved| moved.insert(key, fetch));
+    }
+
+    fn stats(&self) -> &RemoteStats {
+        &self.stats
+    }
+}
+
+impl<R: Runtime> RemoteTier<R> {
+    /// Runs a read once the catalog knows the partition. `None` after a timeout.
+    async fn within<T>(
+        &self,
+        timeout: Duration,
+        log: &ReplicaView,
+        read: impl Future<Output = Result<T, ReadError>>,
+    ) -> Option<Result<T, ErrorCode>> {
+        let read = async {
+            loop {
+                let loaded = self.loaded.notified();
+                if self.catalog.with(|catalog| catalog.knows(log.partition.key)) {
+                    return read.await;
+                }
+                loaded.await;
+            }
+        };
+        let result = tokio::select! { biased;
+            result = read => result,
+            () = self.rt.sleep_until(self.rt.now() + timeout) => return None,
+        };
+        Some(result.map_err(|error| {
+            self.stats.failed_reads.add(1);
+            let now = self.rt.now();
+            if self.next_warning.with(|next| (now >= *next).then(|| *next = now + WARNING_INTERVAL)).is_some() {
+                error!(topic = %log.partition.name, partition = %log.partition.key.index, %error, "cannot read from tiered storage");
+            }
+            ErrorCode::KafkaStorageError
+        }))
+    }
+
+    /// A lookup that needs only the catalog.
+    fn look_up<T: Send + 'static>(
+        self: Arc<Self>,
+        log: ReplicaView,
+        look: fn(Tiers<'_>) -> Result<T, Gap>,
+    ) -> Pending<T> {
+        Box::pin(async move {
+            let found = async { Ok(self.with_tiers(&log, look)?) };
+            self.within(LOOKUP_TIMEOUT, &log, found).await.ok_or(ErrorCode::RequestTimedOut)?
+        })
+    }
+
+    /// The first piece of the remote prefix from `from` on whose segment is wanted. A gap before it is an
+    /// error.
+    fn next_piece(
+        &self,
+        log: &ReplicaView,
+        from: Offset,
+        is_wanted: impl Fn(&RemoteSegment) -> bool,
+    ) -> Result<Option<OwnedPiece>, Gap> {
+        self.with_tiers(log, |tiers| {
+            let found =
+                tiers.pieces(from).find(|it| it.map_or(true, |it| is_wanted(it.segment))).transpose()?;
+            Ok(found.map(|it| OwnedPiece(it.segment.clone(), it.from..it.below)))
+        })
+    }
+
+    async fn read(
+        &self,
+        log: &ReplicaView,
+        Range { start: from, end: limit }: Range<Offset>,
+        bytes_max: usize,
+        read_committed: bool,
+    ) -> Result<RemoteFetch, ReadError> {
+        if self.fetch_pace.next() > self.rt.now() {
+            self.rt.sleep_until(self.fetch_pace.next()).await;
+        }
+        let (store, began, mut position) = (self.store.wait().await, self.rt.now(), from);
+        while let Some(piece) = self.next_piece(log, position, |_| true)? {
+            let limited = Piece { below: piece.1.end.min(limit), ..piece.borrow() };
+            let RemoteRecords { batches, next: to } = store.read(&log.partition, limited, bytes_max).await?;
+            if batches.is_empty() && to == piece.1.end {
+                position = to;
+                continue;
+            }
+            let aborts = if read_committed { self.aborts(log, from..to).await? } else { Vec::new() };
+            if piece.1.end.0 - to.0 <= PREFETCH_READS_LEFT.saturating_mul(to.0 - position.0)
+                && let Ok(Some(OwnedPiece(next, _))) = self.next_piece(log, piece.1.end, |_| true)
+            {
+                let (store, partition) = (store.clone(), log.partition.clone());
+                // The reader sees any error when it gets there.
+                self.rt.spawn_detached("remote-prefetch", async move {
+                    drop(store.prefetch(&partition, &next).await)
+                });
+            }
+            self.fetch_pace.charge(batches.len() as u32, began);
+            self.stats.fetched_bytes.add(batches.len() as u64);
+            return Ok(RemoteFetch::Batches { batches, to, aborts });
+        }
+        Ok(RemoteFetch::Local)
+    }
+
+    /// The aborted transactions that overlap `offsets`, as far as their markers are in the remote prefix.
+    async fn aborts(&self, log: &ReplicaView, offsets: Range<Offset>) -> Result<Vec<Abort>, ReadError> {
+        let (store, mut from, mut all) = (self.store.wait().await, offsets.start, Vec::new());
+        while let Some(piece) = self.next_piece(log, from, |it| it.may_have_aborts)? {
+            let found = store.aborted(&log.partition, [piece.borrow()], offsets.clone()).await?;
+            all.extend(found.aborts);
+            if found.is_complete {
+                break;
+            }
+            from = piece.1.end;
+        }
+        Ok(all)
+    }
+}

@@ -1,0 +1,201 @@
+//! A shard's part in tiered storage. It describes its logs to `remote_log_manager`, and applies the decisions
+//! that follow. All I/O runs in other tasks.
+
+mod reads;
+
+use super::Shard;
+use super::corruption::{CorruptionReporter, suspected_segment};
+use super::operations::Operation;
+use super::partition::Partition;
+use crate::remote_tier::ReplicaView;
+use log::{ExportedSegment, ReadError, SealedSegments};
+use model::{EpochStart, LeaderEpoch, Offset, PartitionKey, Timestamp, TopicId};
+use remote::ReadAt;
+use runtime::{Disk, File, Runtime};
+use std::collections::BTreeSet;
+use std::pin::Pin;
+use std::sync::{Arc, Weak};
+use tiering::{LocalSegment, TopicPartition};
+use tokio::sync::oneshot;
+
+/// A message about tiered logs.
+pub enum TierRequest {
+    /// List the open logs of these topics, and all others that have a remote prefix.
+    List(Arc<BTreeSet<TopicId>>, oneshot::Sender<Vec<(PartitionKey, LogSummary)>>),
+    Describe(PartitionKey, oneshot::Sender<Option<TieredLog>>),
+    /// It is dropped unless the token of [`TieredLog::open`] is alive.
+    Change(PartitionKey, Weak<()>, TierChange),
+}
+
+/// What can give the manager new work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LogSummary {
+    /// The epoch in which this broker leads.
+    pub led_in: Option<LeaderEpoch>,
+    pub start: Offset,
+    pub active_base: Offset,
+    /// Whether the log's disk is nearly full.
+    pub lacks_space: bool,
+}
+
+/// A log at one moment.
+pub struct TieredLog {
+    pub view: ReplicaView,
+    pub summary: LogSummary,
+    /// The segments from the local start offset on. Only the active one has its timestamp.
+    pub segments: Vec<LocalSegment>,
+    /// The records below this offset are fsynced, and their transactions have ended.
+    pub stable: Offset,
+    /// The end of the last segment with a known defect.
+    pub damaged_end: Option<Offset>,
+    /// The time for retention.
+    pub now: Timestamp,
+    /// Alive until the log is closed or truncated.
+    pub open: Weak<()>,
+    pub files: Box<dyn SegmentFiles>,
+}
+
+/// A decision of the manager.
+pub enum TierChange {
+    /// Delete the local segments below this offset.
+    Offload(Offset),
+    /// Give up the remote prefix below this offset.
+    AdvanceStart(Offset),
+    RestoreEpochs(Vec<EpochStart>),
+    /// Roll the active segment, if it has this base offset.
+    Roll(Offset),
+}
+
+type FileRead<'a, T> = Pin<Box<dyn Future<Output = Result<T, ReadError>> + Send + 'a>>;
+
+/// [`SealedSegments`] for code that is not generic. The reads are background I/O.
+pub trait SegmentFiles: Send + Sync {
+    fn latest(&self, base: Offset) -> FileRead<'_, Timestamp>;
+    fn export(&self, base: Offset) -> FileRead<'_, ExportedSegment<Box<ReadAt>>>;
+    /// Asks for an inspection of a segment.
+    fn report_corruption(&self, base: Offset);
+}
+
+struct Files<D: Disk> {
+    key: PartitionKey,
+    disk: D,
+    segments: SealedSegments<D>,
+    corruption: CorruptionReporter,
+}
+
+impl<D: Disk> Files<D> {
+    async fn run<T: Send>(&self, read: FileRead<'_, T>) -> Result<T, ReadError> {
+        let result = self.disk.in_background(read).await;
+        result.inspect_err(|error| {
+            suspected_segment(error).into_iter().for_each(|it| self.report_corruption(it))
+        })
+    }
+}
+
+impl<D: Disk> SegmentFiles for Files<D> {
+    fn latest(&self, base: Offset) -> FileRead<'_, Timestamp> {
+        Box::pin(self.run(Box::pin(self.segments.latest(base))))
+    }
+
+    fn export(&self, base: Offset) -> FileRead<'_, ExportedSegment<Box<ReadAt>>> {
+        Box::pin(async move {
+            let ExportedSegment { file, aborts, producers } =
+                self.run(Box::pin(self.segments.export(base))).await?;
+            let disk = self.disk.clone();
+            let file: Box<ReadAt> = Box::new(move |position, len| {
+                let (disk, file) = (disk.clone(), file.clone());
+                Box::pin(async move { disk.in_background(file.read_once(position, len)).await })
+            });
+            Ok(ExportedSegment { file, aborts, producers })
+        })
+    }
+
+    fn report_corruption(&self, base: Offset) {
+        self.corruption.report_at(self.key, base);
+    }
+}
+
+impl<D: Disk> Partition<D> {
+    fn replica_view(&self) -> ReplicaView {
+        ReplicaView {
+            partition: TopicPartition { name: self.name.topic.as_str().into(), key: self.key },
+            start: self.log.log_start(),
+            local_start: self.log.start(),
+            end: self.log.end().0,
+            epochs: self.log.epochs().to_vec(),
+        }
+    }
+}
+
+impl<R: Runtime> Shard<R> {
+    pub(super) fn serve_tiered(&mut self, request: TierRequest) {
+        match request {
+            TierRequest::List(topics, reply) => {
+                let all = self.partitions.values();
+                let listed = all.filter(|it| topics.contains(&it.key.topic) || it.log.has_remote_prefix());
+                let _ = reply.send(listed.map(|it| (it.key, self.summary(it))).collect());
+            }
+            TierRequest::Describe(key, reply) => drop(reply.send(self.describe_tiered(key))),
+            TierRequest::Change(key, open, change) if open.strong_count() > 0 => {
+                self.change_tiers(key, change)
+            }
+            TierRequest::Change(..) => {}
+        }
+    }
+
+    fn summary(&self, partition: &Partition<R::Disk>) -> LogSummary {
+        LogSummary {
+            led_in: partition.leader().ok().map(|leader| leader.epoch()),
+            start: partition.log.log_start(),
+            active_base: partition.log.active_base(),
+            lacks_space: self.dir.space.must_free_space(),
+        }
+    }
+
+    fn describe_tiered(&mut self, key: PartitionKey) -> Option<TieredLog> {
+        let now = self.retention_time();
+        let partition = self.partitions.get(&key).filter(|_| !self.dir.failure.has_failed())?;
+        let log = &partition.log;
+        let segment = |(offsets, bytes): (std::ops::Range<Offset>, u64)| {
+            let known = log.active_timestamp().filter(|_| offsets.start == log.active_base());
+            LocalSegment { base: offsets.start, end: offsets.end, bytes, max_timestamp: known.unwrap_or(now) }
+        };
+        let (disk, corruption) = (self.dir.disk.clone(), self.others.corruption.clone());
+        Some(TieredLog {
+            view: partition.replica_view(),
+            summary: self.summary(partition),
+            segments: log.segment_extents().into_iter().map(segment).collect(),
+            stable: partition.last_stable_offset().min(log.recovery_point()),
+            damaged_end: log.damaged_segments().last().map(|it| it.offsets.end),
+            now,
+            open: partition.read_token(),
+            files: Box::new(Files { key, disk, segments: log.sealed_segments(), corruption }),
+        })
+    }
+
+    fn change_tiers(&mut self, key: PartitionKey, change: TierChange) {
+        let Some(partition) = self.partitions.get_mut(&key).filter(|_| !self.dir.failure.has_failed()) else {
+            return;
+        };
+        match change {
+            TierChange::Offload(to) => {
+                let (before, committed) = (partition.log.start(), partition.high_watermark());
+                partition.log.attached().offload(to.min(committed));
+                if partition.log.start() > before {
+                    partition.start_moved(partition.log.log_start());
+                    self.log_starts.schedule_deletion(partition, self.rt.now());
+                }
+            }
+            TierChange::AdvanceStart(to) => self.log_starts.request(key, to.min(partition.log.start())),
+            TierChange::RestoreEpochs(epochs) => {
+                partition.log.attached().restore_epochs(&epochs);
+                self.scheduler.sync_now(key);
+                self.update_fetcher(key);
+            }
+            TierChange::Roll(base) if base == partition.log.active_base() => {
+                self.operations.push(key, Operation::SealAll);
+            }
+            TierChange::Roll(_) => {}
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! Plans the fetches and the offset lookups that need a log's remote segments.
+
+use crate::remote_tier::{RemoteFetch, RemoteReads, ReplicaView};
+use crate::shard::fetch::messages::{FetchPart, PartitionRead, Records};
+use crate::shard::fetch::offset_messages::{FoundOffset, Listing, OffsetSearch, Target};
+use crate::shard::partition::Partition;
+use log::AbortedTransaction;
+use model::{Offset, Timestamp};
+use protocol::ErrorCode;
+use remote::FoundRecord;
+use runtime::Disk;
+use std::sync::Arc;
+use tiering::Abort;
+
+impl<D: Disk> Partition<D> {
+    /// Only a broker with a store opens a log with a remote prefix, or creates one.
+    fn remote(&self) -> Result<(Arc<dyn RemoteReads>, ReplicaView), ErrorCode> {
+        Ok((self.host.remote.clone().ok_or(ErrorCode::KafkaStorageError)?, self.replica_view()))
+    }
+
+    /// A read from the remote prefix. `local` is the planned read at the local start offset.
+    pub(in crate::shard) fn read_remote(
+        &self,
+        part: &FetchPart,
+        bytes_max: usize,
+        local: &mut PartitionRead,
+    ) {
+        let (remote, offsets, read_committed) =
+            (self.remote(), part.from..local.read_limit, part.read_committed);
+        let (rest, aborted) = (std::mem::replace(&mut local.records, Records::None), local.aborted.clone());
+        let read = Box::pin(async move {
+            let (remote, log) = remote?;
+            Ok(match (remote.fetch(log, offsets, bytes_max, read_committed).await?, rest) {
+                (RemoteFetch::Batches { batches, to, aborts }, _) => {
+                    let convert = |Abort { producer, first, marker, last_stable }| AbortedTransaction {
+                        producer,
+                        first,
+                        marker,
+                        last_stable,
+                    };
+                    (Records::from_bytes(batches, to), aborted.with(aborts.into_iter().map(convert)))
+                }
+                (RemoteFetch::NotYet, _) => (Records::None, aborted),
+                (RemoteFetch::Local, Records::Disk { read, .. }) => (read.await?, aborted),
+                (RemoteFetch::Local, rest) => (rest, aborted),
+            })
+        });
+        (local.records, local.traffic) = (Records::Remote { bytes_max, read }, Some(self.traffic.clone()));
+    }
+
+    /// The last offset in the store, or the one after it. The caller knows that the topic is tiered.
+    pub(in crate::shard) fn copied_offset(&self, target: Target) -> Result<Listing, ErrorCode> {
+        let (remote, log) = self.remote()?;
+        Ok(Listing::Remote(Box::pin(async move {
+            let end = remote.copied_end(log.clone()).await?;
+            let offset = if target == Target::LatestTiered { end.plus(-1) } else { end };
+            let found = FoundOffset { offset, timestamp: Timestamp::NONE, epoch: log.epoch_at(offset) };
+            Ok(Listing::Known((offset >= log.start).then_some(found)))
+        })))
+    }
+
+    /// Extends a search of the `local` segments to the remote prefix. It finds no record at or above `below`.
+    pub(in crate::shard) fn search_remote(
+        &self,
+        target: Target,
+        below: Offset,
+        local: OffsetSearch,
+    ) -> Result<Listing, ErrorCode> {
+        let (remote, log) = self.remote()?;
+        Ok(Listing::Remote(Box::pin(async move {
+            let (timestamp, otherwise) = match target {
+                Target::At(timestamp) => (Some(timestamp), Listing::Search(local)),
+                _ => {
+                    let found = local(None).await.expect("a search without limits has a result")?;
+                    let latest = remote.clone().latest_timestamp(log.clone()).await?;
+                    (
+                        latest.filter(|latest| found.is_none_or(|it| it.timestamp <= *latest)),
+                        Listing::Known(found),
+                    )
+                }
+            };
+            let Some(timestamp) = timestamp else { return Ok(otherwise) };
+            Ok(remote.search(log, timestamp).await?.map_or(
+                otherwise,
+                |FoundRecord { offset, timestamp, epoch }| {
+                    Listing::Known((offset < below).then_some(FoundOffset { offset, timestamp, epoch }))
+                },
+            ))
+        })))
+    }
+}

@@ -1,0 +1,132 @@
+//! Tests transfers on the simulator's bucket and disk, with their faults.
+
+use crate::segments_test::{Sample, open, partition, round_trip};
+use remote::{RemoteError, connect};
+use runtime::conformance;
+use runtime::store::ObjectKey;
+use sim_runtime::bucket::BucketParams;
+use sim_runtime::runtime::{SimRuntime, World, WorldParams, run_seed};
+use std::time::Duration;
+use tiering::CHUNK_BYTES;
+
+const BUCKET: &str = "s3://b/p";
+const DIRECTORY: &str = "file:///archive";
+
+fn run<Fut: Future<Output = ()>>(seed: u64, test: impl FnOnce(World, SimRuntime) -> Fut + Send + 'static) {
+    let main = move |world: World| async move {
+        world.bucket("b");
+        world.node("n").add_disk("/archive");
+        let rt = world.node("n").boot_idle();
+        test(world, rt).await;
+    };
+    run_seed(seed, WorldParams::default(), main).unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
+}
+
+#[test]
+fn directory_passes_the_conformance_suite() {
+    run(1, |_, rt| async move {
+        conformance::store::all(&*connect(&rt, &DIRECTORY.parse().unwrap(), &[]).await.unwrap()).await;
+    });
+}
+
+#[test]
+fn segments_make_a_round_trip_and_the_first_cluster_owns_the_store() {
+    for url in [BUCKET, DIRECTORY] {
+        run(1, move |_, rt| async move {
+            round_trip(&open(&rt, (url, &[]), "first").await.unwrap()).await;
+            assert!(open(&rt, (url, &[]), "first").await.is_ok());
+            let refused = open(&rt, (url, &[]), "second").await.err().unwrap();
+            assert_eq!(refused, RemoteError::OtherCluster { url: url.to_owned(), owner: "first".to_owned() });
+        });
+    }
+}
+
+#[test]
+fn upload_to_a_directory_survives_a_power_loss() {
+    for seed in 0..10 {
+        run(seed, |world, rt| async move {
+            let mut sample = Sample::new(2);
+            sample.upload(&open(&rt, (DIRECTORY, &[]), "c").await.unwrap()).await.unwrap();
+            world.node("n").power_loss();
+            let store = open(&world.node("n").boot_idle(), (DIRECTORY, &[]), "c").await.unwrap();
+            sample.read_back(&store).await.unwrap();
+        });
+    }
+}
+
+#[test]
+fn faults_of_the_bucket_never_give_wrong_bytes() {
+    for seed in 0..6 {
+        run(seed, |world, rt| async move {
+            let (store, mut sample, ppm) =
+                (open(&rt, (BUCKET, &[]), "c").await.unwrap(), Sample::new(90), 150_000);
+            world.bucket("b").set_params(BucketParams {
+                slow_ppm: ppm,
+                unavailable_ppm: ppm,
+                lost_response_ppm: ppm,
+                late_ppm: ppm,
+                short_read_ppm: ppm,
+                corrupt_read_ppm: 3 * ppm,
+                ..BucketParams::default()
+            });
+            while sample.upload(&store).await.is_err() {}
+            world.sleep(Duration::from_secs(200)).await;
+            while sample.read_back(&store).await.is_err() {}
+            assert!(!world.bucket("b").faults().is_empty());
+        });
+    }
+}
+
+#[test]
+fn corrupt_local_segment_leaves_nothing_in_the_store() {
+    run(1, |world, rt| async move {
+        let store = open(&rt, (BUCKET, &[]), "c").await.unwrap();
+        for mut sample in [Sample::new(3), Sample::new(90)] {
+            let mut batches = sample.batches.to_vec();
+            *batches.last_mut().unwrap() ^= 1;
+            sample.batches = batches.into();
+            assert!(matches!(sample.upload(&store).await, Err(RemoteError::LocalCorrupt(_))));
+            assert_eq!((world.bucket("b").objects().len(), world.bucket("b").open_uploads()), (1, 0));
+        }
+    });
+}
+
+#[test]
+fn damage_of_any_object_is_an_error_with_its_name() {
+    run(1, |world, rt| async move {
+        let (mut sample, bucket) = (Sample::new(3), world.bucket("b"));
+        sample.upload(&open(&rt, (BUCKET, &[]), "c").await.unwrap()).await.unwrap();
+        for (name, intact) in bucket.objects().into_iter().filter(|(name, _)| name.starts_with("p/t-")) {
+            let (key, mut flipped) = (ObjectKey::new(&name).unwrap(), intact.to_vec());
+            flipped[3] ^= 1;
+            for content in [None, Some(flipped.into()), Some(intact.slice(..5))] {
+                bucket.set_object(&key, content);
+                let store = open(&rt, (BUCKET, &[]), "c").await.unwrap();
+                let error = store
+                    .read(&partition(), sample.piece(sample.segment.start.plus(1)), 1)
+                    .await
+                    .unwrap_err();
+                assert!(error.to_string().contains(&name), "{name}: {error}");
+            }
+            bucket.set_object(&key, Some(intact));
+        }
+    });
+}
+
+#[test]
+fn sequential_reader_needs_one_request_for_each_chunk() {
+    run(1, |world, rt| async move {
+        let (store, mut sample) = (open(&rt, (BUCKET, &[]), "c").await.unwrap(), Sample::new(200));
+        sample.upload(&store).await.unwrap();
+        let before = world.bucket("b").requests("get");
+        for _ in 0..2 {
+            sample.read_back(&store).await.unwrap();
+            let chunks = sample.batches.len().div_ceil(CHUNK_BYTES) as u64;
+            assert_eq!(
+                world.bucket("b").requests("get") - before,
+                chunks + 2,
+                "with the manifest and an index"
+            );
+        }
+    });
+}

@@ -1,0 +1,137 @@
+//! Tests tiered storage with a stock client: on a directory, on an S3 server, and after Apache Kafka.
+
+use std::ops::Range;
+use std::path::Path;
+use std::process::Command;
+use tidemark_tests::{
+    Broker, Peer, S3Server, binary, directory, fetch_jars, python, root, run, script, wait_until,
+};
+
+const TIERED: &str = "-c remote.storage.enable=true -c local.retention.bytes=1 -c segment.bytes=1048576 \
+                      -c file.delete.delay.ms=0";
+
+fn client(address: &str, command: &str) -> String {
+    run(Command::new(binary()).args(command.split_whitespace()).args(["-b", address]), b"")
+        .expect(command)
+        .text()
+}
+
+/// Five transactions fill a segment.
+fn load(action: &str, address: &str, transactions: Range<u32>) -> Option<()> {
+    let [from, to] = [transactions.start, transactions.end].map(|number| number.to_string());
+    script(&python()?, "tiered_load.py", &[action, address, "t", &from, &to]).expect(action);
+    Some(())
+}
+
+fn names(directory: &Path) -> Vec<String> {
+    let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
+    entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
+}
+
+fn wait_until_offloaded(data: &Path) {
+    let segments = || names(&data.join("t-0")).into_iter().filter(|name| name.ends_with(".log")).count();
+    wait_until("the local segments are deleted", || (1..=2).contains(&segments()));
+}
+
+fn references(settings: &[String]) -> Vec<&str> {
+    settings.iter().map(String::as_str).collect()
+}
+
+fn use_directory() -> Option<()> {
+    let mut broker = Broker::start_own(&["remote.log.manager.task.interval.ms=300"])?;
+    let (address, store) = (broker.address(), broker.data().join("tiered_storage"));
+    assert!(!store.exists());
+    client(&address, &format!("topics create t -p 1 {TIERED}"));
+    load("write", &address, 0..30)?;
+    wait_until_offloaded(&broker.data());
+    broker.kill();
+    broker.restart();
+    load("read", &address, 0..30)?;
+
+    broker.stop();
+    let verified =
+        run(Command::new(binary()).args(["log", "verify"]).arg(broker.data()), b"").expect("verify");
+    assert!(verified.text().contains("in tiered storage"), "{}", verified.text());
+    let other = Broker::start_own(&[&format!("tidemark.remote.storage.url=file://{}", store.display())])?;
+    wait_until("the second cluster is refused", || other.output().contains("belongs to the cluster"));
+
+    broker.restart();
+    client(&address, "topics delete t");
+    wait_until("the objects are deleted", || names(&store).iter().all(|name| !name.starts_with("t-")));
+    Some(())
+}
+
+#[test]
+fn default_directory_has_the_old_records_until_the_topic_is_deleted() {
+    let _ = use_directory();
+}
+
+fn use_s3() -> Option<()> {
+    let mut server = S3Server::start()?;
+    let mut settings = server.settings();
+    settings.push("rlmm.config.remote.log.metadata.topic.num.partitions=3".to_owned());
+    settings.push("transaction.state.log.num.partitions=3".to_owned());
+    let mut nodes = Broker::start_cluster(3, &references(&settings))?;
+    let address = Vec::from_iter(nodes.iter().map(Broker::address)).join(",");
+    client(&address, &format!("topics create t -p 1 -r 3 {TIERED}"));
+    for (round, node) in (0..).zip(&mut nodes) {
+        load("write", &address, round * 20..round * 20 + 20)?;
+        node.kill();
+        if S3Server::is_real() {
+            server.restart();
+        }
+        node.restart();
+    }
+    nodes.iter().for_each(|node| wait_until_offloaded(&node.data()));
+    nodes[2].stop();
+    std::fs::remove_dir_all(nodes[2].data().join("t-0")).unwrap();
+    nodes[2].restart();
+    wait_until("the replica skips ahead", || nodes[2].output().contains("after its remote segments"));
+    load("read", &address, 0..60)?;
+    assert!(nodes.iter().all(|node| !node.output().contains("dummy-secret")));
+    Some(())
+}
+
+#[test]
+fn serial_cluster_on_s3_survives_kills_and_a_lost_replica() {
+    let _lock = crate::serial::lock();
+    let _ = use_s3();
+}
+
+fn take_over() -> Option<()> {
+    let (store, jars) = (directory(), root().join("target/kafka-tiered"));
+    assert!(fetch_jars(&root().join("tests/kafka-tools/tiered"), &jars), "Maven is missing");
+    let settings = [
+        "remote.log.storage.system.enable=true".to_owned(),
+        format!("remote.log.storage.manager.class.path={}/libs/*", jars.display()),
+        "remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage"
+            .into(),
+        format!("rsm.config.dir={}", store.path().display()),
+        "remote.log.metadata.manager.listener.name=PLAINTEXT".into(),
+        "rlmm.config.remote.log.metadata.topic.replication.factor=1".into(),
+        "rlmm.config.remote.log.metadata.topic.min.isr=1".into(),
+        "rlmm.config.remote.log.metadata.topic.num.partitions=7".into(),
+        "remote.log.manager.task.interval.ms=300".into(),
+        "log.retention.check.interval.ms=300".into(),
+        "log.initial.task.delay.ms=0".into(),
+        "transaction.state.log.num.partitions=1".into(),
+        "transaction.state.log.replication.factor=1".into(),
+        "transaction.state.log.min.isr=1".into(),
+    ];
+    let peer = Peer::start_configured(&[], &references(&settings))?;
+    let address = peer.address();
+    client(&address, &format!("topics create t -p 1 {TIERED}"));
+    load("write", &address, 0..23)?;
+    wait_until_offloaded(&peer.data());
+    let broker = peer.replace_configured(true, &references(&settings));
+    load("read", &address, 0..23)?;
+    load("write", &address, 23..45)?;
+    wait_until_offloaded(&broker.data());
+    load("read", &address, 0..45)
+}
+
+#[test]
+fn serial_serves_the_remote_segments_of_kafka_beside_its_own() {
+    let _lock = crate::serial::lock();
+    let _ = take_over();
+}
