@@ -22,7 +22,7 @@ pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
         Phase::Check(Round::Healing) => {
             run.configure_balancer(true, None).await?;
             run.wait_for_balance().await;
-            let broker = run.brokers[0].id;
+            let broker = run.scenario.broker_ids()[0];
             run.configure_balancer(false, Some(broker)).await?;
             run.wait_for(MAINTENANCE, || run.assignments()?.needless_leadership(BrokerId(broker))).await;
             run.configure_balancer(false, None).await?;

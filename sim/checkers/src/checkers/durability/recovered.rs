@@ -55,6 +55,8 @@ pub struct InconsistentFile {
 pub struct Recovered {
     /// Each log's start and end offsets on disk. With several disks, they follow the open log.
     expected: BTreeMap<(BrokerId, PartitionKey), (Offset, LogEnd)>,
+    /// The offsets of the open logs' truncations. Each may have been a reset to a new start offset.
+    truncations: BTreeMap<(BrokerId, PartitionKey), BTreeSet<Offset>>,
     /// Brokers whose disks have ignored fsyncs.
     lying_disks: BTreeSet<BrokerId>,
     /// Those of them whose directories are offline.
@@ -81,6 +83,7 @@ impl Checker for Recovered {
             Seen::Replayed { broker, logs, .. } => {
                 self.expected.retain(|(id, _), _| id != broker);
                 self.offline.retain(|(id, _)| id != broker);
+                self.truncations.retain(|(id, _), _| id != broker);
                 self.expected.extend(logs.iter().map(|(key, log)| ((*broker, *key), (log.start, log.end))));
             }
             Seen::Event { broker, event: Event::Recovered { partition, start, end, clean, .. } } => {
@@ -92,6 +95,8 @@ impl Checker for Recovered {
                     true => self.expected.insert(replica, (*start, *end)),
                     false => self.expected.remove(&replica),
                 };
+                let was_reset = self.truncations.remove(&replica).is_some_and(|all| all.contains(start));
+                let stored = stored.map(|(from, to)| (if was_reset { from.max(*start) } else { from }, to));
                 let Some(expected) = stored.filter(|_| !self.offline.remove(&replica)).or(new) else {
                     return;
                 };
@@ -139,6 +144,9 @@ impl Recovered {
             return;
         };
         let Some((start, end)) = self.expected.get_mut(&(broker, *partition)) else { return };
+        if let Event::Truncated { end: to, .. } = event {
+            self.truncations.entry((broker, *partition)).or_default().insert(to.0);
+        }
         match *event {
             Event::Trimmed { start: to, .. } => (*start, *end) = (to, LogEnd(end.0.max(to))),
             // A follower also reports a truncation when it replaces its log with an empty one.

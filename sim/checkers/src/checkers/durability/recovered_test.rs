@@ -3,6 +3,7 @@
 use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, recovered};
 use crate::checkers::{InconsistentFile, Metadata, Replayed, Seen};
 use model::{LogEnd, Offset};
+use runtime::internal::Event;
 use std::collections::BTreeMap;
 
 fn disk(start: i64, end: i64) -> HistoryBuilder {
@@ -32,6 +33,16 @@ fn recovery_differing_from_disk_is_reported() {
     disk(0, 7).event(recovered(0, 6)).assert_violations(&["recovered"]);
     disk(0, 7).event(recovered(0, 8)).assert_violations(&["recovered"]);
     disk(0, 7).event(recovered(1, 7)).assert_violations(&["recovered"]);
+}
+
+#[test]
+fn moved_log_may_start_where_a_truncation_can_have_reset_it() {
+    for (start, expected) in [(0, &[][..]), (7, &[]), (5, &["recovered"])] {
+        let history =
+            disk(0, 7).under(|run| run.settings.log_dirs = 3.try_into().unwrap()).event(recovered(0, 7));
+        let history = history.event(Event::Truncated { partition: T0, end: LogEnd(Offset(7)) });
+        history.event(recovered(start, 7)).assert_violations(expected);
+    }
 }
 
 #[test]
