@@ -66,6 +66,18 @@ impl Damage {
         }
     }
 
+    /// `absent` has the offsets from the log start offset up to the first segment.
+    fn at_segment_base(self, segments: &[(Offset, u64)], absent: std::ops::Range<Offset>) -> Damage {
+        match self {
+            // The first segments are lost, so the remaining ones are no prefix.
+            Damage::Segment(at) if absent.contains(&at) => Damage::Start,
+            Damage::Segment(at) => {
+                Damage::Segment(segments.iter().rfind(|it| it.0 <= at).map_or(at, |it| it.0))
+            }
+            other => other,
+        }
+    }
+
     /// The damage to assume if a repair of this one has not been enough.
     pub fn widened(self) -> Option<Damage> {
         match self {
@@ -157,14 +169,7 @@ impl ValidPrefix {
         let lost = first_lost(&list, &defects, damage);
         segments.retain(|(base, _)| lost.is_none_or(|lost| *base < lost));
         let epochs = LeaderEpochCache::default();
-        let damage = match damage {
-            // The first segments are lost, so the remaining ones are no prefix.
-            Damage::Segment(at) if (recovery.log_start..start).contains(&at) => Damage::Start,
-            Damage::Segment(at) => {
-                Damage::Segment(segments.iter().rfind(|it| it.0 <= at).map_or(at, |it| it.0))
-            }
-            other => other,
-        };
+        let damage = damage.at_segment_base(&segments, recovery.log_start..start);
         let is_tiered =
             recovery.log_start < start && listing.iter().any(|it| it.name == crate::tiered::MARKER);
         let copied_bytes = segments.first().filter(|it| is_tiered && it.0 == start).map_or(0, |it| it.1);

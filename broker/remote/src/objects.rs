@@ -74,7 +74,7 @@ impl<'a, R: Runtime> OpenSegment<'a, R> {
         kind: IndexKind,
         decode: impl FnOnce(Bytes) -> Option<T>,
     ) -> Result<T, RemoteError> {
-        let place = self.manifest.as_ref().map(|manifest| manifest.index(kind));
+        let place = self.manifest.as_ref().map(|manifest| manifest.index_range(kind));
         let object = place.map_or(Object::Index(kind), |_| Object::Indexes);
         let check = place.and_then(|it| it.checksum).map_or(Check::ReadTwice, Check::Checksum);
         let bytes = match place.map(|it| it.range.clone()) {

@@ -170,7 +170,7 @@ impl Manifest {
         Ok(Manifest { chunk_checksums: checksums.map(|it| it.chunk_crc32c), indexes })
     }
 
-    pub fn index(&self, kind: IndexKind) -> &IndexRange {
+    pub fn index_range(&self, kind: IndexKind) -> &IndexRange {
         &self.indexes[kind as usize]
     }
 }

@@ -16,8 +16,11 @@ fn own() -> (Bytes, RemoteSegment) {
 fn own_manifest_has_the_place_and_the_checksum_of_each_index() {
     let (bytes, segment) = own();
     let manifest = Manifest::decode(&bytes, &segment).unwrap();
-    assert_eq!(IndexKind::ALL.map(|kind| manifest.index(kind).range.clone()), [0..0, 0..2, 2..5, 5..6, 0..0]);
-    assert_eq!(manifest.index(IndexKind::ProducerSnapshot).checksum, Some(crc32c(b"ccc")));
+    assert_eq!(
+        IndexKind::ALL.map(|kind| manifest.index_range(kind).range.clone()),
+        [0..0, 0..2, 2..5, 5..6, 0..0]
+    );
+    assert_eq!(manifest.index_range(IndexKind::ProducerSnapshot).checksum, Some(crc32c(b"ccc")));
     assert_eq!(manifest.chunk_checksums, Some(vec![5]));
 }
 

@@ -28,7 +28,7 @@ async fn step(tiered: &mut Tiered, random: u64) {
     match random % 8 {
         0..=2 => tiered.write(1).await,
         3..=5 => tiered.write_in_transaction((random / 8 % 3) as usize).await,
-        _ => drop(tiered.end_transaction(random / 8 % 2 == 0).await),
+        _ => drop(tiered.end_transaction((random / 8).is_multiple_of(2)).await),
     }
 }
 
