@@ -15,6 +15,7 @@ use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
 use protocol::messages::create_topics::CreatableReplicaAssignment;
+use protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
 use records::batch::BatchBuilder;
 
 /// Latency between the brokers. A producer gets several responses in that time.
@@ -109,15 +110,28 @@ fn move_that_keeps_the_leader_delays_no_request() {
 /// The fetch that begins a session must not wait, or the follower cannot add the second partition.
 #[test]
 fn follower_of_a_new_leader_fetches_its_second_partition_at_once() {
-    run(0, &[], |fixture| async move {
+    (0..6).for_each(moves_two_partitions_to_a_new_leader);
+}
+
+fn moves_two_partitions_to_a_new_leader(seed: u64) {
+    run(seed, &[], |fixture| async move {
         fixture.in_sync(3).await;
         let leader = (fixture.leader().await.0 + 1) % 3;
+        let [new, old] = [leader, (leader + 1) % 3].map(|node| node as i32 + 1);
         for name in ["first", "second"] {
             let mut request = admin_requests::create(name, -1, -1, &[MIN_2]);
-            let broker_ids = Vec::from_iter([leader, (leader + 1) % 3].map(|node| node as i32 + 1));
             request.topics[0].assignments =
-                vec![CreatableReplicaAssignment { partition_index: 0, broker_ids }];
+                vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![old, new] }];
             assert_eq!(fixture.call(0, CREATE, &request).await.topics[0].error_code, 0);
+            let partitions =
+                vec![ReassignablePartition { partition_index: 0, replicas: Some(vec![new, old]) }];
+            let topics = vec![ReassignableTopic { name: name.into(), partitions }];
+            fixture.call(0, 0, &AlterPartitionReassignmentsRequest { topics, ..Default::default() }).await;
+        }
+        fixture.seconds(2).await;
+        for name in ["first", "second"] {
+            let topic_partitions = Some(vec![TopicPartitions { topic: name.into(), partitions: vec![0] }]);
+            fixture.call(0, 2, &ElectLeadersRequest { topic_partitions, ..Default::default() }).await;
             fixture.world.sleep(Duration::from_millis(100)).await;
         }
         let (second, began) = (single::Topic { name: "second".into(), ..topic() }, fixture.client.now());
