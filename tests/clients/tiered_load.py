@@ -8,7 +8,13 @@ Each transaction from FROM up to TO has ten records of 20 kB. Every third one is
 import sys
 import time
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import (
+    Consumer,
+    KafkaError,
+    KafkaException,
+    Producer,
+    TopicPartition,
+)
 
 RECORDS = 10
 TIMEOUT_SECONDS = 180

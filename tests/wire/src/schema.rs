@@ -62,7 +62,7 @@ pub fn load(folder: &str) -> BTreeMap<String, Schema> {
 
 /// The schemas of all declared messages. Names are unique across folders.
 pub fn load_all() -> BTreeMap<String, Schema> {
-    ["clients", "metadata", "groups", "consumer-groups", "streams-groups", "share"]
+    ["clients", "metadata", "groups", "consumer-groups", "streams-groups", "share", "storage"]
         .into_iter()
         .flat_map(load)
         .collect()
