@@ -25,6 +25,8 @@ const THREAD_COUNTS: &[&str] = &[
     "num.replica.fetchers",
 ];
 
+const REMOTE_WAIT: &str = "remote.fetch.max.wait.ms";
+
 const APPEND: i64 = 2;
 const SUBTRACT: i64 = 3;
 
@@ -44,7 +46,8 @@ pub const KNOWN: &[Known] = &[
     }),
     response("own-configs", |d| {
         let is_own = |name: &str| {
-            name.starts_with("tidemark.") || name == "share.coordinator.state.topic.prune.interval.ms"
+            ["tidemark.", "rlmm.config.", "rsm.config."].iter().any(|prefix| name.starts_with(prefix))
+                || name == "share.coordinator.state.topic.prune.interval.ms"
         };
         d.field() == "Configs" && d.kafka.is_null() && d.config().is_some_and(is_own)
     }),
@@ -64,6 +67,10 @@ pub const KNOWN: &[Known] = &[
         d.field() == "ReadOnly" && *d.tidemark == true && d.config().is_some_and(is_of_listeners)
     }),
     state("fixed-listeners", |d| d.tidemark == "INVALID_REQUEST" && broker_configs(d).any(is_of_listeners)),
+    response("static-remote-wait", |d| d.field() == "ReadOnly" && d.config() == Some(REMOTE_WAIT)),
+    state("static-remote-wait", |d| {
+        d.tidemark == "INVALID_REQUEST" && broker_configs(d).any(|it| it == REMOTE_WAIT)
+    }),
     state("thread-counts", |d| {
         d.kafka == "INVALID_REQUEST" && broker_configs(d).any(|name| THREAD_COUNTS.contains(&name))
     }),
