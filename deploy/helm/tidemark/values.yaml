@@ -33,6 +33,18 @@ storage:
   # and className default to those above. For example: [{name: b}, {name: c, size: 100Gi}]
   extraVolumes: []
 
+# The object store of tiered topics.
+tieredStorage:
+  # s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX. Each cluster needs its own prefix.
+  url: ""
+  # The URL of the server, if it is not the provider's own.
+  endpoint: ""
+  # The region of an S3 bucket.
+  region: ""
+  # An existing secret whose keys are the provider's environment variables, such as AWS_ACCESS_KEY_ID and
+  # AWS_SECRET_ACCESS_KEY. If empty, the pods use the platform's credentials: see serviceAccountAnnotations.
+  secretName: ""
+
 tls:
   enabled: false
   # A secret with the keys ca.crt and tls-combined.pem (the private key and the certificate chain). The
@@ -116,6 +128,9 @@ podSecurityContext: {}
 containerSecurityContext: {}
 
 serviceAccountName: ""
+# Instead of serviceAccountName: the chart creates a service account with these annotations. For example:
+# eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/tidemark
+serviceAccountAnnotations: {}
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}

@@ -16,7 +16,7 @@ objects, so they also see what an older chart or kubectl has written.
   "isRunning" (gt (add (dig "spec" "replicas" 1 .) (dig "status" "replicas" 0 .)) 0)
   "before" (dig "data" "server.properties" $new $files | include "tidemark.parseProperties" | fromJson)
   "after" (include "tidemark.parseProperties" $new | fromJson) -}}
-{{- range list "Identity" "Protocols" "NodeSettings" "Secrets" "ScaleDown" "User" "Volumes" "UnreadyPods" -}}
+{{- range list "Identity" "Protocols" "NodeSettings" "Secrets" "Store" "ScaleDown" "User" "Volumes" "UnreadyPods" -}}
 {{- include (print "tidemark.check" .) $context -}}
 {{- end -}}
 {{- with $context.problems }}{{ fail (print "unsafe upgrade:\n- " (join "\n- " .)) }}{{ end -}}
@@ -95,6 +95,13 @@ objects, so they also see what an older chart or kubectl has written.
 {{- end -}}
 {{- if and $changed (not $isReported) -}}
 {{- include "tidemark.rejectUnconfirmed" (list . "nodeSettings" (printf "Nodes can lock each other out if these settings change: %s." (join "; " $changed))) -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "tidemark.checkStore" -}}
+{{- $url := get .before "tidemark.remote.storage.url" -}}
+{{- if and $url (ne $url (get .after "tidemark.remote.storage.url")) -}}
+{{- include "tidemark.rejectUnconfirmed" (list . "tieredStorage" (printf "tieredStorage.url must stay %s, unless the new store has all of its objects or no topic is tiered." $url)) -}}
 {{- end -}}
 {{- end -}}
 

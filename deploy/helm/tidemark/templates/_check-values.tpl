@@ -76,6 +76,21 @@
 {{- end -}}
 {{- end -}}
 
+{{- with .Values.tieredStorage -}}
+{{- if and (or .endpoint .region .secretName) (not (get $settings "tidemark.remote.storage.url")) -}}
+{{- fail "tieredStorage needs its url" -}}
+{{- end -}}
+{{- end -}}
+{{- /* A value that begins with $ refers to a config provider. */ -}}
+{{- range $name, $secret := dict "access.key.id" `^[^$]` "secret.access.key" `^[^$]` "options" `(?i)(secret|key|token|sas|password)[^= ]*=[^$]` -}}
+{{- if regexMatch $secret (get $settings (print "tidemark.remote.storage." $name)) -}}
+{{- fail (printf "settings would put the secret in tidemark.remote.storage.%s into a ConfigMap: use tieredStorage.secretName" $name) -}}
+{{- end -}}
+{{- end -}}
+{{- if and .Values.serviceAccountName .Values.serviceAccountAnnotations -}}
+{{- fail "set serviceAccountName or serviceAccountAnnotations, not both: the chart does not change your service account" -}}
+{{- end -}}
+
 {{- if and .Values.serviceMonitor.enabled .Values.sasl.enabled (not .Values.serviceMonitor.secretName) -}}
 {{- fail "with SASL, /metrics needs a login: set serviceMonitor.secretName" -}}
 {{- end -}}

@@ -53,6 +53,7 @@ adds the defaults that an older chart lacks, unless they are empty.
   "networkPolicy" (dict "enabled" true)
   "serviceMonitor" (dict "interval" "30s")
   "confirm" dict
+  "tieredStorage" dict
   "settings" dict -}}
 {{- range $name, $value := $defaults -}}
 {{- if not (hasKey $.Values $name) }}{{ $_ := set $.Values $name $value }}{{ end -}}
@@ -76,7 +77,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 
 {{- define "tidemark.serviceAccount" -}}
 {{- if .Values.serviceAccountName }}{{ .Values.serviceAccountName }}
-{{- else if and .Values.racks.enabled .Values.racks.lookupImage }}{{ include "tidemark.name" . }}{{ end -}}
+{{- else if or .Values.serviceAccountAnnotations (and .Values.racks.enabled .Values.racks.lookupImage) }}{{ include "tidemark.name" . }}{{ end -}}
 {{- end -}}
 
 {{- define "tidemark.podSecurityContext" -}}

@@ -16,6 +16,11 @@ listener.security.protocol.map=CLIENT:{{ $protocol }},INTERNAL:{{ $protocol }},C
 default.replication.factor={{ $factor }}
 min.insync.replicas={{ max 1 (min $chosenFactor (sub $factor 1)) }}
 tidemark.http.allowed.hosts={{ include "tidemark.serviceNames" . }}{{ if $external }}{{ with include "tidemark.bootstrapHost" . }},{{ . }}{{ end }}{{ end }}
+{{- range $name := list "url" "endpoint" "region" }}
+{{- with get $.Values.tieredStorage $name }}
+tidemark.remote.storage.{{ $name }}={{ . }}
+{{- end }}
+{{- end }}
 {{- if .Values.tls.enabled }}
 ssl.keystore.location=/etc/tidemark/tls/tls-combined.pem
 ssl.truststore.location=/etc/tidemark/tls/ca.crt

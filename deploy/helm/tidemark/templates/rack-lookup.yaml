@@ -1,15 +1,6 @@
 {{- include "tidemark.addDefaults" . }}
 {{- if and .Values.racks.enabled .Values.racks.lookupImage }}
 {{- $role := printf "%s:%s:get-nodes" .Release.Namespace (include "tidemark.name" .) }}
-{{- if not .Values.serviceAccountName }}
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ include "tidemark.serviceAccount" . }}
-  labels: {{- include "tidemark.labels" . | nindent 4 }}
-automountServiceAccountToken: false
-{{- end }}
----
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -142,7 +142,11 @@ spec:
         {{- end }}
         {{- end }}
         {{- with .Values.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
-      {{- with .Values.extraEnvFrom }}
+      {{- $sources := .Values.extraEnvFrom | default list }}
+      {{- with .Values.tieredStorage.secretName }}
+      {{- $sources = append $sources (dict "secretRef" (dict "name" .)) }}
+      {{- end }}
+      {{- with $sources }}
       envFrom: {{ toJson . }}
       {{- end }}
       ports:
