@@ -44,10 +44,7 @@ class Upgrades(unittest.TestCase):
         cls.secure = render(*SECURE)
 
     def assert_rejected(self, message, installed, *values):
-        with (
-            self.subTest(values),
-            self.assertRaisesRegex(AssertionError, f"exited with 1(?s:.*){message}"),
-        ):
+        with self.subTest(values), self.assertRaisesRegex(AssertionError, f"exited with 1(?s:.*){message}"):
             render_upgrade(installed, *values)
 
     def test_changes_that_split_the_cluster_are_rejected(self):
@@ -61,58 +58,32 @@ class Upgrades(unittest.TestCase):
                 ("sasl.enabled=true", "stopped=true"),
                 ("clusterDomain=other", "stopped=true"),
                 ("replicas=4", "confirm.scaleDown=1"),
-                (
-                    r"settings.controller\.quorum\.voters=0@other:9094",
-                    "confirm.nodeSettings=1",
-                ),
+                (r"settings.controller\.quorum\.voters=0@other:9094", "confirm.nodeSettings=1"),
                 ("userId=2000", "confirm.userId=1"),
             ]:
                 self.assert_rejected(message, installed, "replicas=5", value)
 
     def test_change_of_the_volumes_is_rejected_with_the_steps(self):
         volume = "storage.extraVolumes[0].name=b"
-        self.assert_rejected(
-            "delete statefulset tidemark --cascade=orphan", self.plain, volume
-        )
+        self.assert_rejected("delete statefulset tidemark --cascade=orphan", self.plain, volume)
         self.assert_rejected("Move all replicas off", render(volume))
-        self.assertIn(
-            ("StatefulSet", "tidemark"), render_upgrade(render(volume), volume)
-        )
+        self.assertIn(("StatefulSet", "tidemark"), render_upgrade(render(volume), volume))
 
     def test_store_may_be_added_and_changes_only_with_a_confirmation(self):
-        one, two = (
-            "tieredStorage.url=s3://bucket/one",
-            "tieredStorage.url=s3://bucket/two",
-        )
+        one, two = "tieredStorage.url=s3://bucket/one", "tieredStorage.url=s3://bucket/two"
         installed = render_upgrade(self.plain, one)
         self.assert_rejected("confirm.tieredStorage=1", installed, two)
         self.assert_rejected("must stay s3://bucket/one", installed)
-        self.assertIn(
-            ("StatefulSet", "tidemark"),
-            render_upgrade(installed, two, "confirm.tieredStorage=1"),
-        )
+        self.assertIn(("StatefulSet", "tidemark"), render_upgrade(installed, two, "confirm.tieredStorage=1"))
 
     def test_upgrade_from_the_release_keeps_secrets_and_immutable_fields(self):
         values = [*SECURE, "storage.className=fast"]
         before = with_pods(render(*values, chart=RELEASED_CHART), True, True, True)
-        after = render_upgrade(
-            before,
-            *values,
-            *EXTERNAL,
-            "racks.enabled=true",
-            r"settings.num\.partitions=6",
-        )
+        after = render_upgrade(before, *values, *EXTERNAL, "racks.enabled=true", r"settings.num\.partitions=6")
         for name in ["tidemark-tls", "tidemark-sasl"]:
             self.assertEqual(secret(after, name), secret(before, name))
-        old, new = (
-            objects["StatefulSet", "tidemark"]["spec"] for objects in [before, after]
-        )
-        for field in [
-            "selector",
-            "serviceName",
-            "podManagementPolicy",
-            "volumeClaimTemplates",
-        ]:
+        old, new = (objects["StatefulSet", "tidemark"]["spec"] for objects in [before, after])
+        for field in ["selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates"]:
             self.assertEqual(new[field], old[field])
 
     def test_forgotten_values_do_not_turn_security_off(self):
@@ -124,63 +95,32 @@ class Upgrades(unittest.TestCase):
         self.assert_rejected("stopped=true", self.plain, *values, "stopped=true")
         self.assert_rejected("stopped=true", with_status(self.plain, 0, 1), *values)
         render_upgrade(with_status(self.plain, 0, 0), *values)
-        self.assert_rejected(
-            "controllers must stay", with_status(self.plain, 0, 0), "controllers=1"
-        )
+        self.assert_rejected("controllers must stay", with_status(self.plain, 0, 0), "controllers=1")
 
     def test_changes_that_lock_nodes_out_are_rejected(self):
-        self.assert_rejected(
-            "without User:node",
-            self.secure,
-            *SECURE,
-            r"settings.super\.users=User:admin",
-        )
-        render_upgrade(
-            self.secure, *SECURE, r"settings.super\.users=User:node;User:alice"
-        )
-        self.assert_rejected(
-            "authorizer.class.name",
-            self.plain,
-            r"settings.authorizer\.class\.name=Other",
-        )
+        self.assert_rejected("without User:node", self.secure, *SECURE, r"settings.super\.users=User:admin")
+        render_upgrade(self.secure, *SECURE, r"settings.super\.users=User:node;User:alice")
+        self.assert_rejected("authorizer.class.name", self.plain, r"settings.authorizer\.class\.name=Other")
         for feature in ["tls", "sasl"]:
             name = ("Secret", f"tidemark-{feature}")
-            self.assert_rejected(
-                "confirm.secrets=1", self.secure, *SECURE, f"{feature}.secretName=own"
-            )
-            render_upgrade(
-                {**self.secure, ("Secret", "own"): self.secure[name]},
-                *SECURE,
-                f"{feature}.secretName=own",
-            )
+            self.assert_rejected("confirm.secrets=1", self.secure, *SECURE, f"{feature}.secretName=own")
+            render_upgrade({**self.secure, ("Secret", "own"): self.secure[name]}, *SECURE, f"{feature}.secretName=own")
             deleted = {key: it for key, it in self.secure.items() if key != name}
             self.assert_rejected("confirm.secrets=1", deleted, *SECURE)
 
     def test_confirmation_applies_to_one_check_and_one_revision(self):
         render_upgrade(self.plain, OTHER_ID, "confirm.clusterId=1")
-        self.assert_rejected(
-            "clusterId must stay",
-            self.plain,
-            OTHER_ID,
-            "confirm.clusterId=2,confirm.userId=1",
-        )
+        self.assert_rejected("clusterId must stay", self.plain, OTHER_ID, "confirm.clusterId=2,confirm.userId=1")
 
     def test_scale_down_runs_the_drain_check(self):
         job = ("Job", "tidemark-drain-check")
         self.assertNotIn(job, render_upgrade(self.plain, "replicas=4"))
-        scaled_by_kubectl, stopped = (
-            with_status(self.plain, 4, 4),
-            render("replicas=4", "stopped=true"),
-        )
+        scaled_by_kubectl, stopped = with_status(self.plain, 4, 4), render("replicas=4", "stopped=true")
         for installed in [scaled_by_kubectl, stopped]:
             self.assertIn(job, render_upgrade(installed, "confirm.scaleDown=1"))
 
     def test_update_does_not_stop_a_ready_pod_while_another_is_unready(self):
-        self.assert_rejected(
-            "not ready: tidemark-0",
-            with_pods(self.plain, False, True, True),
-            "image.tag=new",
-        )
+        self.assert_rejected("not ready: tidemark-0", with_pods(self.plain, False, True, True), "image.tag=new")
         for readiness, value in [
             ((False, True, True), "replicas=4"),
             ((False, True, True), "image.tag=new,updateStrategy.type=OnDelete"),
@@ -192,27 +132,18 @@ class Upgrades(unittest.TestCase):
     def test_network_policy_does_not_override_a_stricter_one(self):
         def policy(labels):
             spec = {"podSelector": {"matchLabels": labels}, "policyTypes": ["Ingress"]}
-            return {
-                ("NetworkPolicy", "deny"): {"metadata": {"name": "deny"}, "spec": spec}
-            }
+            return {("NetworkPolicy", "deny"): {"metadata": {"name": "deny"}, "spec": spec}}
 
         self.assert_rejected("these policies reject: deny", policy({}))
-        render_upgrade(
-            policy({}), "networkPolicy.clients[0].podSelector.matchLabels.app=shop"
-        )
+        render_upgrade(policy({}), "networkPolicy.clients[0].podSelector.matchLabels.app=shop")
         render_upgrade(policy({"app": "other"}))
 
     def test_new_external_hosts_get_a_certificate_from_the_same_ca(self):
         before = render_upgrade(self.secure, *SECURE, *EXTERNAL)
         old = secret(before, "tidemark-external")
-        self.assertEqual(
-            secret(render_upgrade(before, *SECURE, *EXTERNAL), "tidemark-external"), old
-        )
+        self.assertEqual(secret(render_upgrade(before, *SECURE, *EXTERNAL), "tidemark-external"), old)
         after = render_upgrade(
-            before,
-            *SECURE,
-            "external.enabled=true",
-            "external.hosts={10.0.0.1,b.example,c.example}",
+            before, *SECURE, "external.enabled=true", "external.hosts={10.0.0.1,b.example,c.example}"
         )
         ca = Path(self.enterContext(tempfile.TemporaryDirectory())) / "ca.crt"
         ca.write_text(old["ca.crt"])
