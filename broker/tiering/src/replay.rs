@@ -21,6 +21,8 @@ pub struct RemoteSegments {
     longest: i64,
     /// The highest end of a finished copy whose deletion has started.
     pub(crate) deleted_end: Offset,
+    /// The number and the bytes of the finished copies.
+    finished: (u64, u64),
 }
 
 /// The reason why a record changes nothing. A former leader's late record is a normal cause.
@@ -65,8 +67,12 @@ impl RemoteLogs {
 
     /// It is empty for a partition that has never had a remote segment.
     pub fn of(&self, key: PartitionKey) -> &RemoteSegments {
-        static NONE: RemoteSegments =
-            RemoteSegments { segments: VecDeque::new(), longest: 0, deleted_end: Offset::ZERO };
+        static NONE: RemoteSegments = RemoteSegments {
+            segments: VecDeque::new(),
+            longest: 0,
+            deleted_end: Offset::ZERO,
+            finished: (0, 0),
+        };
         self.0.get(&key).map_or(&NONE, |(_, segments)| segments)
     }
 
@@ -86,6 +92,11 @@ impl RemoteSegments {
     /// All segments in any state, by start offset.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &RemoteSegment> {
         self.segments.iter()
+    }
+
+    /// The number and the bytes of the finished copies whose deletion has not started.
+    pub fn finished_totals(&self) -> (u64, u64) {
+        self.finished
     }
 
     /// A finished copy that ends here. A follower takes its epochs and producers, and fetches from its end.
@@ -144,6 +155,12 @@ impl RemoteSegments {
         if (segment.state, state) == (SegmentState::CopyFinished, SegmentState::DeleteStarted) {
             self.deleted_end = self.deleted_end.max(segment.end);
         }
+        let ((count, bytes), size) = (self.finished, u64::from(segment.bytes));
+        self.finished = match [segment.state, state].map(|it| it == SegmentState::CopyFinished) {
+            [false, true] => (count + 1, bytes + size),
+            [true, false] => (count - 1, bytes - size),
+            _ => (count, bytes),
+        };
         (segment.state, segment.custom) = (state, record.custom_metadata.as_deref().map(Box::from));
         if state == SegmentState::DeleteFinished {
             self.segments.remove(at);

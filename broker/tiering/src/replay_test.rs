@@ -16,6 +16,8 @@ fn repeated_records_are_harmless_and_no_state_goes_back() {
     for state in [CopyStarted, CopyFinished, DeleteStarted] {
         assert_eq!([change(&mut logs, &one, state), change(&mut logs, &one, state)], [Ok(()); 2]);
         assert_eq!(states(&logs), [state]);
+        let totals = if state == CopyFinished { (1, u64::from(one.bytes)) } else { (0, 0) };
+        assert_eq!(logs.of(partition().key).finished_totals(), totals);
     }
     for late in [CopyStarted, CopyFinished] {
         assert_eq!(

@@ -28,8 +28,12 @@ const SECTIONS: [(&str, &str); 9] = [
     ("Process", "process_"),
 ];
 
-/// The labels of the families that have no sample on a broker without TLS and dead letters.
-const UNSAMPLED: [(&str, &[&str]); 6] = [
+/// The labels of the families that have no sample on a broker without TLS, dead letters and tiered topics.
+const UNSAMPLED: [(&str, &[&str]); 10] = [
+    ("tidemark_remote_copy_lag_bytes", &["topic"]),
+    ("tidemark_remote_copy_lag_segments", &["topic"]),
+    ("tidemark_remote_log_segments", &["topic"]),
+    ("tidemark_remote_log_size_bytes", &["topic"]),
     ("tidemark_share_dead_letter_failures_total", &["group"]),
     ("tidemark_share_dead_letter_requests_total", &["group"]),
     ("tidemark_share_dead_letters_dropped_total", &["group"]),

@@ -1,5 +1,6 @@
-//! DescribeLogDirs (key 35) for no topics, which Tidemark answers with a further tagged field: the open logs
-//! that are corrupt. The field is omitted if there are none, and other brokers never send it.
+//! DescribeLogDirs (key 35) for no partitions, which Tidemark answers with further tagged fields: the open
+//! logs that are corrupt, and the state of tiered storage. An empty field is omitted, and other brokers never
+//! send one.
 
 use super::describe_log_dirs::{DescribableLogDirTopic, DescribeLogDirsResult};
 use super::pair;
@@ -21,11 +22,11 @@ pub mod obstacle {
 records::message! {
     /// The DescribeLogDirs request.
     pub struct DescribeCorruptLogsRequest("1-5", flexible "2+") {
-        /// Empty.
+        /// Empty, or tiered topics without partitions.
         topics: Vec<DescribableLogDirTopic>, "0+";
     }
 
-    /// The DescribeLogDirs response, with the further field.
+    /// The DescribeLogDirs response, with the further fields.
     pub struct DescribeCorruptLogsResponse("1-5", flexible "2+") {
         /// Quota throttle time, in milliseconds.
         throttle_time_ms: i32, "0+";
@@ -35,9 +36,35 @@ records::message! {
         results: Vec<DescribeLogDirsResult>, "0+";
         /// The open logs that are known to be corrupt.
         corrupt_logs: Vec<CorruptLog>, "2+", tag(10000, "2+"), ignorable;
+        /// The error with which the broker fails to use its object store, or else empty.
+        store_failure: String, "2+", tag(10001, "2+"), ignorable;
+        /// The tiered partitions of the requested topics that the broker leads.
+        tiered_logs: Vec<TieredLog>, "2+", tag(10002, "2+"), ignorable;
     }
 
-    /// One of those logs.
+    /// Both tiers of a partition. The last four fields are -1 until the leader knows its remote segments.
+    pub struct TieredLog {
+        /// Topic name.
+        topic: String, "0+";
+        /// Partition index.
+        partition_index: i32, "0+";
+        /// The first offset in either tier.
+        log_start_offset: i64, "0+";
+        /// The first offset on the leader's disk.
+        local_start_offset: i64, "0+";
+        /// The size of the leader's local segments.
+        local_bytes: i64, "0+";
+        /// The last offset that the store has; -1 if it has none.
+        last_tiered_offset: i64, "0+";
+        /// The size of the remote segments.
+        remote_bytes: i64, "0+";
+        /// The size of the closed segments that wait for their copy.
+        copy_lag_bytes: i64, "0+";
+        /// The number of those segments.
+        copy_lag_segments: i64, "0+";
+    }
+
+    /// A corrupt log.
     pub struct CorruptLog {
         /// Topic name.
         topic: String, "0+";

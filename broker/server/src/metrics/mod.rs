@@ -89,6 +89,7 @@ pub async fn page(
     groups::write_states(&mut text, context).await;
     transactions::write(&mut text, context).await;
     remote::write(&mut text, context);
+    remote::write_topics(&mut text, context).await;
     share::write(&mut text, context).await;
     registry::write(&mut text, context).await;
     write(&MetricsInputs { me, is_broker, controller, image, given, logs, groups, ends, metrics_snapshot })

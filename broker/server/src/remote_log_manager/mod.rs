@@ -14,7 +14,7 @@ mod schedule;
 mod skip;
 
 use crate::context::Context;
-use crate::remote_tier::{METADATA_TOPIC, MovedFetch, Pace, RemoteTier};
+use crate::remote_tier::{METADATA_TOPIC, MovedFetch, Operation, Pace, RemoteTier};
 use crate::shard::messages::Message;
 use crate::shard::tiered::{LogSummary, TierChange, TierRequest, TieredLog};
 use crate::storage::tiered_topics;
@@ -140,9 +140,18 @@ impl<R: Runtime> Manager<R> {
             match RemoteStore::open(&self.rt, (&url, options), cluster.clone(), settings).await {
                 Ok(store) => {
                     info!(%url, "opened the object store");
+                    self.tier.stats.failures.clear(Operation::Open);
                     return drop(self.tier.store.set(store));
                 }
-                Err(error) => error!(%error, "cannot open the object store; will retry"),
+                Err(error) => {
+                    error!(%error, "cannot open the object store; will retry");
+                    self.tier.stats.failures.record(
+                        Operation::Open,
+                        "open the object store",
+                        &error,
+                        self.rt.now(),
+                    );
+                }
             }
             self.rt.sleep_until(self.rt.now() + backoff).await;
             backoff = (backoff * 2).min(OPEN_BACKOFF_MAX);
@@ -227,9 +236,13 @@ impl<R: Runtime> Manager<R> {
         };
         let next = result.as_ref().ok().copied();
         let failures = self.schedule.with(|schedule| schedule.ended(job, key, next, self.rt.now()));
-        let Err(error) = result else { return };
+        let operation = Operation::Job(job as u8, key);
+        let Err(error) = result else { return self.tier.stats.failures.clear(operation) };
         self.tier.stats.failed_jobs.add(1);
         let quiet_failures = if matches!(error, JobError::Cluster(_)) { 4 } else { 0 };
+        if failures > quiet_failures {
+            self.tier.stats.failures.record(operation, job.purpose(), &error, self.rt.now());
+        }
         if failures > quiet_failures && failures.is_power_of_two() {
             let topic =
                 self.context.image().topic(key.topic).map(|topic| topic.name.clone()).unwrap_or_default();

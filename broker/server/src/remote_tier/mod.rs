@@ -2,10 +2,13 @@
 //! store, fills the catalog, and copies and deletes segments.
 
 mod catalog;
+mod failures;
 mod pace;
 mod reads;
+pub(crate) mod usage;
 
 pub(crate) use catalog::{Catalog, METADATA_TOPIC};
+pub(crate) use failures::{Failures, Operation};
 pub(crate) use pace::Pace;
 
 use bytes::Bytes;
@@ -63,6 +66,7 @@ pub struct RemoteStats {
     pub fetched_bytes: Counter,
     pub failed_reads: Counter,
     pub failed_jobs: Counter,
+    pub(crate) failures: Failures,
 }
 
 /// A [`RemoteTier`] for code that is not generic. An error is retriable, and the broker logs its cause.
@@ -89,6 +93,9 @@ pub trait RemoteReads: Send + Sync {
     fn offset_moved(&self, key: PartitionKey, fetch: MovedFetch);
 
     fn stats(&self) -> &RemoteStats;
+
+    /// The remote segments of a log, once the catalog knows them.
+    fn usage(&self, log: &ReplicaView) -> Option<usage::RemoteUsage>;
 }
 
 /// The state that the reads share with the manager.

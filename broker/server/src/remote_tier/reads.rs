@@ -1,6 +1,7 @@
 //! Serves fetches and offset lookups from the store, each within a time limit.
 
-use super::{MovedFetch, Pending, RemoteFetch, RemoteReads, RemoteStats, RemoteTier, ReplicaView};
+use super::usage::RemoteUsage;
+use super::{MovedFetch, Operation, Pending, RemoteFetch, RemoteReads, RemoteStats, RemoteTier, ReplicaView};
 use model::time::Duration;
 use model::{Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
@@ -86,6 +87,11 @@ impl<R: Runtime> RemoteReads for RemoteTier<R> {
     fn stats(&self) -> &RemoteStats {
         &self.stats
     }
+
+    fn usage(&self, log: &ReplicaView) -> Option<RemoteUsage> {
+        let is_known = self.catalog.with(|catalog| catalog.knows(log.partition.key));
+        is_known.then(|| self.with_tiers(log, RemoteUsage::of))
+    }
 }
 
 impl<R: Runtime> RemoteTier<R> {
@@ -112,6 +118,7 @@ impl<R: Runtime> RemoteTier<R> {
         Some(result.map_err(|error| {
             self.stats.failed_reads.add(1);
             let now = self.rt.now();
+            self.stats.failures.record(Operation::Read, "read from tiered storage", &error, now);
             if self.next_warning.with(|next| (now >= *next).then(|| *next = now + WARNING_INTERVAL)).is_some() {
                 error!(topic = %log.partition.name, partition = %log.partition.key.index, %error, "cannot read from tiered storage");
             }

@@ -123,7 +123,7 @@ impl Message {
             },
             Message::Tiered(request) => match **request {
                 TierRequest::Change(partition, ..) => Some(partition),
-                TierRequest::List(..) | TierRequest::Describe(..) => None,
+                TierRequest::List(..) | TierRequest::Measure(..) | TierRequest::Describe(..) => None,
             },
             Message::Scrub(request) => match **request {
                 super::scrub::ScrubRequest::Step { partition, .. } => Some(partition),

@@ -9,9 +9,12 @@
 //! * A log's offset lag is the distance from its end to the high watermark that this broker knows. A future
 //!   replica's lag is the distance to the end of its original.
 //! * The response to an empty topic list also has the corrupt logs, in a tagged field.
+//! * The response to a request without partitions also has the object store's failure, and both tiers of the
+//!   named topics, in tagged fields.
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
+use crate::remote_tier::usage::{self, TierUsage};
 use crate::shard::messages::LogStats;
 use crate::shard::repair::plan::Obstacle;
 use crate::storage::disk_state::Sample;
@@ -22,7 +25,9 @@ use controller::features::{METADATA_VERSION, METADATA_VERSION_4_3};
 use model::time::Duration;
 use model::{PartitionIndex, PartitionKey};
 use protocol::ErrorCode;
-use protocol::messages::describe_corrupt_logs::{CorruptLog, DescribeCorruptLogsResponse, obstacle};
+use protocol::messages::describe_corrupt_logs::{
+    CorruptLog, DescribeCorruptLogsResponse, TieredLog, obstacle,
+};
 use protocol::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResult,
     DescribeLogDirsTopic,
@@ -72,7 +77,30 @@ pub(crate) async fn apply(
         response.corrupt_logs =
             measured.iter().flatten().filter_map(|log| corrupt_log(&image, log)).collect();
     }
+    if request.topics.is_some() && named.iter().all(|topic| topic.partitions.is_empty()) {
+        let names = BTreeSet::from_iter(named.iter().map(|topic| topic.topic.as_str()));
+        let logs = usage::measure(context, |name| names.contains(name)).await;
+        response.tiered_logs = logs.iter().map(tiered_log).collect();
+        response.store_failure = usage::store_failure(context).unwrap_or_default();
+    }
     Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
+}
+
+fn tiered_log(TierUsage { log, local_bytes, remote, copy_lag }: &TierUsage) -> TieredLog {
+    let signed = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
+    TieredLog {
+        topic: log.partition.name.to_string(),
+        partition_index: log.partition.key.index.0,
+        log_start_offset: log.start.0,
+        local_start_offset: log.local_start.0,
+        local_bytes: signed(*local_bytes),
+        last_tiered_offset: remote
+            .filter(|it| it.copied_end > log.start)
+            .map_or(-1, |it| it.copied_end.0 - 1),
+        remote_bytes: remote.map_or(-1, |it| signed(it.stored.bytes)),
+        copy_lag_bytes: remote.map_or(-1, |_| signed(copy_lag.bytes)),
+        copy_lag_segments: remote.map_or(-1, |_| signed(copy_lag.count)),
+    }
 }
 
 fn corrupt_log(image: &ClusterImage, log: &LogStats) -> Option<CorruptLog> {

@@ -22,10 +22,15 @@ use tokio::sync::oneshot;
 pub enum TierRequest {
     /// List the open logs of these topics, and all others that have a remote prefix.
     List(Arc<BTreeSet<TopicId>>, oneshot::Sender<Vec<(PartitionKey, LogSummary)>>),
+    /// List the logs of these topics that this broker leads.
+    Measure(Arc<BTreeSet<TopicId>>, oneshot::Sender<Vec<MeasuredLog>>),
     Describe(PartitionKey, oneshot::Sender<Option<TieredLog>>),
     /// It is dropped unless the token of [`TieredLog::open`] is alive.
     Change(PartitionKey, Weak<()>, TierChange),
 }
+
+/// A log, with the offsets and the size of each local segment. The last is the active one.
+pub type MeasuredLog = (ReplicaView, Vec<(std::ops::Range<Offset>, u64)>);
 
 /// What can give the manager new work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -134,6 +139,11 @@ impl<R: Runtime> Shard<R> {
                 let all = self.partitions.values();
                 let listed = all.filter(|it| topics.contains(&it.key.topic) || it.log.has_remote_prefix());
                 let _ = reply.send(listed.map(|it| (it.key, self.summary(it))).collect());
+            }
+            TierRequest::Measure(topics, reply) => {
+                let all = self.partitions.values();
+                let led = all.filter(|it| topics.contains(&it.key.topic) && it.leader().is_ok());
+                let _ = reply.send(led.map(|it| (it.replica_view(), it.log.segment_extents())).collect());
             }
             TierRequest::Describe(key, reply) => drop(reply.send(self.describe_tiered(key))),
             TierRequest::Change(key, open, change) if open.strong_count() > 0 => {
