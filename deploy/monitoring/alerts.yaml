@@ -142,6 +142,27 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has found corrupt segments. Its log says whether they are repaired."
+      - alert: TidemarkTieredStorageFails
+        expr: tidemark_remote_store_failing > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the object store, so its disks can fill. `tidemark status` names the cause."
+      - alert: TidemarkRemoteReadsFail
+        expr: rate(tidemark_remote_failed_reads_total[2m]) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot serve records from the object store. Its log names the object."
+      # A lag that stays the same is left out, because remote.copy.lag.ms and remote.copy.lag.bytes cause one.
+      - alert: TidemarkRemoteCopyLagGrows
+        expr: |-
+          sum by (job, topic) (tidemark_remote_copy_lag_segments)
+            > 1 + sum by (job, topic) (tidemark_remote_copy_lag_segments offset 30m)
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "More and more segments of {{ $labels.topic }} wait for their copy to the object store."
       - alert: TidemarkSlowFsyncs
         expr: histogram_quantile(0.99, rate(tidemark_fsync_seconds_bucket[5m])) > 0.5
         for: 10m

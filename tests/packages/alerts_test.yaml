@@ -139,3 +139,30 @@ tests:
         exp_samples:
           - { labels: '{alertname="TidemarkFailedLogins",job="bad"}', value: 1 }
           - { labels: '{alertname="TidemarkDeniedOperations",job="bad"}', value: 1 }
+
+  - name: the object store keeps failing, unlike in a short outage
+    interval: 1m
+    input_series:
+      - { series: 'tidemark_remote_store_failing{job="bad"}', values: 1x20 }
+      - { series: 'tidemark_remote_store_failing{job="short"}', values: 0x15 1x4 }
+      - { series: 'tidemark_remote_failed_reads_total{job="bad"}', values: 0+5x20 }
+      - { series: 'tidemark_remote_failed_reads_total{job="burst"}', values: 0x16 900x3 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TidemarkTieredStorageFails",job="bad"}', value: 1 }
+          - { labels: '{alertname="TidemarkRemoteReadsFail",job="bad"}', value: 1 }
+
+  - name: the copy lag grows, unlike a configured delay or a backlog that shrinks
+    interval: 1m
+    input_series:
+      - { series: 'tidemark_remote_copy_lag_segments{job="bad",topic="t"}', values: 0+1x70 }
+      - { series: 'tidemark_remote_copy_lag_segments{job="delayed",topic="t"}', values: 50x70 }
+      - { series: 'tidemark_remote_copy_lag_segments{job="draining",topic="t"}', values: 500-5x70 }
+      - { series: 'tidemark_remote_copy_lag_segments{job="moved",instance="a",topic="t"}', values: 50x34 }
+      - { series: 'tidemark_remote_copy_lag_segments{job="moved",instance="b",topic="t"}', values: _x35 50x35 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 70m
+        exp_samples: [{ labels: '{alertname="TidemarkRemoteCopyLagGrows",job="bad"}', value: 1 }]
