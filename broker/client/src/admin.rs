@@ -31,6 +31,7 @@ mod share_groups;
 mod streams_groups;
 mod throttle_lists;
 mod throttles;
+mod tiers;
 mod transactions;
 mod users;
 mod voters;
@@ -74,6 +75,8 @@ pub use share_groups::{ShareOffset, ShareOffsets};
 pub use streams_groups::{StreamsMember, StreamsTasks, Subtopology};
 #[doc(hidden)]
 pub use throttles::{RemainingRates, ReplacedRates};
+#[doc(hidden)]
+pub use tiers::{CopyLag, PartitionTiers, TIERED_CONFIG, TierReport, enables_tiering};
 pub use transactions::{
     OPEN_TRANSACTION_STATES, TransactionDescription, TransactionList, TransactionListing,
 };

@@ -301,3 +301,35 @@ fn restart_with_different_node_count_is_rejected() {
     local.signal("-TERM");
     assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.output());
 }
+
+#[test]
+fn nodes_share_a_default_store_for_tiered_topics() {
+    if tidemark_tests::Broker::skips_own() {
+        return;
+    }
+    let interval = "remote.log.manager.task.interval.ms=300";
+    let mut local = LocalCluster::start(
+        directory(),
+        &["--port", "0", "--data", "data", "--nodes", "3", "--set", interval],
+    );
+    let (addresses, data) = (local.ready(), local.directory.path().join("data"));
+    let client = |command: &str, input: &str| {
+        let mut process = Command::new(binary());
+        run(process.args(command.split(' ')).args(["-b", &addresses]), input.as_bytes())
+            .expect(command)
+            .text()
+    };
+    let configs = "-c segment.bytes=1MiB -c file.delete.delay.ms=0";
+    client(&format!("topics create t -p 1 --tiered --local-retention-bytes 1 {configs}"), "");
+    let records: String = (0..4000).map(|number| format!("{number:01000}\n")).collect();
+    client("produce t", &records);
+    // A replica deletes a segment only after it has found the leader's copy in its own store.
+    for node in 1..=3 {
+        let first = data.join(format!("node-{node}/t-0/{:020}.log", 0));
+        wait_until("each replica deletes its first segment", || (!first.exists()).then_some(()));
+    }
+    assert!(data.join("tiered_storage/tidemark-owner.properties").exists());
+    assert!(client("consume t --from-beginning --exit-at-end", "") == records, "the records differ");
+    local.signal("-INT");
+    assert!(local.wait_for_exit().success());
+}

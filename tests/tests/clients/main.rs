@@ -51,6 +51,7 @@ mod streams_groups;
 mod supervision;
 mod takeover;
 mod text;
+mod tiered_commands;
 mod tiered_storage;
 mod transaction_commands;
 mod transactions;

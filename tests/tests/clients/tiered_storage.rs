@@ -123,6 +123,12 @@ fn take_over() -> Option<()> {
     client(&address, &format!("topics create t -p 1 {TIERED}"));
     load("write", &address, 0..23)?;
     wait_until_offloaded(&peer.data());
+    let described = client(&address, "topics describe t");
+    let fields = ["\tLogStartOffset: 0\t", "\tLocalStartOffset: ", "\tLastTieredOffset: ", "\tLocalBytes: "];
+    assert!(
+        fields.iter().all(|it| described.contains(it)) && !described.contains("RemoteBytes"),
+        "{described}"
+    );
     let broker = peer.replace_configured(true, &references(&settings));
     load("read", &address, 0..23)?;
     load("write", &address, 23..45)?;

@@ -54,6 +54,8 @@ pub struct StorageStatus {
     pub not_open: BTreeMap<TopicPartition, Vec<i32>>,
     /// The open logs that are known to be corrupt, by partition and broker.
     pub corrupt: BTreeMap<(TopicPartition, i32), RepairState>,
+    /// The error of each broker that fails to use its object store.
+    pub store_failures: BTreeMap<i32, String>,
 }
 
 /// The state of the repair of an open log.
@@ -127,10 +129,11 @@ impl StorageStatus {
         matches!(self.directories.get(&broker), Some(Ok(own)) if own.iter().any(|it| it.is_offline))
     }
 
-    /// Whether no directory is offline or full, and all logs are open and intact.
+    /// Whether no directory is offline or full, all logs are open and intact, and no object store fails.
     pub fn is_healthy(&self) -> bool {
         self.not_open.is_empty()
             && self.corrupt.is_empty()
+            && self.store_failures.is_empty()
             && self.all_directories().all(|(_, directory)| !directory.is_offline)
             && self.disks().all(|(_, state, _)| state != DiskState::Full)
     }
@@ -174,7 +177,11 @@ impl<R: Runtime> Admin<R> {
             responses.extend(self.call_endpoints(fenced, &request, fenced_timeout).await);
         }
         for (broker, response) in responses {
-            for log in response.into_iter().flat_map(|it| it.corrupt_logs) {
+            let Ok(response) = response else { continue };
+            if !response.store_failure.is_empty() {
+                status.store_failures.insert(broker, response.store_failure);
+            }
+            for log in response.corrupt_logs {
                 let state = match log.obstacle {
                     obstacle::NO_SPACE => RepairState::NoSpace,
                     obstacle::NO_COPY => RepairState::NoCopy,

@@ -130,10 +130,21 @@ impl<R: Runtime> Admin<R> {
             OffsetSpec::MaxTimestamp => -3,
             OffsetSpec::Timestamp(ms) => ms.max(0),
         };
+        self.list_offsets_at(partitions, known, timestamp, spec == OffsetSpec::LastStable).await
+    }
+
+    /// Like [`Admin::list_offsets_in`], with the request's own value for `timestamp`.
+    pub(super) async fn list_offsets_at(
+        &mut self,
+        partitions: BTreeSet<TopicPartition>,
+        known: Option<&[TopicDescription]>,
+        timestamp: i64,
+        is_read_committed: bool,
+    ) -> Result<PerPartition<Option<ListedOffset>>, AdminError> {
         let timeout_ms = self.timeout_ms();
         let build = |partitions: &[TopicPartition]| ListOffsetsRequest {
             replica_id: -1,
-            isolation_level: i8::from(spec == OffsetSpec::LastStable),
+            isolation_level: i8::from(is_read_committed),
             topics: by_topic(
                 partitions,
                 |at| ListOffsetsPartition { partition_index: at.partition, timestamp, ..Default::default() },

@@ -3,6 +3,7 @@
 
 use super::directories::{self, directory_json, move_json, move_line, offline_line};
 use super::report::{Output, Table, count, format_size, json_document, waiting_for_brokers};
+use super::topics::store_failure_lines;
 use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap, Target};
 use crate::exit::Exit;
@@ -114,7 +115,7 @@ fn to_json(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mo
             object
         });
         json!({
-            "log_dirs": own.collect::<Value>(),
+            "log_dirs": own.collect::<Value>(), "remote_storage_error": storage.store_failures.get(id),
             "broker": id, "address": endpoint.as_ref().map(ToString::to_string), "stored_bytes": bytes,
             "disk": disk.map(|(_, state, _)| state.name()), "usable_bytes": disk.map(|(.., bytes)| bytes),
             "leaders": partitions().filter(|(_, at)| at.leader == Some(*id)).count(),
@@ -179,6 +180,7 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mov
     }
     table.render().lines().map(str::to_owned).for_each(&mut line);
     directory_lines(storage).into_iter().for_each(&mut line);
+    store_failure_lines(&storage.store_failures).for_each(&mut line);
     line(String::new());
     let mut unhealthy: Vec<_> = partitions().filter(|(name, at)| is_unhealthy(storage, name, at)).collect();
     let is_below_min_isr = |name: &str, partition: &PartitionDescription| {

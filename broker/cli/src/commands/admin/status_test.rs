@@ -243,3 +243,15 @@ fn each_of_several_directories_has_its_state_and_its_moves() {
         assert!(output.contains(expected), "{expected}{output}");
     }
 }
+
+#[test]
+fn failing_object_store_is_a_problem_with_its_cause() {
+    let store_failures = [(1, "cannot open the object store: \x1b[2J".to_owned())].into();
+    let storage = StorageStatus { store_failures, ..StorageStatus::default() };
+    let (status, lags) = (cluster(&[1, 2], 1), GroupLags::new());
+    let output = super::render(&status, &lags, &storage, 0);
+    assert!(output.contains("broker 1: tiered storage fails: cannot open the object store: "), "{output}");
+    assert!(!output.contains('\x1b') && !storage.is_healthy(), "{output}");
+    let error = &to_json(&status, &lags, &storage, 0)["brokers"][0]["remote_storage_error"];
+    assert_eq!(*error, storage.store_failures[&1]);
+}

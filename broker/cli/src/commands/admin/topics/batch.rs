@@ -1,5 +1,6 @@
 //! `tidemark topics create` and `delete`, which take several topics. A failure does not stop the others.
 
+use super::tiers::Tiering;
 use crate::commands::admin::configs;
 use crate::commands::admin::report::{Report, count};
 use crate::commands::admin::selection::{matching_topics, whole_names};
@@ -26,6 +27,8 @@ pub struct Create {
     /// Number of replicas of each partition. Defaults to the cluster's default.replication.factor.
     #[arg(short, long, alias = "replicas", value_name = "N")]
     replication_factor: Option<i16>,
+    #[command(flatten)]
+    tiering: Tiering,
     /// Succeed if a topic already exists.
     #[arg(long)]
     if_not_exists: bool,
@@ -54,6 +57,7 @@ pub async fn create(
     options: &Create,
     configs: &[(String, String)],
 ) -> Result<Report, Exit> {
+    let configs = options.tiering.added_to(configs)?;
     let keys: Vec<&str> = configs.iter().map(|(key, _)| key.as_str()).collect();
     let values = configs.iter().map(|(key, value)| (key.clone(), units::config_value(key, value)));
     let (partitions, replication_factor) = (options.partitions, options.replication_factor);

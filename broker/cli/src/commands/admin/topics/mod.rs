@@ -1,16 +1,20 @@
 //! `tidemark topics`: the operations of kafka-topics. `batch` creates and deletes topics, and `partitions`
-//! has the operations on offsets and records.
+//! has the operations on offsets and records. `tiers` has the options and the output for tiered topics.
 
 mod batch;
 mod partitions;
+mod tiers;
+
+pub(super) use tiers::store_failure_lines;
 
 use super::report::{Output, Report, Table, comma_list, count, optional, waiting_for_brokers};
 use crate::arguments::Arguments;
 use crate::commands::bootstrap::{self, Bootstrap, Target};
 use crate::exit::Exit;
+use crate::output::eprintln_escaped;
 use batch::{Create, Delete};
 use clap::{Args, Subcommand, value_parser};
-use client::admin::{Admin, Moves, TopicDescription, may_be_moving};
+use client::admin::{Admin, Moves, TierReport, TopicDescription, enables_tiering, may_be_moving};
 use model::CollectByInsert;
 use model::text::escape;
 use partitions::{DeleteRecords, Offsets};
@@ -39,7 +43,8 @@ pub enum Command {
     List,
     /// Create topics. Use --config KEY=VALUE to override topic configs.
     Create(Create),
-    /// Show the leader, replicas and ISR of each partition. A pipe gets the format of kafka-topics.
+    /// Show the leader, replicas and ISR of each partition, and both tiers of a tiered topic. A pipe gets the
+    /// format of kafka-topics.
     Describe {
         /// The topics to describe. Defaults to all topics.
         #[arg(value_name = "TOPIC")]
@@ -137,7 +142,10 @@ async fn describe(admin: &mut Admin<TokioRuntime>, names: &[String], output: Out
     let moves = moves_of(admin, &topics).await;
     let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
     let mut overrides = admin.topic_overrides(&names).await?;
-    let (format, separator): (fn(&_, &_, &_) -> String, _) =
+    let is_tiered = |topic: &&TopicDescription| overrides.get(&topic.name).is_some_and(enables_tiering);
+    let report = admin.describe_tiers(&Vec::from_iter(topics.iter().filter(is_tiered).cloned())).await?;
+    store_failure_lines(&report.store_failures).for_each(|line| eprintln_escaped!("{line}"));
+    let (format, separator): (fn(&_, &_, &_, Option<&_>) -> String, _) =
         if output.wants_table() { (as_table, "\n") } else { (as_kafka_topics, "") };
     let (mut texts, mut objects) = (Vec::new(), Vec::new());
     for topic in &topics {
@@ -147,12 +155,17 @@ async fn describe(admin: &mut Admin<TokioRuntime>, names: &[String], output: Out
             None => admin.topic_configs(&topic.name).await?.into_iter().collect_by_insert(),
         };
         let pairs: Vec<String> = configs.iter().map(|(key, value)| format!("{key}={value}")).collect();
-        texts.push(format(topic, &moves, pairs.as_slice()));
+        let tiered = enables_tiering(&configs).then_some(&report);
+        texts.push(format(topic, &moves, pairs.as_slice(), tiered));
         let partitions = topic.partitions.iter().map(|at| {
-            json!({
+            let mut object = json!({
                 "partition": at.index, "leader": at.leader, "leader_epoch": at.leader_epoch,
                 "replicas": at.replicas, "isr": at.in_sync,
-            })
+            });
+            if let Some(report) = tiered {
+                object["tiers"] = tiers::to_json(report.of(&topic.name, at.index));
+            }
+            object
         });
         objects.push(json!({
             "topic": topic.name, "id": topic.id.to_string(), "internal": topic.internal, "configs": configs,
@@ -163,7 +176,12 @@ async fn describe(admin: &mut Admin<TokioRuntime>, names: &[String], output: Out
 }
 
 /// Formats a topic as the other commands format their results. `configs` are `KEY=VALUE`.
-fn as_table(topic: &TopicDescription, moves: &Moves, configs: &[String]) -> String {
+fn as_table(
+    topic: &TopicDescription,
+    moves: &Moves,
+    configs: &[String],
+    tiered: Option<&TierReport>,
+) -> String {
     let (partitions, replicas) =
         (count(topic.partitions.len(), "partition"), replication_factor(topic, moves));
     let mut lines =
@@ -178,11 +196,17 @@ fn as_table(topic: &TopicDescription, moves: &Moves, configs: &[String]) -> Stri
     for at in &topic.partitions {
         table.row([&at.index, &optional(at.leader), &comma_list(&at.replicas), &comma_list(&at.in_sync)]);
     }
-    format!("{}\n{}", Report::lines(lines, Value::Null).text, table.render())
+    let tiers = tiered.map(|report| format!("\n{}", tiers::table(topic, report))).unwrap_or_default();
+    format!("{}\n{}{tiers}", Report::lines(lines, Value::Null).text, table.render())
 }
 
 /// Formats a topic as `kafka-topics --describe` does.
-fn as_kafka_topics(topic: &TopicDescription, moves: &Moves, configs: &[String]) -> String {
+fn as_kafka_topics(
+    topic: &TopicDescription,
+    moves: &Moves,
+    configs: &[String],
+    tiered: Option<&TierReport>,
+) -> String {
     let TopicDescription { name, id, partitions, .. } = topic;
     let (name, configs) = (escape(name), escape(&configs.join(",")).into_owned());
     let replicas = replication_factor(topic, moves);
@@ -202,6 +226,7 @@ fn as_kafka_topics(topic: &TopicDescription, moves: &Moves, configs: &[String]) 
             let (adding, removing) = (comma_list(&moving.adding), comma_list(&moving.removing));
             output += &format!("\tAdding Replicas: {adding}\tRemoving Replicas: {removing}");
         }
+        output.extend(tiered.map(|report| tiers::fields(report.of(&topic.name, partition.index))));
         output.push('\n');
     }
     output
