@@ -15,6 +15,7 @@ const TESTS: &[&str] = &[
     "tests/console/directories.test.mjs",
     "tests/console/group_types.test.mjs",
     "tests/console/hanging.test.mjs",
+    "tests/console/tiers.test.mjs",
     "tests/console/topics.test.mjs",
 ];
 

@@ -20,6 +20,8 @@ pub(super) struct Health {
     /// The brokers that have not opened the logs of all their replicas, and have no offline directory.
     pub with_logs_not_open: Vec<i32>,
     pub with_corrupt_logs: Vec<i32>,
+    /// Each broker that fails to use its object store, with the error.
+    pub store_failures: Vec<(i32, String)>,
 }
 
 impl Health {
@@ -67,6 +69,7 @@ impl Health {
             low_disks: disks(DiskState::Low),
             with_logs_not_open: brokers.iter().map(|broker| broker.id).filter(has_log_not_open).collect(),
             with_corrupt_logs: brokers.iter().map(|broker| broker.id).filter(has_corrupt_log).collect(),
+            store_failures: storage.store_failures.clone().into_iter().collect(),
         }
     }
 
@@ -79,6 +82,7 @@ impl Health {
             || self.under_replicated > 0
             || !self.with_logs_not_open.is_empty()
             || !self.with_corrupt_logs.is_empty()
+            || !self.store_failures.is_empty()
         {
             ("Degraded", "warn")
         } else {

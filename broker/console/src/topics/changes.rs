@@ -1,9 +1,9 @@
 //! Creates a topic, adds partitions to it, and deletes it.
 
 use super::usage::Usage;
-use super::{LIST, subpage};
+use super::{LIST, subpage, tiers};
 use crate::prelude::*;
-use client::admin::NewTopic;
+use client::admin::{NewTopic, TIERED_CONFIG};
 use model::time::Duration;
 use std::str::FromStr;
 
@@ -21,6 +21,9 @@ pub(super) struct Create {
     replication_factor: String,
     cleanup_policy: String,
     retention_ms: String,
+    /// The value of `remote.storage.enable`.
+    tiered: String,
+    local_retention_ms: String,
     /// One `name=value` on each line.
     configs: String,
 }
@@ -90,7 +93,13 @@ pub(super) async fn grow(
 pub(super) async fn confirm_deletion(cx: Context, Path(name): Path<String>) -> Result<Page> {
     let topic = cx.topic(&name).await?;
     let usage = Usage::of(&cx, &mut cx.admin().await?, std::slice::from_ref(&topic)).await?;
-    let size = usage.totals(&topic).1.map(|bytes| format!(" ({})", format::bytes(bytes))).unwrap_or_default();
+    let mut size =
+        usage.totals(&topic).1.map(|bytes| format!(" ({})", format::bytes(bytes))).unwrap_or_default();
+    if let Some(report) = tiers::of_topic(&cx, &name).await? {
+        size += ", its segments in the object store";
+        let remote = tiers::total(&report, &topic, |it| it.remote_bytes);
+        size.extend(remote.map(|bytes| format!(" ({})", format::bytes(bytes))));
+    }
     let consequence = match name == registry::TOPIC {
         true => "This topic stores the schema registry. Deleting it deletes every schema.".to_owned(),
         false => format!(
@@ -127,7 +136,15 @@ impl Create {
     }
 
     fn topic(&self) -> Result<NewTopic, String> {
-        let chosen = [("cleanup.policy", &self.cleanup_policy), ("retention.ms", &self.retention_ms)];
+        if self.tiered.is_empty() && !self.local_retention_ms.is_empty() {
+            return Err("A local retention needs tiered storage.".to_owned());
+        }
+        let chosen = [
+            ("cleanup.policy", &self.cleanup_policy),
+            ("retention.ms", &self.retention_ms),
+            (TIERED_CONFIG, &self.tiered),
+            ("local.retention.ms", &self.local_retention_ms),
+        ];
         let chosen = chosen.into_iter().filter(|(_, value)| !value.is_empty());
         let mut configs: Vec<(String, String)> =
             chosen.map(|(name, value)| (name.to_owned(), value.clone())).collect();

@@ -24,3 +24,12 @@ fn counts_must_be_positive_and_in_range() {
         assert!(Create { replication_factor: text.into(), ..Create::default() }.topic().is_err(), "{text}");
     }
 }
+
+#[test]
+fn local_retention_needs_tiered_storage() {
+    let form =
+        |tiered: &str| Create { tiered: tiered.into(), local_retention_ms: "5".into(), ..Create::default() };
+    let expected = [(TIERED_CONFIG.into(), "true".into()), ("local.retention.ms".into(), "5".into())];
+    assert_eq!(form("true").topic().unwrap().configs, expected);
+    assert_eq!(form("").topic(), Err("A local retention needs tiered storage.".into()));
+}

@@ -109,6 +109,8 @@ async fn rows(cx: &Context, topic: &str) -> Result<Vec<Row>> {
 
 fn readable(name: &str, value: &str) -> Option<String> {
     match (name.rsplit('.').next()?, value.parse::<i64>().ok()?) {
+        (unit, -2) if name.starts_with("local.retention.") => Some(format!("as retention.{unit}")),
+        (unit, -1) if name.starts_with("remote.copy.lag.") => Some(format!("as local.retention.{unit}")),
         ("ms" | "bytes", -1 | READABLE_MAX..) => Some("no limit".into()),
         ("ms", ms @ 1000..) => Some(format::duration_ms(ms)),
         ("bytes", bytes @ 1024..) => Some(format::bytes(bytes)),

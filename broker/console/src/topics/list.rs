@@ -1,9 +1,10 @@
 //! The list of topics. It asks the brokers only about the topics on the page.
 
 use super::usage::Usage;
-use super::{badge, name_of, replication_factor};
+use super::{badge, name_of, replication_factor, tiers};
 use crate::partial;
 use crate::prelude::*;
+use client::admin::{TIERED_CONFIG, enables_tiering};
 use protocol::messages::metadata::MetadataResponseTopic;
 use std::collections::BTreeMap;
 
@@ -26,6 +27,8 @@ struct Row {
     replicas: usize,
     offsets: Option<i64>,
     bytes: Option<u64>,
+    is_tiered: bool,
+    remote_bytes: Option<u64>,
     retention: String,
 }
 
@@ -39,7 +42,10 @@ pub(super) async fn list(cx: Context, paging: Paging) -> Result<Page> {
     let mut admin = cx.admin().await?;
     let usage = Usage::of(&cx, &mut admin, &topics).await?;
     let names: Vec<String> = topics.iter().map(|topic| name_of(topic).to_owned()).collect();
-    let configs = admin.topic_config_values(&names, &[POLICY, RETENTION]).await?;
+    let configs = admin.topic_config_values(&names, &[POLICY, RETENTION, TIERED_CONFIG]).await?;
+    let is_tiered = |name: &String| configs.get(name).is_some_and(enables_tiering);
+    let report =
+        tiers::describe(&cx, &Vec::from_iter(names.iter().filter(|it| is_tiered(it)).cloned())).await?;
     let row = |(topic, name): (&MetadataResponseTopic, String)| {
         let (offsets, bytes) = usage.totals(topic);
         Row {
@@ -49,6 +55,8 @@ pub(super) async fn list(cx: Context, paging: Paging) -> Result<Page> {
             replicas: replication_factor(topic, &moves),
             offsets,
             bytes,
+            is_tiered: is_tiered(&name),
+            remote_bytes: tiers::total(&report, topic, |it| it.remote_bytes),
             retention: configs.get(&name).and_then(retention).unwrap_or_else(|| "–".into()),
             name,
         }

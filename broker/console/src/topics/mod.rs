@@ -5,6 +5,7 @@ mod configs;
 mod groups;
 mod list;
 mod partitions;
+mod tiers;
 mod usage;
 
 use crate::prelude::*;

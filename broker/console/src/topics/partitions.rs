@@ -1,5 +1,6 @@
 //! The Partitions tab of a topic.
 
+use super::tiers::{self, TierRow};
 use super::usage::Usage;
 use super::{Health, Tab, health, topic_page};
 use crate::partial;
@@ -17,6 +18,15 @@ struct Partitions<'a> {
     size: Option<u64>,
     in_sync: usize,
     total: usize,
+    tiers: Option<Tiers>,
+}
+
+/// What the page shows of a tiered topic.
+struct Tiers {
+    rows: Vec<TierRow>,
+    remote_bytes: Option<u64>,
+    copy_lag_bytes: Option<u64>,
+    store_failures: Vec<(i32, String)>,
 }
 
 struct Row {
@@ -44,7 +54,18 @@ pub(super) async fn partitions(cx: Context, Path(name): Path<String>, paging: Pa
         bytes: usage.bytes(&name, partition.partition_index),
     };
     let ((shown, pager), (offsets, bytes)) =
-        (paging.cut(topic.partitions.iter().collect()), usage.totals(&topic));
+        (paging.cut(Vec::from_iter(&topic.partitions)), usage.totals(&topic));
+    let tiers = tiers::of_topic(&cx, &name).await?.map(|report| {
+        let row = |index| {
+            TierRow::new(index, report.of(&name, index), usage.offsets(&name, index).map(|it| it.end))
+        };
+        Tiers {
+            rows: shown.iter().map(|at| row(at.partition_index)).collect(),
+            remote_bytes: tiers::total(&report, &topic, |it| it.remote_bytes),
+            copy_lag_bytes: tiers::total(&report, &topic, |it| Some(it.copy_lag?.bytes)),
+            store_failures: report.store_failures.into_iter().collect(),
+        }
+    });
     let content = Partitions {
         topic: &name,
         is_internal: topic.is_internal,
@@ -54,6 +75,7 @@ pub(super) async fn partitions(cx: Context, Path(name): Path<String>, paging: Pa
         size: bytes,
         in_sync: topic.partitions.iter().filter(|it| health(&name, it, &moves) <= Health::Moving).count(),
         total: topic.partitions.len(),
+        tiers,
     };
     Ok(topic_page(&name, &topic, &moves, Tab::Partitions, &content).live())
 }
