@@ -47,9 +47,18 @@ impl S3Server {
 
     /// Kills a real server, and starts it again.
     pub fn restart(&mut self) {
+        assert!(self.process.is_some(), "the server is running");
+        self.kill_or_start();
+        self.kill_or_start();
+    }
+
+    /// Kills a real server that is running, and starts one that was killed.
+    pub fn kill_or_start(&mut self) {
         assert!(S3Server::is_real(), "moto would lose its objects");
-        self.process.take().expect("the server is running").kill().expect("killing");
-        self.spawn();
+        match self.process.take() {
+            Some(process) => process.kill().expect("killing"),
+            None => self.spawn().expect("SeaweedFS needs no Python"),
+        }
     }
 
     /// The options of a client. With explicit keys, it looks for no credentials elsewhere.

@@ -66,7 +66,8 @@ pub(crate) fn run(args: &[String]) -> Outcome {
     let program = build_release()?;
     let mut command = cargo::command(&["test", "--locked", "--quiet", "--package", "tidemark-tests"]);
     command.args(["--test", "clients", "--"]);
-    command.args(["--ignored", "--test-threads=1", "--nocapture"]).args(args);
+    // The ignored test of tiered storage belongs to the subcommand `tiered`.
+    command.args(["--ignored", "--skip", "tiered_storage::", "--test-threads=1", "--nocapture"]).args(args);
     // `CI=true` makes a missing client fail. If it were skipped, it would silently disappear from the table.
     command.env("TIDEMARK_BIN", program).env("TIDEMARK_PYTHON", python::with_clients()?).env("CI", "true");
     let mut child = command.stdout(Stdio::piped()).spawn().map_err(|why| format!("cargo test: {why}"))?;

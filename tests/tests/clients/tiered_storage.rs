@@ -4,7 +4,8 @@ use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
 use tidemark_tests::{
-    Broker, Peer, S3Server, binary, directory, fetch_jars, python, root, run, script, wait_until,
+    Broker, Peer, S3Server, binary, directory, fetch_jars, file_system_script, free_port, python, root, run,
+    run_interactive, script, wait_until,
 };
 
 const TIERED: &str = "-c remote.storage.enable=true -c local.retention.bytes=1 -c segment.bytes=1048576 \
@@ -96,6 +97,24 @@ fn use_s3() -> Option<()> {
 fn serial_cluster_on_s3_survives_kills_and_a_lost_replica() {
     let _lock = crate::serial::lock();
     let _ = use_s3();
+}
+
+/// `TIDEMARK_TIERED_MEGABYTES` is the size of the transactions. Each disk has a tenth of it, and at least 250 MB.
+#[test]
+#[ignore = "needs SeaweedFS, root and 14 GB of disk; cargo xtask conformance tiered runs it"]
+fn small_disks_take_ten_times_their_size_through_kills_and_a_wiped_disk() {
+    let _lock = crate::serial::lock();
+    assert!(S3Server::is_real(), "TIDEMARK_WEED must name the binary of SeaweedFS");
+    let Some(mut script) = file_system_script("tiered_small_disks.py") else { return };
+    let mut server = S3Server::start().expect("SeaweedFS needs no Python");
+    let megabytes = std::env::var("TIDEMARK_TIERED_MEGABYTES").unwrap_or_else(|_| "10000".to_owned());
+    let logs = Path::new(env!("CARGO_TARGET_TMPDIR")).join("tiered-small-disks");
+    std::fs::create_dir_all(&logs).unwrap();
+    script.arg("--binary").arg(binary()).arg("--logs").arg(&logs).args(["--megabytes", &megabytes]);
+    script.arg("--ports").args([(); 6].map(|()| free_port().to_string()));
+    script.args(server.settings().iter().flat_map(|setting| ["--set", setting]));
+    let has_passed = run_interactive(&mut script, "kill or start the store", || server.kill_or_start());
+    assert!(has_passed, "the nodes' output is in {}", logs.display());
 }
 
 fn take_over() -> Option<()> {
