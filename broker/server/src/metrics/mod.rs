@@ -23,6 +23,7 @@ mod registry;
 mod remote;
 mod scrub;
 mod share;
+pub(crate) mod tier_usage;
 mod topics;
 mod transactions;
 

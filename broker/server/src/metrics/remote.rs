@@ -2,9 +2,9 @@
 
 use super::prometheus::MetricType::{Counter, Gauge};
 use super::prometheus::MetricsWriter;
+use super::tier_usage;
 use crate::context::Context;
 use crate::remote_tier::RemoteStats;
-use crate::remote_tier::usage;
 use std::collections::BTreeMap;
 
 pub(super) fn write(text: &mut MetricsWriter, context: &Context) {
@@ -27,13 +27,13 @@ pub(super) fn write(text: &mut MetricsWriter, context: &Context) {
         "tidemark_remote_store_failing",
         Gauge,
         help,
-        u8::from(usage::store_failure(context).is_some()),
+        u8::from(tier_usage::store_failure(context).is_some()),
     );
 }
 
 /// As in Kafka, each broker reports the sums over the partitions that it leads.
 pub(super) async fn write_topics(text: &mut MetricsWriter, context: &Context) {
-    let logs = usage::measure(context, |_| true).await;
+    let logs = tier_usage::measure(context, |_| true).await;
     let mut topics: BTreeMap<&str, [u64; 4]> = BTreeMap::new();
     for log in &logs {
         let Some(stored) = log.remote.map(|remote| remote.stored) else { continue };

@@ -14,7 +14,7 @@
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
-use crate::remote_tier::usage::{self, TierUsage};
+use crate::metrics::tier_usage::{self, TierUsage};
 use crate::shard::messages::LogStats;
 use crate::shard::repair::plan::Obstacle;
 use crate::storage::disk_state::Sample;
@@ -79,9 +79,9 @@ pub(crate) async fn apply(
     }
     if request.topics.is_some() && named.iter().all(|topic| topic.partitions.is_empty()) {
         let names = BTreeSet::from_iter(named.iter().map(|topic| topic.topic.as_str()));
-        let logs = usage::measure(context, |name| names.contains(name)).await;
+        let logs = tier_usage::measure(context, |name| names.contains(name)).await;
         response.tiered_logs = logs.iter().map(tiered_log).collect();
-        response.store_failure = usage::store_failure(context).unwrap_or_default();
+        response.store_failure = tier_usage::store_failure(context).unwrap_or_default();
     }
     Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
 }
