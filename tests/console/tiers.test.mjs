@@ -72,6 +72,7 @@ test("both tiers are shown once the store works", async () => {
   await shows("/topics", /events Tiered .* local, [\d.]+ MiB remote/);
   await tab.check("tiers-list");
   await shows("/topics/events/delete", /its segments in the object store \([\d.]+ MiB\)/);
+  await shows("/topics/__remote_log_metadata/delete", /every tiered topic unreadable/);
   await shows("/topics/events/config?name=remote.storage.enable", /Turning tiered storage off deletes/);
 });
 

@@ -66,6 +66,9 @@ fn commands_and_metrics_show_both_tiers_and_a_failing_store() {
     assert!(line.contains(&format!("\tLastTieredOffset: {}\t", copied["last_tiered_offset"])), "{line}");
     assert!(attempt(&broker, "topics describe t --output table").1.contains("LOCAL-START"));
 
+    let preview = client(&broker, "topics delete --regex .*", b"");
+    assert!(preview.starts_with("t\n") && !preview.contains("__remote_log_metadata"), "{preview}");
+
     client(&broker, "topics create plain -p 1", b"");
     assert!(described(&broker, "plain")["partitions"][0].get("tiers").is_none());
     assert!(attempt(&broker, "topics describe plain").1.ends_with("\tIsr: 1\n"));

@@ -100,9 +100,15 @@ pub(super) async fn confirm_deletion(cx: Context, Path(name): Path<String>) -> R
         let remote = tiers::total(&report, &topic, |it| it.remote_bytes);
         size.extend(remote.map(|bytes| format!(" ({})", format::bytes(bytes))));
     }
-    let consequence = match name == registry::TOPIC {
-        true => "This topic stores the schema registry. Deleting it deletes every schema.".to_owned(),
-        false => format!(
+    let consequence = match name.as_str() {
+        registry::TOPIC => {
+            "This topic stores the schema registry. Deleting it deletes every schema.".to_owned()
+        }
+        tiers::METADATA_TOPIC => {
+            "This topic lists the remote segments. Deleting it makes those of every tiered topic unreadable."
+                .to_owned()
+        }
+        _ => format!(
             "This deletes all records of the topic{size}, and the offsets that groups have committed for it."
         ),
     };

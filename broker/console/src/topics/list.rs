@@ -66,7 +66,7 @@ pub(super) async fn list(cx: Context, paging: Paging) -> Result<Page> {
 }
 
 fn is_internal(topic: &MetadataResponseTopic) -> bool {
-    topic.is_internal || name_of(topic) == registry::TOPIC
+    topic.is_internal || [registry::TOPIC, tiers::METADATA_TOPIC].contains(&name_of(topic))
 }
 
 fn retention(configs: &BTreeMap<String, String>) -> Option<String> {

@@ -6,6 +6,9 @@ use crate::prelude::*;
 use client::admin::{PartitionTiers, TIERED_CONFIG, TierReport, enables_tiering};
 use protocol::messages::metadata::MetadataResponseTopic;
 
+/// The topic that lists the remote segments. As in Kafka, Metadata does not call it internal.
+pub(super) const METADATA_TOPIC: &str = "__remote_log_metadata";
+
 /// Describes tiered topics. The report is empty if their brokers do not respond in time.
 pub(super) async fn describe(cx: &Context, names: &[String]) -> Result<TierReport> {
     if names.is_empty() {

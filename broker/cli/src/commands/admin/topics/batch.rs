@@ -12,8 +12,9 @@ use client::admin::{Admin, ConfigResource, NewTopic};
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 
-/// The topic of the schema registry. Like an internal topic, it is deleted only by its name.
-const SCHEMAS_TOPIC: &str = "_schemas";
+/// The topics of the schema registry and of tiered storage. Like internal topics, they are deleted only by
+/// their names.
+const PROTECTED_TOPICS: [&str; 2] = ["_schemas", "__remote_log_metadata"];
 
 /// Options of `tidemark topics create`.
 #[derive(Debug, Args)]
@@ -40,8 +41,8 @@ pub struct Delete {
     /// The topics to delete.
     #[arg(required = true, value_name = "TOPIC")]
     topics: Vec<String>,
-    /// Each TOPIC is a regular expression for whole names. Internal topics and _schemas never match. Without
-    /// --execute, only list the matches.
+    /// Each TOPIC is a regular expression for whole names. Internal topics, _schemas and
+    /// __remote_log_metadata never match. Without --execute, only list the matches.
     #[arg(short, long)]
     regex: bool,
     /// Delete the topics that --regex matches. This cannot be undone.
@@ -86,7 +87,7 @@ pub async fn delete(admin: &mut Admin<TokioRuntime>, options: &Delete) -> Result
     if options.regex {
         let matches =
             matching_topics(admin, &whole_names(&options.topics)?).await?.into_iter().map(|topic| topic.name);
-        names = matches.filter(|name| name != SCHEMAS_TOPIC).collect();
+        names = matches.filter(|name| !PROTECTED_TOPICS.contains(&name.as_str())).collect();
         if names.is_empty() && !options.if_exists {
             return Err(Exit::Client(format!("no topic matches {}", options.topics.join(" or "))));
         }
