@@ -18,12 +18,12 @@
 //! remain. The paired rows are only printed.
 //!
 //! The groups `security`, `registry`, `files`, `console`, `consumer-groups`, `share-groups`, `recovery`,
-//! `log-dirs` and `balancer` each have their own module. The group `builds` compares two Tidemark binaries,
-//! and `app` compares the cluster of `tidemark-sim serve` with real nodes.
+//! `log-dirs`, `balancer` and `tiered` each have their own module. The group `builds` compares two Tidemark
+//! binaries, and `app` compares the cluster of `tidemark-sim serve` with real nodes.
 //!
-//! Only `comparison`, `scale`, `recovery`, `registry`, `files`, `log-dirs`, `balancer` and `app` have a
-//! section in the manual. Three Kafka nodes and a client at the maximum rate need four cores. With fewer,
-//! Kafka's figures for transactions and groups measure the competition of the JVMs for the cores.
+//! Only `comparison`, `scale`, `recovery`, `registry`, `files`, `log-dirs`, `balancer`, `tiered` and `app`
+//! have a section in the manual. Three Kafka nodes and a client at the maximum rate need four cores. With
+//! fewer, Kafka's figures for transactions and groups measure the competition of the JVMs for the cores.
 
 // The benchmarks use real processes, files, sockets and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -65,6 +65,7 @@ mod steady;
 mod summary;
 mod svg;
 mod targets;
+mod tiered;
 mod tls;
 mod traffic;
 mod transactions;
@@ -133,6 +134,7 @@ fn run(args: &[String]) -> Outcome {
         .and_then(|()| recovery::measure(&options, &programs))
         .and_then(|()| log_dirs::measure(&options, &programs))
         .and_then(|()| balancer::measure(&options, &programs))
+        .and_then(|()| tiered::measure(&options, &programs))
         .and_then(|()| app::measure(&options, &programs))
         .and_then(|()| builds::measure(&options, &programs))
         .and_then(|()| measure_paired_rows(&options, &programs, &mut results));

@@ -3,7 +3,7 @@
 use super::page::Page;
 use super::rows::{ROWS, Row};
 use super::workloads::{Case, Kind, Library, System, WORKLOADS, Workload};
-use super::{balancer, comparison, everyday, log_dirs, recovery, volume};
+use super::{balancer, comparison, everyday, log_dirs, recovery, tiered, volume};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{ArgAction, Parser};
 use std::num::NonZeroUsize;
@@ -45,8 +45,8 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 #[command(bin_name = "cargo xtask bench", no_binary_name = true, args_override_self = true)]
 pub(super) struct Options {
     /// Rows or groups to measure, by default all but comparison, everyday, security, registry, files,
-    /// console, consumer-groups, share-groups, recovery, log-dirs, balancer, app and builds. sync-many and
-    /// inline-write must stand alone
+    /// console, consumer-groups, share-groups, recovery, log-dirs, balancer, tiered, app and builds. sync-many
+    /// and inline-write must stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
     /// Number of pairs for the comparison and every paired row, of rounds for everyday, and of runs for
@@ -79,8 +79,8 @@ pub(super) struct Options {
     /// Run only those cases of the selected workloads that the targets need
     #[arg(long)]
     targets_only: bool,
-    /// Duration of each run [default: 30 or 90 in the comparison, 3 to 10 in everyday, 8 in log-dirs, 4 for a
-    /// workload, 1 with --quick]
+    /// Duration of each run [default: 30 or 90 in the comparison, 3 to 10 in everyday, 8 in log-dirs, 5 in
+    /// tiered, 4 for a workload, 1 with --quick]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=600))]
     seconds: Option<u64>,
     /// A prebuilt broker to measure, instead of building one
@@ -113,7 +113,8 @@ fn names() -> PossibleValuesParser {
     let groups =
         [TARGETS, ALL_WORKLOADS, SECURITY, REGISTRY, FILES, CONSOLE, CONSUMER_GROUPS, SHARE_GROUPS, BUILDS]
             .into_iter()
-            .chain([APP, recovery::NAME, log_dirs::NAME, balancer::NAME])
+            .chain([APP, recovery::NAME, log_dirs::NAME, balancer::NAME, tiered::NAME])
+            .chain(tiered::ROWS)
             .chain(balancer::ROWS)
             .chain(recovery::ROWS)
             .chain(log_dirs::ROWS)
@@ -131,6 +132,7 @@ fn uses_no_stock_client(name: &str) -> bool {
     [REGISTRY, FILES, CONSOLE, BUILDS, APP, log_dirs::NAME, balancer::NAME].contains(&name)
         || balancer::ROWS.contains(&name)
         || log_dirs::ROWS.contains(&name)
+        || (tiered::ROWS.contains(&name) && name != tiered::DIRECTORY_READ)
 }
 
 /// Accepts a name that fits in a cell of a Markdown table.
@@ -318,6 +320,11 @@ impl Options {
         self.has_name(balancer::NAME) || self.has_name(row)
     }
 
+    /// As [`Options::selects_log_dirs`], for the group `tiered`.
+    pub(super) fn selects_tiered(&self, row: &str) -> bool {
+        self.has_name(tiered::NAME) || self.has_name(row)
+    }
+
     /// The partition count for a row that has only one.
     pub(super) fn partition_count(&self) -> Option<u64> {
         self.partitions.first().copied()
@@ -341,7 +348,9 @@ impl Options {
     /// Whether the selection needs `tidemark-bench`.
     pub(super) fn needs_generator(&self) -> bool {
         let has_other_clients = |name: &String| {
-            uses_no_stock_client(name) || [CONSUMER_GROUPS, SHARE_GROUPS].contains(&name.as_str())
+            uses_no_stock_client(name)
+                || [CONSUMER_GROUPS, SHARE_GROUPS, tiered::NAME, tiered::DIRECTORY_READ]
+                    .contains(&name.as_str())
         };
         self.names.is_empty() || !self.names.iter().all(has_other_clients)
     }

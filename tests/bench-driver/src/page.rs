@@ -1,6 +1,6 @@
-//! Replaces the generated parts of `docs/results/benchmarks.md` and of the README.
+//! Replaces the generated parts of the pages in `docs/results` and of the README.
 
-use crate::Outcome;
+use crate::{Outcome, tiered};
 use std::fs;
 use std::path::Path;
 
@@ -39,9 +39,14 @@ const END: &str = "<!-- to here -->";
 /// The start of the line that describes the setup of a section.
 pub(super) const SETUP: &str = "Setup: ";
 
+/// The page that has a section.
+pub(super) fn with_section(name: &str) -> &'static str {
+    if name == tiered::NAME { tiered::PAGE } else { RESULTS }
+}
+
 /// Replaces the results in a section.
 pub(super) fn record_section(root: &Path, name: &str, results: &str) -> Outcome {
-    update(root, RESULTS, |page| with_generated(page, name, results))
+    update(root, with_section(name), |page| with_generated(page, name, results))
 }
 
 /// Replaces the README's table.

@@ -1,7 +1,7 @@
 //! Measures what a recovery costs: a restart after a kill with a cold page cache, the growth of the restart
 //! time with the number of partitions, and the repair of a corrupt journal.
 
-mod files;
+pub(super) mod files;
 mod journal;
 
 use super::broker::{Broker, LaunchSpec};

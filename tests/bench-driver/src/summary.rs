@@ -54,7 +54,7 @@ impl Group<'_> {
         self.report()?;
         if publishes {
             self.publish(&cargo::root())?;
-            println!("Updated the section {} of {}.", self.name, page::RESULTS);
+            println!("Updated the section {} of {}.", self.name, page::with_section(self.name));
         }
         Ok(())
     }

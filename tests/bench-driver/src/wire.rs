@@ -110,7 +110,8 @@ impl Connection {
     }
 }
 
-fn batch(records: &[(Vec<u8>, Vec<u8>)]) -> Vec<u8> {
+/// A batch of keys and values. An empty key stands for null.
+pub(super) fn batch(records: &[(Vec<u8>, Vec<u8>)]) -> Vec<u8> {
     let now_ms = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as i64;
     let count = records.len() as i32;
     let mut checked = vec![0, 0];

@@ -22,7 +22,7 @@ pub(super) enum FramePart {
 }
 
 /// Evicts the clean pages of all files below `dir` from the page cache.
-pub(super) fn evict(dir: &Path) -> Outcome {
+pub(crate) fn evict(dir: &Path) -> Outcome {
     for_each_file(dir, &mut |path| Ok(fadvise(File::open(path)?, 0, None, Advice::DontNeed)?))
 }
 
