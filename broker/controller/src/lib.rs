@@ -78,7 +78,7 @@ pub use topics::create_topics::{
 };
 pub use topics::delete_topics::{DeletedTopic, TopicToDelete};
 pub use topics::mutation_quota::Permits;
-pub use topics::topic_name::{INTERNAL_TOPICS, METADATA_TOPIC, check_topic_name};
+pub use topics::topic_name::{INTERNAL_TOPICS, METADATA_TOPIC, REMOTE_LOG_METADATA_TOPIC, check_topic_name};
 pub use update_features::{Direction, FeatureUpdate, UpdateFeatures};
 
 #[doc(hidden)]

@@ -11,12 +11,12 @@
 //! So a log that begins after its checkpoint has a remote prefix if its topic is tiered, or if it has the
 //! [`MARKER`]. Otherwise it has lost segments.
 
-use crate::Log;
 use crate::checkpoint::{non_retriable, replace};
 use crate::epochs::{self, LeaderEpochCache};
 use crate::names::{self, segment_file};
 use crate::producers::encoding::decode;
 use crate::segment::ActiveSegment;
+use crate::{Action, Log};
 use bytes::Bytes;
 use model::{EpochStart, LogEnd, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
@@ -73,6 +73,15 @@ impl<D: Disk> Log<D> {
             (self.remote_start, self.start) = (Some(self.log_start()), first);
             self.assert_invariants();
         }
+    }
+
+    /// For each segment with damaged batches, the lowest argument with which [`Log::offload`] passes it.
+    #[doc(hidden)]
+    pub fn damage_ends(&self) -> impl Iterator<Item = Offset> {
+        let (damaged, snapshots) = (self.damaged_segments(), &self.producer_state.snapshots);
+        damaged.filter(|it| it.action != Action::RebuildIndexes).filter_map(|it| {
+            self.segment_bases().find(|base| *base >= it.offsets.end && snapshots.contains(base))
+        })
     }
 
     /// Adds the epochs of the remote prefix that were lost with the epoch checkpoint.

@@ -11,14 +11,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use sync::Locked;
 use tiering::IndexKind;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 /// The loads that send requests at a time. Their bytes come on top of the cache's limit.
-const RUNNING_MAX: usize = 16;
+const RUNNING_MAX: usize = 24;
 /// The loads that run or wait. A further read fails with [`RemoteError::Busy`].
 const LOADING_MAX: usize = 256;
-/// A prefetch begins only while fewer loads run, so that it delays no other reader.
-const PREFETCH_BELOW: usize = 12;
+/// A prefetch begins only while fewer loads run, so that it delays no other reader. That also leaves
+/// turns for the prefetches whose requests other prefetches wait for.
+const PREFETCH_BELOW: usize = 20;
+/// The responses that may refer to a chunk at a time. A slow client keeps that chunk in memory.
+const SHARED_MAX: usize = 8;
 /// What an entry costs beside its bytes.
 const ENTRY_BYTES: usize = 256;
 
@@ -38,6 +41,19 @@ type Loading = watch::Receiver<Option<Result<Bytes, RemoteError>>>;
 pub(crate) struct Cache {
     state: Arc<Locked<State>>,
     running: Arc<Semaphore>,
+    shared: Arc<Semaphore>,
+}
+
+/// A slice of a chunk, which counts until its last use.
+struct Shared {
+    bytes: Bytes,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl AsRef<[u8]> for Shared {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
 }
 
 #[derive(Default)]
@@ -54,7 +70,11 @@ struct State {
 impl Cache {
     pub(crate) fn new(bytes_max: usize) -> Cache {
         let state = Arc::new(Locked::new(State { bytes_max, ..State::default() }));
-        Cache { state, running: Arc::new(Semaphore::new(RUNNING_MAX)) }
+        Cache {
+            state,
+            running: Arc::new(Semaphore::new(RUNNING_MAX)),
+            shared: Arc::new(Semaphore::new(SHARED_MAX)),
+        }
     }
 
     /// Returns a part, and starts `load` unless the part is there or on its way. An error is not kept.
@@ -80,8 +100,20 @@ impl Cache {
         self.find_or_load(rt, key, PREFETCH_BELOW, load);
     }
 
+    /// Whether a part is there or on its way.
     pub(crate) fn has(&self, key: Key) -> bool {
-        self.state.with(|state| state.loaded.contains_key(&key))
+        self.state.with(|state| state.loaded.contains_key(&key) || state.loading.contains_key(&key))
+    }
+
+    /// Whether this many prefetches could begin now.
+    pub(crate) fn admits_prefetches(&self, count: usize) -> bool {
+        self.state.with(|state| state.loading.len() + count <= PREFETCH_BELOW)
+    }
+
+    /// Lets a response keep a slice of a chunk. `None` if it must have a copy.
+    pub(crate) fn share(&self, bytes: Bytes) -> Option<Bytes> {
+        let _permit = self.shared.clone().try_acquire_owned().ok()?;
+        Some(Bytes::from_owner(Shared { bytes, _permit }))
     }
 
     /// Drops the loaded parts of a segment.

@@ -71,7 +71,8 @@ impl<R: Runtime> DirectoryStore<R> {
         DirectoryStore { rt, disk, url: url.into() }
     }
 
-    /// Runs an operation in its own task, so that it is not stopped halfway when its caller times out.
+    /// Runs an operation in its own task, so that it is not stopped halfway when its caller times out. Its
+    /// fsyncs yield to those of a log directory on the same device.
     fn run<T: Send + 'static, F: Future<Output = Result<T, DiskError>> + Send + 'static>(
         &self,
         op: &'static str,
@@ -79,7 +80,8 @@ impl<R: Runtime> DirectoryStore<R> {
         operation: impl FnOnce(DirectoryStore<R>, ObjectKey) -> F,
     ) -> StoreFuture<'static, T> {
         let (store, key) = (self.clone(), key.clone());
-        let task = self.rt.spawn("directory-store", operation(store.clone(), key.clone()));
+        let (disk, work) = (self.disk.clone(), operation(store.clone(), key.clone()));
+        let task = self.rt.spawn("directory-store", async move { disk.in_background(work).await });
         Box::pin(async move {
             task.await
                 .expect("the task is never aborted")

@@ -12,6 +12,7 @@ mod error;
 mod objects;
 mod owner;
 mod read;
+mod readers;
 mod requests;
 mod scan;
 mod upload;
@@ -23,6 +24,7 @@ pub use upload::ReadAt;
 
 use cache::Cache;
 use model::ClusterId;
+use readers::Readers;
 use requests::Requests;
 use runtime::Runtime;
 use runtime::store::{BucketOptions, ObjectKey, ObjectStore, StoreError, StoreErrorKind, StoreUrl};
@@ -36,7 +38,7 @@ pub struct ReadSettings {
     pub foreign_layout: Layout,
     /// The limit of the cached chunks and indexes.
     pub cache_bytes: usize,
-    /// The number of chunks that are read ahead of a sequential reader.
+    /// The maximum number of chunks that are read ahead of a sequential reader.
     pub prefetch_chunks: u32,
 }
 
@@ -47,6 +49,9 @@ pub struct RemoteStore<R: Runtime> {
     cluster: ClusterId,
     settings: ReadSettings,
     cache: Cache,
+    readers: Readers,
+    /// Whether a prefetch requests two chunks at once. The providers charge for each request.
+    is_bucket: bool,
 }
 
 /// Creates the client of a store. A missing directory is not created, because it may be an unmounted volume.
@@ -64,7 +69,7 @@ pub async fn connect<R: Runtime>(
     if let Some((name, _)) = options.first() {
         return Err(error(format!("a directory has no option {name}")));
     }
-    let disk = rt.open_disk(path, false).await.map_err(|why| error(why.to_string()))?;
+    let disk = rt.open_store_dir(path).await.map_err(|why| error(why.to_string()))?;
     Ok(Arc::new(DirectoryStore::new(rt.clone(), disk, url.to_string())))
 }
 
@@ -79,7 +84,8 @@ impl<R: Runtime> RemoteStore<R> {
         let requests =
             Requests { rt: rt.clone(), store: connect(rt, url, options).await?, url: url.to_string().into() };
         owner::claim(&requests, &cluster).await?;
-        Ok(RemoteStore { requests, cluster, settings, cache: Cache::new(settings.cache_bytes) })
+        let (cache, is_bucket) = (Cache::new(settings.cache_bytes), matches!(url, StoreUrl::Bucket(_)));
+        Ok(RemoteStore { requests, cluster, settings, cache, readers: Readers::new(), is_bucket })
     }
 
     /// An unfinished copy has no checksum yet, so for it this may be wrong.

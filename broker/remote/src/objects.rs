@@ -14,6 +14,7 @@ use std::ops::Range;
 use tiering::{
     CHUNK_BYTES, IndexKind, Layout, Manifest, ManifestError, Object, RemoteSegment, TopicPartition,
 };
+use tokio::sync::oneshot;
 
 /// The limit of a manifest or an index. A producer snapshot of this size has five million producers.
 const INDEX_BYTES_MAX: u64 = 256 << 20;
@@ -25,6 +26,8 @@ pub(crate) struct OpenSegment<'a, R: Runtime> {
     pub(crate) segment: &'a RemoteSegment,
     /// `None` in the layout without one.
     manifest: Option<Manifest>,
+    /// The number of chunks to prefetch after each one that is read.
+    pub(crate) ahead: u32,
 }
 
 /// How the bytes of a read are checked.
@@ -50,7 +53,7 @@ impl<'a, R: Runtime> OpenSegment<'a, R> {
         partition: &'a TopicPartition,
         segment: &'a RemoteSegment,
     ) -> Result<OpenSegment<'a, R>, RemoteError> {
-        let mut open = OpenSegment { store, partition, segment, manifest: None };
+        let mut open = OpenSegment { store, partition, segment, manifest: None, ahead: 0 };
         if store.layout_of(segment) == Layout::Aiven {
             let check = segment.manifest_checksum().map_or(Check::ReadTwice, Check::Checksum);
             let bytes = open.get(Part::Manifest, || open.load(Object::Manifest, None, check)).await?;
@@ -84,30 +87,40 @@ impl<'a, R: Runtime> OpenSegment<'a, R> {
         decode(bytes).ok_or_else(|| self.corrupt(object, "an index is malformed"))
     }
 
-    /// Reads a chunk. If the one before it is cached, the reader is sequential, and gets a prefetch.
+    /// Reads a chunk, and begins to load those after it.
     pub(crate) async fn chunk(&self, number: u32) -> Result<Bytes, RemoteError> {
         let reading = self.get(Part::Chunk(number), || self.load_chunk(number));
-        let is_sequential = number > 0 && self.store.cache.has((self.segment.id, Part::Chunk(number - 1)));
-        let prefetching = async { is_sequential.then(|| self.prefetch(number + 1)) };
-        tokio::join!(biased; reading, prefetching).0
+        tokio::join!(biased; reading, async { self.prefetch(number + 1, self.ahead) }).0
     }
 
-    /// Begins to load the chunks from this one on.
-    pub(crate) fn prefetch(&self, first: u32) {
-        let (RemoteStore { cache, settings, requests, .. }, chunks) =
-            (self.store, self.segment.bytes.div_ceil(CHUNK_BYTES as u32));
-        // A chunk that is dropped before its use would be read twice.
-        let count = (settings.prefetch_chunks as usize).min(settings.cache_bytes / CHUNK_BYTES / 4);
-        for number in (first..chunks).take(count) {
-            cache.prefetch(&requests.rt, (self.segment.id, Part::Chunk(number)), || {
-                self.load_chunk(number).run()
-            });
+    /// Begins to load `count` chunks from `first` on, and perhaps one more.
+    pub(crate) fn prefetch(&self, first: u32, count: u32) {
+        let (RemoteStore { cache, requests, is_bucket, .. }, chunks) = (self.store, self.segment.chunks());
+        let key = |number| (self.segment.id, Part::Chunk(number));
+        for number in (first..chunks).take(count as usize) {
+            if !is_bucket || number + 1 == chunks || cache.has(key(number)) || cache.has(key(number + 1)) {
+                cache.prefetch(&requests.rt, key(number), || self.load_chunk(number).run());
+            } else if cache.admits_prefetches(2) {
+                let ((sender, receiver), next) = (oneshot::channel(), self.load_chunk(number + 1));
+                cache.prefetch(&requests.rt, key(number), || {
+                    self.load_chunk(number).run_with(self.chunk_range(number + 1), sender)
+                });
+                cache.prefetch(&requests.rt, key(number + 1), || async {
+                    match receiver.await {
+                        Ok(bytes) => next.checked(bytes).await,
+                        Err(_) => next.run().await,
+                    }
+                });
+            } else {
+                return;
+            }
         }
     }
 
     /// Drops the segment's cached parts, since any of them may be the wrong one.
     pub(crate) fn corrupt(&self, object: Object, problem: &'static str) -> RemoteError {
         self.store.cache.forget(self.segment.id);
+        self.store.readers.forget(self.segment.id);
         self.store.requests.corrupt(&self.key(object), problem)
     }
 
@@ -120,9 +133,13 @@ impl<'a, R: Runtime> OpenSegment<'a, R> {
     }
 
     fn load_chunk(&self, number: u32) -> Load<R> {
-        let from = u64::from(number) * CHUNK_BYTES as u64;
         let check = self.checksums().map_or(Check::Batches, |all| Check::Checksum(all[number as usize]));
-        self.load(Object::Log, Some(from..(from + CHUNK_BYTES as u64).min(self.segment.bytes.into())), check)
+        self.load(Object::Log, Some(self.chunk_range(number)), check)
+    }
+
+    fn chunk_range(&self, number: u32) -> Range<u64> {
+        let from = u64::from(number) * CHUNK_BYTES as u64;
+        from..(from + CHUNK_BYTES as u64).min(self.segment.bytes.into())
     }
 
     fn load(&self, object: Object, range: Option<Range<u64>>, check: Check) -> Load<R> {
@@ -136,16 +153,34 @@ impl<'a, R: Runtime> OpenSegment<'a, R> {
 
 impl<R: Runtime> Load<R> {
     async fn run(self) -> Result<Bytes, RemoteError> {
-        let Load { requests, key, range, check } = self;
+        let Load { ref requests, ref key, check, .. } = self;
+        let range = self.range.clone();
         let from = range.as_ref().map_or(0, |range| range.start);
         let limited = from..range.as_ref().map_or(u64::MAX, |range| range.end).min(from + INDEX_BYTES_MAX);
         let ObjectRange { bytes, len } = match check {
-            Check::ReadTwice => requests.get_twice(&key, limited).await?,
-            Check::Checksum(_) | Check::Batches => requests.get(&key, limited).await?,
+            Check::ReadTwice => requests.get_twice(key, limited).await?,
+            Check::Checksum(_) | Check::Batches => requests.get(key, limited).await?,
         };
         if from + bytes.len() as u64 != range.map_or(len, |range| range.end) {
-            return Err(requests.corrupt(&key, "it has a wrong size"));
+            return Err(requests.corrupt(key, "it has a wrong size"));
         }
+        // The store may have used a buffer of a chunk's size, and the cache counts only the length.
+        self.checked(if bytes.len() < CHUNK_BYTES / 2 { Bytes::copy_from_slice(&bytes) } else { bytes }).await
+    }
+
+    /// Reads a chunk together with the next one, which has the range `next`, and sends that to its own load.
+    async fn run_with(self, next: Range<u64>, sender: oneshot::Sender<Bytes>) -> Result<Bytes, RemoteError> {
+        let both = next.start - CHUNK_BYTES as u64..next.end;
+        let ObjectRange { mut bytes, len } = self.requests.get(&self.key, both).await?;
+        if len < next.end {
+            return Err(self.requests.corrupt(&self.key, "it has a wrong size"));
+        }
+        let _ = sender.send(bytes.split_off(CHUNK_BYTES));
+        self.checked(bytes).await
+    }
+
+    async fn checked(self, bytes: Bytes) -> Result<Bytes, RemoteError> {
+        let Load { requests, key, check, .. } = self;
         let Check::Checksum(expected) = check else { return Ok(bytes) };
         let checked = requests.rt.compute(move || (crc32c(&bytes) == expected).then_some(bytes)).await;
         checked.ok_or_else(|| requests.corrupt(&key, "its checksum is wrong"))

@@ -1,6 +1,7 @@
 //! What fetches, ListOffsets and new followers read from the store.
 
 use crate::objects::OpenSegment;
+use crate::readers::{History, LastRead, Place};
 use crate::requests::reread;
 use crate::scan::Scanner;
 use crate::{RemoteError, RemoteStore, key_of};
@@ -10,9 +11,12 @@ use records::batch::records;
 use runtime::Runtime;
 use std::ops::Range;
 use tiering::{
-    Abort, IndexKind, Object, Piece, RemoteSegment, TopicPartition, decode_aborts, decode_epochs,
-    time_entry_below,
+    Abort, CHUNK_BYTES, IndexKind, Object, Piece, RemoteSegment, TopicPartition, decode_aborts,
+    decode_epochs, time_entry_below,
 };
+
+/// A read of fewer bytes is copied, which costs little, and keeps no chunk in memory.
+const SHARED_BYTES_MIN: usize = 64 << 10;
 
 /// Whole batches of one segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,6 +25,8 @@ pub struct RemoteRecords {
     pub batches: Bytes,
     /// The offset at which the next read continues.
     pub next: Offset,
+    /// The number of chunks of the following segments that the caller should prefetch.
+    pub ahead: u32,
 }
 
 /// The aborted transactions that overlap a range of offsets.
@@ -55,24 +61,66 @@ impl<R: Runtime> RemoteStore<R> {
         piece: Piece<'_>,
         bytes_max: usize,
     ) -> Result<RemoteRecords, RemoteError> {
-        reread(|| async {
-            let open = OpenSegment::new(self, partition, piece.segment).await?;
-            let (mut scanner, mut batches, mut next) =
-                (Scanner::new(&open, piece.from).await?, Vec::new(), piece.from);
-            while let Some((header, batch)) =
-                scanner.next().await?.filter(|(it, _)| it.base_offset < piece.below)
-            {
-                let is_full = !batches.is_empty() && batches.len() + batch.len() > bytes_max;
-                if is_full || header.next_offset() > piece.below {
-                    return Ok(RemoteRecords { batches: batches.into(), next });
-                }
-                // A copy, so that a slow client keeps no chunk in memory.
-                batches.extend_from_slice(&batch);
-                next = header.next_offset();
+        reread(|| self.try_read(partition, piece, bytes_max)).await
+    }
+
+    async fn try_read(
+        &self,
+        partition: &TopicPartition,
+        piece: Piece<'_>,
+        bytes_max: usize,
+    ) -> Result<RemoteRecords, RemoteError> {
+        let (partition_key, segment, rt) = (partition.key, piece.segment.id, &self.requests.rt);
+        let history = self.readers.history(partition_key, segment, piece.from, rt.now());
+        let mut open = OpenSegment::new(self, partition, piece.segment).await?;
+        open.ahead = self.chunks_ahead(history, bytes_max);
+        let mut scanner = match history.place {
+            Some(place) => Scanner::resume(&open, piece.from, place).await?,
+            None => Scanner::new(&open, piece.from).await?,
+        };
+        let (mut batches, mut first, mut len, mut next) = (Vec::new(), None, 0, piece.from);
+        while len == 0 || scanner.peek().1.is_none_or(|it| len + it.total_len() <= bytes_max) {
+            let Some((header, batch)) = scanner.next().await?.filter(|(it, _)| it.base_offset < piece.below)
+            else {
+                next = piece.below;
+                break;
+            };
+            if header.next_offset() > piece.below {
+                break;
             }
-            Ok(RemoteRecords { batches: batches.into(), next: piece.below })
-        })
-        .await
+            first.get_or_insert(Place {
+                offset: header.base_offset,
+                position: scanner.peek().0 - batch.len(),
+            });
+            (len, next) = (len + batch.len(), header.next_offset());
+            batches.push(batch);
+        }
+        let Some(first) = first else { return Ok(RemoteRecords { batches: Bytes::new(), next, ahead: 0 }) };
+        let (end, earlier_reads) =
+            (Place { offset: next, position: first.position + len }, history.earlier_reads);
+        let read =
+            LastRead { partition: partition_key, segment, first, next: end, earlier_reads, at: rt.now() };
+        self.readers.record(piece.from, read);
+        // The prefetched range moves with each chunk, and grows with each of the first reads.
+        let chunk = (end.position - 1) / CHUNK_BYTES;
+        let has_moved = first.position <= chunk * CHUNK_BYTES || earlier_reads <= open.ahead;
+        let ahead = if has_moved {
+            (chunk as u32 + 1 + open.ahead).saturating_sub(piece.segment.chunks())
+        } else {
+            0
+        };
+        let shared = scanner.joined(first.position, &batches).filter(|_| len >= SHARED_BYTES_MIN);
+        let batches = shared.and_then(|it| self.cache.share(it)).unwrap_or_else(|| batches.concat().into());
+        Ok(RemoteRecords { batches, next, ahead })
+    }
+
+    /// The prefetch grows as a reader continues, up to its share of the cache. A chunk that the cache drops
+    /// before its use would be read twice.
+    fn chunks_ahead(&self, History { earlier_reads, others, .. }: History, bytes_max: usize) -> u32 {
+        let wanted = (earlier_reads as usize).saturating_mul(2).saturating_add(bytes_max / CHUNK_BYTES);
+        let share = self.settings.cache_bytes / CHUNK_BYTES * 7 / 8 / (others + 1);
+        // The share includes the current chunk, and the second one of the last request.
+        wanted.min(share.saturating_sub(2)).min(self.settings.prefetch_chunks as usize) as u32
     }
 
     /// Fails unless this store has the segment in a form that can be read. It does not read the batches.
@@ -89,13 +137,14 @@ impl<R: Runtime> RemoteStore<R> {
         }
     }
 
-    /// Begins to load the start of the segment that a sequential reader needs next.
+    /// Begins to load the first chunks of a segment that a sequential reader will need.
     pub async fn prefetch(
         &self,
         partition: &TopicPartition,
         segment: &RemoteSegment,
+        chunks: u32,
     ) -> Result<(), RemoteError> {
-        OpenSegment::new(self, partition, segment).await.map(|open| open.prefetch(0))
+        OpenSegment::new(self, partition, segment).await.map(|open| open.prefetch(0, chunks))
     }
 
     /// Collects the aborted transactions that overlap `offsets`. `pieces` are the log's pieces from the start

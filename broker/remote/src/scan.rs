@@ -6,6 +6,7 @@
 
 use crate::RemoteError;
 use crate::objects::OpenSegment;
+use crate::readers::Place;
 use bytes::{Bytes, BytesMut};
 use model::{LeaderEpoch, Offset};
 use records::batch::{BatchHeader, HEADER_LEN, check_crc};
@@ -42,6 +43,30 @@ impl<'a, R: Runtime> Scanner<'a, R> {
             return Err(open.corrupt(Object::Log, "its offset index does not match it"));
         }
         Ok(scanner)
+    }
+
+    /// As [`Scanner::new`], from a place that an earlier scan has passed.
+    pub(crate) async fn resume(
+        open: &'a OpenSegment<'a, R>,
+        from: Offset,
+        Place { offset, position }: Place,
+    ) -> Result<Scanner<'a, R>, RemoteError> {
+        let mut scanner = Scanner { open, from, position, header: None, chunk: None };
+        scanner.header = scanner.header_at(position, offset).await?;
+        Ok(scanner)
+    }
+
+    /// The position after the batch that was returned last, and the header there.
+    pub(crate) fn peek(&self) -> (usize, Option<BatchHeader>) {
+        (self.position, self.header)
+    }
+
+    /// The consecutive `batches` from `position` on as one slice, if they are slices of the current chunk.
+    pub(crate) fn joined(&self, position: usize, batches: &[Bytes]) -> Option<Bytes> {
+        let (_, chunk) = self.chunk.as_ref()?;
+        let (from, len) = (position % CHUNK_BYTES, batches.iter().map(Bytes::len).sum::<usize>());
+        let is_within = batches.iter().all(|batch| chunk.as_ptr_range().contains(&batch.as_ptr()));
+        is_within.then(|| chunk.slice(from..from + len))
     }
 
     /// The next batch, which keeps its whole chunk in memory.

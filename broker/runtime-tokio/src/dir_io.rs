@@ -6,6 +6,7 @@ use crate::counters::Histogram;
 use crate::platform::{FileSystem, Platform};
 use crate::thread_pool::ThreadPool;
 use runtime::FsyncResults;
+use rustix::fs::Dev;
 use std::io;
 use std::num::NonZero;
 use std::sync::Arc;
@@ -31,6 +32,9 @@ pub(crate) struct DirIo {
     /// The same for fsyncs in the background.
     pub(crate) background_threads: Arc<Semaphore>,
     pub(crate) background: Arc<Background>,
+    /// Whether that budget is another directory's.
+    pub(crate) shares_budget: bool,
+    pub(crate) device: Dev,
     pub(crate) buffers: BufferPool,
     /// The durations of the fsyncs of files and directories.
     pub(crate) fsyncs: Histogram,
@@ -63,7 +67,13 @@ impl ThreadLimits {
 }
 
 impl DirIo {
-    pub(crate) fn new(platform: &'static dyn Platform, file_system: FileSystem) -> io::Result<DirIo> {
+    /// It uses the budget of the first of `others` that is on the same device, if there is one.
+    pub(crate) fn new(
+        platform: &'static dyn Platform,
+        (file_system, device): (FileSystem, Dev),
+        others: &[Arc<DirIo>],
+    ) -> io::Result<DirIo> {
+        let shared = others.iter().find(|it| it.device == device).map(|it| it.background.clone());
         // This count follows the CPU quota of the process's cgroup.
         let limits = ThreadLimits::for_cores(std::thread::available_parallelism().map_or(1, NonZero::get));
         Ok(DirIo {
@@ -72,7 +82,9 @@ impl DirIo {
             writes: ThreadPool::new("tidemark-write", limits.writes)?,
             sync_threads: Semaphore::new(limits.syncs).into(),
             background_threads: Semaphore::new(BACKGROUND_THREADS).into(),
-            background: Background::new(),
+            shares_budget: shared.is_some(),
+            background: shared.unwrap_or_else(Background::new),
+            device,
             buffers: BufferPool::default(),
             fsyncs: Histogram::default(),
             fsync_results: FsyncResults::default(),

@@ -55,10 +55,19 @@ impl TokioDisk {
     }
 
     pub(crate) fn existing_at(platform: &'static dyn Platform, data_dir: &Path) -> io::Result<TokioDisk> {
+        TokioDisk::existing_beside(platform, data_dir, &[])
+    }
+
+    /// Opens a directory that shares the budget of background I/O with one of `others` on its device.
+    pub(crate) fn existing_beside(
+        platform: &'static dyn Platform,
+        data_dir: &Path,
+        others: &[Arc<DirIo>],
+    ) -> io::Result<TokioDisk> {
         let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
         let root = rustix::fs::open(data_dir, flags, Mode::empty())?;
         let file_system = platform.file_system(root.as_fd());
-        let io = Arc::new(DirIo::new(platform, file_system)?);
+        let io = Arc::new(DirIo::new(platform, (file_system, rustix::fs::fstat(&root)?.st_dev), others)?);
         let boot_id = platform.boot_id(root.as_fd()).map(Arc::from);
         Ok(TokioDisk { root: Arc::new(root), file_system, boot_id, io })
     }

@@ -147,6 +147,7 @@ impl File for TokioFile {
             if wanted == len {
                 return Ok(piece);
             }
+            all.reserve_exact(if piece.len() == wanted { len - all.len() } else { 0 });
             all.extend_from_slice(&piece);
             if piece.len() < wanted || all.len() == len {
                 return Ok(all.into());

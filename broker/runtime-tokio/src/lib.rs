@@ -139,6 +139,14 @@ impl TokioRuntime {
         [self.disk.io.clone()].into_iter().chain(others.iter().filter_map(Weak::upgrade)).collect()
     }
 
+    /// Includes a further directory in the metrics and in the shutdown.
+    fn register(&self, disk: TokioDisk) -> TokioDisk {
+        let mut others = self.shared.other_dirs.lock().expect("no panic holds the lock");
+        others.retain(|io| io.strong_count() > 0);
+        others.push(Arc::downgrade(&disk.io));
+        disk
+    }
+
     /// Attaches the process's loggers to this runtime.
     pub fn with_loggers(self, loggers: Arc<dyn Loggers>) -> TokioRuntime {
         TokioRuntime { loggers: Some(loggers), ..self }
@@ -225,10 +233,13 @@ impl Runtime for TokioRuntime {
         let (platform, path) = (self.disk.io.platform, path.to_owned());
         let open = if create { TokioDisk::root_at } else { TokioDisk::existing_at };
         let disk = self.compute(move || open(platform, &path)).await?;
-        let mut others = self.shared.other_dirs.lock().expect("no panic holds the lock");
-        others.retain(|io| io.strong_count() > 0);
-        others.push(Arc::downgrade(&disk.io));
-        Ok(disk)
+        Ok(self.register(disk))
+    }
+
+    async fn open_store_dir(&self, path: &Path) -> io::Result<TokioDisk> {
+        let (platform, path, others) = (self.disk.io.platform, path.to_owned(), self.dir_ios());
+        let disk = self.compute(move || TokioDisk::existing_beside(platform, &path, &others)).await?;
+        Ok(self.register(disk))
     }
 
     fn boot_of(&self, disk: &TokioDisk) -> Option<String> {
@@ -274,11 +285,12 @@ impl Runtime for TokioRuntime {
     fn disk_metrics(&self) -> Option<DiskMetrics> {
         let (dirs, (read_bytes, write_bytes)) = (self.dir_ios(), process_stats::device_bytes());
         let buckets = Vec::from_iter(dirs.iter().map(|io| io.fsyncs.buckets()));
+        let budgets = || dirs.iter().filter(|io| !io.shares_budget).map(|io| &io.background);
         Some(DiskMetrics {
             fsyncs: std::array::from_fn(|bucket| buckets.iter().map(|counts| counts[bucket]).sum()),
             fsync_nanos: dirs.iter().map(|io| io.fsyncs.nanos()).sum(),
-            congested_nanos: dirs.iter().map(|io| io.background.congested_nanos()).sum(),
-            background_limit: dirs.iter().map(|io| io.background.limit()).fold(0, u64::saturating_add),
+            congested_nanos: budgets().map(|it| it.congested_nanos()).sum(),
+            background_limit: budgets().map(|it| it.limit()).fold(0, u64::saturating_add),
             read_bytes,
             write_bytes,
         })

@@ -41,3 +41,18 @@ fn every_fsync_of_a_file_or_directory_is_timed() {
     assert_eq!(metrics.fsyncs.iter().sum::<u64>(), 4);
     assert!(metrics.fsync_nanos > 0);
 }
+
+#[test]
+fn directory_of_a_store_shares_the_budget_of_the_data_directory_on_its_device() {
+    let (data, store) = (directory(), directory());
+    let path = store.path().to_owned();
+    let check = |rt: TokioRuntime| async move {
+        let limit = rt.disk_metrics().unwrap().background_limit;
+        let store = rt.open_store_dir(&path).await.unwrap();
+        assert!(Arc::ptr_eq(&store.io.background, &rt.disk().io.background));
+        assert_eq!(rt.disk_metrics().unwrap().background_limit, limit);
+        let log_dir = rt.open_disk(&path, false).await.unwrap();
+        assert!(!Arc::ptr_eq(&log_dir.io.background, &rt.disk().io.background));
+    };
+    Threads::default().run(data.path(), check).unwrap();
+}

@@ -121,6 +121,13 @@ pub trait Runtime: Clone + Send + Sync + 'static {
         std::future::ready(Err(io::ErrorKind::Unsupported.into()))
     }
 
+    /// Opens the existing directory of an object store. Its background I/O yields to the journal of a data
+    /// directory on the same device.
+    #[doc(hidden)]
+    fn open_store_dir(&self, path: &Path) -> impl Future<Output = io::Result<Self::Disk>> + Send {
+        self.open_disk(path, false)
+    }
+
     /// As [`Runtime::boot`], for any of the data directories.
     #[doc(hidden)]
     fn boot_of(&self, _disk: &Self::Disk) -> Option<String> {

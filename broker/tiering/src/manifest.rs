@@ -82,6 +82,11 @@ struct Checksums {
 }
 
 impl RemoteSegment {
+    /// The number of chunks that its batches fill.
+    pub fn chunks(&self) -> u32 {
+        self.bytes.div_ceil(CHUNK_BYTES as u32)
+    }
+
     /// The checksum of its manifest, if Tidemark has finished its copy.
     pub fn manifest_checksum(&self) -> Option<u32> {
         Some(u32::from_be_bytes(self.custom.as_deref()?.strip_prefix(&CUSTOM_PREFIX)?.try_into().ok()?))

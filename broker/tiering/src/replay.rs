@@ -17,8 +17,8 @@ pub struct RemoteLogs(BTreeMap<PartitionKey, (Arc<str>, RemoteSegments)>);
 pub struct RemoteSegments {
     /// Ordered by start offset and ID. Size limit: the segments that are not deleted.
     segments: VecDeque<RemoteSegment>,
-    /// The most offsets that a segment has had, which bounds a search.
-    longest: i64,
+    /// For each segment, an offset that neither its end nor that of an earlier one exceeds. It ends a search.
+    ends_max: VecDeque<Offset>,
     /// The highest end of a finished copy whose deletion has started.
     pub(crate) deleted_end: Offset,
     /// The number and the bytes of the finished copies.
@@ -69,7 +69,7 @@ impl RemoteLogs {
     pub fn of(&self, key: PartitionKey) -> &RemoteSegments {
         static NONE: RemoteSegments = RemoteSegments {
             segments: VecDeque::new(),
-            longest: 0,
+            ends_max: VecDeque::new(),
             deleted_end: Offset::ZERO,
             finished: (0, 0),
         };
@@ -112,8 +112,24 @@ impl RemoteSegments {
 
     /// The finished copies that contain an offset.
     pub(crate) fn finished_with(&self, offset: Offset) -> impl Iterator<Item = &RemoteSegment> {
-        let earlier = self.segments.range(..self.segments.partition_point(|it| it.start <= offset)).rev();
-        let near = earlier.take_while(move |it| offset.0 - it.start.0 < self.longest);
+        self.finished_among(self.count_up_to(offset, 0), offset)
+    }
+
+    /// The number of segments that start at or below an offset, which is known to be `at_least`.
+    pub(crate) fn count_up_to(&self, offset: Offset, at_least: usize) -> usize {
+        let is_above = |at: &usize| self.segments.get(*at).is_none_or(|it| it.start > offset);
+        let near = (at_least..at_least + 4).find(is_above);
+        near.unwrap_or_else(|| self.segments.partition_point(|it| it.start <= offset))
+    }
+
+    /// As [`RemoteSegments::finished_with`], given the result of [`RemoteSegments::count_up_to`].
+    pub(crate) fn finished_among(
+        &self,
+        count: usize,
+        offset: Offset,
+    ) -> impl Iterator<Item = &RemoteSegment> {
+        let near =
+            (0..count).rev().take_while(move |at| offset < self.ends_max[*at]).map(|at| &self.segments[at]);
         near.filter(move |it| offset < it.end && it.state == SegmentState::CopyFinished)
     }
 
@@ -124,16 +140,18 @@ impl RemoteSegments {
     }
 
     fn add(&mut self, segment: RemoteSegment) -> Result<(), InvalidRecord> {
-        match self.segments.binary_search_by_key(&(segment.start, segment.id), |it| (it.start, it.id)) {
+        let found = match self.segments.back() {
+            Some(last) if last.start < segment.start => Err(self.segments.len()),
+            _ => self.segments.binary_search_by_key(&(segment.start, segment.id), |it| (it.start, it.id)),
+        };
+        match found {
             // A retry has appended the record twice.
             Ok(at) if self.segments[at].state == SegmentState::CopyStarted => Ok(()),
             Ok(at) => Err(InvalidRecord::Transition(segment.id, self.segments[at].state, segment.state)),
             Err(at) => {
-                self.longest = self.longest.max(segment.end.0 - segment.start.0);
-                // Doubling would waste up to half of a long list.
-                if self.segments.len() == self.segments.capacity() {
-                    self.segments.reserve_exact(self.segments.len() / 4 + 1);
-                }
+                let end_max = at.checked_sub(1).map_or(segment.end, |at| self.ends_max[at].max(segment.end));
+                self.ends_max.range_mut(at..).take_while(|it| **it < end_max).for_each(|it| *it = end_max);
+                self.ends_max.insert(at, end_max);
                 self.segments.insert(at, segment);
                 Ok(())
             }
@@ -164,6 +182,7 @@ impl RemoteSegments {
         (segment.state, segment.custom) = (state, record.custom_metadata.as_deref().map(Box::from));
         if state == SegmentState::DeleteFinished {
             self.segments.remove(at);
+            self.ends_max.remove(at);
         }
         Ok(())
     }

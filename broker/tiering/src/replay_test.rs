@@ -86,3 +86,24 @@ fn partition_is_forgotten_when_its_deletion_is_finished() {
         assert_eq!(logs.0.len(), left);
     }
 }
+
+/// A search that went back by the length of the longest segment would need minutes here.
+#[test]
+fn long_segment_slows_no_search_among_short_ones() {
+    const LONG: i64 = 1_000_000;
+    const COUNT: i64 = 100_000;
+    let short = (LONG..LONG + COUNT).map(|start| segment(start as u64, start..start + 1, &[(0, start)]));
+    let logs = finished(&Vec::from_iter([segment(0, 0..LONG, &[(0, 0)])].into_iter().chain(short)));
+    let epochs = epochs(&[(0, 0)]);
+    let pieces = tiers(&logs, [0, LONG + COUNT, LONG + COUNT], &epochs).pieces(Offset(0));
+    assert_eq!(pieces.flatten().count() as i64, 1 + COUNT);
+}
+
+#[test]
+fn late_long_segment_is_found_behind_the_short_ones_that_it_covers() {
+    let short = (1..9).map(|at| segment(at as u64, 10 * at..10 * at + 5, &[(0, 10 * at)]));
+    let logs = finished(&Vec::from_iter(short.chain([segment(9, 0..70, &[(0, 0)])])));
+    let starts =
+        |offset| Vec::from_iter(logs.of(partition().key).finished_with(Offset(offset)).map(|it| it.start.0));
+    assert_eq!([starts(62), starts(69), starts(70), starts(75)], [vec![60, 0], vec![0], vec![70], vec![]]);
+}

@@ -47,16 +47,24 @@ pub struct Gap {
 impl<'a> Tiers<'a> {
     /// The remote segment that has `offset` and the most of the following offsets.
     pub fn locate(self, offset: Offset) -> Option<Piece<'a>> {
+        self.locate_among(self.remote.count_up_to(offset, 0), offset)
+    }
+
+    /// `count` segments start at or below `offset`.
+    fn locate_among(self, count: usize, offset: Offset) -> Option<Piece<'a>> {
         let piece = |segment| Piece { segment, from: offset, below: self.agreed_end(segment) };
-        self.remote.finished_with(offset).map(piece).filter(|it| offset < it.below).max_by_key(|it| it.below)
+        let found = self.remote.finished_among(count, offset);
+        found.map(piece).filter(|it| offset < it.below).max_by_key(|it| it.below)
     }
 
     /// The offsets from `from` up to the local start, in order. The last piece may reach further.
     pub fn pieces(self, from: Offset) -> impl Iterator<Item = Result<Piece<'a>, Gap>> {
         let mut next = from.max(self.local.start);
+        let mut count = 0;
         std::iter::from_fn(move || {
             let from = Some(next).filter(|next| *next < self.local.local_start)?;
-            let found = self.locate(from).ok_or_else(|| {
+            count = self.remote.count_up_to(from, count);
+            let found = self.locate_among(count, from).ok_or_else(|| {
                 let later = self.remote.finished_after(from).find(|it| it.start < self.agreed_end(it));
                 Gap {
                     from,

@@ -1,6 +1,12 @@
 //! Tests tiered storage on three brokers: what each tier keeps, and what consumers get from both.
 
+mod damage;
+mod expiry;
 mod fixture;
+mod limits;
+mod metadata_topic;
+mod reads;
+mod rolls;
 
 use crate::retention::{LATEST, PARTITION, topic};
 use ::client::single;
@@ -10,7 +16,6 @@ use fixture::{FIRST_MS, Tiered, run};
 use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::delete_topics::DeleteTopicsRequest;
-use protocol::messages::elect_leaders::ElectLeadersRequest;
 use sim_runtime::bucket::BucketParams;
 
 const ALWAYS: u32 = 1_000_000;
@@ -186,12 +191,7 @@ fn replica_without_local_records_keeps_its_log_through_leader_changes() {
         tiered.until("the active segment stays", || tiered.cluster.stored() == [(0, 1); 3]).await;
         tiered.bucket.set_params(BucketParams { unavailable_ppm: ALWAYS, ..Default::default() });
         for replicas in [[2, 3, 1], [3, 1, 2], [1, 2, 3], [2, 3, 1]] {
-            tiered.reassign(&replicas).await;
-            tiered
-                .cluster
-                .call(0, 2, &ElectLeadersRequest { topic_partitions: None, ..Default::default() })
-                .await;
-            tiered.cluster.seconds(2).await;
+            tiered.elect(&replicas).await;
             assert_eq!(tiered.cluster.leader().await, (replicas[0] as usize - 1, 3));
             assert_eq!(offset(&tiered, LATEST).await, 7);
         }
@@ -230,17 +230,7 @@ fn lost_epoch_checkpoints_are_restored_from_the_metadata() {
             tiered.all_in_sync().await;
         }
         tiered.offloaded().await;
-        for node in &tiered.cluster.nodes {
-            node.power_loss();
-            let mut files = node.disk().durable();
-            let kept = files.files().filter(|(path, _)| !path.ends_with("t-0/leader-epoch-checkpoint"));
-            let kept =
-                Vec::from_iter(kept.map(|(path, _)| (path.display().to_string(), files.read(path).unwrap())));
-            files.set_files(kept);
-            node.disk().load(&files);
-        }
-        (0..3).for_each(|node| tiered.cluster.boot(node));
-        tiered.all_in_sync().await;
+        tiered.restart_without(|_, path| path.ends_with("t-0/leader-epoch-checkpoint")).await;
         tiered.check_all().await;
     });
 }

@@ -60,6 +60,14 @@ impl Sample {
     }
 
     pub async fn upload<R: Runtime>(&mut self, store: &RemoteStore<R>) -> Result<(), RemoteError> {
+        self.upload_to(store, &partition()).await
+    }
+
+    pub async fn upload_to<R: Runtime>(
+        &mut self,
+        store: &RemoteStore<R>,
+        partition: &TopicPartition,
+    ) -> Result<(), RemoteError> {
         let batches = self.batches.clone();
         let file: Box<ReadAt> = Box::new(move |at, len| {
             Box::pin(std::future::ready(Ok(batches.slice(at as usize..at as usize + len))))
@@ -67,7 +75,7 @@ impl Sample {
         let facts =
             SegmentFacts { aborts: Vec::new(), epochs: self.segment.epochs.to_vec(), producers: "p".into() };
         let by = Author { broker: BrokerId(1), now: Timestamp(0) };
-        self.segment = store.upload((&partition(), &self.segment), &*file, facts, by).await?;
+        self.segment = store.upload((partition, &self.segment), &*file, facts, by).await?;
         Ok(())
     }
 

@@ -114,19 +114,59 @@ fn damage_of_any_object_is_an_error_with_its_name() {
 }
 
 #[test]
-fn sequential_reader_needs_one_request_for_each_chunk() {
+fn sequential_reader_needs_less_than_one_request_for_each_chunk() {
     run(1, |world, rt| async move {
         let (store, mut sample) = (open(&rt, (BUCKET, &[]), "c").await.unwrap(), Sample::new(200));
         sample.upload(&store).await.unwrap();
+        assert_eq!(sample.batches.len().div_ceil(CHUNK_BYTES), 5);
         let before = world.bucket("b").requests("get");
         for _ in 0..2 {
             sample.read_back(&store).await.unwrap();
-            let chunks = sample.batches.len().div_ceil(CHUNK_BYTES) as u64;
-            assert_eq!(
-                world.bucket("b").requests("get") - before,
-                chunks + 2,
-                "with the manifest and an index"
-            );
+            let requests = world.bucket("b").requests("get") - before;
+            assert_eq!(requests, 4, "the manifest, the first chunk and two pairs");
         }
+    });
+}
+
+/// Together, full prefetches would exceed the cache.
+#[test]
+fn readers_that_take_turns_load_no_chunk_twice() {
+    run(1, |world, rt| async move {
+        let (store, mut first) = (open(&rt, (BUCKET, &[]), "c").await.unwrap(), Sample::new(200));
+        let mut readers = Vec::new();
+        for index in 0..6 {
+            let mut partition = partition();
+            partition.key.index.0 = index;
+            first.segment.id = model::Uuid::from_random_bits(2, index as u64);
+            first.upload_to(&store, &partition).await.unwrap();
+            readers.push((partition, first.clone(), first.segment.start));
+        }
+        let before = world.bucket("b").requests("get");
+        while readers[0].2 < first.segment.end {
+            for (partition, sample, from) in &mut readers {
+                *from = store.read(partition, sample.piece(*from), 1 << 20).await.unwrap().next;
+            }
+        }
+        let requests = world.bucket("b").requests("get") - before;
+        assert!(requests <= 6 * (1 + 5), "{requests} requests");
+    });
+}
+
+#[test]
+fn repeated_or_partial_read_has_the_same_bytes_and_needs_no_index() {
+    run(1, |world, rt| async move {
+        let (store, mut sample) = (open(&rt, (BUCKET, &[]), "c").await.unwrap(), Sample::new(30));
+        sample.upload(&store).await.unwrap();
+        let (before, batch_bytes) = (world.bucket("b").requests("get"), sample.batches.len() / 30);
+        let mut kept = Vec::new();
+        // More responses than may refer to a chunk at a time.
+        for at in [0, 3, 3, 4, 7, 7, 9, 12, 15, 18, 21, 24] {
+            let piece = sample.piece(sample.segment.start.plus(at as i64));
+            kept.push((at, store.read(&partition(), piece, 3 * batch_bytes).await.unwrap().batches));
+        }
+        for (at, batches) in kept {
+            assert!(batches == sample.batches[at * batch_bytes..][..3 * batch_bytes], "from batch {at}");
+        }
+        assert_eq!(world.bucket("b").requests("get") - before, 2);
     });
 }

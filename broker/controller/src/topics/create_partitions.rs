@@ -7,6 +7,7 @@ use super::assignment::{check_assignment, is_active, partition_record};
 use super::create_topics::PARTITIONS_MAX;
 use super::mutation_quota::Permits;
 use super::placement;
+use super::remote_metadata::dependent_topic;
 use super::topic_name::INTERNAL_TOPICS;
 use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
@@ -93,6 +94,14 @@ fn more_partitions(
         // Apache Kafka allows this, and then maps groups to different partitions after its next restart.
         let message = format!(
             "Cannot add partitions to {}: groups are mapped to partitions by the partition count.",
+            request.name
+        );
+        return Err(ApiError::new(Reason::InvalidPartitions, message));
+    }
+    if let Some(tiered) = dependent_topic(image, &request.name) {
+        let message = format!(
+            "Cannot add partitions to {}: the brokers find the remote segments of the tiered topic {tiered} by \
+             the partition count.",
             request.name
         );
         return Err(ApiError::new(Reason::InvalidPartitions, message));

@@ -6,4 +6,5 @@ pub(crate) mod create_topics;
 pub(crate) mod delete_topics;
 pub(crate) mod mutation_quota;
 pub(crate) mod placement;
+mod remote_metadata;
 pub(crate) mod topic_name;

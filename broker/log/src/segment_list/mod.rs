@@ -130,6 +130,8 @@ impl<D: Disk> Log<D> {
     /// although [`Log::aborted_transactions`] lacks it. A `read_committed` fetch must wait for its repair.
     #[doc(hidden)]
     pub fn unknown_aborts_from(&self, offset: Offset) -> Option<Offset> {
+        // The store has the aborted transactions of the remote prefix, whose files may still exist.
+        let offset = offset.max(self.start);
         if offset >= self.active.base {
             return None;
         }

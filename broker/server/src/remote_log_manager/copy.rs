@@ -1,7 +1,7 @@
 //! The leader's copy of a segment: commit its start, upload its objects, and commit its end.
 
 use super::schedule::Next;
-use super::{JobError, Manager, retention};
+use super::{JobError, Manager, TICK, retention};
 use crate::shard::tiered::TieredLog;
 use log::{AbortedTransaction, ExportedSegment};
 use model::{EpochStart, Instant, PartitionKey};
@@ -39,9 +39,15 @@ impl<R: Runtime> Manager<R> {
         let lag = CopyLag { bytes, ms: limits.ms.unwrap_or(i64::MAX) };
         let next =
             self.tier.with_tiers(&log.view, |tiers| tiers.next_copy(&log.segments, log.stable, lag, log.now));
-        match next.filter(|next| *next == log.segments[at] && self.copy_pace.next() <= self.rt.now()) {
-            Some(next) => self.upload(&log, next).await.map(|()| Next::Now),
-            None => Ok(Next::Soon),
+        let (allowed, now) = (self.copy_pace.next(), self.rt.now());
+        match next.filter(|next| *next == log.segments[at]) {
+            Some(next) if allowed <= now => self.upload(&log, next).await.map(|()| Next::Now),
+            // A wait for the next listing would lower the rate to one segment each time.
+            Some(_) if allowed <= now + TICK => {
+                self.rt.sleep_until(allowed).await;
+                Ok(Next::Now)
+            }
+            _ => Ok(Next::Soon),
         }
     }
 

@@ -2,8 +2,8 @@
 
 use super::schedule::Next;
 use super::{JobError, Manager, retention};
-use crate::shard::tiered::{TierChange, TieredLog};
-use model::{Instant, Offset, PartitionKey};
+use crate::shard::tiered::TierChange;
+use model::{Instant, Offset, PartitionKey, Uuid};
 use runtime::Runtime;
 use std::collections::BTreeSet;
 use tiering::{RemoteSegment, SegmentState, TopicPartition};
@@ -31,43 +31,32 @@ impl<R: Runtime> Manager<R> {
         }
         let (limits, local_bytes) =
             (retention(&config, |it| it.total), log.segments.iter().map(|it| it.bytes).sum());
-        let (start, deletable, has_gap) = self.tier.with_tiers(&log.view, |tiers| {
+        let (start, deletable) = self.tier.with_tiers(&log.view, |tiers| {
             let start = tiers.log_start().max(tiers.log_start_after(local_bytes, limits, log.now));
             let deletable =
                 Vec::from_iter(tiers.deletable(limits, log.now).take(DELETED_AT_ONCE_MAX).cloned());
-            (start, deletable, tiers.pieces(log.view.start).any(|piece| piece.is_err()))
+            (start, deletable)
         });
+        // Retention continues if this fails.
+        let known = self.first_known_offset(&log).await;
         // The segments become deletable once the shard has checkpointed this offset.
-        let start = start.max(self.first_known_offset(&log).await?);
+        let start = known.as_ref().map_or(start, |known| start.max(*known));
         if start > log.view.start {
             self.change(&log, TierChange::AdvanceStart(start)).await;
         }
         if !deletable.is_empty() {
             return self.delete(&log.view.partition, &deletable).await.map(|()| Next::Now);
         }
+        known?;
         // With a gap, an unknown object may have the only copy of its records.
+        let has_gap =
+            || self.tier.with_tiers(&log.view, |tiers| tiers.pieces(log.view.start).any(|it| it.is_err()));
         let (now, has_copied) = (self.rt.now(), log.summary.active_base > Offset::ZERO);
-        if has_copied && !has_gap && self.with_memo(key, |memo| now >= memo.next_sweep) {
+        if has_copied && self.with_memo(key, |memo| now >= memo.next_sweep) && !has_gap() {
             self.sweep(&log.view.partition).await?;
             self.with_memo(key, |memo| memo.next_sweep = now + self.interval() * SWEEP_INTERVALS);
         }
         Ok(Next::Later)
-    }
-
-    /// The log start offset, unless neither the epochs nor the store show that the log ever had its first
-    /// offsets. Apache Kafka does not checkpoint every log start offset.
-    async fn first_known_offset(&self, log: &TieredLog) -> Result<Offset, JobError> {
-        let unknown_end = || {
-            self.tier.with_tiers(&log.view, |tiers| {
-                let mut finished = tiers.remote.iter().filter(|it| it.state == SegmentState::CopyFinished);
-                let first = finished.find(|it| it.end > log.view.start).map(|it| it.start);
-                first.map_or(tiers.epochs_start(), |first| first.min(tiers.epochs_start()))
-            })
-        };
-        if unknown_end() > log.view.start {
-            self.barrier(&log.view.partition).await?;
-        }
-        Ok(unknown_end())
     }
 
     /// Commits the start of the segments' deletion, deletes their objects, and commits its end.
@@ -92,18 +81,21 @@ impl<R: Runtime> Manager<R> {
         Ok(())
     }
 
+    /// The segments that the catalog has, in any state.
+    pub(super) async fn segment_ids(&self, key: PartitionKey) -> BTreeSet<Uuid> {
+        let all = self.tier.catalog.with(|it| Vec::from_iter(it.logs.of(key).iter().map(|it| it.id)));
+        self.rt.compute(|| BTreeSet::from_iter(all)).await
+    }
+
     /// Deletes the partition's objects that belong to no segment. A put that arrives late leaves one.
     pub(super) async fn sweep(&self, partition: &TopicPartition) -> Result<(), JobError> {
-        let known = || {
-            self.tier.catalog.with(|it| BTreeSet::from_iter(it.logs.of(partition.key).iter().map(|it| it.id)))
-        };
-        let found = self.store()?.unreferenced(partition, &known()).await?;
+        let found = self.store()?.unreferenced(partition, &self.segment_ids(partition.key).await).await?;
         if found.is_empty() {
             return Ok(());
         }
         // An object is written only after its segment's record is committed.
         self.barrier(partition).await?;
-        let known = known();
+        let known = self.segment_ids(partition.key).await;
         for (_, object) in found.into_iter().filter(|(id, _)| !known.contains(id)) {
             self.store()?.delete_unreferenced(&object).await?;
             info!(%object, "deleted an object that no remote segment refers to");

@@ -14,6 +14,7 @@ use client::single::{self, FetchLimits, Topic};
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionKey};
 use protocol::{ErrorCode, Request};
+use records::RecordBytes;
 use runtime::Runtime;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -24,6 +25,11 @@ use tokio::sync::oneshot;
 /// The ListOffsets timestamps of the log start offset, and of the last offset in the store.
 pub(super) const EARLIEST: i64 = -2;
 pub(super) const LATEST_TIERED: i64 = -5;
+/// Those of the local start offset and of the log end offset.
+const EARLIEST_LOCAL: i64 = -4;
+const LATEST: i64 = -1;
+/// The replica ID of a ListOffsets request that a follower responds to.
+const DEBUGGER: i32 = -2;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const FETCH_BYTES: usize = 1 << 20;
@@ -36,7 +42,7 @@ pub(super) struct Links<R: Runtime> {
     idle: Locked<BTreeMap<BrokerId, (BrokerEpoch, NodeClient<R>)>>,
 }
 
-/// A partition and its leader.
+/// A partition and the broker to ask, which is usually its leader.
 pub(super) struct Destination {
     topic: Topic,
     key: PartitionKey,
@@ -130,8 +136,31 @@ impl<R: Runtime> Links<R> {
         epoch: LeaderEpoch,
         timestamp: i64,
     ) -> Result<(Offset, LeaderEpoch), JobError> {
+        self.list_offset_as(self.context.settings.node_id.0, to, epoch, timestamp).await
+    }
+
+    /// The first offset that a follower has, or of which it knows the epoch. `None` if there is none.
+    pub(super) async fn first_known_to(
+        &self,
+        key: PartitionKey,
+        follower: BrokerId,
+    ) -> Result<Option<Offset>, JobError> {
+        let to = Destination { leader: follower, ..self.leader_of(key)? };
+        let list = |timestamp| self.list_offset_as(DEBUGGER, &to, LeaderEpoch::UNKNOWN, timestamp);
+        let ((start, epoch), (end, _)) = (list(EARLIEST).await?, list(LATEST).await?);
+        let first = if epoch == LeaderEpoch::UNKNOWN { list(EARLIEST_LOCAL).await?.0 } else { start };
+        Ok(Some(first).filter(|first| *first < end))
+    }
+
+    async fn list_offset_as(
+        &self,
+        replica_id: i32,
+        to: &Destination,
+        epoch: LeaderEpoch,
+        timestamp: i64,
+    ) -> Result<(Offset, LeaderEpoch), JobError> {
         let mut request = single::list_offsets(&to.topic, to.key.index, timestamp);
-        request.replica_id = self.context.settings.node_id.0;
+        request.replica_id = replica_id;
         request.topics[0].partitions[0].current_leader_epoch = epoch.0;
         let response = self.call(to, 9..=9, request).await;
         let found = to.check(response.as_ref().and_then(single::listed), |it| it.error_code)?;
@@ -171,8 +200,8 @@ impl<R: Runtime> Links<R> {
             }
             records => records,
         };
-        let batches = if let Records::Memory { pieces, .. } = records { pieces.concat() } else { Vec::new() };
-        Ok((batches.into(), found.high_watermark))
+        let pieces = if let Records::Memory { pieces, .. } = records { pieces } else { Vec::new() };
+        Ok((RecordBytes::from(pieces).into_bytes(), found.high_watermark))
     }
 
     /// `None` if there is no response.

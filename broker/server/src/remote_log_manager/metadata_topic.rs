@@ -1,21 +1,24 @@
 //! Reads `__remote_log_metadata` into the catalog, and appends to it. A broker reads a partition only when
-//! one of its jobs needs it.
+//! one of its jobs or fetches needs it.
 
 use super::{JobError, Manager};
 use crate::handlers::create_internal_topic;
-use crate::remote_tier::METADATA_TOPIC;
+use crate::remote_tier::{Decoded, METADATA_TOPIC};
 use model::{Instant, Offset, PartitionKey};
 use protocol::ErrorCode;
 use records::batch::BatchBuilder;
 use records::remote_log::RemoteLogRecord;
 use runtime::Runtime;
 use runtime::store::StoreUrl;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use sync::Locked;
 use tiering::TopicPartition;
 use tokio::sync::Semaphore;
 use tracing::warn;
+
+/// A larger fetch is decoded on a thread that serves no clients.
+const DECODED_INLINE_BYTES_MAX: usize = 16 << 10;
 
 /// Lets the jobs share their reads. Size limit: the topic's partitions.
 pub(super) struct Readers(Locked<BTreeMap<PartitionKey, Arc<Reader>>>);
@@ -42,6 +45,21 @@ impl<R: Runtime> Manager<R> {
             return warn!(path = %path.display(), %error, "cannot create the directory for tiered storage");
         }
         create_internal_topic(&self.context, METADATA_TOPIC).await;
+    }
+
+    /// Begins to read the partitions that fetches wait for, ahead of the jobs, which report any failure.
+    pub(super) fn load_awaited(self: &Arc<Self>) {
+        let awaited = self.tier.awaited.with(std::mem::take);
+        for partition in BTreeSet::from_iter(awaited.into_iter().flat_map(|key| self.partition_for(key))) {
+            if self.readers.0.with(|all| all.get(&partition).is_none_or(|it| it.turn.available_permits() > 0))
+            {
+                let (manager, now) = (self.clone(), self.rt.now());
+                self.spawn(
+                    "remote-catalog",
+                    async move { drop(manager.refresh_partition(partition, now).await) },
+                );
+            }
+        }
     }
 
     /// Reads the records about `key` that its leader had committed at `since`. A leader that is new, or has
@@ -103,8 +121,12 @@ impl<R: Runtime> Manager<R> {
             let from = position().ok_or_else(|| leader.error(ErrorCode::UnknownTopicId))?;
             if let Some((batches, high_watermark)) = self.links.fetch(&leader, from).await? {
                 let end: Offset = *end.get_or_insert(high_watermark);
-                let replayed = catalog.with(|catalog| catalog.replay(partition, batches, end));
-                if replayed.map_err(|_| leader.error(ErrorCode::CorruptMessage))? {
+                let decoded = match batches.len() {
+                    ..=DECODED_INLINE_BYTES_MAX => Decoded::new(batches),
+                    _ => self.rt.compute(|| Decoded::new(batches)).await,
+                };
+                let decoded = decoded.map_err(|_| leader.error(ErrorCode::CorruptMessage))?;
+                if catalog.with(|catalog| catalog.replay(partition, &decoded, end)) {
                     self.tier.loaded.notify_waiters();
                     return Ok(());
                 }

@@ -7,6 +7,7 @@
 mod copy;
 mod expire;
 mod links;
+mod log_start;
 mod metadata_topic;
 mod offload;
 mod purge;
@@ -37,10 +38,12 @@ use tracing::{error, info, warn};
 
 /// The longest interval between two listings.
 const TICK: Duration = Duration::from_secs(1);
+/// The shortest one, while a reader waits for the catalog.
+const TICK_MIN: Duration = Duration::from_millis(50);
 /// The longest backoff after the store could not be opened.
 const OPEN_BACKOFF_MAX: Duration = Duration::from_secs(30);
-/// The chunks that are read ahead of a sequential reader.
-const PREFETCH_CHUNKS: u32 = 4;
+/// The most chunks that are read ahead of a sequential reader.
+const PREFETCH_CHUNKS: u32 = 16;
 /// The jobs of each kind that run at a time. An upload has two parts of 8 MiB in memory.
 const RUNNING_MAX: usize = 4;
 
@@ -175,6 +178,7 @@ impl<R: Runtime> Manager<R> {
             match image.topic_named(METADATA_TOPIC) {
                 Some(topic) => {
                     self.tier.catalog.with(|catalog| catalog.set_topic(topic.id, topic.partitions.len()));
+                    self.load_awaited();
                     let me = Some(self.context.settings.node_id);
                     let led = topic.partitions.iter().filter(|(_, it)| it.leader == me);
                     let led = Vec::from_iter(led.map(|(index, _)| topic.key(*index)));
@@ -183,7 +187,11 @@ impl<R: Runtime> Manager<R> {
                 None if tiered.is_empty() => {}
                 None => self.create_topic().await,
             }
-            self.rt.sleep_until(self.rt.now() + TICK.min(self.interval())).await;
+            let now = self.rt.now();
+            tokio::select! { biased;
+                () = self.rt.sleep_until(now + TICK.min(self.interval())) => {}
+                () = self.tier.is_awaited.notified() => self.rt.sleep_until(now + TICK_MIN).await,
+            }
         }
     }
 
@@ -214,6 +222,7 @@ impl<R: Runtime> Manager<R> {
             moved.into_iter().for_each(|(key, fetch)| memos.entry(key).or_default().moved = Some(fetch));
             memos.retain(|key, _| logs.contains_key(key) || led.contains(key));
         });
+        self.tier.without_aborts.with(|all| all.retain(|key, _| logs.contains_key(key)));
         for (job, key) in self.schedule.with(|schedule| schedule.take_due(&logs, &skipping, &led, now)) {
             self.spawn("remote-log-job", self.clone().run_job(job, key, now));
         }

@@ -67,7 +67,7 @@ impl<R: Runtime> Manager<R> {
             return Ok((log.view.local_start, copied_end));
         };
         // The store's copy of a damaged segment needs no repair.
-        let damaged_end = log.damaged_end.filter(|end| *end <= copied_end).unwrap_or_default();
+        let damaged_end = log.damage_ends.iter().copied().rfind(|end| *end <= copied_end).unwrap_or_default();
         let mut at = 0;
         loop {
             let expired = |tiers: tiering::Tiers<'_>| tiers.local_start_after(&log.segments, limits, log.now);

@@ -3,14 +3,14 @@
 use bytes::Bytes;
 use client::producer::murmur2;
 use model::{Offset, PartitionIndex, PartitionKey, TopicId};
-use records::batch::{BatchError, BatchHeader, check_crc, records, split};
+use records::batch::{BatchError, BatchHeader, Record, check_crc, records, split};
 use records::remote_log::RemoteLogRecord;
 use std::collections::{BTreeMap, BTreeSet};
 use tiering::{InvalidRecord, RemoteLogs, partitioning_key};
 use tracing::{debug, warn};
 
 /// The topic that lists the remote segments of all partitions.
-pub const METADATA_TOPIC: &str = "__remote_log_metadata";
+pub const METADATA_TOPIC: &str = controller::REMOTE_LOG_METADATA_TOPIC;
 
 /// A broker reads only the partitions of the topic that it needs, and keeps all of their segments.
 #[derive(Default)]
@@ -57,33 +57,46 @@ impl Catalog {
         }
     }
 
-    /// Replays the batches of a fetch from the position. Returns whether the partition is read up to `end`.
-    pub fn replay(
-        &mut self,
-        partition: PartitionKey,
-        batches: Bytes,
-        end: Offset,
-    ) -> Result<bool, BatchError> {
-        let Some(mut position) = self.position(partition) else { return Ok(false) };
+    /// Replays a fetch from the position. Returns whether the partition is read up to `end`.
+    pub fn replay(&mut self, partition: PartitionKey, fetched: &Decoded, end: Offset) -> bool {
+        let Some(mut position) = self.position(partition) else { return false };
+        for (offset, record) in fetched.records.iter().filter(|(offset, _)| *offset >= position) {
+            match record.as_ref().map_or(Err(InvalidRecord::Malformed), |it| self.logs.replay(it)) {
+                Ok(()) => {}
+                Err(InvalidRecord::Malformed) => {
+                    warn!(partition = %partition.index, %offset, "skipping a malformed record of {METADATA_TOPIC}");
+                }
+                Err(error) => debug!(%error, "a record of {METADATA_TOPIC} has no effect"),
+            }
+        }
+        position = position.max(fetched.next);
+        self.positions.insert(partition.index, position);
+        self.loaded.extend((position >= end).then_some(partition.index));
+        position >= end
+    }
+}
+
+/// The records of one fetch. Decoding takes longer than the replay, and needs no lock.
+#[derive(Default)]
+pub struct Decoded {
+    /// Each with its offset, and `None` if it is malformed.
+    records: Vec<(Offset, Option<RemoteLogRecord>)>,
+    next: Offset,
+}
+
+impl Decoded {
+    pub fn new(batches: Bytes) -> Result<Decoded, BatchError> {
+        let mut decoded = Decoded::default();
         // A response can end within a batch.
         for batch in split(batches).map_while(Result::ok) {
             let header = check_crc(&batch).and(BatchHeader::parse(&batch))?;
-            let all = records(&batch).collect::<Result<Vec<_>, _>>()?;
-            for record in all.into_iter().filter(|it| it.offset >= position && !header.is_control()) {
-                let decoded = RemoteLogRecord::decode(record.value.unwrap_or_default());
-                match decoded.map_or(Err(InvalidRecord::Malformed), |it| self.logs.replay(&it)) {
-                    Ok(()) => {}
-                    Err(InvalidRecord::Malformed) => {
-                        warn!(partition = %partition.index, offset = %record.offset, "skipping a malformed record of {METADATA_TOPIC}");
-                    }
-                    Err(error) => debug!(%error, "a record of {METADATA_TOPIC} has no effect"),
-                }
+            for record in records(&batch).filter(|_| !header.is_control()) {
+                let Record { offset, value, .. } = record?;
+                decoded.records.push((offset, RemoteLogRecord::decode(value.unwrap_or_default()).ok()));
             }
-            position = position.max(header.next_offset());
-            self.positions.insert(partition.index, position);
+            decoded.next = decoded.next.max(header.next_offset());
         }
-        self.loaded.extend((position >= end).then_some(partition.index));
-        Ok(position >= end)
+        Ok(decoded)
     }
 }
 

@@ -51,10 +51,10 @@ fn record_is_replayed_once_and_a_new_topic_starts_empty() {
     let own = catalog.partition_for(key(0)).unwrap();
     let state = |catalog: &Catalog| (catalog.knows(key(0)), catalog.logs.of(key(0)).state_of(&segment));
 
-    assert!(!catalog.replay(own, batches[0].clone(), Offset(3)).unwrap());
+    assert!(!catalog.replay(own, &Decoded::new(batches[0].clone()).unwrap(), Offset(3)));
     assert_eq!(state(&catalog), (false, Some(SegmentState::CopyStarted)));
     for fetched in [batches.concat().into(), batches[0].clone()] {
-        assert!(catalog.replay(own, fetched, Offset(3)).unwrap());
+        assert!(catalog.replay(own, &Decoded::new(fetched).unwrap(), Offset(3)));
         assert_eq!(state(&catalog), (true, None));
     }
     catalog.set_topic(TopicId(Uuid([3; 16])), 50);

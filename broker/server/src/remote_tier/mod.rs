@@ -7,7 +7,7 @@ mod pace;
 mod reads;
 pub(crate) mod usage;
 
-pub(crate) use catalog::{Catalog, METADATA_TOPIC};
+pub(crate) use catalog::{Catalog, Decoded, METADATA_TOPIC};
 pub(crate) use failures::{Failures, Operation};
 pub(crate) use pace::Pace;
 
@@ -17,7 +17,7 @@ use model::{BrokerId, EpochStart, Instant, LeaderEpoch, Offset, PartitionKey, Ti
 use protocol::ErrorCode;
 use remote::{FoundRecord, RemoteStore};
 use runtime::Runtime;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -107,6 +107,13 @@ pub struct RemoteTier<R: Runtime> {
     pub(crate) catalog: Locked<Catalog>,
     /// Notified when the catalog has loaded a partition of its topic.
     pub(crate) loaded: Notify,
+    /// The partitions whose readers wait for that. Size limit: this broker's replicas.
+    pub(crate) awaited: Locked<BTreeSet<PartitionKey>>,
+    /// Notified when a reader has added one.
+    pub(crate) is_awaited: Notify,
+    /// Offsets that have no abort marker in a log with this epoch at the last of them. Without it, each
+    /// `read_committed` fetch would look at all later segments. Size limit: this broker's tiered replicas.
+    pub(crate) without_aborts: Locked<BTreeMap<PartitionKey, (Range<Offset>, LeaderEpoch)>>,
     /// Size limit: the partitions that this broker follows.
     pub(crate) moved: Locked<BTreeMap<PartitionKey, MovedFetch>>,
     pub(crate) fetch_pace: Pace,
@@ -123,6 +130,9 @@ impl<R: Runtime> RemoteTier<R> {
             store: SetOnce::new(),
             catalog: Locked::new(Catalog::default()),
             loaded: Notify::new(),
+            awaited: Locked::new(BTreeSet::new()),
+            is_awaited: Notify::new(),
+            without_aborts: Locked::new(BTreeMap::new()),
             moved: Locked::new(BTreeMap::new()),
             fetch_pace: Pace::default(),
             stats: RemoteStats::default(),

@@ -3,9 +3,9 @@
 use super::usage::RemoteUsage;
 use super::{MovedFetch, Operation, Pending, RemoteFetch, RemoteReads, RemoteStats, RemoteTier, ReplicaView};
 use model::time::Duration;
-use model::{Offset, PartitionKey, Timestamp};
+use model::{LeaderEpoch, Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
-use remote::{FoundRecord, RemoteError, RemoteRecords};
+use remote::{FoundRecord, RemoteError, RemoteRecords, RemoteStore};
 use runtime::Runtime;
 use std::ops::Range;
 use std::sync::Arc;
@@ -16,8 +16,8 @@ use tracing::error;
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The minimum interval between two messages about failed reads.
 const WARNING_INTERVAL: Duration = Duration::from_secs(5);
-/// The next segment is prefetched when a reader has this many more reads of the current one.
-const PREFETCH_READS_LEFT: i64 = 8;
+/// The interval at which a reader asks for the segments of its partition, until the catalog has them.
+const LOAD_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, thiserror::Error)]
 enum ReadError {
@@ -108,7 +108,12 @@ impl<R: Runtime> RemoteTier<R> {
                 if self.catalog.with(|catalog| catalog.knows(log.partition.key)) {
                     return read.await;
                 }
-                loaded.await;
+                self.awaited.with(|all| all.insert(log.partition.key));
+                self.is_awaited.notify_one();
+                tokio::select! { biased;
+                    () = loaded => {}
+                    () = self.rt.sleep_until(self.rt.now() + LOAD_INTERVAL) => {}
+                }
             }
         };
         let result = tokio::select! { biased;
@@ -166,21 +171,14 @@ impl<R: Runtime> RemoteTier<R> {
         let (store, began, mut position) = (self.store.wait().await, self.rt.now(), from);
         while let Some(piece) = self.next_piece(log, position, |_| true)? {
             let limited = Piece { below: piece.1.end.min(limit), ..piece.borrow() };
-            let RemoteRecords { batches, next: to } = store.read(&log.partition, limited, bytes_max).await?;
+            let RemoteRecords { batches, next: to, ahead } =
+                store.read(&log.partition, limited, bytes_max).await?;
             if batches.is_empty() && to == piece.1.end {
                 position = to;
                 continue;
             }
+            self.prefetch(store, log, piece.1.end, ahead);
             let aborts = if read_committed { self.aborts(log, from..to).await? } else { Vec::new() };
-            if piece.1.end.0 - to.0 <= PREFETCH_READS_LEFT.saturating_mul(to.0 - position.0)
-                && let Ok(Some(OwnedPiece(next, _))) = self.next_piece(log, piece.1.end, |_| true)
-            {
-                let (store, partition) = (store.clone(), log.partition.clone());
-                // The reader sees any error when it gets there.
-                self.rt.spawn_detached("remote-prefetch", async move {
-                    drop(store.prefetch(&partition, &next).await)
-                });
-            }
             self.fetch_pace.charge(batches.len() as u32, began);
             self.stats.fetched_bytes.add(batches.len() as u64);
             return Ok(RemoteFetch::Batches { batches, to, aborts });
@@ -188,10 +186,40 @@ impl<R: Runtime> RemoteTier<R> {
         Ok(RemoteFetch::Local)
     }
 
+    /// Begins to load this many chunks of the segments from `from` on. The reader sees any error when it gets
+    /// there.
+    fn prefetch(&self, store: &RemoteStore<R>, log: &ReplicaView, mut from: Offset, mut chunks: u32) {
+        while chunks > 0
+            && let Ok(Some(OwnedPiece(segment, offsets))) = self.next_piece(log, from, |_| true)
+        {
+            let (store, partition, wanted) = (store.clone(), log.partition.clone(), chunks);
+            (from, chunks) = (offsets.end, chunks.saturating_sub(segment.chunks().max(1)));
+            self.rt.spawn_detached("remote-prefetch", async move {
+                drop(store.prefetch(&partition, &segment, wanted).await)
+            });
+        }
+    }
+
+    /// The first piece from `from` on that may have an abort marker. A gap before it is an error.
+    fn next_with_aborts(&self, log: &ReplicaView, from: Offset) -> Result<Option<OwnedPiece>, Gap> {
+        let key = log.partition.key;
+        let known = self.without_aborts.with(|all| all.get(&key).cloned()).filter(|(offsets, epoch)| {
+            offsets.contains(&from) && offsets.end <= log.end && log.epoch_at(offsets.end.plus(-1)) == *epoch
+        });
+        let searched = known.map_or(from..from, |(offsets, _)| offsets);
+        let found = self.next_piece(log, searched.end, |it| it.may_have_aborts)?;
+        let end = found.as_ref().map_or(log.local_start, |it| it.1.start);
+        let epoch = log.epoch_at(end.plus(-1));
+        if end > searched.end && epoch != LeaderEpoch::UNKNOWN {
+            self.without_aborts.with(|all| all.insert(key, (searched.start..end, epoch)));
+        }
+        Ok(found)
+    }
+
     /// The aborted transactions that overlap `offsets`, as far as their markers are in the remote prefix.
     async fn aborts(&self, log: &ReplicaView, offsets: Range<Offset>) -> Result<Vec<Abort>, ReadError> {
         let (store, mut from, mut all) = (self.store.wait().await, offsets.start, Vec::new());
-        while let Some(piece) = self.next_piece(log, from, |it| it.may_have_aborts)? {
+        while let Some(piece) = self.next_with_aborts(log, from)? {
             let found = store.aborted(&log.partition, [piece.borrow()], offsets.clone()).await?;
             all.extend(found.aborts);
             if found.is_complete {

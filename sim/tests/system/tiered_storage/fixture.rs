@@ -11,6 +11,7 @@ use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
+use protocol::messages::elect_leaders::ElectLeadersRequest;
 use protocol::messages::fetch::PartitionData;
 use protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
@@ -18,7 +19,8 @@ use protocol::messages::write_txn_markers::{
 use records::batch::{BatchBuilder, BatchHeader, records, split};
 use records::control::TransactionMarker;
 use sim_runtime::bucket::BucketControl;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 pub const SETTINGS: &[(&str, &str)] = &[
     ("tidemark.remote.storage.url", "s3://b/p"),
@@ -46,7 +48,18 @@ pub struct Tiered {
 }
 
 pub fn run<Fut: Future<Output = ()>>(seed: u64, main: impl FnOnce(Tiered) -> Fut + Send + 'static) {
-    retention::run_with(seed, SETTINGS, TIERED, |cluster| async move {
+    run_with(seed, &[], &[], main);
+}
+
+/// Like `run`, with settings and topic configs that replace the usual ones or add to them.
+pub fn run_with<Fut: Future<Output = ()>>(
+    seed: u64,
+    settings: &[(&'static str, &'static str)],
+    configs: &[(&'static str, &'static str)],
+    main: impl FnOnce(Tiered) -> Fut + Send + 'static,
+) {
+    let configs = Vec::from_iter(BTreeMap::from_iter([TIERED, configs].concat())).leak();
+    retention::run_with(seed, [SETTINGS, settings].concat().leak(), configs, |cluster| async move {
         let bucket = cluster.world.bucket("b");
         main(Tiered {
             cluster,
@@ -208,6 +221,41 @@ impl Tiered {
         self.cluster.seconds(5).await;
     }
 
+    /// Makes the first of these replicas the leader.
+    pub async fn elect(&self, brokers: &[i32]) {
+        self.reassign(brokers).await;
+        self.cluster.call(0, 2, &ElectLeadersRequest { topic_partitions: None, ..Default::default() }).await;
+        self.cluster.seconds(2).await;
+    }
+
+    /// The base offsets of a node's segment files.
+    pub fn segments(&self, node: usize) -> Vec<i64> {
+        let files = self.cluster.nodes[node].disk().live();
+        let base = |path: &Path| path.to_str()?.strip_prefix("t-0/")?.strip_suffix(".log")?.parse().ok();
+        files.files().filter_map(|(path, _)| base(path)).collect()
+    }
+
+    /// Waits until the bucket has this many segments, and the replicas have had time to learn that.
+    pub async fn copied(&self, count: usize) {
+        self.until("the segments are not copied", || self.objects(".rsm-manifest").len() == count).await;
+        self.cluster.seconds(3).await;
+    }
+
+    /// Restarts all nodes together, without the files that `is_lost` selects for each.
+    pub async fn restart_without(&self, is_lost: impl Fn(usize, &Path) -> bool) {
+        for (at, node) in self.cluster.nodes.iter().enumerate() {
+            node.power_loss();
+            let mut files = node.disk().durable();
+            let kept = files.files().filter(|(path, _)| !is_lost(at, path));
+            let kept =
+                Vec::from_iter(kept.map(|(path, _)| (path.display().to_string(), files.read(path).unwrap())));
+            files.set_files(kept);
+            node.disk().load(&files);
+        }
+        (0..3).for_each(|node| self.cluster.boot(node));
+        self.all_in_sync().await;
+    }
+
     /// Cuts a node's power and boots it again, perhaps with an empty disk.
     pub fn restart(&self, node: usize, wipes: bool) {
         self.cluster.nodes[node].power_loss();
@@ -235,6 +283,7 @@ impl Tiered {
     }
 }
 
-fn number(value: Bytes) -> u32 {
+/// The number in a record's value.
+pub fn number(value: Bytes) -> u32 {
     str::from_utf8(&value).unwrap().parse().unwrap()
 }

@@ -41,6 +41,8 @@ pub struct LogSummary {
     pub active_base: Offset,
     /// Whether the log's disk is nearly full.
     pub lacks_space: bool,
+    /// The number of segments with damaged batches.
+    pub damaged: usize,
 }
 
 /// A log at one moment.
@@ -51,8 +53,8 @@ pub struct TieredLog {
     pub segments: Vec<LocalSegment>,
     /// The records below this offset are fsynced, and their transactions have ended.
     pub stable: Offset,
-    /// The end of the last segment with a known defect.
-    pub damaged_end: Option<Offset>,
+    /// For each segment with damaged batches, in order, the local start offset that leaves it behind.
+    pub damage_ends: Vec<Offset>,
     /// The time for retention.
     pub now: Timestamp,
     /// Alive until the log is closed or truncated.
@@ -159,6 +161,7 @@ impl<R: Runtime> Shard<R> {
             start: partition.log.log_start(),
             active_base: partition.log.active_base(),
             lacks_space: self.dir.space.must_free_space(),
+            damaged: self.repairs.get(&partition.key).map_or(0, |_| partition.log.damage_ends().count()),
         }
     }
 
@@ -176,7 +179,7 @@ impl<R: Runtime> Shard<R> {
             summary: self.summary(partition),
             segments: log.segment_extents().into_iter().map(segment).collect(),
             stable: partition.last_stable_offset().min(log.recovery_point()),
-            damaged_end: log.damaged_segments().last().map(|it| it.offsets.end),
+            damage_ends: log.damage_ends().collect(),
             now,
             open: partition.read_token(),
             files: Box::new(Files { key, disk, segments: log.sealed_segments(), corruption }),

@@ -1,0 +1,127 @@
+//! Tests how the leader moves the log start offset, and what it deletes from the store.
+
+use super::fixture::{Tiered, run, run_with};
+use super::{ALWAYS, offset};
+use ::runtime::store::ObjectKey;
+use protocol::ErrorCode;
+use sim_runtime::bucket::BucketParams;
+use std::path::Path;
+
+const EARLIEST: i64 = -2;
+const LOG_STARTS: &str = "log-start-offset-checkpoint";
+const EPOCHS: &str = "t-0/leader-epoch-checkpoint";
+
+async fn delete_to(tiered: &Tiered, to: i64) {
+    assert_eq!(tiered.cluster.delete(tiered.cluster.leader().await.0, to).await, Ok(to));
+    tiered.cluster.seconds(10).await;
+}
+
+/// Whether the file belongs to a segment of the topic below this offset.
+fn is_below(path: &Path, offset: i64) -> bool {
+    let base = path.file_stem().and_then(|stem| stem.to_str()?.parse::<i64>().ok());
+    path.starts_with("t-0") && base.is_some_and(|base| base < offset)
+}
+
+#[test]
+fn more_segments_expire_than_one_batch_of_records_deletes() {
+    run(50, |mut tiered| async move {
+        tiered.write(5 * 70 + 1).await;
+        tiered.copied(70).await;
+        tiered.offloaded().await;
+        tiered.configure(&[("retention.bytes", "10000")]).await;
+        tiered.copied(2).await;
+        tiered.until("objects stay", || tiered.objects("").len() == 3 * 2).await;
+        assert_eq!(offset(&tiered, EARLIEST).await, 340);
+        assert_eq!(tiered.read(0, 340).await, tiered.committed[340..]);
+    });
+}
+
+#[test]
+fn leader_with_an_outdated_log_start_passes_only_the_deleted_segments() {
+    for loses_epochs in [false, true] {
+        run(51, move |mut tiered| async move {
+            tiered.write(41).await;
+            tiered.copied(8).await;
+            delete_to(&tiered, 10).await;
+            tiered
+                .restart_without(|_, path| {
+                    path.ends_with(LOG_STARTS) || (loses_epochs && path.ends_with(EPOCHS))
+                })
+                .await;
+            assert_eq!((offset(&tiered, EARLIEST).await, tiered.objects(".log").len()), (10, 6));
+            assert_eq!(tiered.read(1, 10).await, tiered.committed[10..]);
+        });
+    }
+}
+
+#[test]
+fn object_of_no_segment_is_deleted() {
+    run(52, |mut tiered| async move {
+        tiered.write(21).await;
+        tiered.copied(4).await;
+        let (name, content) = tiered.bucket.objects().into_iter().find(|it| it.0.ends_with(".log")).unwrap();
+        delete_to(&tiered, 5).await;
+        let kept = tiered.objects("");
+        assert!(!kept.contains(&name));
+        tiered.bucket.set_object(&ObjectKey::new(&name).unwrap(), Some(content));
+        tiered.until("the object stays", || tiered.objects("") == kept).await;
+        assert_eq!(tiered.read(0, 5).await, tiered.committed[5..]);
+    });
+}
+
+/// Apache Kafka leaves this state: it has deleted segments, and has checkpointed no log start offset.
+#[test]
+fn log_start_passes_offsets_that_no_replica_and_no_store_has() {
+    run_with(53, &[], &[("remote.storage.enable", "false")], |mut tiered| async move {
+        tiered.write(21).await;
+        delete_to(&tiered, 10).await;
+        tiered.write(5).await;
+        tiered.configure(&[("remote.storage.enable", "true")]).await;
+        tiered.copied(3).await;
+        tiered.restart_without(|_, path| path.ends_with(LOG_STARTS)).await;
+        assert_eq!(offset(&tiered, EARLIEST).await, 10);
+        assert_eq!(tiered.read(2, 10).await, tiered.committed[10..]);
+    });
+}
+
+#[test]
+fn leader_that_has_lost_its_first_segments_and_epochs_keeps_what_the_followers_have() {
+    run_with(54, &[], &[("local.retention.bytes", "-1")], |mut tiered| async move {
+        tiered.bucket.set_params(BucketParams { unavailable_ppm: ALWAYS, ..Default::default() });
+        tiered.write(21).await;
+        tiered.cluster.seconds(5).await;
+        let is_lost = |path: &Path| {
+            is_below(path, 10) || path.ends_with(EPOCHS) || path.ends_with("t-0/segment-list.deleted")
+        };
+        tiered.restart_without(|node, path| node == 0 && is_lost(path)).await;
+        tiered.elect(&[1, 2, 3]).await;
+        assert_eq!((tiered.cluster.leader().await.0, tiered.segments(0)[0]), (0, 10));
+        tiered.bucket.set_params(BucketParams::default());
+        tiered.cluster.seconds(60).await;
+        // A replica that does not respond may have them too.
+        (1..3).for_each(|node| tiered.cluster.nodes[node].power_loss());
+        tiered.cluster.seconds(60).await;
+        (1..3).for_each(|node| tiered.cluster.boot(node));
+        tiered.all_in_sync().await;
+        assert_eq!(offset(&tiered, EARLIEST).await, 0);
+        assert_eq!(ErrorCode::from_code(tiered.fetch(0, 0).await.error_code), ErrorCode::KafkaStorageError);
+        tiered.elect(&[2, 3, 1]).await;
+        tiered.copied(4).await;
+        tiered.check_all().await;
+    });
+}
+
+#[test]
+fn objects_and_their_offsets_stay_after_the_loss_of_their_metadata_and_epochs() {
+    run(55, |mut tiered| async move {
+        tiered.write(21).await;
+        tiered.copied(4).await;
+        tiered.cluster.seconds(5).await;
+        super::metadata_topic::delete_all_records(&tiered).await;
+        let objects = tiered.objects("");
+        tiered.restart_without(|_, path| path.ends_with(EPOCHS)).await;
+        tiered.cluster.seconds(150).await;
+        assert_eq!((offset(&tiered, EARLIEST).await, tiered.objects("")), (0, objects));
+        assert_eq!(ErrorCode::from_code(tiered.fetch(0, 0).await.error_code), ErrorCode::KafkaStorageError);
+    });
+}

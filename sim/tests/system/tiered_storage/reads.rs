@@ -1,0 +1,117 @@
+//! Tests share groups, the prefetch and the search for aborted transactions on remote segments.
+
+use super::fixture::{Tiered, run, run_with};
+use crate::admin_requests;
+use crate::share_added_partitions::{GROUP, fetch_request};
+use ::runtime::Runtime;
+use model::Uuid;
+use model::time::Duration;
+use protocol::messages::find_coordinator::FindCoordinatorRequest;
+use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
+use records::batch::{BatchHeader, records, split};
+use sim_runtime::bucket::BucketParams;
+
+const SHARE_GROUPS: &[(&str, &str)] =
+    &[("offsets.topic.num.partitions", "1"), ("share.coordinator.state.topic.num.partitions", "1")];
+
+/// Joins the share group, and returns the ID of the assigned topic.
+async fn join(tiered: &Tiered) -> Uuid {
+    let heartbeat = ShareGroupHeartbeatRequest {
+        group_id: GROUP.into(),
+        member_id: fetch_request(Uuid::ZERO, 0).member_id.unwrap(),
+        subscribed_topic_names: Some(vec!["t".into()]),
+        ..Default::default()
+    };
+    for _ in 0..30 {
+        let found = tiered
+            .cluster
+            .call(0, 3, &FindCoordinatorRequest { key: GROUP.into(), ..Default::default() })
+            .await;
+        let response = tiered.cluster.call(found.node_id.max(1) as usize - 1, 1, &heartbeat).await;
+        if let Some(topic) = response.assignment.unwrap_or_default().topic_partitions.first() {
+            return topic.topic_id;
+        }
+        tiered.cluster.seconds(1).await;
+    }
+    panic!("the partition was not assigned");
+}
+
+/// The slow bucket needs longer than `remote.fetch.max.wait.ms` for a read.
+#[test]
+fn share_group_gets_the_committed_records_of_both_tiers() {
+    for delay_us in [2_000, 300_000] {
+        run_with(70, SHARE_GROUPS, &[], move |mut tiered| async move {
+            for commits in [false, true] {
+                tiered.write(4).await;
+                tiered.write_in_transaction(0).await;
+                tiered.write(6).await;
+                tiered.end_transaction(commits).await;
+            }
+            tiered.offloaded().await;
+            tiered.bucket.set_params(BucketParams { delay_us: (delay_us, delay_us), ..Default::default() });
+            let configs =
+                [("share.auto.offset.reset", "earliest"), ("share.isolation.level", "read_committed")];
+            let response =
+                tiered.cluster.call(0, 1, &admin_requests::set_configs((32, GROUP), &configs)).await;
+            assert_eq!(response.responses[0].error_code, 0);
+            let (mut request, mut numbers) = (fetch_request(join(&tiered).await, 0), Vec::<u32>::new());
+            let mut connection = tiered.cluster.connect(tiered.cluster.leader().await.0).await;
+            while numbers.len() < tiered.committed.len() {
+                assert!(request.share_session_epoch < 15, "the group has got only {numbers:?}");
+                let response = connection.call(1, &request, tiered.cluster.soon()).await.unwrap();
+                request.share_session_epoch += 1;
+                for data in response.responses.into_iter().flat_map(|topic| topic.partitions) {
+                    assert_eq!(data.error_code, 0);
+                    let batches = split(data.records.into_bytes()).map(Result::unwrap);
+                    let all = batches.filter(|it| !BatchHeader::parse(it).unwrap().is_control());
+                    let acquired = all.flat_map(|it| records(&it)).map(Result::unwrap).filter(|record| {
+                        data.acquired_records
+                            .iter()
+                            .any(|it| (it.first_offset..=it.last_offset).contains(&record.offset.0))
+                    });
+                    numbers.extend(acquired.map(|record| super::fixture::number(record.value.unwrap())));
+                }
+            }
+            assert_eq!(numbers, tiered.committed);
+        });
+    }
+}
+
+/// Without a prefetch, each segment would take two requests of 100 ms in turn.
+#[test]
+fn consumer_gets_several_segments_prefetched_and_reads_each_object_once() {
+    run(71, |mut tiered| async move {
+        tiered.write(5 * 40 + 1).await;
+        tiered.copied(40).await;
+        (0..3).for_each(|node| tiered.restart(node, false));
+        tiered.all_in_sync().await;
+        tiered.bucket.set_params(BucketParams { delay_us: (50_000, 50_000), ..Default::default() });
+        let mut times = Vec::new();
+        let before = tiered.bucket.requests("get");
+        for _ in 0..2 {
+            let began = tiered.cluster.client.now();
+            assert_eq!(tiered.read(0, 0).await, tiered.committed);
+            times.push(tiered.cluster.client.now().since(began));
+        }
+        assert!(
+            times[0] < times[1] + Duration::from_millis(1500),
+            "from the store and from the cache: {times:?}"
+        );
+        assert!((40..=2 * 40).contains(&(tiered.bucket.requests("get") - before)));
+    });
+}
+
+#[test]
+fn abort_is_found_in_a_segment_that_is_copied_after_an_earlier_search() {
+    run(72, |mut tiered| async move {
+        for _ in 0..3 {
+            tiered.write(12).await;
+            tiered.write_in_transaction(0).await;
+            tiered.write(12).await;
+            tiered.end_transaction(false).await;
+            tiered.write(16).await;
+            tiered.offloaded().await;
+            tiered.check_all().await;
+        }
+    });
+}
