@@ -1,7 +1,7 @@
 //! The failures of uploads, reads and deletions.
 
 use runtime::DiskError;
-use runtime::store::StoreError;
+use runtime::store::{StoreError, StoreErrorKind};
 use tiering::VerifyError;
 
 /// Each message names the object or the file.
@@ -26,4 +26,15 @@ pub enum RemoteError {
     /// The segment that was to be uploaded is corrupt. The store has none of it.
     #[error("the local segment is corrupt: {0}")]
     LocalCorrupt(#[from] VerifyError),
+}
+
+impl RemoteError {
+    /// Whether the store has responded that an object is missing, or with other bytes than it must have.
+    pub fn is_loss(&self) -> bool {
+        matches!(
+            self,
+            RemoteError::Store(StoreError { kind: StoreErrorKind::NotFound, .. })
+                | RemoteError::Corrupt { .. }
+        )
+    }
 }

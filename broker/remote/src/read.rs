@@ -11,7 +11,7 @@ use records::batch::records;
 use runtime::Runtime;
 use std::ops::Range;
 use tiering::{
-    Abort, CHUNK_BYTES, IndexKind, Object, Piece, RemoteSegment, TopicPartition, decode_aborts,
+    Abort, CHUNK_BYTES, IndexKind, Layout, Object, Piece, RemoteSegment, TopicPartition, decode_aborts,
     decode_epochs, time_entry_below,
 };
 
@@ -130,6 +130,9 @@ impl<R: Runtime> RemoteStore<R> {
         segment: &RemoteSegment,
     ) -> Result<(), RemoteError> {
         reread(|| OpenSegment::new(self, partition, segment)).await?;
+        if self.layout_of(segment) == Layout::Aiven {
+            self.requests.get(&key_of(Layout::Aiven, partition, segment, Object::Indexes), 0..1).await?;
+        }
         let key = key_of(self.layout_of(segment), partition, segment, Object::Log);
         match self.requests.get(&key, 0..1).await?.len == u64::from(segment.bytes) {
             true => Ok(()),

@@ -19,7 +19,7 @@ pub struct RemoteSegments {
     segments: VecDeque<RemoteSegment>,
     /// For each segment, an offset that neither its end nor that of an earlier one exceeds. It ends a search.
     ends_max: VecDeque<Offset>,
-    /// The highest end of a finished copy whose deletion has started.
+    /// The highest end of a finished copy whose deletion has started, unless other copies had its records.
     pub(crate) deleted_end: Offset,
     /// The number and the bytes of the finished copies.
     finished: (u64, u64),
@@ -139,6 +139,18 @@ impl RemoteSegments {
         later.filter(|it| it.state == SegmentState::CopyFinished)
     }
 
+    /// Whether the finished copies have all records of a segment.
+    fn has_records_of(&self, segment: &RemoteSegment) -> bool {
+        let step = |offset: &Offset| {
+            let ends = self.finished_with(*offset).filter_map(|other| {
+                let last = other.end.min(segment.end).plus(-1);
+                (other.epoch_at(last) == segment.epoch_at(last)).then_some(other.end)
+            });
+            ends.max()
+        };
+        std::iter::successors(Some(segment.start), step).any(|end| end >= segment.end)
+    }
+
     fn add(&mut self, segment: RemoteSegment) -> Result<(), InvalidRecord> {
         let found = match self.segments.back() {
             Some(last) if last.start < segment.start => Err(self.segments.len()),
@@ -170,9 +182,7 @@ impl RemoteSegments {
         if !segment.state.may_become(state) {
             return Err(InvalidRecord::Transition(id, segment.state, state));
         }
-        if (segment.state, state) == (SegmentState::CopyFinished, SegmentState::DeleteStarted) {
-            self.deleted_end = self.deleted_end.max(segment.end);
-        }
+        let is_given_up = (segment.state, state) == (SegmentState::CopyFinished, SegmentState::DeleteStarted);
         let ((count, bytes), size) = (self.finished, u64::from(segment.bytes));
         self.finished = match [segment.state, state].map(|it| it == SegmentState::CopyFinished) {
             [false, true] => (count + 1, bytes + size),
@@ -180,6 +190,9 @@ impl RemoteSegments {
             _ => (count, bytes),
         };
         (segment.state, segment.custom) = (state, record.custom_metadata.as_deref().map(Box::from));
+        if is_given_up && !self.has_records_of(&self.segments[at]) {
+            self.deleted_end = self.deleted_end.max(self.segments[at].end);
+        }
         if state == SegmentState::DeleteFinished {
             self.segments.remove(at);
             self.ends_max.remove(at);

@@ -107,3 +107,18 @@ fn late_long_segment_is_found_behind_the_short_ones_that_it_covers() {
         |offset| Vec::from_iter(logs.of(partition().key).finished_with(Offset(offset)).map(|it| it.start.0));
     assert_eq!([starts(62), starts(69), starts(70), starts(75)], [vec![60, 0], vec![0], vec![70], vec![]]);
 }
+
+#[test]
+fn deletion_of_a_copy_that_others_replace_moves_no_log_start() {
+    let [lost, first, second] = [(1, 10..20), (2, 10..15), (3, 15..25)]
+        .map(|(id, offsets)| segment(id, offsets.clone(), &[(0, offsets.start)]));
+    let (mut logs, epochs) = (finished(&[lost.clone(), first.clone(), second]), epochs(&[(0, 0)]));
+    let replacements = |lost_ids: &[Uuid]| {
+        tiers(&logs, [0, 10, 30], &epochs).replacements(&lost, lost_ids).map(|all| all.len())
+    };
+    assert_eq!([replacements(&[lost.id]), replacements(&[lost.id, first.id])], [Ok(2), Err(Offset(10))]);
+    for (deleted, log_start) in [(lost, 0), (first, 15)] {
+        change(&mut logs, &deleted, DeleteStarted).unwrap();
+        assert_eq!(tiers(&logs, [0, 25, 30], &epochs).log_start(), Offset(log_start));
+    }
+}

@@ -6,7 +6,7 @@
 
 use crate::replay::RemoteSegments;
 use crate::segment::{RemoteSegment, epoch_ranges};
-use model::{EpochStart, Offset, Timestamp};
+use model::{EpochStart, Offset, Timestamp, Uuid};
 
 /// The offsets and the epochs of a replica's log.
 #[derive(Clone, Copy, Debug)]
@@ -126,6 +126,23 @@ impl<'a> Tiers<'a> {
         found.reverse();
         found.dedup_by_key(|it: &mut EpochStart| it.epoch);
         found
+    }
+
+    /// The copies that have this log's records of `segment`, without the `lost` ones. They belong to the log
+    /// entirely. The error is the first offset that has no such copy.
+    pub fn replacements(
+        self,
+        segment: &RemoteSegment,
+        lost: &[Uuid],
+    ) -> Result<Vec<&'a RemoteSegment>, Offset> {
+        let (mut next, mut found) = (segment.start.max(self.local.start), Vec::new());
+        while next < self.agreed_end(segment) {
+            let whole = self.remote.finished_with(next).filter(|it| self.agreed_end(it) == it.end);
+            let best = whole.filter(|it| !lost.contains(&it.id)).max_by_key(|it| it.end).ok_or(next)?;
+            next = best.end;
+            found.push(best);
+        }
+        Ok(found)
     }
 
     /// Whether segments that belong to the log entirely have the offsets `from..below`.

@@ -3,10 +3,13 @@
 mod damage;
 mod expiry;
 mod fixture;
+mod full_disk;
 mod limits;
+mod lost_copies;
 mod metadata_topic;
 mod reads;
 mod rolls;
+mod settings;
 
 use crate::retention::{LATEST, PARTITION, topic};
 use ::client::single;
@@ -125,20 +128,6 @@ fn missing_or_corrupt_object_is_an_error_and_never_skipped() {
             );
         }
         tiered.bucket.set_object(&key, Some(intact));
-        tiered.check_all().await;
-    });
-}
-
-#[test]
-fn replica_keeps_a_segment_that_its_store_lacks() {
-    run(5, |mut tiered| async move {
-        assert_eq!(tiered.configure(&[("local.retention.bytes", "-1")]).await, ErrorCode::None);
-        tiered.write(11).await;
-        tiered.until("nothing is copied", || tiered.objects(".rsm-manifest").len() == 2).await;
-        tiered.bucket.set_object(&ObjectKey::new(&tiered.objects(".log")[0]).unwrap(), None);
-        tiered.configure(&[("local.retention.bytes", "1")]).await;
-        tiered.cluster.seconds(30).await;
-        assert!(tiered.cluster.stored().iter().all(|(_, segments)| *segments == 3));
         tiered.check_all().await;
     });
 }

@@ -69,6 +69,12 @@ fn configured<B, K: FromStr>(
         if name.ends_with("endpoint") && !["http://", "https://"].iter().any(|it| value.starts_with(it)) {
             return Err(format!("{name} must start with https:// or http://"));
         }
+        if name.ends_with("endpoint") {
+            let url = reqwest::Url::parse(value).map_err(|why| format!("{name} is not a URL: {why}"))?;
+            if !url.username().is_empty() || url.password().is_some() {
+                return Err(format!("{name} must have no user name and no password"));
+            }
+        }
         Ok(set(builder, key, value.to_owned()))
     })
 }

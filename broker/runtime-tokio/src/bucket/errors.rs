@@ -12,7 +12,9 @@ use std::ffi::OsString;
 const DETAIL_CHARS_MAX: usize = 400;
 /// A shorter value would also match ordinary words.
 const SECRET_BYTES_MIN: usize = 6;
-/// An option or an environment variable whose name contains one of these has a secret value.
+/// The options that have settings of their own, which are not secret.
+const PUBLIC_OPTIONS: [&str; 2] = ["endpoint", "region"];
+/// An environment variable whose name contains one of these has a secret value.
 const SECRET_NAMES: [&str; 5] = ["secret", "key", "token", "sas", "password"];
 
 /// The error codes for which the status alone would mislead. Status 404 of a missing bucket must not count
@@ -45,13 +47,14 @@ impl Errors {
         let environment = environment
             .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
             .filter(|(name, _)| ["AWS_", "GOOGLE_", "AZURE_"].iter().any(|prefix| name.starts_with(prefix)));
-        let all =
-            options.iter().map(|(name, value)| (name.clone(), value.expose().clone())).chain(environment);
-        let secrets = all.filter(|(name, value)| {
-            value.len() >= SECRET_BYTES_MIN
-                && SECRET_NAMES.iter().any(|part| name.to_lowercase().contains(part))
-        });
-        Errors { url: bucket.to_string(), secrets: secrets.map(|(_, value)| value).collect() }
+        let is_secret = |name: &str| SECRET_NAMES.iter().any(|part| name.to_lowercase().contains(part));
+        let environment = environment.filter(|(name, _)| is_secret(name)).map(|(_, value)| value);
+        let options = options.iter().filter(|(name, _)| !PUBLIC_OPTIONS.contains(&name.as_str()));
+        // The library quotes a value that it cannot parse.
+        let pattern =
+            |value: String| if value.len() >= SECRET_BYTES_MIN { value } else { format!("\"{value}\"") };
+        let secrets = options.map(|(_, value)| value.expose().clone()).chain(environment).map(pattern);
+        Errors { url: bucket.to_string(), secrets: secrets.collect() }
     }
 
     pub(super) fn of_settings(&self, why: &str) -> StoreError {

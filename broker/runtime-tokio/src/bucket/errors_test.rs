@@ -40,3 +40,27 @@ fn secrets_and_queries_are_hidden() {
     assert_eq!(error.kind, StoreErrorKind::Unavailable);
     assert!(error.detail.ends_with("[hidden] and [hidden] in https://host/a have failed"), "{error}");
 }
+
+/// None of these settings gets as far as a client.
+#[test]
+fn invalid_options_are_named_without_their_values() {
+    for (name, value, expected) in [
+        ("endpoint", "127.0.0.1:1/pw5", "must start with"),
+        ("endpoint", "http://user:pw5@127.0.0.1:1", "no user name"),
+        ("endpoint", "http://127.0.0.1:pw5", "not a URL"),
+        ("tokn", "pw5", "no option tokn"),
+        ("timeout", "pw5", "[hidden]"),
+        ("timeout", "pw5pw5pw5", "[hidden]"),
+    ] {
+        let bucket = Bucket { provider: Provider::S3, name: "logs".into(), prefix: None };
+        let options = [
+            ("endpoint", "http://127.0.0.1:1"),
+            ("access.key.id", "dummy-id"),
+            ("secret.access.key", "dummy-key"),
+            (name, value),
+        ];
+        let options = options.map(|(name, value)| (name.to_owned(), Secret::new(value.to_owned())));
+        let error = crate::bucket::open(bucket, &options).err().unwrap().to_string();
+        assert!(error.contains(expected) && !error.contains("pw5"), "{error}");
+    }
+}

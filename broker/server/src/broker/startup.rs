@@ -178,7 +178,7 @@ struct Checked<R: Runtime> {
 /// Runs every step that can reject the start, without a write to a log directory.
 async fn check<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Result<Checked<R>, StartError> {
     let mut rejected = startup_checks::invalid_settings(settings);
-    rejected.extend(remote_log_manager::invalid_settings(settings));
+    rejected.extend(remote_log_manager::invalid_settings(rt, settings).await);
     let logins = Logins::load(rt, settings).await.map_err(|errors| rejected.extend(errors));
     let security =
         NodeSecurity::load(rt, settings).await.map_err(|why| rejected.push(why)).unwrap_or_default();

@@ -28,6 +28,9 @@ impl<R: Runtime> Manager<R> {
             return Ok(Next::Later);
         };
         self.refresh(key, since).await?;
+        if let Some(next) = self.replace_lost(&mut log).await? {
+            return Ok(next);
+        }
         let copied_end = self.tier.with_tiers(&log.view, |tiers| tiers.copied_end());
         let at = log.segments.partition_point(|segment| segment.end <= copied_end);
         if at + 1 >= log.segments.len() {
@@ -39,16 +42,28 @@ impl<R: Runtime> Manager<R> {
         let lag = CopyLag { bytes, ms: limits.ms.unwrap_or(i64::MAX) };
         let next =
             self.tier.with_tiers(&log.view, |tiers| tiers.next_copy(&log.segments, log.stable, lag, log.now));
-        let (allowed, now) = (self.copy_pace.next(), self.rt.now());
         match next.filter(|next| *next == log.segments[at]) {
-            Some(next) if allowed <= now => self.upload(&log, next).await.map(|()| Next::Now),
-            // A wait for the next listing would lower the rate to one segment each time.
-            Some(_) if allowed <= now + TICK => {
-                self.rt.sleep_until(allowed).await;
-                Ok(Next::Now)
-            }
-            _ => Ok(Next::Soon),
+            Some(next) => self.upload_at_rate(&log, next).await,
+            None => Ok(Next::Soon),
         }
+    }
+
+    /// Copies a segment, unless the rate limit delays that.
+    pub(super) async fn upload_at_rate(
+        &self,
+        log: &TieredLog,
+        local: LocalSegment,
+    ) -> Result<Next, JobError> {
+        let (allowed, now) = (self.copy_pace.next(), self.rt.now());
+        if allowed <= now {
+            self.upload(log, local).await?;
+        } else if allowed <= now + TICK {
+            // A wait for the next listing would lower the rate to one segment each time.
+            self.rt.sleep_until(allowed).await;
+        } else {
+            return Ok(Next::Soon);
+        }
+        Ok(Next::Now)
     }
 
     async fn upload(&self, log: &TieredLog, local: LocalSegment) -> Result<(), JobError> {

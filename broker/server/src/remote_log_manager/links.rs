@@ -139,6 +139,16 @@ impl<R: Runtime> Links<R> {
         self.list_offset_as(self.context.settings.node_id.0, to, epoch, timestamp).await
     }
 
+    /// A follower's local start offset.
+    pub(super) async fn local_start_of(
+        &self,
+        key: PartitionKey,
+        follower: BrokerId,
+    ) -> Result<Offset, JobError> {
+        let to = Destination { leader: follower, ..self.leader_of(key)? };
+        Ok(self.list_offset_as(DEBUGGER, &to, LeaderEpoch::UNKNOWN, EARLIEST_LOCAL).await?.0)
+    }
+
     /// The first offset that a follower has, or of which it knows the epoch. `None` if there is none.
     pub(super) async fn first_known_to(
         &self,

@@ -25,9 +25,7 @@ impl<R: Runtime> Manager<R> {
         if first <= start {
             return Ok(start);
         }
-        let replicas = self.context.image().partition(partition.key).map(|it| it.replicas.clone());
-        let Some(replicas) = replicas else { return Ok(start) };
-        for follower in replicas.into_iter().filter(|it| *it != self.context.settings.node_id) {
+        for follower in self.followers(log) {
             first = first.min(self.links.first_known_to(partition.key, follower).await?.unwrap_or(first));
         }
         // The metadata topic may have lost the records about such objects.

@@ -8,6 +8,7 @@ mod copy;
 mod expire;
 mod links;
 mod log_start;
+mod lost_copies;
 mod metadata_topic;
 mod offload;
 mod purge;
@@ -24,7 +25,7 @@ use links::Links;
 use log::ReadError;
 use model::config::{BrokerSettings, StoreSettings, TierLimits, TieredTopic};
 use model::time::Duration;
-use model::{Instant, Offset, PartitionKey, Timestamp, TopicId, Uuid};
+use model::{BrokerId, Instant, Offset, PartitionKey, Timestamp, TopicId, Uuid};
 use remote::{ReadSettings, RemoteError, RemoteStore};
 use runtime::Runtime;
 use runtime::store::StoreUrl;
@@ -32,9 +33,11 @@ use schedule::{Job, Next, Schedule};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use sync::Locked;
-use tiering::{Author, Layout, Retention};
+use tiering::{Author, Layout, RemoteSegment, Retention};
 use tokio::sync::{Semaphore, oneshot};
 use tracing::{error, info, warn};
+
+const URL: &str = "tidemark.remote.storage.url";
 
 /// The longest interval between two listings.
 const TICK: Duration = Duration::from_secs(1);
@@ -44,6 +47,8 @@ const TICK_MIN: Duration = Duration::from_millis(50);
 const OPEN_BACKOFF_MAX: Duration = Duration::from_secs(30);
 /// The most chunks that are read ahead of a sequential reader.
 const PREFETCH_CHUNKS: u32 = 16;
+/// The most consecutive failures of a job between two warnings, which take about five minutes.
+const FAILURES_PER_WARNING: u32 = 32;
 /// The jobs of each kind that run at a time. An upload has two parts of 8 MiB in memory.
 const RUNNING_MAX: usize = 4;
 
@@ -63,11 +68,13 @@ struct Manager<R: Runtime> {
 /// What the jobs of one partition remember. None of it is needed after a restart.
 #[derive(Default)]
 struct Memo {
-    /// The token of the log that `timestamps` and `attempt` describe.
+    /// The token of the log that `timestamps`, `attempt` and `lost` describe.
     open: Weak<()>,
     /// The latest timestamp of sealed segments, by their base offsets.
     timestamps: BTreeMap<Offset, Timestamp>,
     attempt: Option<copy::Attempt>,
+    /// The finished copies that the store lacks. Size limit: the log's remote segments.
+    lost: Vec<RemoteSegment>,
     moved: Option<MovedFetch>,
     next_sweep: Instant,
     next_roll: Instant,
@@ -89,14 +96,25 @@ enum JobError {
     Gap(#[from] tiering::Gap),
 }
 
-/// The reason not to start with these settings, if there is one.
-pub(crate) fn invalid_settings(settings: &BrokerSettings) -> Option<String> {
-    match settings.store() {
-        Ok(store) => {
-            store?.url.parse::<StoreUrl>().err().map(|why| format!("tidemark.remote.storage.url: {why}"))
+/// The reason not to start with these settings, if there is one. It sends no request to the store.
+pub(crate) async fn invalid_settings(rt: &impl Runtime, settings: &BrokerSettings) -> Option<String> {
+    let store = match settings.store() {
+        Ok(store) => store?,
+        Err(error) => return Some(error.to_string()),
+    };
+    let why = match store.url.parse() {
+        Err(why) => return Some(format!("{URL}: {why}")),
+        Ok(StoreUrl::Bucket(bucket)) if settings.roles.broker => {
+            return rt.open_bucket(&bucket, &store.options).await.err().map(|error| error.to_string());
         }
-        Err(error) => Some(error.to_string()),
-    }
+        Ok(StoreUrl::Bucket(_)) => return None,
+        Ok(StoreUrl::Directory(_)) if store.is_on_demand => return None,
+        Ok(StoreUrl::Directory(_)) if settings.given.get(URL).is_some_and(|url| url.contains('%')) => {
+            "a directory's path is not percent-decoded, so write it as it is, with any spaces".to_owned()
+        }
+        Ok(StoreUrl::Directory(_)) => format!("a directory has no option {}", store.options.first()?.0),
+    };
+    Some(format!("{URL}: {why}"))
 }
 
 /// Starts the tasks. They end when the broker closes its connections.
@@ -248,11 +266,13 @@ impl<R: Runtime> Manager<R> {
         let operation = Operation::Job(job as u8, key);
         let Err(error) = result else { return self.tier.stats.failures.clear(operation) };
         self.tier.stats.failed_jobs.add(1);
-        let quiet_failures = if matches!(error, JobError::Cluster(_)) { 4 } else { 0 };
+        let quiet_failures = if matches!(error, JobError::Cluster(_)) { 3 } else { 0 };
         if failures > quiet_failures {
             self.tier.stats.failures.record(operation, job.purpose(), &error, self.rt.now());
         }
-        if failures > quiet_failures && failures.is_power_of_two() {
+        if failures > quiet_failures
+            && (failures.is_power_of_two() || failures.is_multiple_of(FAILURES_PER_WARNING))
+        {
             let topic =
                 self.context.image().topic(key.topic).map(|topic| topic.name.clone()).unwrap_or_default();
             warn!(%topic, partition = %key.index, %error, failures, "cannot {}; will retry", job.purpose());
@@ -281,6 +301,13 @@ impl<R: Runtime> Manager<R> {
         TieredTopic::resolve(&image.layers(&image.topic(key.topic)?.name, *node_id, given))
     }
 
+    /// The other replicas of a log that this broker leads.
+    fn followers(&self, log: &TieredLog) -> Vec<BrokerId> {
+        let image = self.context.image();
+        let replicas = image.partition(log.view.partition.key).into_iter().flat_map(|it| &it.replicas);
+        replicas.copied().filter(|it| *it != self.context.settings.node_id).collect()
+    }
+
     fn with_memo<T>(&self, key: PartitionKey, action: impl FnOnce(&mut Memo) -> T) -> T {
         self.memos.with(|memos| action(memos.entry(key).or_default()))
     }
@@ -290,6 +317,7 @@ impl<R: Runtime> Manager<R> {
         self.with_memo(log.view.partition.key, |memo| {
             if !memo.open.ptr_eq(&log.open) || log.open.strong_count() == 0 {
                 (memo.open, memo.timestamps, memo.attempt) = (log.open.clone(), BTreeMap::new(), None);
+                memo.lost.clear();
             }
             action(memo)
         })

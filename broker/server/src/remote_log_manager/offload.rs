@@ -34,8 +34,9 @@ impl<R: Runtime> Manager<R> {
         limits.bytes = if log.summary.lacks_space { Some(0) } else { limits.bytes };
         let (to, copied_end) = self.expired_end(&mut log, limits).await?;
         if to > log.view.local_start {
-            self.confirm(&log, to).await?;
-            self.change(&log, TierChange::Offload(to)).await;
+            let (confirmed, result) = self.confirm(&log, to).await;
+            self.change(&log, TierChange::Offload(confirmed)).await;
+            result?;
         }
         let is_waiting = to > log.view.local_start || (config.copies && copied_end < active.base);
         Ok(if is_waiting { Next::Soon } else { Next::Later })
@@ -83,18 +84,24 @@ impl<R: Runtime> Manager<R> {
     }
 
     /// Checks that this broker can read the offsets below `to` from the store. Its settings may name another
-    /// store than the leader's, and objects may have been deleted by hand.
-    async fn confirm(&self, log: &TieredLog, to: Offset) -> Result<(), JobError> {
+    /// store than the leader's, and objects may have been deleted by hand. Also returns the offset up to which
+    /// it can.
+    async fn confirm(&self, log: &TieredLog, to: Offset) -> (Offset, Result<(), JobError>) {
         let after = ReplicaView { local_start: to, ..log.view.clone() };
-        let segments = self.tier.with_tiers(&after, |tiers| {
-            tiers
-                .pieces(log.view.local_start)
-                .map(|it| Ok(it?.segment.clone()))
-                .collect::<Result<Vec<_>, JobError>>()
-        })?;
-        for segment in &segments {
-            self.store()?.confirm(&log.view.partition, segment).await?;
+        let pieces = self.tier.with_tiers(&after, |tiers| {
+            Vec::from_iter(
+                tiers.pieces(log.view.local_start).map(|it| it.map(|it| (it.from, it.segment.clone()))),
+            )
+        });
+        for piece in pieces {
+            let (from, result) = match piece {
+                Ok((from, segment)) => (from, self.confirm_copy(log, &segment).await),
+                Err(gap) => (gap.from, Err(gap.into())),
+            };
+            if result.is_err() {
+                return (from, result);
+            }
         }
-        Ok(())
+        (to, Ok(()))
     }
 }

@@ -46,7 +46,7 @@ impl<R: Runtime> Manager<R> {
         }
         let emptied = self.with_memo(led, |memo| *memo.emptied.entry(key).or_insert(now));
         if now >= emptied + self.interval() * SWEEP_INTERVALS && self.is_untiered(key).await? {
-            self.sweep(partition).await?;
+            self.sweep(partition, None).await?;
             self.commit(key, [partition.deleted(self.author())]).await?;
             self.with_memo(led, |memo| memo.emptied.remove(&key));
         }

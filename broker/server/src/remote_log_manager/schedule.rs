@@ -112,6 +112,13 @@ impl Schedule {
         due.map(|(id, _)| id).collect()
     }
 
+    /// Makes a job due that waits for its interval.
+    pub(super) fn wake(&mut self, job: Job, key: PartitionKey) {
+        if let Some(entry) = self.entries.get_mut(&(job, key)).filter(|it| it.failures == 0) {
+            entry.due = Instant::default();
+        }
+    }
+
     /// Records the end of a job, with `None` for a failure. Returns its consecutive failures.
     pub(super) fn ended(&mut self, job: Job, key: PartitionKey, next: Option<Next>, now: Instant) -> u32 {
         let entry = self.entries.get_mut(&(job, key)).expect("a running job keeps its entry");

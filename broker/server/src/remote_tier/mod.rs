@@ -118,8 +118,9 @@ pub struct RemoteTier<R: Runtime> {
     pub(crate) moved: Locked<BTreeMap<PartitionKey, MovedFetch>>,
     pub(crate) fetch_pace: Pace,
     pub(crate) stats: RemoteStats,
-    /// The earliest time for the next message about a failed read.
-    next_warning: Locked<Instant>,
+    /// The earliest time for a partition's next message about a failed read. Size limit: the partitions that
+    /// have had one lately.
+    next_warnings: Locked<BTreeMap<PartitionKey, Instant>>,
 }
 
 impl<R: Runtime> RemoteTier<R> {
@@ -136,7 +137,7 @@ impl<R: Runtime> RemoteTier<R> {
             moved: Locked::new(BTreeMap::new()),
             fetch_pace: Pace::default(),
             stats: RemoteStats::default(),
-            next_warning: Locked::new(Instant::default()),
+            next_warnings: Locked::new(BTreeMap::new()),
         }
     }
 

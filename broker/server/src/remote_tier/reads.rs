@@ -14,8 +14,8 @@ use tracing::error;
 
 /// The timeout of an offset lookup.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
-/// The minimum interval between two messages about failed reads.
-const WARNING_INTERVAL: Duration = Duration::from_secs(5);
+/// The minimum interval between two messages about the failed reads of a partition.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 /// The interval at which a reader asks for the segments of its partition, until the catalog has them.
 const LOAD_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -122,13 +122,25 @@ impl<R: Runtime> RemoteTier<R> {
         };
         Some(result.map_err(|error| {
             self.stats.failed_reads.add(1);
-            let now = self.rt.now();
-            self.stats.failures.record(Operation::Read, "read from tiered storage", &error, now);
-            if self.next_warning.with(|next| (now >= *next).then(|| *next = now + WARNING_INTERVAL)).is_some() {
+            self.stats.failures.record(Operation::Read, "read from tiered storage", &error, self.rt.now());
+            if self.may_warn(log.partition.key) {
                 error!(topic = %log.partition.name, partition = %log.partition.key.index, %error, "cannot read from tiered storage");
             }
             ErrorCode::KafkaStorageError
         }))
+    }
+
+    /// Whether a message about this partition is due, in which case the next one has to wait.
+    fn may_warn(&self, key: PartitionKey) -> bool {
+        let now = self.rt.now();
+        self.next_warnings.with(|all| {
+            let is_due = all.get(&key).is_none_or(|next| now >= *next);
+            if is_due {
+                all.retain(|_, next| now < *next);
+                all.insert(key, now + WARNING_INTERVAL);
+            }
+            is_due
+        })
     }
 
     /// A lookup that needs only the catalog.

@@ -64,6 +64,8 @@ pub struct Partition<D: Disk> {
     pub(super) follower_reads: FollowerReads,
     /// Its topic's configuration.
     pub config: TopicConfig,
+    /// Whether its topic was tiered when the log was opened, or at the last listing of the tiered logs.
+    pub(super) is_tiered: bool,
     /// Its topic's counters.
     pub traffic: Arc<TopicStats>,
     /// Token that is dropped when the log is closed or truncated. After that, other records may have the same
@@ -142,6 +144,7 @@ impl<D: Disk> Partition<D> {
             committed_watchers: Watchers::default(),
             follower_reads: FollowerReads::default(),
             config: config.clone(),
+            is_tiered: pending.is_tiered,
             traffic: traffic.clone(),
             open,
             copy: Weak::new(),

@@ -5,7 +5,7 @@
 //! does not if it is the only replica with all committed records, because those can still be read, or if
 //! offset commits would then fail.
 
-use controller::{ClusterImage, INTERNAL_TOPICS};
+use controller::{ClusterImage, INTERNAL_TOPICS, REMOTE_LOG_METADATA_TOPIC};
 use model::config::{ElectionConfig, Overrides};
 use model::{BrokerId, DirectoryId, PartitionKey};
 
@@ -44,14 +44,16 @@ pub fn should_resign(image: &ClusterImage, me: BrokerId, disk: DiskReplicas<'_>)
 }
 
 /// Whether a partition of a coordinator has fewer than `min.insync.replicas` without this broker. Disks with
-/// the same load fill up together, and the consumers of such a cluster must still commit offsets.
+/// the same load fill up together, and the consumers of such a cluster must still commit offsets. Its
+/// brokers must also commit their copies to the object store.
 pub fn coordinators_need(
     image: &ClusterImage,
     me: BrokerId,
     given: &Overrides,
     disk: DiskReplicas<'_>,
 ) -> bool {
-    INTERNAL_TOPICS.iter().filter_map(|name| image.topic_named(name)).any(|topic| {
+    let names = INTERNAL_TOPICS.iter().chain([&REMOTE_LOG_METADATA_TOPIC]);
+    names.filter_map(|name| image.topic_named(name)).any(|topic| {
         let min = ElectionConfig::resolve(&image.layers(&topic.name, me, given)).min_insync_replicas as usize;
         let on_disk = topic.partitions.iter().filter(|(index, _)| (disk.has)(topic.key(**index)));
         on_disk.map(|(_, partition)| partition).filter(|partition| partition.is_replica(me)).any(

@@ -1,9 +1,10 @@
-//! Finds the topics that use tiered storage, with which a node must not start unless it has an object store.
+//! Finds the topics that use tiered storage, and keeps the cleanup policies away from what they need.
 //!
-//! It could serve none of their remote records, and would give them up as if tiering were disabled.
+//! A node must not start with such a topic unless it has an object store. It could serve none of the remote
+//! records, and would give them up as if tiering were disabled.
 
-use controller::{ClusterImage, ConfigResource};
-use model::config::{BrokerSettings, TieredTopic};
+use controller::{ClusterImage, ConfigResource, REMOTE_LOG_METADATA_TOPIC, ResourceKind};
+use model::config::{BrokerSettings, Cleanup, TieredTopic, TopicConfig};
 
 /// The most topics that the error names.
 const NAMED_MAX: usize = 20;
@@ -18,7 +19,34 @@ pub fn is_enabled(value: &str) -> bool {
 
 /// Whether a topic uses tiered storage.
 pub fn is_tiered(image: &ClusterImage, topic: &str) -> bool {
-    image.overrides(&ConfigResource::topic(topic)).get(CONFIG).is_some_and(|value| is_enabled(value))
+    topic != REMOTE_LOG_METADATA_TOPIC
+        && image.overrides(&ConfigResource::topic(topic)).get(CONFIG).is_some_and(|value| is_enabled(value))
+}
+
+/// Whether a tiered topic needs the records of this topic.
+pub fn depend_on(image: &ClusterImage, topic: &str) -> bool {
+    topic == REMOTE_LOG_METADATA_TOPIC && image.topics().any(|it| is_tiered(image, &it.name))
+}
+
+/// The configs that a topic's logs obey. Whatever the layers say, the list of the remote segments keeps all
+/// its records, and a tiered topic is not compacted.
+pub fn log_config(image: &ClusterImage, topic: &str, settings: &BrokerSettings) -> TopicConfig {
+    let mut config = image.topic_config(topic, settings.node_id, &settings.given);
+    if topic == REMOTE_LOG_METADATA_TOPIC {
+        config.cleanup = Cleanup { compact: false, delete: false };
+    }
+    config.cleanup.compact = config.cleanup.compact && !is_tiered(image, topic);
+    config
+}
+
+/// The error of a running node without a store, if one of the `changed` configs is a tiered topic's.
+pub fn change_error(
+    image: &ClusterImage,
+    changed: &[ConfigResource],
+    settings: &BrokerSettings,
+) -> Option<String> {
+    let topics = changed.iter().filter(|it| it.kind == ResourceKind::Topic && is_tiered(image, &it.name));
+    start_error(&Vec::from_iter(topics.map(|it| it.name.to_string()))).filter(|_| !settings.has_store())
 }
 
 /// The names of the image's tiered topics, if the node has no store.

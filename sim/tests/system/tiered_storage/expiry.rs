@@ -117,11 +117,33 @@ fn objects_and_their_offsets_stay_after_the_loss_of_their_metadata_and_epochs() 
         tiered.write(21).await;
         tiered.copied(4).await;
         tiered.cluster.seconds(5).await;
-        super::metadata_topic::delete_all_records(&tiered).await;
         let objects = tiered.objects("");
-        tiered.restart_without(|_, path| path.ends_with(EPOCHS)).await;
+        let is_metadata = |path: &Path| path.to_string_lossy().starts_with("__remote_log_metadata-");
+        tiered.restart_without(|_, path| path.ends_with(EPOCHS) || is_metadata(path)).await;
         tiered.cluster.seconds(150).await;
         assert_eq!((offset(&tiered, EARLIEST).await, tiered.objects("")), (0, objects));
         assert_eq!(ErrorCode::from_code(tiered.fetch(0, 0).await.error_code), ErrorCode::KafkaStorageError);
+    });
+}
+
+/// An operator starts the cluster from a backup of its disks.
+#[test]
+fn cluster_with_older_disks_keeps_the_newer_objects() {
+    run(56, |mut tiered| async move {
+        tiered.write(13).await;
+        tiered.copied(2).await;
+        tiered.cluster.seconds(5).await;
+        let backups = Vec::from_iter(tiered.cluster.nodes.iter().map(|node| node.disk().live()));
+        tiered.write(20).await;
+        tiered.copied(6).await;
+        let objects = tiered.objects("");
+        for (node, backup) in tiered.cluster.nodes.iter().zip(&backups) {
+            node.power_loss();
+            node.disk().load(backup);
+        }
+        (0..3).for_each(|node| tiered.cluster.boot(node));
+        tiered.all_in_sync().await;
+        tiered.cluster.seconds(150).await;
+        assert_eq!((offset(&tiered, -1).await, tiered.objects("")), (13, objects));
     });
 }

@@ -1,7 +1,9 @@
 //! Tests an operator's requests about `__remote_log_metadata`.
 
 use super::delete_topic;
-use super::fixture::{Tiered, run};
+use super::fixture::{Tiered, run, run_with};
+use crate::{admin_requests, retention};
+use ::client::single;
 use protocol::ErrorCode;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
@@ -9,20 +11,19 @@ use protocol::messages::delete_topics::DeleteTopicsRequest;
 
 const NAME: &str = "__remote_log_metadata";
 
-/// Sends DeleteRecords for both partitions to every broker, so that their leaders get it.
-pub(super) async fn delete_all_records(tiered: &Tiered) {
-    let partitions =
-        Vec::from([0, 1].map(|partition_index| DeleteRecordsPartition { partition_index, offset: -1 }));
+/// The error of DeleteRecords for partition 0 on each broker.
+async fn delete_records(tiered: &Tiered) -> Vec<ErrorCode> {
+    let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset: -1 }];
     let request = DeleteRecordsRequest {
         topics: vec![DeleteRecordsTopic { name: NAME.into(), partitions }],
         timeout_ms: 5000,
     };
-    let mut deleted = 0;
+    let mut codes = Vec::new();
     for node in 0..3 {
         let response = tiered.cluster.call(node, 2, &request).await;
-        deleted += response.topics[0].partitions.iter().filter(|it| it.error_code == 0).count();
+        codes.push(ErrorCode::from_code(response.topics[0].partitions[0].error_code));
     }
-    assert_eq!(deleted, 2);
+    codes
 }
 
 /// The errors of CreatePartitions and of DeleteTopics.
@@ -38,15 +39,49 @@ async fn grow_and_delete(tiered: &Tiered) -> [(ErrorCode, String); 2] {
 }
 
 #[test]
-fn metadata_topic_keeps_its_partitions_while_a_tiered_topic_exists() {
+fn metadata_topic_keeps_its_partitions_and_records_while_a_tiered_topic_exists() {
     run(60, |mut tiered| async move {
         tiered.write(21).await;
         tiered.offloaded().await;
         let errors = grow_and_delete(&tiered).await;
         assert!(errors.iter().all(|(_, message)| message.contains("the tiered topic t")), "{errors:?}");
         assert_eq!(errors.map(|(code, _)| code), [ErrorCode::InvalidPartitions, ErrorCode::InvalidRequest]);
+        assert_eq!(delete_records(&tiered).await, [ErrorCode::InvalidTopicException; 3]);
         tiered.check_all().await;
         delete_topic(&tiered).await;
+        tiered.cluster.seconds(5).await;
+        assert!(delete_records(&tiered).await.contains(&ErrorCode::None));
         assert_eq!(grow_and_delete(&tiered).await.map(|(code, _)| code), [ErrorCode::None; 2]);
+    });
+}
+
+#[test]
+fn no_config_deletes_or_rejects_the_records_of_the_metadata_topic() {
+    run(61, |mut tiered| async move {
+        tiered.write(11).await;
+        tiered.copied(2).await;
+        let configs =
+            [("cleanup.policy", "compact,delete"), ("retention.ms", "1000"), ("segment.ms", "1000")];
+        let response = tiered.cluster.call(0, 1, &admin_requests::set_configs((2, NAME), &configs)).await;
+        assert_eq!(response.responses[0].error_code, 0);
+        tiered.write(10).await;
+        tiered.copied(4).await;
+        tiered.cluster.seconds(60).await;
+        tiered.restart_without(|_, _| false).await;
+        tiered.check_all().await;
+    });
+}
+
+#[test]
+fn metadata_request_does_not_create_the_metadata_topic() {
+    run_with(62, &[], &[("remote.storage.enable", "false")], |tiered| async move {
+        for (name, is_created) in [("other", true), (NAME, false)] {
+            let mut request = single::one_topic(name);
+            request.allow_auto_topic_creation = true;
+            tiered.cluster.call(0, retention::METADATA, &request).await;
+            tiered.cluster.seconds(5).await;
+            let response = tiered.cluster.call(0, retention::METADATA, &request).await;
+            assert_eq!(response.topics[0].error_code == 0, is_created, "{name}");
+        }
     });
 }

@@ -1,11 +1,14 @@
-//! Tests share groups, the prefetch and the search for aborted transactions on remote segments.
+//! Tests share groups, the prefetch, aborted transactions and offset lookups on remote segments.
 
 use super::fixture::{Tiered, run, run_with};
 use crate::admin_requests;
+use crate::retention::{PARTITION, topic};
 use crate::share_added_partitions::{GROUP, fetch_request};
+use ::client::single;
 use ::runtime::Runtime;
 use model::Uuid;
 use model::time::Duration;
+use protocol::ErrorCode;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use records::batch::{BatchHeader, records, split};
@@ -97,6 +100,7 @@ fn consumer_gets_several_segments_prefetched_and_reads_each_object_once() {
             times[0] < times[1] + Duration::from_millis(1500),
             "from the store and from the cache: {times:?}"
         );
+        // Local retention may have read some of the manifests.
         assert!((40..=2 * 40).contains(&(tiered.bucket.requests("get") - before)));
     });
 }
@@ -113,5 +117,24 @@ fn abort_is_found_in_a_segment_that_is_copied_after_an_earlier_search() {
             tiered.offloaded().await;
             tiered.check_all().await;
         }
+    });
+}
+
+#[test]
+fn lookup_in_a_dead_store_ends_with_the_timeout_of_its_request() {
+    run(73, |mut tiered| async move {
+        tiered.write(21).await;
+        tiered.offloaded().await;
+        let hanging = BucketParams { delay_us: (1 << 40, 1 << 40), ..Default::default() };
+        tiered.bucket.set_params(hanging);
+        let mut request = single::list_offsets(&topic(), PARTITION, 0);
+        request.timeout_ms = 2000;
+        let (leader, began) = (tiered.cluster.leader().await.0, tiered.cluster.client.now());
+        let response = tiered.cluster.call(leader, 11, &request).await;
+        let code = ErrorCode::from_code(single::listed(&response).unwrap().error_code);
+        assert_eq!(
+            (code, tiered.cluster.client.now().since(began).as_secs()),
+            (ErrorCode::RequestTimedOut, 2)
+        );
     });
 }

@@ -131,6 +131,11 @@ impl<R: Runtime> ReplicaDirs<R> {
         let before = before.unwrap_or_else(|| ClusterImage::new(image.cluster_id().clone()));
         let changes = image.changes_since(&before);
         super::ignored_configs::report(&self.settings, &before, image, &changes.configs);
+        if let Some(why) = tiered_topics::change_error(image, &changes.configs, &self.settings) {
+            tracing::error!(
+                "{why}; until then this broker copies none of their segments, and cannot restart"
+            );
+        }
         if let ([Slot::Idle(only)], false) = (&mut self.slots[..], self.dirs.are_several()) {
             return only.apply_image(image, &self.dirs.placements.load(), Some(changes)).await;
         }

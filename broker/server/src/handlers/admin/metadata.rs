@@ -40,7 +40,9 @@ use crate::handlers::group::find_coordinator;
 use crate::replication::suspect_leaders;
 use crate::share::SHARE_STATE_TOPIC;
 use crate::transactions::TRANSACTION_STATE_TOPIC;
-use controller::{Broker, ClusterImage, INTERNAL_TOPICS, Partition, Topic, check_topic_name};
+use controller::{
+    Broker, ClusterImage, INTERNAL_TOPICS, Partition, REMOTE_LOG_METADATA_TOPIC, Topic, check_topic_name,
+};
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerId, TopicId, Uuid};
@@ -265,13 +267,17 @@ fn requested_topics(topics: &[MetadataRequestTopic], version: i16) -> Result<Vec
 }
 
 /// The requested names that are valid but do not exist. Internal topics are excluded, because their
-/// coordinators create them.
+/// coordinators create them, and so is the list of the remote segments, which needs its own configs.
 fn missing(image: &ClusterImage, requested: &[RequestedTopic]) -> Vec<String> {
     let names = requested.iter().filter_map(|requested| match requested {
         RequestedTopic::Named(name) => Some(name),
         RequestedTopic::WithId(_) => None,
     });
-    let can_create = |name: &str| check_topic_name(name).is_ok() && !INTERNAL_TOPICS.contains(&name);
+    let can_create = |name: &str| {
+        check_topic_name(name).is_ok()
+            && !INTERNAL_TOPICS.contains(&name)
+            && name != REMOTE_LOG_METADATA_TOPIC
+    };
     names.filter(|name| image.topic_named(name).is_none() && can_create(name)).cloned().collect()
 }
 

@@ -6,7 +6,8 @@
 //!   reached the requested offset, or with REQUEST_TIMED_OUT; the records are deleted in either case. The
 //!   timeout is at least one second.
 //! * A topic that is only compacted keeps the last record of every key, and gets POLICY_VIOLATION. Internal
-//!   topics belong to their coordinators, and get INVALID_TOPIC_EXCEPTION.
+//!   topics belong to their coordinators, and get INVALID_TOPIC_EXCEPTION. So does `__remote_log_metadata`
+//!   while a tiered topic exists.
 //! * If a request names a partition twice, the last offset counts, as in Kafka.
 
 use crate::context::Context;
@@ -16,6 +17,7 @@ use crate::handlers::common::{
 use crate::handlers::connection_state::ConnectionState;
 use crate::shard::cleanup::messages::{DeletePart, DeleteRecords, Deleted};
 use crate::shard::messages::Message;
+use crate::storage::tiered_topics;
 use bytes::Bytes;
 use controller::INTERNAL_TOPICS;
 use model::security::{AclOperation, ResourceType};
@@ -66,12 +68,14 @@ async fn apply(
     for (name, offsets) in last_offsets(request) {
         let known = find_topic(&image, &name, Uuid::ZERO);
         let is_allowed = access.authorize(AclOperation::Delete, ResourceType::Topic, &name);
+        let is_needed = tiered_topics::depend_on(&image, &name);
         let mut partitions = Vec::with_capacity(offsets.len());
         for (index, offset) in offsets {
             let error = match known.filter(|topic| topic.partitions.contains_key(&index)) {
                 _ if !is_allowed => ErrorCode::TopicAuthorizationFailed,
                 None => ErrorCode::UnknownTopicOrPartition,
                 Some(_) if INTERNAL_TOPICS.contains(&&*name) => ErrorCode::InvalidTopicException,
+                Some(_) if is_needed => ErrorCode::InvalidTopicException,
                 Some(topic) => {
                     let key = PartitionKey { topic: topic.id, index };
                     let to = Some(offset).filter(|to| to.0 != HIGH_WATERMARK);

@@ -27,7 +27,8 @@ use crate::support::decompression::SizeClass;
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
 use model::security::{AclOperation, ResourceType};
-use model::{LeaderEpoch, PartitionIndex, PartitionKey, Timestamp};
+use model::time::Duration;
+use model::{Instant, LeaderEpoch, PartitionIndex, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use protocol::messages::list_offsets::{
     ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
@@ -39,6 +40,8 @@ use std::sync::Arc;
 
 /// The replica ID of a consumer.
 const CONSUMER: i32 = -1;
+/// The time for the lookups in the object store, if the request has no timeout. Kafka has the same default.
+const REMOTE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum searches for one partition. If the log changes during each, the client gets a retriable error.
 const SEARCHES_MAX: usize = 8;
 
@@ -63,6 +66,8 @@ async fn apply(
     let access = request_ctx.access();
     check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
     let duplicates = duplicates(&request.topics);
+    let timeout_ms = u64::try_from(request.timeout_ms).ok().filter(|ms| *ms > 0);
+    let deadline = request_ctx.arrived + timeout_ms.map_or(REMOTE_TIMEOUT, Duration::from_millis);
     let image = context.image();
     let mut topics: Vec<ListOffsetsTopicResponse> = Vec::with_capacity(request.topics.len());
     let is_node = request.replica_id != CONSUMER && access.allows_cluster(AclOperation::ClusterAction);
@@ -110,7 +115,8 @@ async fn apply(
     for ((topic, partition), result) in queries.run(context).await {
         let response = &mut topics[topic].partitions[partition];
         response.error_code = ErrorCode::None as i16;
-        match resolve(context, memory, requester, searches.remove(&(topic, partition)), result).await {
+        let query = searches.remove(&(topic, partition));
+        match resolve(context, memory, (requester, deadline), query, result).await {
             Ok(Some(found)) => {
                 response.offset = found.offset.0;
                 response.timestamp = found.timestamp.0;
@@ -133,16 +139,23 @@ async fn apply(
 }
 
 /// Completes a shard's result. If compaction or retention has removed a segment since the shard planned its
-/// search, sends `query` again.
+/// search, sends `query` again. Only the object store is subject to the `deadline`.
 async fn resolve(
     context: &Context,
     memory: &mut Reservation,
-    requester: OffsetRequester,
+    (requester, deadline): (OffsetRequester, Instant),
     query: Option<(PartitionKey, LeaderEpoch, Target)>,
     mut listing: Result<Listing, ErrorCode>,
 ) -> Result<Option<FoundOffset>, ErrorCode> {
     for _ in 0..SEARCHES_MAX {
-        let result = match listing?.after_remote().await {
+        let found = match listing? {
+            Listing::Remote(pending) => tokio::select! { biased;
+                found = pending => found,
+                () = context.sleep_until(deadline) => Err(ErrorCode::RequestTimedOut),
+            },
+            local => Ok(local),
+        };
+        let result = match found {
             Ok(Listing::Known(known)) => return Ok(known),
             Ok(Listing::Incomplete(_) | Listing::Remote(_)) => break,
             Ok(Listing::Search(search)) => run_search(context, memory, &search).await,

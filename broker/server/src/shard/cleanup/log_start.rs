@@ -15,6 +15,7 @@ use crate::shard::Shard;
 use crate::shard::operations::log_events::LogEvent;
 use crate::shard::partition::Partition;
 use crate::storage::checkpoints::Checkpoints;
+use crate::storage::disk_space::DiskSpaceMonitor;
 use log::{PartitionName, Removal, Removed};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
@@ -134,19 +135,27 @@ impl<R: Runtime> LogStartAdvancer<R> {
         backoff_until.into_iter().chain(garbage).min().filter(|_| self.job.is_none())
     }
 
+    /// Starts a job that checkpoints `starts`. With a `reserve`, it may use all of that.
     fn checkpoint(
         &mut self,
         rt: &R,
         checkpoints: &Checkpoints,
+        reserve: Option<DiskSpaceMonitor>,
         starts: Vec<(PartitionKey, PartitionName, Offset)>,
     ) {
         let by_key: BTreeMap<_, _> = starts.iter().map(|(key, _, to)| (*key, *to)).collect();
         self.covered = by_key.keys().copied().collect();
-        let by_name = starts.into_iter().map(|(_, name, to)| (name, to)).collect();
+        let by_name = Vec::from_iter(starts.into_iter().map(|(_, name, to)| (name, to)));
         let checkpoints = checkpoints.clone();
         self.job = Some(rt.spawn("log starts", async move {
-            let result = checkpoints.record_log_starts(by_name).await;
-            LogStartOutcome::Checkpointed(by_key, result)
+            loop {
+                let (checkpoints, by_name) = (&checkpoints, by_name.clone());
+                let result = checkpoints.record_log_starts(by_name).await;
+                match (result, &reserve) {
+                    (Err(error), Some(reserve)) if reserve.release_for(&error).await => {}
+                    (result, _) => return LogStartOutcome::Checkpointed(by_key, result),
+                }
+            }
         }));
     }
 
@@ -243,7 +252,9 @@ impl<R: Runtime> Shard<R> {
                 self.log_starts.requested.remove(key);
             }
         }
-        self.log_starts.checkpoint(&self.rt, &self.dir.checkpoints, starts);
+        let has_tiered = starts.iter().any(|(key, ..)| self.partitions[key].may_have_remote_prefix());
+        let reserve = has_tiered.then(|| self.dir.space.clone());
+        self.log_starts.checkpoint(&self.rt, &self.dir.checkpoints, reserve, starts);
     }
 
     /// Removes the segments whose `file.delete.delay.ms` has passed, or all garbage if the disk is nearly
@@ -340,7 +351,8 @@ impl<R: Runtime> Shard<R> {
     }
 
     /// Deletes whole segments because there is no space for the checkpoint. That also advances the start
-    /// durably, and frees space.
+    /// durably, and frees space. In a tiered log they would count as a remote prefix after a crash, so it
+    /// deletes only the segments that it has already given up.
     fn make_space(&mut self, starts: BTreeMap<PartitionKey, Offset>) {
         self.log_starts.backoff_until = Some(self.rt.now() + RETRY_BACKOFF);
         let (mut logs, mut removals) = (Vec::new(), Vec::new());
@@ -348,6 +360,7 @@ impl<R: Runtime> Shard<R> {
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
             partition.pending_log_start = None;
             self.log_starts.request(key, to);
+            let to = if partition.may_have_remote_prefix() { to.min(partition.log.start()) } else { to };
             if let Some(removal) = partition.log.get_mut().and_then(|log| log.begin_removal(to)) {
                 logs.push((key, to));
                 removals.push(removal);

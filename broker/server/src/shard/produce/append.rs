@@ -7,6 +7,7 @@ use crate::shard::operations::appends::{Append, Source};
 use crate::shard::operations::{Operation, Progress};
 use crate::shard::{Shard, error_codes};
 use crate::storage::disk_full::DISK_FULL;
+use controller::REMOTE_LOG_METADATA_TOPIC;
 use log::{AppendBatch, AppendError};
 use model::time::Duration;
 use model::{Instant, PartitionKey, Timestamp};
@@ -157,7 +158,10 @@ impl<R: Runtime> Shard<R> {
             return Progress::Done;
         };
         let (now, wall) = (self.rt.now(), Timestamp(self.rt.wall_ms()));
-        let is_rejected = self.dir.space.rejects_records() && parts.iter().any(has_client_records);
+        // Only a copy that is committed to that topic lets the broker delete a segment of a tiered topic.
+        let is_rejected = self.dir.space.rejects_records()
+            && parts.iter().any(has_client_records)
+            && partition.name.topic != REMOTE_LOG_METADATA_TOPIC;
         let (placed, batches) = partition.place_parts(parts, now, wall);
         if batches.is_empty() {
             self.report(key, &senders, placed.results);

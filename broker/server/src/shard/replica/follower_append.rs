@@ -5,7 +5,7 @@ use crate::shard::Shard;
 use crate::shard::operations::Progress;
 use crate::shard::operations::appends::{Append, Source};
 use bytes::Bytes;
-use controller::INTERNAL_TOPICS;
+use controller::{INTERNAL_TOPICS, REMOTE_LOG_METADATA_TOPIC};
 use log::{AppendBatch, AppendError, SPAN_MAX};
 use model::{Offset, PartitionKey, Timestamp};
 use records::batch::{ExpectedRange, check_replicated};
@@ -62,10 +62,12 @@ impl<R: Runtime> Shard<R> {
         Some(batches)
     }
 
-    /// Whether the append must wait because the disk is full. What coordinators write, and transaction
-    /// markers, may use the reserve.
+    /// Whether the append must wait because the disk is full. What coordinators write, the list of the remote
+    /// segments, and transaction markers may use the reserve.
     fn rejects_replicated(&self, key: PartitionKey, batches: &[AppendBatch]) -> bool {
-        let is_internal = |topic: &str| INTERNAL_TOPICS.contains(&topic) || topic == registry::TOPIC;
+        let is_internal = |topic: &str| {
+            INTERNAL_TOPICS.contains(&topic) || [registry::TOPIC, REMOTE_LOG_METADATA_TOPIC].contains(&topic)
+        };
         self.dir.space.rejects_records()
             && !is_internal(&self.partitions[&key].name.topic)
             && !batches.iter().all(|batch| batch.header.is_control())

@@ -123,6 +123,11 @@ impl<D: Disk> SegmentFiles for Files<D> {
 }
 
 impl<D: Disk> Partition<D> {
+    /// Whether a start would take the offsets below the first segment for a remote prefix.
+    pub(super) fn may_have_remote_prefix(&self) -> bool {
+        self.is_tiered || self.log.has_remote_prefix()
+    }
+
     fn replica_view(&self) -> ReplicaView {
         ReplicaView {
             partition: TopicPartition { name: self.name.topic.as_str().into(), key: self.key },
@@ -138,8 +143,8 @@ impl<R: Runtime> Shard<R> {
     pub(super) fn serve_tiered(&mut self, request: TierRequest) {
         match request {
             TierRequest::List(topics, reply) => {
-                let all = self.partitions.values();
-                let listed = all.filter(|it| topics.contains(&it.key.topic) || it.log.has_remote_prefix());
+                self.partitions.values_mut().for_each(|it| it.is_tiered = topics.contains(&it.key.topic));
+                let listed = self.partitions.values().filter(|it| it.may_have_remote_prefix());
                 let _ = reply.send(listed.map(|it| (it.key, self.summary(it))).collect());
             }
             TierRequest::Measure(topics, reply) => {

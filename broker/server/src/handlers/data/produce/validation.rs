@@ -10,11 +10,12 @@ use crate::context::Context;
 use crate::security::Access;
 use crate::shard::messages::{AppendRejection, ProducePart};
 use crate::shard::{error_codes, produce_rules};
+use crate::storage::tiered_topics;
 use crate::support::decompression::SizeClass;
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
 use controller::{ClusterImage, Topic};
-use model::config::{BrokerSettings, CompressionType, SchemaValidation, TopicConfig};
+use model::config::{BrokerSettings, CompressionType, SchemaValidation};
 use model::{Offset, Timestamp, TopicId};
 use protocol::ErrorCode;
 use records::batch::{
@@ -169,8 +170,9 @@ impl<'a> Validator<'a> {
         *cache.rules.entry(topic.id).or_insert_with(|| {
             let BrokerSettings { node_id, given, .. } = &self.context.settings;
             let layers = self.image.layers(&topic.name, *node_id, given);
+            let config = tiered_topics::log_config(self.image, &topic.name, &self.context.settings);
             TopicRules {
-                batch: produce_rules(&TopicConfig::in_force(&layers), true, Timestamp::NONE),
+                batch: produce_rules(&config, true, Timestamp::NONE),
                 record_bytes_max: layers.decompressed_record_bytes_max(),
             }
         })

@@ -1,0 +1,76 @@
+//! Tests finished copies that the store loses while the replicas still have their segments.
+
+use super::fixture::{Tiered, run_with};
+use super::limits::COPY_RATE;
+use super::offset;
+use ::runtime::store::ObjectKey;
+use bytes::Bytes;
+
+const KEPT: &[(&str, &str)] = &[("local.retention.bytes", "-1")];
+
+fn replace(tiered: &Tiered, suffix: &str, segment: usize, content: Option<Bytes>) {
+    tiered.bucket.set_object(&ObjectKey::new(&tiered.objects(suffix)[segment]).unwrap(), content);
+}
+
+#[test]
+fn replicas_keep_a_segment_that_the_store_lacks_until_it_is_copied_again() {
+    run_with(80, &[], KEPT, |mut tiered| async move {
+        tiered.write(16).await;
+        tiered.copied(3).await;
+        tiered.cluster.configure(&[(COPY_RATE, "1")]).await;
+        tiered.write(5).await;
+        tiered.copied(4).await;
+        replace(&tiered, ".log", 1, None);
+        tiered.configure(&[("local.retention.bytes", "1")]).await;
+        tiered.cluster.seconds(30).await;
+        (0..3).for_each(|node| assert_eq!(tiered.segments(node), [5, 10, 15, 20]));
+        tiered.check_all().await;
+        tiered.cluster.configure(&[(COPY_RATE, "1000000")]).await;
+        tiered.offloaded().await;
+        tiered.until("the lost copy stays", || tiered.objects("").len() == 3 * 4).await;
+        tiered.check_all().await;
+    });
+}
+
+#[test]
+fn copy_is_replaced_whichever_object_is_missing_or_cut_short() {
+    run_with(81, &[], KEPT, |mut tiered| async move {
+        tiered.write(31).await;
+        tiered.copied(6).await;
+        replace(&tiered, ".log", 0, Some("short".into()));
+        replace(&tiered, ".log", 1, None);
+        replace(&tiered, ".indexes", 2, None);
+        replace(&tiered, ".rsm-manifest", 4, None);
+        tiered.configure(&[("local.retention.bytes", "1")]).await;
+        tiered.offloaded().await;
+        tiered.until("a lost copy stays", || tiered.objects("").len() == 3 * 6).await;
+        (0..3).for_each(|node| tiered.restart(node, false));
+        tiered.all_in_sync().await;
+        assert_eq!(offset(&tiered, -2).await, 0);
+        tiered.check_all().await;
+    });
+}
+
+/// The leader's store looks like another one than that in which a follower has found its segments.
+#[test]
+fn leader_replaces_nothing_if_its_store_lacks_what_a_follower_relies_on() {
+    run_with(82, super::full_disk::RESERVE, KEPT, |mut tiered| async move {
+        tiered.write(16).await;
+        tiered.copied(3).await;
+        // Only node 1 gives up its segments.
+        super::full_disk::nearly_fill(&tiered, 1);
+        tiered.until("the follower keeps its segments", || tiered.segments(1) == [15]).await;
+        tiered.cluster.nodes[1].disk().adjust(|params| params.capacity_bytes = 1 << 40);
+        tiered.all_in_sync().await;
+        tiered.elect(&[1, 2, 3]).await;
+        let objects = tiered.bucket.objects();
+        (0..9).for_each(|_| replace(&tiered, "", 0, None));
+        tiered.configure(&[("local.retention.bytes", "1")]).await;
+        tiered.cluster.seconds(60).await;
+        assert_eq!((tiered.objects(""), tiered.segments(0)), (vec![], vec![0, 5, 10, 15]));
+        for (name, content) in objects {
+            tiered.bucket.set_object(&ObjectKey::new(&name).unwrap(), Some(content));
+        }
+        tiered.check_all().await;
+    });
+}
