@@ -17,32 +17,33 @@
 //! on disk. A deletion may use the whole disk reserve, and is retried every second if that is not enough.
 //! Until then, a shard that opens a log under that name renames the old directory itself.
 
+mod configs;
+mod renames;
+
 use super::added_replicas::AddedReplicas;
 use crate::shard::handle::Shards;
 use crate::shard::messages::Message;
 use crate::shard::replica::messages::{AssignReplica, RemoveReplica, Role};
 use crate::storage::dir_rename;
-use crate::storage::dir_rename::{DirOwner, RenameTo};
+use crate::storage::dir_rename::RenameTo;
 use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::log_dir::LogDir;
 use crate::storage::placements::Placed;
 use crate::storage::tiered_topics;
 use crate::support::topic_stats::TopicStatsRegistry;
-use controller::{
-    Changes, ClusterImage, ConfigResource, LeaderRecovery, METADATA_TOPIC, PartitionChange, ResourceKind,
-};
+use controller::{Changes, ClusterImage, LeaderRecovery, PartitionChange};
 use log::PartitionName;
-use model::config::{BrokerSettings, TopicConfig};
+use model::config::BrokerSettings;
 use model::{BrokerEpoch, BrokerId, DirectoryId, PartitionKey, TopicId};
 use protocol::ErrorCode;
 use replica::{Isr, Leadership};
 use runtime::internal::Event;
-use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
+use runtime::{DiskErrorKind, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use sync::Locked;
 use tokio::sync::oneshot;
-use tracing::{error, warn};
+use tracing::error;
 
 /// The replicas in one log directory, and the handles needed to change them.
 pub struct LocalReplicas<R: Runtime> {
@@ -143,37 +144,6 @@ impl<R: Runtime> LocalReplicas<R> {
         Ok(())
     }
 
-    /// Sends the brokers eligible for an ISR to the shards, if they have changed.
-    async fn send_eligible_brokers(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
-        let eligible = image.brokers().filter(|broker| !broker.fenced && !broker.in_controlled_shutdown);
-        let brokers: BTreeMap<_, _> = eligible.map(|broker| (broker.id, broker.epoch)).collect();
-        if brokers == *self.brokers {
-            return Ok(());
-        }
-        self.brokers = Arc::new(brokers);
-        self.broadcast(|| Message::Brokers(self.brokers.clone())).await
-    }
-
-    /// Sends `producer.id.expiration.ms` to the shards, if it has changed.
-    async fn send_producer_expiration(&mut self, image: &ClusterImage) -> Result<(), ShardStopped> {
-        let BrokerSettings { node_id, given, .. } = &self.settings;
-        let after = image.layers_below(*node_id, given).broker_value("producer.id.expiration.ms");
-        let after_ms = after.expect("a config with a default").number().max(0) as u64;
-        if std::mem::replace(&mut self.producer_expiration_ms, after_ms) == after_ms {
-            return Ok(());
-        }
-        self.broadcast(|| Message::SetProducerExpiration(after_ms)).await
-    }
-
-    async fn broadcast(&self, message: impl Fn() -> Message) -> Result<(), ShardStopped> {
-        for shard in 0..self.shards.count() {
-            if !self.shards.send(shard, message()).await {
-                return Err(ShardStopped);
-            }
-        }
-        Ok(())
-    }
-
     /// Updates the set of held replicas. Closes the logs of removed replicas and of corrupt replicas marked
     /// as lost, and renames the directories of the removed ones.
     async fn leave(&mut self, changes: &[PartitionChange], placed: &Placed) -> Result<(), ShardStopped> {
@@ -213,7 +183,8 @@ impl<R: Runtime> LocalReplicas<R> {
         let me = self.settings.node_id;
         let mut unconfirmed = Vec::new();
         for change in changes {
-            let is_compacted = || config(&self.settings, image, &change.topic).cleanup.compact;
+            let is_compacted =
+                || tiered_topics::log_config(image, &change.topic, &self.settings).cleanup.compact;
             if self.added.may_be_outdated(change, me, is_compacted) {
                 unconfirmed.push(change);
             }
@@ -264,27 +235,6 @@ impl<R: Runtime> LocalReplicas<R> {
         }
     }
 
-    /// Whether a full disk has prevented a rename.
-    pub(crate) fn has_pending_renames(&self) -> bool {
-        !self.pending_deletion.is_empty() || !self.added.outdated.is_empty()
-    }
-
-    /// Repeats the renames that a full disk has prevented.
-    pub(crate) async fn retry_renames(&mut self) -> Result<(), ShardStopped> {
-        self.delete_pending().await?;
-        let Some(image) = self.applied_image.clone() else { return Ok(()) };
-        self.replace_outdated(&image).await
-    }
-
-    /// Renames the directories of removed replicas for deletion, if there are any.
-    async fn delete_pending(&mut self) -> Result<(), ShardStopped> {
-        if self.pending_deletion.is_empty() {
-            return Ok(());
-        }
-        let renamed = self.delete_removed().await;
-        self.handle_rename_result(renamed)
-    }
-
     /// Whether an open log is corrupt and the controller has marked it as lost
     /// (`replication::replica_repair`). No shard has seen the new epoch yet, so the old log was never used in
     /// it.
@@ -297,126 +247,11 @@ impl<R: Runtime> LocalReplicas<R> {
         response.await.map_err(|_| ShardStopped)
     }
 
-    async fn delete_removed(&mut self) -> Result<(), DiskError> {
-        let (mut deleted, mut compared) = (Vec::new(), Vec::new());
-        for (name, RemovedDir { topic, may_be_needed, .. }) in &self.pending_deletion {
-            // The directory now belongs to another topic.
-            if matches!(dir_rename::owner(&self.dir.disk, name).await?, DirOwner::Topic(owner) if owner != *topic)
-            {
-                continue;
-            }
-            if *may_be_needed { &mut compared } else { &mut deleted }.push(name.clone());
-        }
-        self.rename_with_reserve(deleted, RenameTo::Deleted).await?;
-        self.dir.deleter.wake();
-        if !compared.is_empty() {
-            let renamed =
-                self.rename_with_reserve(compared, RenameTo::Removed { wall_ms: self.rt.wall_ms() }).await;
-            self.dir.set_aside.wake();
-            renamed?;
-        }
-        for (name, RemovedDir { topic, is_duplicate, .. }) in std::mem::take(&mut self.pending_deletion) {
-            if !is_duplicate {
-                self.rt.report(Event::Left { partition: PartitionKey { topic, index: name.index } });
-            }
-        }
-        Ok(())
-    }
-
-    async fn rename_with_reserve(
-        &self,
-        names: Vec<PartitionName>,
-        target: RenameTo,
-    ) -> Result<(), DiskError> {
-        loop {
-            match dir_rename::rename_dirs(&self.dir.disk, &self.dir.checkpoints, names.clone(), target).await
-            {
-                Err(error) if self.dir.space.release_for(&error).await => {}
-                renamed => return renamed,
-            }
-        }
-    }
-
-    /// Renames the directories of partitions that are not assigned to this log directory. A directory whose
-    /// name is assigned is checked when its log is opened.
-    async fn rename_strays(&mut self, image: &ClusterImage, placed: &Placed) -> Result<(), ShardStopped> {
-        let renamed = async {
-            let strays = self.strays(image, placed).await?;
-            dir_rename::rename_dirs(&self.dir.disk, &self.dir.checkpoints, strays, RenameTo::Stray).await?;
-            if self.pending_deletion.is_empty() { Ok(()) } else { self.delete_removed().await }
-        };
-        let renamed = renamed.await;
-        self.handle_rename_result(renamed)
-    }
-
-    /// Returns the directories of unknown topics. Those of existing topics without a replica here are queued
-    /// for deletion.
-    async fn strays(
-        &mut self,
-        image: &ClusterImage,
-        placed: &Placed,
-    ) -> Result<Vec<PartitionName>, DiskError> {
-        let me = self.settings.node_id;
-        let disk = &self.dir.disk;
-        let mut strays = Vec::new();
-        for dir in dir_rename::dirs(disk).await? {
-            let Some(name) = PartitionName::from_dir(&dir).filter(|name| name.topic != METADATA_TOPIC) else {
-                continue;
-            };
-            let own =
-                key_of(image, &name).filter(|key| image.partition(*key).is_some_and(|it| it.is_replica(me)));
-            if own.is_some_and(|key| placed.dir_of(key).is_none_or(|dir| dir == self.index)) {
-                continue;
-            }
-            match dir_rename::owner(disk, &name).await? {
-                DirOwner::Topic(topic) if image.topic(topic).is_some() => {
-                    let is_duplicate = own.is_some();
-                    self.pending_deletion
-                        .insert(name, RemovedDir { topic, may_be_needed: true, is_duplicate });
-                }
-                _ => strays.push(name),
-            }
-        }
-        Ok(strays)
-    }
-
-    /// Handles the result of a rename. A full disk is tolerated; any other error fails the log directory.
-    fn handle_rename_result(&mut self, renamed: Result<(), DiskError>) -> Result<(), ShardStopped> {
-        match renamed {
-            Ok(()) => Ok(()),
-            Err(error) if error.kind == DiskErrorKind::NoSpace => {
-                if self.full.record(self.rt.now(), &error) {
-                    warn!(%error, "cannot rename partition directories: {}; will retry", error.shortage());
-                }
-                Ok(())
-            }
-            Err(error) => {
-                error!(%error, "cannot rename partition directories");
-                Err(self.fail_dir())
-            }
-        }
-    }
-
     fn fail_dir(&self) -> ShardStopped {
         if self.dir.failure.fail(OfflineReason::WriteFailed) {
             self.rt.report(Event::Fenced(OfflineReason::WriteFailed));
         }
         ShardStopped
-    }
-
-    /// Sends new configs for the partitions that are otherwise unchanged. For the others, `assign` sends the
-    /// config with the change.
-    async fn configure(
-        &self,
-        before: &ClusterImage,
-        image: &ClusterImage,
-        changes: &Changes,
-    ) -> Result<(), ShardStopped> {
-        let all = reconfigured(&self.settings, before, image, changes);
-        for (key, config) in all.into_iter().filter(|(key, _)| self.held.contains(key)) {
-            self.send(key, Message::Configure(key, Box::new(config))).await?;
-        }
-        Ok(())
     }
 
     /// Sends the roles of the changed partitions to the shards, and waits until the logs that this broker
@@ -442,7 +277,12 @@ impl<R: Runtime> LocalReplicas<R> {
         let mut leading = Vec::with_capacity(leaders.len());
         // Leaders first, because clients are waiting for them.
         for (key, topic, partition) in leaders.into_iter().chain(followers) {
-            let resolve = || (config(&self.settings, image, topic), tiered_topics::is_tiered(image, topic));
+            let resolve = || {
+                (
+                    tiered_topics::log_config(image, topic, &self.settings),
+                    tiered_topics::is_tiered(image, topic),
+                )
+            };
             let (config, is_tiered) = configs.entry(topic).or_insert_with(resolve).clone();
             let (epoch, leader) = (partition.leader_epoch, partition.leader);
             let role = if leader == Some(me) {
@@ -491,51 +331,6 @@ impl<R: Runtime> LocalReplicas<R> {
         }
         Ok(())
     }
-}
-
-fn config(
-    BrokerSettings { node_id, given, .. }: &BrokerSettings,
-    image: &ClusterImage,
-    topic: &str,
-) -> TopicConfig {
-    image.topic_config(topic, *node_id, given)
-}
-
-/// The local partitions whose configs changed and nothing else, with the new configs. The others are excluded
-/// because a leader must never apply a new `min.insync.replicas` to an old ISR (`replica`'s `membership`).
-fn reconfigured(
-    settings: &BrokerSettings,
-    before: &ClusterImage,
-    image: &ClusterImage,
-    Changes { configs: changed, partitions, .. }: &Changes,
-) -> Vec<(PartitionKey, TopicConfig)> {
-    if changed.is_empty() {
-        return Vec::new();
-    }
-    let me = settings.node_id;
-    let of_topics = changed.iter().filter(|resource| resource.kind == ResourceKind::Topic);
-    let mut names: BTreeSet<&str> = of_topics.map(|resource| &*resource.name).collect();
-    // The balancer's state changes often, and is the default of no topic config.
-    let differs = |resource: &ConfigResource| {
-        let [old, new] = [before, image].map(|it| it.overrides(resource).iter());
-        let matters = |(name, _): &(&Arc<str>, _)| !name.starts_with(balancer::PREFIX);
-        changed.contains(resource) && !old.filter(matters).eq(new.filter(matters))
-    };
-    if [ConfigResource::cluster(), ConfigResource::broker(me)].iter().any(differs) {
-        names = image.topics().map(|topic| &*topic.name).collect();
-    }
-    let changed_partitions: BTreeSet<PartitionKey> = partitions.iter().map(|change| change.key).collect();
-    let mut found = Vec::new();
-    for topic in names.into_iter().filter_map(|name| image.topic_named(name)) {
-        let config_now = config(settings, image, &topic.name);
-        if before.topic(topic.id).is_none() || config_now == config(settings, before, &topic.name) {
-            continue;
-        }
-        let held = topic.partitions.iter().filter(|(_, partition)| partition.is_replica(me));
-        let same = held.map(|(index, _)| topic.key(*index)).filter(|key| !changed_partitions.contains(key));
-        found.extend(same.map(|key| (key, config_now.clone())));
-    }
-    found
 }
 
 /// Whether the controller has begun a leader epoch with the replica on `me` marked as lost. That replica can

@@ -1,5 +1,6 @@
 //! Tests of config-only updates to shards, and of when a lost replica may be quarantined.
 
+use super::configs::reconfigured;
 use super::*;
 use model::{ClusterId, PartitionIndex, Uuid};
 use records::metadata::{ConfigRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord, TopicRecord};
