@@ -22,8 +22,10 @@ enum Damage {
     Unreadable,
     Shortened,
     Missing,
-    /// With its indexes, and with the producer snapshots at its start and at its end.
+    /// With its indexes, and with the producer snapshot at its start.
     AllFilesMissing,
+    /// With the producer snapshot at its end, so that the next segment cannot become the first.
+    MissingWithNextSnapshot,
 }
 
 fn file(base: i64, extension: &str) -> PathBuf {
@@ -52,8 +54,11 @@ fn damage(tiered: &Tiered, node: usize, base: i64, kind: Damage) {
         Damage::Unreadable => disk.make_unreadable(&path, VALUE as u64),
         Damage::Shortened => disk.overwrite(&path, content[..VALUE].to_vec().into()),
         Damage::Missing => disk.delete(&path),
+        Damage::MissingWithNextSnapshot => {
+            [path, file(LATER[0], "snapshot")].iter().for_each(|it| disk.delete(it))
+        }
         Damage::AllFilesMissing => {
-            let is_lost = |it: &&Path| it.with_extension("log") == path || *it == file(LATER[0], "snapshot");
+            let is_lost = |it: &&Path| it.with_extension("log") == path;
             disk.live().files().map(|(path, _)| path).filter(is_lost).for_each(|path| disk.delete(path));
         }
     }
@@ -85,7 +90,8 @@ fn damage_found_at_the_start_is_served_from_the_store() {
         for (kind, kept) in [
             (Damage::Shortened, &LATER[..]),
             (Damage::Missing, &LATER),
-            (Damage::AllFilesMissing, &LATER[1..]),
+            (Damage::AllFilesMissing, &LATER),
+            (Damage::MissingWithNextSnapshot, &LATER[1..]),
         ] {
             run_with(20, NO_SCRUB, KEPT, move |mut tiered| async move {
                 fill(&mut tiered, replicas).await;
