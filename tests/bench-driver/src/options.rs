@@ -45,8 +45,8 @@ const TARGET_PARTITIONS_MAX: u64 = 1000;
 #[command(bin_name = "cargo xtask bench", no_binary_name = true, args_override_self = true)]
 pub(super) struct Options {
     /// Rows or groups to measure, by default all but comparison, everyday, security, registry, files,
-    /// console, consumer-groups, share-groups, recovery, log-dirs, balancer, tiered, app and builds. sync-many
-    /// and inline-write must stand alone
+    /// console, consumer-groups, share-groups, recovery, log-dirs, balancer, tiered, app and builds.
+    /// sync-many and inline-write must stand alone
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
     /// Number of pairs for the comparison and every paired row, of rounds for everyday, and of runs for

@@ -99,7 +99,7 @@ fn serial_cluster_on_s3_survives_kills_and_a_lost_replica() {
     let _ = use_s3();
 }
 
-/// `TIDEMARK_TIERED_MEGABYTES` is the size of the transactions. Each disk has a tenth of it, and at least 250 MB.
+/// `TIDEMARK_TIERED_MEGABYTES` is the size of the transactions. A disk has a tenth, and at least 250 MB.
 #[test]
 #[ignore = "needs SeaweedFS, root and 14 GB of disk; cargo xtask conformance tiered runs it"]
 fn small_disks_take_ten_times_their_size_through_kills_and_a_wiped_disk() {

@@ -34,7 +34,7 @@ impl Node {
         poll(SLOW_POLL, || node.command("topics list")).map(|_| node)
     }
 
-    /// Stops Tidemark, calls `meanwhile`, and starts it again. Returns the time of the start once it is ready.
+    /// Stops Tidemark, calls `meanwhile`, and starts it. Returns the time of that start once it is ready.
     pub(super) fn restart(
         &mut self,
         meanwhile: impl FnOnce(&Path) -> Measurement<()>,
