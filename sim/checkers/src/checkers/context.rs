@@ -7,6 +7,7 @@ use super::support::leaders::{Leaders, Leadership};
 use super::support::page_cache_loss::Exposure;
 use super::support::placement::Placement;
 use super::support::unclean_elections::UncleanElections;
+use super::tiers::copies::Copies;
 use super::transactions::tracker::Tracker;
 use crate::checkers::Operation;
 use crate::history::Call;
@@ -50,6 +51,8 @@ pub struct Context {
     pub(super) placement: Placement,
     pub(super) epoch_starts: EpochStarts,
     pub(super) transactions: Tracker,
+    /// The bucket before the current observation.
+    pub(super) bucket: Copies,
     pub(super) security: super::security::tracker::Tracker,
 }
 
@@ -80,6 +83,11 @@ impl Context {
             Some(name) => format!("{name}-{}", key.index),
             None => key.to_string(),
         }
+    }
+
+    /// Whether a partition's topic may be tiered. Its logs then report their local start offset when they open.
+    pub(super) fn is_tiered(&self, key: PartitionKey) -> bool {
+        self.topic(key).is_some_and(|topic| self.conditions.tiered_topics.contains(topic))
     }
 
     /// Whether a topic has several replicas.

@@ -16,7 +16,7 @@ use super::replication::{complete_leader, idle_logs, in_sync, log_matching, one_
 use super::support::allowed_starts::AllowedStarts;
 use super::{
     Checker, Checkers, Expected, RegisteredChecker, admin, audits, durability, log_dirs, membership, quorum,
-    registry, security, share, transactions,
+    registry, security, share, tiers, transactions,
 };
 
 /// Registers a checker that receives broker events.
@@ -186,6 +186,8 @@ fn of_features() -> Vec<RegisteredChecker> {
         with_events(log_dirs::replica_dirs::ReplicaDirs::default()),
         with_events(log_dirs::offline_dirs::OfflineDirs::default()),
         without_events(admin::balancing::Balancer::default()),
+        with_events(tiers::remote_objects::RemoteObjects::default()),
+        without_events(tiers::remote_work::RemoteWork),
         without_events(registry::schema_ids::SchemaIds::default()),
         without_events(registry::subject_versions::SubjectVersions::default()),
         without_events(membership::one_owner::OneOwner::default()),

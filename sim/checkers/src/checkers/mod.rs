@@ -38,6 +38,8 @@ pub mod share;
 #[doc(hidden)]
 pub mod support;
 #[doc(hidden)]
+pub mod tiers;
+#[doc(hidden)]
 pub mod transactions;
 
 pub use audits::Audited;
@@ -356,6 +358,11 @@ impl Checkers {
         self.context.placement.disk(broker, partition)
     }
 
+    /// Whether the brokers have work left on the tiers.
+    pub fn has_remote_work(&self, state: &tiers::remote_work::State) -> bool {
+        tiers::remote_work::undone(state, &self.context)
+    }
+
     /// Registers the name of a topic ID.
     pub fn learn(&mut self, id: TopicId, name: &str) {
         if self.context.names.insert(id, name.to_string()).is_none() {
@@ -443,7 +450,9 @@ impl Checkers {
             Seen::Event { event: Event::IsrWritten { partition, partition_epoch, .. }, .. } => {
                 context.exposure.decided(*partition, *partition_epoch);
             }
-            Seen::Event { event: Event::Recovered { partition, start, .. }, .. } => {
+            Seen::Event { event: Event::Recovered { partition, start, .. }, .. }
+                if !context.is_tiered(*partition) =>
+            {
                 if let Some(tp) = tp(&context.names, partition) {
                     context.starts.on_recovered(tp, *start);
                 }
@@ -453,9 +462,22 @@ impl Checkers {
             }
             Seen::Trimmed { partition, start, stored, now_ms, .. } => {
                 if let Some(tp) = tp(&context.names, partition) {
-                    context.starts.on_start_advanced(tp, *start, stored, *now_ms);
+                    let from = context.starts.may_begin(&tp);
+                    let both = context
+                        .is_tiered(*partition)
+                        .then(|| context.bucket.with_remote(*partition, from, stored));
+                    context.starts.on_start_advanced(tp, *start, both.as_deref().unwrap_or(stored), *now_ms);
                 }
             }
+            _ => {}
+        }
+        match tiers::observed(seen) {
+            Some(tiers::Observed::Checkpointed(partition, start)) => {
+                if let Some(tp) = tp(&context.names, partition) {
+                    context.starts.on_recovered(tp, *start);
+                }
+            }
+            Some(tiers::Observed::Disabling(topic)) => context.starts.trust(topic),
             _ => {}
         }
         self.see(seen);
@@ -485,6 +507,7 @@ impl Checkers {
                 self.report.attribute(checker.invariant(), checker.name());
             }
         }
+        self.context.bucket.observe(seen);
     }
 }
 

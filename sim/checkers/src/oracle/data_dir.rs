@@ -132,6 +132,14 @@ pub fn replay_with_topics(files: &Files, topics: &BTreeMap<String, TopicId>) -> 
     replay
 }
 
+/// The checkpointed log start offsets. That of a tiered log may be below its first segment.
+#[doc(hidden)]
+pub fn checkpointed_starts(files: &Files) -> impl Iterator<Item = (PartitionKey, Offset)> {
+    checkpoint(files, LOG_STARTS)
+        .into_iter()
+        .filter_map(|(dir, start)| Some((key(files, &dir)?, Offset(start))))
+}
+
 /// Appends the batches that only the journal has, as one more segment.
 fn continue_from_journal(log: &mut Log<'_>, files: &Files, journal: &Journal) {
     let mut segment = Segment { base: log.end, stem: log.dir, batches: Vec::new(), rest: 0 };

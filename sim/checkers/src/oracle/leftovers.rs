@@ -21,10 +21,11 @@ const ROOT_FILES: [&str; 13] = [
     "replication-offset-checkpoint",
 ];
 const JOURNAL_EXTENSIONS: [&str; 4] = ["journal", "journal-buffered", "journal-corrupt", "journal-manifest"];
-const LOG_FILES: [&str; 5] = [
+const LOG_FILES: [&str; 6] = [
     "leader-epoch-checkpoint",
     "partition.metadata",
     "quorum-state",
+    "remote-prefix",
     "segment-list.deleted",
     "validated-offset-checkpoint",
 ];

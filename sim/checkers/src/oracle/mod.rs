@@ -4,6 +4,8 @@
 #[doc(hidden)]
 pub mod assignments;
 #[doc(hidden)]
+pub mod bucket;
+#[doc(hidden)]
 pub mod cleanup;
 #[doc(hidden)]
 pub mod committed_records;

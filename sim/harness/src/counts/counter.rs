@@ -88,7 +88,7 @@ impl Counter {
     }
 
     /// Counts a step of a move between log directories.
-    pub(crate) fn move_step(&mut self, kind: EventKind) {
+    pub(crate) fn unreported_step(&mut self, kind: EventKind) {
         self.events.entry((kind, None)).or_default().add(None, &mut self.stream);
     }
 

@@ -24,6 +24,7 @@ mod registry;
 mod same_state;
 mod security;
 mod share_groups;
+mod tiering;
 mod transactions;
 mod voters;
 
@@ -137,6 +138,7 @@ async fn run_scenario(
     for name in node_configs::overridden(&run.scenario, &nodes) {
         effects.counts.add(Category::OverriddenConfigs, name, 1);
     }
+    tiering::count_faults(&run, &mut effects);
     (outcome, effects)
 }
 

@@ -28,6 +28,8 @@ pub(super) enum Phase {
     PowerLoss,
     /// All brokers shut down and start again.
     CleanRestart,
+    /// A feature may delete topics, because no read-back follows.
+    BeforeShutdown,
     Shutdown,
     /// The cluster starts again, serves a client in a degraded state, and stops.
     Degraded,
@@ -51,6 +53,7 @@ pub(super) const PHASES: &[Phase] = &[
     Phase::CleanRestart,
     Phase::ReadBack(Round::CleanRestart),
     Phase::Check(Round::CleanRestart),
+    Phase::BeforeShutdown,
     Phase::Shutdown,
     Phase::Degraded,
     Phase::Damage,
@@ -72,6 +75,7 @@ const FEATURES: &[Hook] = &[
     |run, phase| Box::pin(share_groups::hook(run, phase)),
     // Its commit must be the last request before the power loss.
     |run, phase| Box::pin(transactions::hook(run, phase)),
+    |run, phase| Box::pin(tiering::hook(run, phase)),
     |run, phase| Box::pin(audit::hook(run, phase)),
     |run, phase| Box::pin(leftovers::hook(run, phase)),
     // It compares the committed offsets before the groups change them.

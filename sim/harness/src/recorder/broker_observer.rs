@@ -46,7 +46,7 @@ impl Recorder {
             let ((steps, mut received), recorder) = (mpsc::unbounded_channel(), self.clone());
             self.world.spawn(async move {
                 while let Some(kind) = received.recv().await {
-                    recorder.move_step(broker, kind);
+                    recorder.unreported_step(broker, kind);
                 }
             });
             Disks { count, settings, steps, offline_in: BTreeMap::new() }

@@ -35,11 +35,11 @@ impl Recorder {
         self.disk_of(broker, PartitionKey { topic, index: PartitionIndex(index.parse().ok()?) })
     }
 
-    /// Counts a step of a move, for which a broker reports no event, and injects the faults that wait for it.
-    pub(super) fn move_step(&self, broker: BrokerId, kind: EventKind) {
+    /// Counts a step for which a broker reports no event, and injects the faults that wait for it.
+    pub(super) fn unreported_step(&self, broker: BrokerId, kind: EventKind) {
         let now = self.world.now();
         let mut inner = self.lock();
-        inner.counter.move_step(kind);
+        inner.counter.unreported_step(kind);
         let Some(inject) = inner.inject.clone() else { return };
         let at_ms = whole_ms(now - inner.chaos_began);
         let due = inner.triggers.event(broker.0, kind, at_ms);

@@ -5,6 +5,7 @@
 //! each record.
 
 mod broker_observer;
+mod bucket;
 mod client_errors;
 mod committed_metadata;
 mod connections;

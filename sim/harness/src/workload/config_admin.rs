@@ -16,7 +16,7 @@ use sim_scenario::scenario::TopicSpec;
 use std::collections::BTreeMap;
 
 /// `ConfigSource`: a topic-level override.
-const DYNAMIC_TOPIC_CONFIG: i8 = 1;
+pub(super) const DYNAMIC_TOPIC_CONFIG: i8 = 1;
 /// `AlterConfigOp`.
 const SET: i8 = 0;
 const DELETE: i8 = 1;

@@ -39,6 +39,11 @@ const SENTENCES: &[(&str, &str)] = &[
     ),
     ("replica_dirs", "A replica is not in the one log directory that the metadata and the last move name."),
     ("balancing", "The balancer made a move that lowers a partition's safety, or did not reach a balance."),
+    ("remote_objects", "The bucket got a wrong copy or lost the last one, or a fetch from it was wrong."),
+    (
+        "remote_work",
+        "The brokers did not finish copying, offloading or deleting the segments of a tiered topic.",
+    ),
     ("paused_leaders", "A leader that was replaced during its pause acknowledged a record afterwards."),
     ("isolated_leaders", "A broker kept acting as a leader after it was cut off."),
     ("degraded_service", "An operation kept failing in a state in which the manual says that it works."),

@@ -9,7 +9,6 @@ use ::runtime::store::{
     StoreErrorKind, StoreFuture, Upload,
 };
 use bytes::Bytes;
-use std::collections::btree_map::Entry;
 use std::ops::{Bound, Range};
 use std::time::Duration;
 
@@ -51,10 +50,15 @@ impl SimBucket {
             return Box::pin(std::future::ready(Err(error((Config, "the bucket does not exist")))));
         };
         let (world, name) = (World { shared: self.process.shared.clone() }, self.bucket.name.clone());
-        let own = world.clone();
+        let (own, sender) = (world.clone(), self.process.node);
         let arrival = async move {
             own.sleep(if fault == Some(BucketFault::Late) { there + long } else { there }).await;
-            effect(own.shared.lock().buckets.get_mut(&name).expect("a bucket is never removed"), fault)
+            let mut state = own.shared.lock();
+            let bucket = state.buckets.get_mut(&name).expect("a bucket is never removed");
+            let (outcome, change) = (effect(bucket, fault), bucket.take_change(sender));
+            drop(state);
+            change.into_iter().for_each(|report| report());
+            outcome
         };
         let arrival = (fault != Some(BucketFault::Unavailable)).then(|| world.spawn(arrival));
         Box::pin(async move {
@@ -92,7 +96,7 @@ impl ObjectStore for SimBucket {
     fn put(&self, key: &ObjectKey, bytes: Bytes) -> StoreFuture<'static, ()> {
         let path = self.bucket.path_of(key);
         self.send("put", Some(key), |bucket, _| {
-            bucket.objects.insert(path, bytes);
+            bucket.store(path, bytes);
             Ok(())
         })
     }
@@ -100,10 +104,10 @@ impl ObjectStore for SimBucket {
     fn put_if_absent(&self, key: &ObjectKey, bytes: Bytes) -> StoreFuture<'static, ()> {
         let path = self.bucket.path_of(key);
         self.send("put", Some(key), |bucket, _| {
-            let Entry::Vacant(entry) = bucket.objects.entry(path) else {
+            if bucket.objects.contains_key(&path) {
                 return Err((AlreadyExists, "the object exists"));
-            };
-            entry.insert(bytes);
+            }
+            bucket.store(path, bytes);
             Ok(())
         })
     }
@@ -122,7 +126,8 @@ impl ObjectStore for SimBucket {
         assert!(!range.is_empty(), "an empty range of {key}");
         let path = self.bucket.path_of(key);
         self.send("get", Some(key), move |bucket, fault| {
-            let object = bucket.objects.get(&path).ok_or((NotFound, "there is no such object"))?;
+            let object = bucket.objects.get(&path).filter(|_| fault != Some(BucketFault::MissingObject));
+            let object = object.ok_or((NotFound, "there is no such object"))?;
             let len = object.len() as u64;
             let mut bytes = object.slice(range.start.min(len) as usize..range.end.min(len) as usize);
             match fault.filter(|_| !bytes.is_empty()) {
@@ -148,7 +153,7 @@ impl ObjectStore for SimBucket {
     fn delete(&self, key: &ObjectKey) -> StoreFuture<'static, ()> {
         let path = self.bucket.path_of(key);
         self.send("delete", Some(key), move |bucket, _| {
-            bucket.objects.remove(&path);
+            bucket.remove(path);
             Ok(())
         })
     }
@@ -181,7 +186,7 @@ impl Upload for SimUpload {
                 parts.iter().rev().skip(1).all(|part| part.len() == PART_BYTES),
                 "a part has a wrong size"
             );
-            bucket.objects.insert(path, parts.concat().into());
+            bucket.store(path, parts.concat().into());
             Ok(())
         })
     }

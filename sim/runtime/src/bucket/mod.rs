@@ -8,11 +8,12 @@ mod client;
 pub(crate) use client::SimBucket;
 
 use crate::random::Stream;
-use crate::runtime::World;
+use crate::runtime::{NodeId, World};
 use ::runtime::store::ObjectKey;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// The behaviour of a bucket. Chances are in parts per million, for each request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +35,8 @@ pub struct BucketParams {
     pub short_read_ppm: u32,
     /// See [`BucketFault::CorruptRead`].
     pub corrupt_read_ppm: u32,
+    /// See [`BucketFault::MissingObject`].
+    pub missing_object_ppm: u32,
 }
 
 impl Default for BucketParams {
@@ -47,6 +50,7 @@ impl Default for BucketParams {
             late_ppm: 0,
             short_read_ppm: 0,
             corrupt_read_ppm: 0,
+            missing_object_ppm: 0,
         }
     }
 }
@@ -66,7 +70,13 @@ pub enum BucketFault {
     ShortRead,
     /// One bit of a read is flipped.
     CorruptRead,
+    /// A read does not find an object that exists, as if an operator had removed it and then restored it.
+    MissingObject,
 }
+
+/// Gets the sender, the name and the new content of each object that a request writes or deletes. The world
+/// is not locked meanwhile.
+type Observer = Arc<dyn Fn(NodeId, &str, Option<Bytes>) + Send + Sync>;
 
 /// A bucket's content.
 pub(crate) struct BucketState {
@@ -79,9 +89,28 @@ pub(crate) struct BucketState {
     next_upload: u64,
     requests: BTreeMap<&'static str, u64>,
     faults: BTreeMap<BucketFault, u64>,
+    observer: Option<Observer>,
+    /// The object that the current request has written or deleted.
+    changed: Option<String>,
 }
 
 impl BucketState {
+    fn store(&mut self, path: String, content: Bytes) {
+        self.objects.insert(path.clone(), content);
+        self.changed = Some(path);
+    }
+
+    fn remove(&mut self, path: String) {
+        self.changed = self.objects.remove(&path).map(|_| path);
+    }
+
+    /// The call that reports the current request's change to the observer.
+    fn take_change(&mut self, sender: NodeId) -> Option<impl FnOnce() + use<>> {
+        let (path, observer) = (self.changed.take()?, self.observer.clone()?);
+        let content = self.objects.get(&path).cloned();
+        Some(move || observer(sender, &path, content))
+    }
+
     /// Counts a request, and draws its fault.
     fn receive(&mut self, op: &'static str) -> Option<BucketFault> {
         *self.requests.entry(op).or_default() += 1;
@@ -93,6 +122,7 @@ impl BucketState {
             (BucketFault::Late, params.late_ppm),
             (BucketFault::ShortRead, if is_read { params.short_read_ppm } else { 0 }),
             (BucketFault::CorruptRead, if is_read { params.corrupt_read_ppm } else { 0 }),
+            (BucketFault::MissingObject, if is_read { params.missing_object_ppm } else { 0 }),
         ];
         let (fault, _) = chances.into_iter().find(|(_, ppm)| self.random.chance(*ppm))?;
         *self.faults.entry(fault).or_default() += 1;
@@ -112,8 +142,18 @@ impl World {
     #[doc(hidden)]
     pub fn bucket(&self, name: &str) -> BucketControl {
         let random = self.stream(&format!("bucket/{name}"));
-        let (params, objects, uploads, requests, faults) = Default::default();
-        let empty = BucketState { params, random, objects, uploads, next_upload: 0, requests, faults };
+        let (params, objects, uploads, next_upload, requests, faults, observer, changed) = Default::default();
+        let empty = BucketState {
+            params,
+            random,
+            objects,
+            uploads,
+            next_upload,
+            requests,
+            faults,
+            observer,
+            changed,
+        };
         self.shared.lock().buckets.entry(name.to_owned()).or_insert(empty);
         BucketControl { world: self.clone(), name: name.to_owned() }
     }
@@ -127,6 +167,11 @@ impl BucketControl {
     /// Applies to the requests that are sent from now on.
     pub fn set_params(&self, params: BucketParams) {
         self.with(|bucket| bucket.params = params);
+    }
+
+    /// Calls `observer` after each write or deletion of an object, with its sender and the new content.
+    pub fn set_observer(&self, observer: impl Fn(NodeId, &str, Option<Bytes>) + Send + Sync + 'static) {
+        self.with(|bucket| bucket.observer = Some(Arc::new(observer)));
     }
 
     /// All objects, by their whole names.

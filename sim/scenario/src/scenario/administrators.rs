@@ -30,6 +30,7 @@ pub enum AdminTask {
     ShareReads,
     MoveReplicas,
     Balance,
+    Tier,
 }
 
 impl AdminTask {

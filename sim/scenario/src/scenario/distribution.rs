@@ -18,6 +18,7 @@ use super::schedulers::Schedulers;
 use super::security::SecurityDistribution;
 use super::settings::{SettingsDistribution, check_range};
 use super::stalls::Stalls;
+use super::tiering::TieringDistribution;
 use super::transactions::TransactionsDistribution;
 use super::{BrokerParams, Scenario, TopicSpec, Topology};
 use crate::scenario::load::Load;
@@ -69,6 +70,7 @@ pub struct Distribution {
     quiet: Option<QuietPeriod>,
     transactions: Option<TransactionsDistribution>,
     security: Option<SecurityDistribution>,
+    tiering: Option<TieringDistribution>,
     #[serde(default)]
     audits: Audits,
     #[serde(default)]
@@ -289,6 +291,7 @@ impl Distribution {
         self.security.iter().for_each(|security| security.add_to(&mut scenario, &mut stream("security")));
         self.audits.add_to(&mut scenario, &stream);
         self.extremes.add_to(&mut scenario, &stream);
+        self.tiering.iter().for_each(|tiering| tiering.add_to(&mut scenario, &mut stream("tiering")));
         for (task, &per_minute) in &self.administrators {
             check_range(task.as_ref(), per_minute, PER_MINUTE)?;
             scenario.clients.push(task.client(per_minute));

@@ -12,6 +12,8 @@ const CLIENT_RATE_MAX: f64 = 10.0;
 const BATCH_BYTES_MIN: f64 = 70.0;
 /// The appends per second to expect of an auditor, a group member or an admin client.
 const OTHER_APPEND_RATE: f64 = 0.3;
+/// The most segments per second to expect in the bucket.
+const COPY_RATE_MAX: f64 = 3.0;
 
 /// The kinds of events that occur without a fault, each with its rate per second.
 pub(super) fn of(scenario: &Scenario) -> Vec<(EventKind, f64)> {
@@ -46,6 +48,7 @@ pub(super) fn of(scenario: &Scenario) -> Vec<(EventKind, f64)> {
         rolls(|topic| ["retention.bytes", "retention.ms"].iter().any(|it| topic.configs.contains_key(*it)));
     let compactions =
         rolls(|topic| topic.configs.get("cleanup.policy").is_some_and(|it| it.contains("compact")));
+    let copies = rolls(TopicSpec::may_be_tiered).min(COPY_RATE_MAX);
     let every = |config| number(&scenario.brokers.configs, config).map_or(0.0, |ms| 1000.0 / ms);
     let appends = |client: &&ClientSpec| {
         use ClientKind::{Auditor, ConfigAdmin, Member, Reassigner, TopicRecreator, Transactional};
@@ -79,6 +82,8 @@ pub(super) fn of(scenario: &Scenario) -> Vec<(EventKind, f64)> {
         (EventKind::Copied, moves * 3.0),
         (EventKind::Switching, moves),
         (EventKind::Moved, moves),
+        (EventKind::Uploaded, copies),
+        (EventKind::ObjectDeleted, copies.min(expiries) / 2.0),
     ];
     rates.retain(|(_, per_s)| *per_s > 0.0);
     rates

@@ -124,6 +124,10 @@ pub enum EventKind {
     Switching,
     /// A replica was opened in the log directory to which it was moved.
     Moved,
+    /// The bucket stored an object of a segment.
+    Uploaded,
+    /// The bucket deleted one.
+    ObjectDeleted,
 }
 
 impl EventKind {

@@ -35,6 +35,8 @@ mod stalls;
 pub mod swarm;
 mod swarm_aim;
 mod swarm_faults;
+#[doc(hidden)]
+pub mod tiering;
 pub mod transactions;
 #[doc(hidden)]
 pub mod variation;

@@ -156,6 +156,12 @@ pub struct RunSettings {
     pub separate_metadata_dir: bool,
     /// Whether the idle nodes must remove each file that neither the metadata nor a documented rule needs.
     pub account_for_files: bool,
+    /// The highest chance of each kind of fault in a request to the bucket, during the fault phase.
+    pub bucket_fault_percent: u32,
+    /// The length of one outage of the bucket in that phase.
+    pub bucket_outage_ms: u64,
+    /// Whether the administrator `tier` also disables tiering, which deletes the remote segments.
+    pub disable_tiering: bool,
     /// The state of the degraded phase. Full disks need `disk_mib`.
     pub degraded: Degraded,
     /// What the damage phase does. It needs a partition with several replicas.
@@ -205,6 +211,8 @@ impl RunSettings {
             check_range("disk_mib", self.disk_mib, DISK_MIB)?;
         }
         check_range("racks", self.racks.into(), 0..=NODES_MAX)?;
+        check_range("bucket_fault_percent", self.bucket_fault_percent.into(), 0..=100)?;
+        check_range("bucket_outage_ms", self.bucket_outage_ms, 0..=HOUR_MS)?;
         check_range("quiet_from_ms", self.quiet_from_ms, 0..=HOUR_MS)?;
         check_range("quiet_for_ms", self.quiet_for_ms, 0..=HOUR_MS)
     }

@@ -23,7 +23,7 @@ const NO_UNKNOWN_ERROR: Rule = Rule::new(
 const STORAGE: Rule = Rule::new(
     "storage",
     "A broker reports a storage error or a corrupt log only after a fault of that disk, or while it \
-     stops or starts.",
+     stops or starts. A read of a tiered topic may fail after any fault.",
 );
 const LEADER: Rule = Rule::new(
     "leader",
@@ -231,7 +231,7 @@ impl ClientError {
                     && conditions.settings.has_several_disks()
                     && conditions.faults.disk_delayed_since(*broker, since);
                 let kinds = &[FaultKind::DiskError, FaultKind::DataLoss, FaultKind::Process];
-                (STORAGE, is_stalled || on_broker(kinds))
+                (STORAGE, is_stalled || on_broker(kinds) || self.may_lack_remote_segment(since, context))
             }
             ErrorCode::CorruptMessage if !is_produce => {
                 (STORAGE, on_broker(&[FaultKind::DiskError, FaultKind::DataLoss]))
@@ -274,6 +274,18 @@ impl ClientError {
                 (TIMEOUT, self.is_expected_timeout() || may_be_slow(since, context))
             }
             _ => return None,
+        })
+    }
+
+    /// Whether the request may have needed a remote segment that the broker could not read, or did not know.
+    fn may_lack_remote_segment(&self, since: Instant, context: &Context) -> bool {
+        let (conditions, reads) = (&context.conditions, self.response.request.api != ApiKey::Produce);
+        self.partition(context).is_some_and(|(topic, _)| {
+            reads
+                && conditions.tiered_topics.contains(topic)
+                && (conditions.faults.kinds_since(&[FaultKind::Bucket], since)
+                    || conditions.faults.kinds_since(&OUTAGES, since)
+                    || context.bucket.is_released(topic))
         })
     }
 

@@ -89,6 +89,8 @@ pub enum Observation {
     LogDirs(super::log_dirs::Observed),
     /// A metadata record was committed, or the harness has watched the balancer.
     Balancer(super::admin::balancing::Observed),
+    /// The harness or an administrator has observed the bucket, or a tiered topic.
+    Tiers(super::tiers::Observed),
     /// A member of a classic group has reset its position, or an administrator deletes the group's offsets.
     ClassicGroup(super::groups::Observed),
     /// The schema registry has responded.

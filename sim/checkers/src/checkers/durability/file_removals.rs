@@ -21,6 +21,8 @@ const SEGMENTS: Rule = Rule::new(
     "A power loss just after a segment is removed, replaced or truncated loses no fsynced record, unless the \
      broker reports a truncation or a new log start offset.",
 );
+const OFFLOADED: Rule =
+    Rule::new("offloaded", "Without such a report, a tiered log removes only segments that the bucket has.");
 const JOURNAL: Rule = Rule::new(
     "journal",
     "A power loss just after a journal file or a token is removed or reused loses no fsynced record.",
@@ -61,7 +63,7 @@ struct Loss {
 }
 
 impl Checker for FileRemovals {
-    identify!("file_removals", "I106", [SEGMENTS, JOURNAL, SNAPSHOTS, KEYS]);
+    identify!("file_removals", "I106", [SEGMENTS, OFFLOADED, JOURNAL, SNAPSHOTS, KEYS]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if let Some(disk) = LostDisk::of(seen).filter(|disk| disk.has_lied) {
@@ -77,6 +79,11 @@ impl Checker for FileRemovals {
                         "{name}: broker {broker} {operation} at {seconds:.6} s; after a power loss, {result}"
                     )
                 };
+                if context.is_tiered(log.partition) && log.start > replica.start {
+                    report.evaluated(OFFLOADED);
+                    let missing = context.bucket.first_missing(log.partition, replica.start..log.start, None);
+                    replica.start = missing.unwrap_or(log.start);
+                }
                 replica.check(*kind, log, context.now(), describe, report);
             }
             // The process may have ended before it could report a change, so start from what the disk has.

@@ -100,6 +100,10 @@ impl Checker for Recovered {
                 let Some(expected) = stored.filter(|_| !self.offline.remove(&replica)).or(new) else {
                     return;
                 };
+                // An open log reports no change of its local start offset.
+                let is_offloaded =
+                    context.is_tiered(*partition) && context.conditions.settings.has_several_disks();
+                let expected = (if is_offloaded { *start } else { expected.0 }, expected.1);
                 report.evaluated(OFFSETS);
                 if expected != (*start, *end) {
                     report.violation(format!(

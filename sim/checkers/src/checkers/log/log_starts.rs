@@ -114,7 +114,13 @@ impl LogStarts {
         report: &mut Report,
     ) {
         let (broker, partition) = replica;
-        let reported = self.reported.insert(replica, start).filter(|_| !self.leaving.contains(&replica));
+        // The local start offset of a tiered log may move back, but not below the log start offset.
+        let reported = match context.is_tiered(partition) {
+            true => self.reported.get(&replica).copied(),
+            false => self.reported.insert(replica, start),
+        };
+        let reported = reported.filter(|_| !self.leaving.contains(&replica));
+        self.reported.entry(replica).and_modify(|it| *it = start.min(*it)).or_default();
         // A crash can keep a follower from reporting that it has replaced its log with an empty one
         // at the base of the batch that contains the start offset.
         let may_be_replaced =

@@ -7,7 +7,7 @@
 use crate::checkers::context::TopicPartition;
 use crate::history::{Call, Reply};
 use model::Offset;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The share coordinator deletes the records of this topic that it no longer needs. I92 checks the result.
 const SHARE_STATE_TOPIC: &str = "__share_group_state";
@@ -38,6 +38,8 @@ pub(crate) struct AllowedStarts {
     allowed: BTreeMap<TopicPartition, Offset>,
     /// Whether to trust the log start offsets that brokers report.
     trusts_brokers: bool,
+    /// The topics whose tiering may have been disabled, which deletes their remote segments.
+    untiered: BTreeSet<String>,
 }
 
 impl AllowedStarts {
@@ -49,6 +51,15 @@ impl AllowedStarts {
     /// The highest allowed log start offset of a partition.
     pub(crate) fn may_begin(&self, tp: &TopicPartition) -> Offset {
         self.allowed.get(tp).copied().unwrap_or(Offset::ZERO)
+    }
+
+    /// Accepts any advance in a topic whose tiering a client disables.
+    pub(crate) fn trust(&mut self, topic: &str) {
+        self.untiered.insert(topic.to_owned());
+    }
+
+    fn is_trusted(&self, (topic, _): &TopicPartition) -> bool {
+        topic == SHARE_STATE_TOPIC || self.untiered.contains(topic)
     }
 
     /// Processes a client's request.
@@ -78,7 +89,7 @@ impl AllowedStarts {
 
     /// Processes a recovered log start offset. The broker may have persisted it and died before reporting it.
     pub(crate) fn on_recovered(&mut self, tp: TopicPartition, start: Offset) {
-        if self.retention.contains_key(&tp.0) || tp.0 == SHARE_STATE_TOPIC {
+        if self.retention.contains_key(&tp.0) || self.is_trusted(&tp) {
             self.raise(tp, start);
         }
     }
@@ -93,7 +104,7 @@ impl AllowedStarts {
         now_ms: i64,
     ) {
         let retention = self.retention.get(&tp.0);
-        if tp.0 == SHARE_STATE_TOPIC
+        if self.is_trusted(&tp)
             || retention.is_some_and(|retention| retention.allows_deleting_below(start, stored, now_ms))
         {
             self.raise(tp, start);

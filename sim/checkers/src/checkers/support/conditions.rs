@@ -44,6 +44,8 @@ pub struct Conditions {
     pub dynamic_controllers: Vec<i32>,
     /// The topics of another program's clients, whose records the history lacks.
     pub user_topics: BTreeSet<String>,
+    /// The topics that are tiered, or may become so.
+    pub tiered_topics: BTreeSet<String>,
     /// The brokers' static configs.
     pub configs: BTreeMap<String, String>,
     pub settings: RunSettings,
@@ -86,6 +88,7 @@ impl Conditions {
             may_recover_slowly: !scenario.has_tight_limits(),
             tracks_security: scenario.audits_security(),
             dynamic_controllers: scenario.dynamic_controllers(),
+            tiered_topics: scenario.tiered_topics(),
             configs: scenario.brokers.configs.clone(),
             settings: scenario.settings,
             isolates_one_disk: scenario.isolates_one_disk(),

@@ -36,6 +36,8 @@ pub enum FaultKind {
     Overload,
     /// A quota delays the requests of clients.
     Throttle,
+    /// Requests to the bucket fail, or are slow.
+    Bucket,
 }
 
 /// The faults so far, in the order of their starts.

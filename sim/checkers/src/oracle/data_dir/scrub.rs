@@ -90,7 +90,8 @@ fn scrub_log(files: &Files, log: &Log<'_>, found: &mut Vec<InconsistentFile>) {
         }
     }
     let path = format!("{}/leader-epoch-checkpoint", log.dir);
-    if let Some(why) = files.get(&path).and_then(|bytes| check_epoch_checkpoint(log, bytes)) {
+    let has_prefix = files.contains_key(&format!("{}/remote-prefix", log.dir));
+    if let Some(why) = files.get(&path).and_then(|bytes| check_epoch_checkpoint(log, bytes, has_prefix)) {
         found.push(inconsistent(path, why));
     }
 }
@@ -205,9 +206,13 @@ fn check_time_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
 }
 
 /// Checks a leader epoch checkpoint. It has one line (epoch, start offset) for each epoch change in the
-/// batches, and at most one more for an epoch without batches.
-fn check_epoch_checkpoint(log: &Log<'_>, bytes: &[u8]) -> Option<String> {
-    let checkpointed = epoch_entries(bytes);
+/// batches, and at most one more for an epoch without batches. The epochs of a remote prefix precede those.
+fn check_epoch_checkpoint(log: &Log<'_>, bytes: &[u8], has_prefix: bool) -> Option<String> {
+    let mut checkpointed = epoch_entries(bytes);
+    if has_prefix && let Some(first) = checkpointed.iter().rposition(|(_, start)| *start <= log.start) {
+        checkpointed.drain(..first);
+        checkpointed[0].1 = log.start;
+    }
     let mut derived: Vec<(i32, i64)> = Vec::new();
     for batch in log.segments.iter().flat_map(|s| &s.batches).filter(|b| b.last >= log.start) {
         if derived.last().is_none_or(|(epoch, _)| *epoch != batch.epoch) {

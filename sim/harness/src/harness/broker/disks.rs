@@ -6,8 +6,9 @@ use model::time::Duration;
 use model::{BrokerId, PartitionKey};
 use sim_checkers::checkers::log_dirs::Observed;
 use sim_checkers::checkers::quorum::committed::METADATA;
+use sim_checkers::checkers::tiers;
 use sim_checkers::history::Note;
-use sim_checkers::oracle::data_dir::{Files, Replay, replay_with_topics, scrub_at};
+use sim_checkers::oracle::data_dir::{Files, Replay, checkpointed_starts, replay_with_topics, scrub_at};
 use sim_checkers::oracle::replica_dirs::{FUTURE, Root, replica_of};
 use sim_checkers::oracle::voters::META_PROPERTIES;
 use sim_runtime::disk::DiskControl;
@@ -169,6 +170,11 @@ impl Broker {
             if files.contains_key(CLEAN_SHUTDOWN) {
                 // After a clean shutdown, every file must be consistent.
                 recorder.scrubbed(broker, &scrub_at(&files, self.node.clock().wall_ms()));
+            }
+            if recorder.conditions(|run| !run.tiered_topics.is_empty()) {
+                for (partition, start) in checkpointed_starts(&files) {
+                    recorder.tiers(tiers::Observed::Checkpointed(partition, start));
+                }
             }
             let replay = replay_with_topics(&files, &recorder.topic_ids());
             if disk == 0 {

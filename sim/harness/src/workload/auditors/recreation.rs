@@ -14,10 +14,16 @@ use runtime::Runtime;
 use sim_checkers::checkers::audits::responses::Assumptions;
 use sim_checkers::history::Value;
 use sim_scenario::scenario::TopicSpec;
+use sim_scenario::scenario::tiering::{ENABLE, LOCAL_BYTES};
 
 pub(super) async fn run(mut client: Client, number: u32) {
     let replicas = client.brokers().min(3) as i16;
-    let spec = TopicSpec { replicas, ..TopicSpec::plain(&client.name, 1, true) };
+    let mut spec = TopicSpec { replicas, ..TopicSpec::plain(&client.name, 1, true) };
+    if client.recorder().conditions(|run| run.tiered_topics.contains(&spec.name)) {
+        // Each batch gets a segment, whose upload competes with the topic's deletion.
+        let tiered = [(ENABLE, "true"), (LOCAL_BYTES, "1"), ("internal.segment.bytes", "100")];
+        spec.configs.extend(tiered.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    }
     let (mut written, mut abandoned_at) = (Vec::new(), None);
     while let Some(mut session) = Session::open(&mut client).await {
         let round =

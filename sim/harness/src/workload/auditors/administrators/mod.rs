@@ -15,6 +15,7 @@ mod racks;
 mod searches;
 mod share_reader;
 mod targets;
+pub(crate) mod tiers;
 mod topics;
 
 pub(crate) use balancing::configure_balancer;
@@ -100,6 +101,7 @@ async fn operate(
         AdminTask::ShareReads => share_reader::read(client, session).await,
         AdminTask::MoveReplicas => moves::operate(client, session).await,
         AdminTask::Balance => balancing::operate(client, session).await,
+        AdminTask::Tier => tiers::operate(client, session, targets).await,
         AdminTask::CommitOffsets => unreachable!("the task has its own loop"),
         AdminTask::Describe => {
             if let Some(group) = client.stream.pick(&targets.heartbeat_groups) {

@@ -74,7 +74,7 @@ impl Targets {
         }
     }
 
-    fn allows(&self, task: AdminTask, topic: &str) -> bool {
+    pub(super) fn allows(&self, task: AdminTask, topic: &str) -> bool {
         match task {
             // Keys map to the partitions of an internal topic, and the streams group joins its fixed topic.
             AdminTask::AddPartitions => !is_internal(topic) && topic != Group::Streams.topics()[1],
@@ -85,6 +85,7 @@ impl Targets {
                 !is_internal(topic) && !topic.starts_with(COMPACTED) && !is_read_in_full
             }
             AdminTask::ShareReads => !is_internal(topic),
+            AdminTask::Tier => self.topics.iter().any(|spec| spec.name == topic && spec.may_be_tiered()),
             _ => true,
         }
     }

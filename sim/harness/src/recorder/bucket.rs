@@ -1,0 +1,45 @@
+//! Records the writes and deletions in the bucket.
+
+use super::Recorder;
+use sim_checkers::checkers::Audited;
+use sim_checkers::checkers::audits::Observation;
+use sim_checkers::checkers::tiers::Observed;
+use sim_checkers::checkers::tiers::remote_work::State;
+use sim_checkers::oracle::bucket::ObjectName;
+use sim_runtime::bucket::BucketControl;
+use sim_scenario::scenario::EventKind;
+use std::sync::Arc;
+
+impl Recorder {
+    /// Starts to observe the bucket, before its first request.
+    pub(crate) fn observe_bucket(self: &Arc<Recorder>, bucket: &BucketControl) {
+        // The world owns the observer.
+        let recorder = Arc::downgrade(self);
+        bucket.set_observer(move |sender, path, content| {
+            let (Some(recorder), Some(name)) = (recorder.upgrade(), ObjectName::parse(path)) else { return };
+            let (observed, kind) = match content {
+                Some(content) => (Observed::Stored(name, content), EventKind::Uploaded),
+                None => (Observed::Deleted(name), EventKind::ObjectDeleted),
+            };
+            let broker = recorder.lock().brokers[&sender];
+            let verb = if kind == EventKind::Uploaded { "stored" } else { "deleted" };
+            recorder.remark(format!("the bucket has {verb} {path} for b{broker}"));
+            recorder.tiers(observed);
+            recorder.unreported_step(broker, kind);
+        });
+    }
+
+    /// Reports an observation about tiered storage.
+    pub(crate) fn tiers(&self, observed: Observed) {
+        self.audited(&Audited {
+            client: "harness",
+            began: self.world.now(),
+            what: Observation::Tiers(observed),
+        });
+    }
+
+    /// Whether the brokers have work left on the tiers.
+    pub(crate) fn has_remote_work(&self, state: &State) -> bool {
+        self.lock().checkers.has_remote_work(state)
+    }
+}

@@ -1,0 +1,87 @@
+//! The administrator `tier`, which changes the configs of tiered topics and reads both tiers of every replica,
+//! and the harness's requests about those topics.
+
+mod reads;
+mod state;
+
+pub(crate) use reads::read_all_starts;
+pub(crate) use state::describe;
+
+use super::super::{Client, Session, call};
+use super::Targets;
+use crate::workload::config_admin::alter_request;
+use crate::workload::{TOPIC_CONFIGS, topic_admin};
+use sim_checkers::checkers::tiers::Observed;
+use sim_scenario::scenario::tiering::{ENABLE, LOCAL_BYTES, LOCAL_MS};
+use sim_scenario::scenario::{AdminTask, TopicSpec};
+
+const COPY_DISABLE: &str = "remote.log.copy.disable";
+const LAG_BYTES: &str = "remote.copy.lag.bytes";
+const DISABLE: [(&str, Option<&str>); 2] =
+    [(ENABLE, Some("false")), ("remote.log.delete.on.disable", Some("true"))];
+/// The attempts to give up one topic.
+const RELEASE_ATTEMPTS: u32 = 3;
+
+pub(super) async fn operate(client: &mut Client, session: &mut Session, targets: &Targets) -> Option<()> {
+    weighted!(client.stream, {
+        6 => reads::fetch_anywhere(client, session).await,
+        1 => reads::list_last_tiered(client, session).await,
+        1 => configure(client, session, targets).await,
+    })
+}
+
+/// Enables tiering with other limits, stops the copies, or disables it.
+async fn configure(client: &mut Client, session: &mut Session, targets: &Targets) -> Option<()> {
+    let topic: TopicSpec = client.stream.pick(&client.context.topics)?.clone();
+    let may_disable =
+        client.settings().disable_tiering && targets.allows(AdminTask::DeleteRecords, &topic.name);
+    if may_disable && client.stream.below(3) == 0 {
+        return disable(client, session, &topic.name).await;
+    }
+    let (bytes, ms) = (1 << client.stream.below(15), 200 << client.stream.below(6));
+    let (bytes, ms) =
+        (topic.local_limit(LOCAL_BYTES, bytes).to_string(), topic.local_limit(LOCAL_MS, ms).to_string());
+    let copies = client.stream.below(8) > 0;
+    let configs = [
+        (ENABLE, Some("true")),
+        (COPY_DISABLE, (!copies).then_some("true")),
+        (LOCAL_BYTES, copies.then_some(bytes.as_str())),
+        (LOCAL_MS, (copies && client.stream.below(3) == 0).then_some(ms.as_str())),
+        (LAG_BYTES, (copies && client.stream.below(8) == 0).then_some(bytes.as_str())),
+    ];
+    alter(client, session, &topic.name, &configs).await
+}
+
+async fn disable(client: &Client, session: &mut Session, topic: &str) -> Option<()> {
+    client.recorder().tiers(Observed::Disabling(topic.to_owned()));
+    alter(client, session, topic, &DISABLE).await
+}
+
+async fn alter(
+    client: &Client,
+    session: &mut Session,
+    topic: &str,
+    configs: &[(&str, Option<&str>)],
+) -> Option<()> {
+    client.recorder().remark(format!("{} sets {configs:?} for {topic}", client.name));
+    let response = call(client, session, 0, &alter_request(TOPIC_CONFIGS, topic, configs)).await?;
+    (response.responses.first()?.error_code == 0).then_some(())
+}
+
+/// Deletes some tiered topics, and disables tiering for the others.
+pub(crate) async fn release_all(mut client: Client) -> Option<()> {
+    for topic in client.recorder().conditions(|run| run.tiered_topics.clone()) {
+        let deletes = client.random_flag();
+        for _ in 0..RELEASE_ATTEMPTS {
+            let session = &mut Session::open(&mut client).await?;
+            let is_done = match deletes {
+                true => topic_admin::delete(&client, session, &topic).await,
+                false => disable(&client, session, &topic).await.is_some(),
+            };
+            if is_done {
+                break;
+            }
+        }
+    }
+    Some(())
+}

@@ -1,0 +1,81 @@
+//! Describes the tiered topics, and reads `__remote_log_metadata`.
+
+use crate::workload::TOPIC_CONFIGS;
+use crate::workload::auditors::{Client, EARLIEST, Session, call};
+use crate::workload::config_admin::{DYNAMIC_TOPIC_CONFIG, describe_request};
+use client::single::{self, FetchLimits, Topic};
+use model::{BrokerId, Offset, PartitionIndex, PartitionKey, TopicId};
+use records::batch::{BatchHeader, records, split};
+use records::remote_log::RemoteLogRecord;
+use sim_checkers::checkers::tiers::remote_work::{PartitionState, State};
+use std::collections::BTreeMap;
+
+const METADATA_TOPIC: &str = "__remote_log_metadata";
+const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 << 20 };
+
+/// The ID and the replicas of each partition, by the name of its directory.
+type Dirs = BTreeMap<String, (PartitionKey, Vec<i32>)>;
+
+/// The state without the replicas' files. `None` after any error.
+pub(crate) async fn describe(mut client: Client) -> Option<(State, Dirs)> {
+    let (client, mut state, mut dirs) = (&mut client, State::default(), Dirs::new());
+    let tiered = client.recorder().conditions(|run| run.tiered_topics.clone());
+    let mut session = Session::open(client).await?;
+    for listed in session.refresh(client).await.ok()?.topics {
+        let topic = Topic { name: listed.name?, id: TopicId(listed.topic_id) };
+        if topic.name != METADATA_TOPIC && !tiered.contains(&topic.name) {
+            continue;
+        }
+        let configs = overrides(client, &mut session, &topic.name).await?;
+        for partition in listed.partitions {
+            let index = PartitionIndex(partition.partition_index);
+            session = session.with_leader(client, &topic.name, index.0).await?;
+            if topic.name == METADATA_TOPIC {
+                state.records.extend(read_records(client, &mut session, &topic, index).await?);
+                continue;
+            }
+            let mut leader = None;
+            if !session.is_lost(&topic.name, index.0) {
+                let response =
+                    call(client, &mut session, 0, &single::list_offsets(&topic, index, EARLIEST)).await?;
+                let start = single::listed(&response).filter(|it| it.error_code == 0)?.offset;
+                leader = Some((BrokerId(partition.leader_id), Offset(start)));
+            }
+            let key = PartitionKey { topic: topic.id, index };
+            dirs.insert(format!("{}-{index}", topic.name), (key, partition.replica_nodes));
+            state
+                .partitions
+                .insert(key, PartitionState { configs: configs.clone(), leader, replicas: BTreeMap::new() });
+        }
+    }
+    Some((state, dirs))
+}
+
+async fn overrides(client: &Client, session: &mut Session, topic: &str) -> Option<BTreeMap<String, String>> {
+    let response = call(client, session, 0, &describe_request(TOPIC_CONFIGS, topic, None)).await?;
+    let result = response.results.into_iter().next().filter(|result| result.error_code == 0)?;
+    let own = result.configs.into_iter().filter(|config| config.config_source == DYNAMIC_TOPIC_CONFIG);
+    Some(own.filter_map(|config| Some((config.name, config.value?))).collect())
+}
+
+async fn read_records(
+    client: &Client,
+    session: &mut Session,
+    topic: &Topic,
+    index: PartitionIndex,
+) -> Option<Vec<RemoteLogRecord>> {
+    let (mut all, mut from) = (Vec::new(), Offset::ZERO);
+    loop {
+        let response = call(client, session, 0, &single::fetch(topic, index, from, LIMITS)).await?;
+        let (data, began) = (single::fetched(&response).filter(|data| data.error_code == 0)?, from);
+        for batch in split(data.records.clone().into_bytes()).map_while(Result::ok) {
+            from = BatchHeader::parse(&batch).ok()?.next_offset();
+            for record in records(&batch) {
+                all.push(RemoteLogRecord::decode(record.ok()?.value?).ok()?);
+            }
+        }
+        if from.0 >= data.high_watermark || from == began {
+            return (from.0 >= data.high_watermark).then_some(all);
+        }
+    }
+}
