@@ -77,15 +77,35 @@ impl<R: Runtime> RemoteStore<R> {
     /// Connects to a store, and claims it for the cluster. It fails if another cluster has claimed it.
     pub async fn open(
         rt: &R,
+        address: (&StoreUrl, &BucketOptions),
+        cluster: ClusterId,
+        settings: ReadSettings,
+    ) -> Result<RemoteStore<R>, RemoteError> {
+        let store = RemoteStore::unclaimed(rt, address, cluster, settings).await?;
+        store.claim().await.map(|()| store)
+    }
+
+    /// Connects to a store. The caller may only read from it until [`RemoteStore::claim`] has succeeded.
+    pub async fn unclaimed(
+        rt: &R,
         (url, options): (&StoreUrl, &BucketOptions),
         cluster: ClusterId,
         settings: ReadSettings,
     ) -> Result<RemoteStore<R>, RemoteError> {
         let requests =
             Requests { rt: rt.clone(), store: connect(rt, url, options).await?, url: url.to_string().into() };
-        owner::claim(&requests, &cluster).await?;
         let (cache, is_bucket) = (Cache::new(settings.cache_bytes), matches!(url, StoreUrl::Bucket(_)));
         Ok(RemoteStore { requests, cluster, settings, cache, readers: Readers::new(), is_bucket })
+    }
+
+    /// Whether any cluster has claimed the store.
+    pub async fn has_owner(&self) -> Result<bool, RemoteError> {
+        owner::exists(&self.requests).await
+    }
+
+    /// Claims the store for the cluster. It fails if another cluster has claimed it.
+    pub async fn claim(&self) -> Result<(), RemoteError> {
+        owner::claim(&self.requests, &self.cluster).await
     }
 
     /// An unfinished copy has no checksum yet, so for it this may be wrong.

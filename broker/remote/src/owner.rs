@@ -12,6 +12,13 @@ use runtime::store::StoreErrorKind;
 const KEY: &str = "tidemark-owner.properties";
 const BYTES_MAX: u64 = 4096;
 
+pub(crate) async fn exists<R: Runtime>(requests: &Requests<R>) -> Result<bool, RemoteError> {
+    match requests.get(&valid_key(KEY), 0..BYTES_MAX).await {
+        Err(error) if error.kind == StoreErrorKind::NotFound => Ok(false),
+        result => Ok(result.map(|_| true)?),
+    }
+}
+
 pub(crate) async fn claim<R: Runtime>(
     requests: &Requests<R>,
     cluster: &ClusterId,

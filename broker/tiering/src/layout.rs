@@ -2,7 +2,7 @@
 
 use crate::indexes::IndexKind;
 use crate::segment::{RemoteSegment, TopicPartition};
-use model::{Offset, Uuid};
+use model::Uuid;
 
 /// The length of a UUID in Kafka's base64.
 const ID_LEN: usize = 22;
@@ -61,11 +61,6 @@ impl Layout {
             }
         }
     }
-}
-
-/// The start offset in a key that has a segment's ID.
-pub fn segment_start_of(key: &str) -> Option<Offset> {
-    key.rsplit('/').next()?.split_once('-')?.0.parse().ok().map(Offset)
 }
 
 /// The ID in the key of a segment's object. `None` for any other key.

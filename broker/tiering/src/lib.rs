@@ -22,7 +22,7 @@ mod tiers;
 mod verify;
 
 pub use indexes::{Abort, IndexKind, decode_aborts, decode_epochs, index_entry_below, time_entry_below};
-pub use layout::{Layout, Object, segment_id_of, segment_start_of};
+pub use layout::{Layout, Object, segment_id_of};
 pub use manifest::{CHUNK_BYTES, IndexRange, Manifest, ManifestError};
 pub use replay::{InvalidRecord, RemoteLogs, RemoteSegments};
 pub use retention::{CopyLag, LocalSegment, Retention};

@@ -3,11 +3,14 @@
 use super::schedule::Next;
 use super::{JobError, Manager, TICK, retention};
 use crate::shard::tiered::TieredLog;
+use crate::storage::tiered_topics;
 use log::{AbortedTransaction, ExportedSegment};
 use model::{EpochStart, Instant, PartitionKey};
 use remote::{ReadAt, RemoteError};
-use runtime::Runtime;
-use tiering::{Abort, Author, CopyLag, LocalSegment, RemoteSegment, SegmentFacts, SegmentState};
+use runtime::{DiskError, DiskErrorKind, Runtime};
+use tiering::{
+    Abort, Author, CopyLag, LocalSegment, RemoteSegment, SegmentFacts, SegmentState, TopicPartition,
+};
 use tracing::debug;
 
 /// A copy whose start is committed. A retry writes the same objects, so an outage of the store adds no
@@ -75,7 +78,11 @@ impl<R: Runtime> Manager<R> {
         }
         let Attempt { segment, facts, by } = self.begin_attempt(log, local, &exported).await?;
         self.copy_pace.charge(segment.bytes, self.rt.now());
-        let uploaded = store.upload((partition, &segment), &*exported.file, facts, by).await;
+        let file = self.while_tiered(partition, exported.file);
+        let uploaded = store.upload((partition, &segment), &*file, facts, by).await;
+        if uploaded.is_err() && self.config(partition.key).is_none() {
+            return Ok(());
+        }
         let segment = uploaded.inspect_err(|error| {
             if matches!(error, RemoteError::Local(_) | RemoteError::LocalCorrupt(_)) {
                 log.files.report_corruption(local.base);
@@ -85,10 +92,30 @@ impl<R: Runtime> Manager<R> {
         self.with_memo_of(log, |memo| memo.attempt = None);
         self.commit(partition.key, [segment.changed(partition, SegmentState::CopyFinished, self.author())])
             .await?;
+        // Its deletion has started during the upload, and may have missed the objects.
+        if self.tier.with_tiers(&log.view, |tiers| tiers.remote.state_of(&segment))
+            != Some(SegmentState::CopyFinished)
+        {
+            return Ok(store.delete(partition, &segment).await?);
+        }
         self.tier.stats.copied_bytes.add(segment.bytes.into());
         self.tier.stats.copied_segments.add(1);
         debug!(partition = %partition.key, start = %segment.start, end = %segment.end, id = %segment.id, "copied a segment");
         Ok(())
+    }
+
+    /// A file whose reads fail once its topic is deleted or no longer tiered, which aborts the upload.
+    fn while_tiered(&self, partition: &TopicPartition, file: Box<ReadAt>) -> Box<ReadAt> {
+        let (context, TopicPartition { name, key }) = (self.context.clone(), partition.clone());
+        Box::new(move |position, len| {
+            let image = context.image();
+            if image.topic(key.topic).is_some() && tiered_topics::is_tiered(&image, &name) {
+                return file(position, len);
+            }
+            let (path, detail) =
+                (format!("{name}-{}", key.index).into(), "the topic is no longer tiered".into());
+            Box::pin(std::future::ready(Err(DiskError { kind: DiskErrorKind::Io, op: "read", path, detail })))
+        })
     }
 
     /// Continues the previous attempt if it was for the same segment, and otherwise commits a new one.

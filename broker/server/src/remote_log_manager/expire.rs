@@ -3,12 +3,9 @@
 use super::schedule::Next;
 use super::{JobError, Manager, retention};
 use crate::shard::tiered::TierChange;
-use model::{Instant, Offset, PartitionKey, Uuid};
+use model::{Instant, Offset, PartitionKey};
 use runtime::Runtime;
-use runtime::store::ObjectKey;
-use std::collections::BTreeSet;
-use tiering::{RemoteSegment, SegmentState, TopicPartition, segment_start_of};
-use tracing::{error, info};
+use tiering::{RemoteSegment, SegmentState, TopicPartition};
 
 /// The segments whose deletion one batch of records begins.
 pub(super) const DELETED_AT_ONCE_MAX: usize = 64;
@@ -54,8 +51,7 @@ impl<R: Runtime> Manager<R> {
             || self.tier.with_tiers(&log.view, |tiers| tiers.pieces(log.view.start).any(|it| it.is_err()));
         let (now, has_copied) = (self.rt.now(), log.summary.active_base > Offset::ZERO);
         if has_copied && self.with_memo(key, |memo| now >= memo.next_sweep) && !has_gap() {
-            let copied_end = self.tier.with_tiers(&log.view, |tiers| tiers.copied_end());
-            self.sweep(&log.view.partition, Some(copied_end)).await?;
+            self.sweep(&log.view.partition).await?;
             self.with_memo(key, |memo| memo.next_sweep = now + self.interval() * SWEEP_INTERVALS);
         }
         Ok(Next::Later)
@@ -80,42 +76,6 @@ impl<R: Runtime> Manager<R> {
             Vec::from_iter(segments.iter().map(|it| it.changed(partition, SegmentState::DeleteFinished, by)));
         self.commit(partition.key, finished).await?;
         self.tier.stats.deleted_segments.add(segments.len() as u64);
-        Ok(())
-    }
-
-    /// The segments that the catalog has, in any state.
-    pub(super) async fn segment_ids(&self, key: PartitionKey) -> BTreeSet<Uuid> {
-        let all = self.tier.catalog.with(|it| Vec::from_iter(it.logs.of(key).iter().map(|it| it.id)));
-        self.rt.compute(|| BTreeSet::from_iter(all)).await
-    }
-
-    /// Deletes the partition's objects that belong to no segment. A put that arrives late leaves one.
-    ///
-    /// It deletes none if one of them starts at or above the log's `copied_end`. This cluster may then run
-    /// from an older copy of its data directories, and the objects may have the only copy of newer records.
-    pub(super) async fn sweep(
-        &self,
-        partition: &TopicPartition,
-        copied_end: Option<Offset>,
-    ) -> Result<(), JobError> {
-        let found = self.store()?.unreferenced(partition, &self.segment_ids(partition.key).await).await?;
-        if found.is_empty() {
-            return Ok(());
-        }
-        // An object is written only after its segment's record is committed.
-        self.barrier(partition).await?;
-        let known = self.segment_ids(partition.key).await;
-        let unknown = Vec::from_iter(found.into_iter().filter(|(id, _)| !known.contains(id)).map(|it| it.1));
-        let is_newer =
-            |key: &&ObjectKey| copied_end.is_some() && segment_start_of(key.as_str()) >= copied_end;
-        if let Some(object) = unknown.iter().find(is_newer) {
-            error!(%object, "the object store has a newer segment than this cluster knows; if the cluster runs from a copy of its data directories, stop it");
-            return Ok(());
-        }
-        for object in unknown {
-            self.store()?.delete_unreferenced(&object).await?;
-            info!(%object, "deleted an object that no remote segment refers to");
-        }
         Ok(())
     }
 }

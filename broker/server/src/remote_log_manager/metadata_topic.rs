@@ -4,7 +4,7 @@
 use super::{JobError, Manager};
 use crate::handlers::create_internal_topic;
 use crate::remote_tier::{Decoded, METADATA_TOPIC};
-use model::{Instant, Offset, PartitionKey};
+use model::{Instant, Offset, PartitionKey, Uuid};
 use protocol::ErrorCode;
 use records::batch::BatchBuilder;
 use records::remote_log::RemoteLogRecord;
@@ -107,6 +107,28 @@ impl<R: Runtime> Manager<R> {
     /// Afterwards the catalog has every record about the partition that was committed before the call.
     pub(super) async fn barrier(&self, partition: &TopicPartition) -> Result<(), JobError> {
         self.commit(partition.key, [partition.barrier(self.new_id(), self.author())]).await
+    }
+
+    /// Those of the `ids` whose copies no record about `key` starts. It reads the topic's partition again.
+    pub(super) async fn never_started(
+        &self,
+        key: PartitionKey,
+        mut ids: BTreeSet<Uuid>,
+    ) -> Result<BTreeSet<Uuid>, JobError> {
+        let leader = self.links.leader_of(self.partition_for(key)?)?;
+        let mut from = self.links.earliest(&leader).await?;
+        while !ids.is_empty() {
+            let fetched = self.links.fetch(&leader, from).await?;
+            let (batches, end) = fetched.ok_or_else(|| leader.error(ErrorCode::OffsetOutOfRange))?;
+            if from >= end {
+                break;
+            }
+            let decoded = self.rt.compute(|| Decoded::new(batches)).await.ok().filter(|it| it.next > from);
+            let decoded = decoded.ok_or_else(|| leader.error(ErrorCode::CorruptMessage))?;
+            decoded.started().for_each(|id| _ = ids.remove(&id));
+            from = decoded.next;
+        }
+        Ok(ids)
     }
 
     fn partition_for(&self, key: PartitionKey) -> Result<PartitionKey, JobError> {

@@ -11,9 +11,11 @@ mod log_start;
 mod lost_copies;
 mod metadata_topic;
 mod offload;
+mod open_store;
 mod purge;
 mod schedule;
 mod skip;
+mod sweep;
 
 use crate::context::Context;
 use crate::remote_tier::{METADATA_TOPIC, MovedFetch, Operation, Pace, RemoteTier};
@@ -23,19 +25,19 @@ use crate::storage::tiered_topics;
 use crate::support::node_security::NodeSecurity;
 use links::Links;
 use log::ReadError;
-use model::config::{BrokerSettings, StoreSettings, TierLimits, TieredTopic};
+use model::config::{BrokerSettings, TierLimits, TieredTopic};
 use model::time::Duration;
 use model::{BrokerId, Instant, Offset, PartitionKey, Timestamp, TopicId, Uuid};
-use remote::{ReadSettings, RemoteError, RemoteStore};
+use remote::{RemoteError, RemoteStore};
 use runtime::Runtime;
 use runtime::store::StoreUrl;
 use schedule::{Job, Next, Schedule};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use sync::Locked;
-use tiering::{Author, Layout, RemoteSegment, Retention};
+use tiering::{Author, RemoteSegment, Retention};
 use tokio::sync::{Semaphore, oneshot};
-use tracing::{error, info, warn};
+use tracing::warn;
 
 const URL: &str = "tidemark.remote.storage.url";
 
@@ -43,10 +45,8 @@ const URL: &str = "tidemark.remote.storage.url";
 const TICK: Duration = Duration::from_secs(1);
 /// The shortest one, while a reader waits for the catalog.
 const TICK_MIN: Duration = Duration::from_millis(50);
-/// The longest backoff after the store could not be opened.
-const OPEN_BACKOFF_MAX: Duration = Duration::from_secs(30);
-/// The most chunks that are read ahead of a sequential reader.
-const PREFETCH_CHUNKS: u32 = 16;
+/// The first failures of a job that waits for the cluster, which are neither counted nor logged.
+const QUIET_FAILURES: u32 = 4;
 /// The most consecutive failures of a job between two warnings, which take about five minutes.
 const FAILURES_PER_WARNING: u32 = 32;
 /// The jobs of each kind that run at a time. An upload has two parts of 8 MiB in memory.
@@ -78,8 +78,9 @@ struct Memo {
     moved: Option<MovedFetch>,
     next_sweep: Instant,
     next_roll: Instant,
-    /// For a partition of the metadata topic: when each deleted partition was found to have no segment left.
-    emptied: BTreeMap<PartitionKey, Instant>,
+    /// For a partition of the metadata topic: when each former tiered partition was found to have no segment
+    /// left, or `None` once its objects have been searched.
+    emptied: BTreeMap<PartitionKey, Option<Instant>>,
 }
 
 /// The reason why a job has to be repeated.
@@ -94,6 +95,11 @@ enum JobError {
     Local(#[from] ReadError),
     #[error(transparent)]
     Gap(#[from] tiering::Gap),
+    #[error(
+        "{0} has no tidemark-owner.properties and none of the cluster's newest segments: check that it is \
+         mounted, and that the bucket and the prefix are right"
+    )]
+    OtherStore(StoreUrl),
 }
 
 /// The reason not to start with these settings, if there is one. It sends no request to the store.
@@ -148,35 +154,6 @@ impl<R: Runtime> Manager<R> {
                 () = task => {}
             }
         });
-    }
-
-    /// A store that is down prevents no start, because the local segments need none.
-    async fn open_store(self: Arc<Self>) {
-        let StoreSettings { ref url, ref options, has_local_layout, cache_bytes, .. } = self.tier.settings;
-        let url: StoreUrl = url.parse().expect("the settings were checked");
-        let foreign_layout = if has_local_layout { Layout::LocalTieredStorage } else { Layout::Aiven };
-        let settings = ReadSettings { foreign_layout, cache_bytes, prefetch_chunks: PREFETCH_CHUNKS };
-        let (cluster, mut backoff) = (self.context.image().cluster_id().clone(), TICK);
-        loop {
-            match RemoteStore::open(&self.rt, (&url, options), cluster.clone(), settings).await {
-                Ok(store) => {
-                    info!(%url, "opened the object store");
-                    self.tier.stats.failures.clear(Operation::Open);
-                    return drop(self.tier.store.set(store));
-                }
-                Err(error) => {
-                    error!(%error, "cannot open the object store; will retry");
-                    self.tier.stats.failures.record(
-                        Operation::Open,
-                        "open the object store",
-                        &error,
-                        self.rt.now(),
-                    );
-                }
-            }
-            self.rt.sleep_until(self.rt.now() + backoff).await;
-            backoff = (backoff * 2).min(OPEN_BACKOFF_MAX);
-        }
     }
 
     async fn run(self: Arc<Self>) {
@@ -241,6 +218,7 @@ impl<R: Runtime> Manager<R> {
             memos.retain(|key, _| logs.contains_key(key) || led.contains(key));
         });
         self.tier.without_aborts.with(|all| all.retain(|key, _| logs.contains_key(key)));
+        self.tier.stats.failures.keep_jobs_of(|key| logs.contains_key(key) || led.contains(key));
         for (job, key) in self.schedule.with(|schedule| schedule.take_due(&logs, &skipping, &led, now)) {
             self.spawn("remote-log-job", self.clone().run_job(job, key, now));
         }
@@ -265,14 +243,11 @@ impl<R: Runtime> Manager<R> {
         let failures = self.schedule.with(|schedule| schedule.ended(job, key, next, self.rt.now()));
         let operation = Operation::Job(job as u8, key);
         let Err(error) = result else { return self.tier.stats.failures.clear(operation) };
+        let quiet_failures = if matches!(error, JobError::Cluster(_)) { QUIET_FAILURES } else { 0 };
+        let Some(count) = failures.checked_sub(quiet_failures).filter(|count| *count > 0) else { return };
         self.tier.stats.failed_jobs.add(1);
-        let quiet_failures = if matches!(error, JobError::Cluster(_)) { 3 } else { 0 };
-        if failures > quiet_failures {
-            self.tier.stats.failures.record(operation, job.purpose(), &error, self.rt.now());
-        }
-        if failures > quiet_failures
-            && (failures.is_power_of_two() || failures.is_multiple_of(FAILURES_PER_WARNING))
-        {
+        self.tier.stats.failures.record(operation, job.purpose(), &error, self.rt.now());
+        if count.is_power_of_two() || count.is_multiple_of(FAILURES_PER_WARNING) {
             let topic =
                 self.context.image().topic(key.topic).map(|topic| topic.name.clone()).unwrap_or_default();
             warn!(%topic, partition = %key.index, %error, failures, "cannot {}; will retry", job.purpose());

@@ -84,8 +84,8 @@ impl<R: Runtime> Manager<R> {
     }
 
     /// Checks that this broker can read the offsets below `to` from the store. Its settings may name another
-    /// store than the leader's, and objects may have been deleted by hand. Also returns the offset up to which
-    /// it can.
+    /// store than the leader's, and objects may have been deleted by hand. Also returns the offset up to
+    /// which it can.
     async fn confirm(&self, log: &TieredLog, to: Offset) -> (Offset, Result<(), JobError>) {
         let after = ReplicaView { local_start: to, ..log.view.clone() };
         let pieces = self.tier.with_tiers(&after, |tiers| {

@@ -17,13 +17,17 @@ impl<R: Runtime> Manager<R> {
         let own = self.tier.catalog.with(|catalog| {
             Vec::from_iter(catalog.logs.partitions().filter(|it| catalog.partition_for(it.key) == Some(led)))
         });
-        for partition in own.into_iter().filter(|it| self.config(it.key).is_none()) {
+        let (former, tiered): (Vec<_>, Vec<_>) =
+            own.into_iter().partition(|it| self.config(it.key).is_none());
+        self.with_memo(led, |memo| tiered.iter().for_each(|it| _ = memo.emptied.remove(&it.key)));
+        for partition in former {
             let segments = self.tier.catalog.with(|catalog| {
                 Vec::from_iter(catalog.logs.of(partition.key).iter().take(DELETED_AT_ONCE_MAX).cloned())
             });
             if segments.is_empty() {
                 self.forget(led, &partition).await?;
             } else if self.is_untiered(partition.key).await? {
+                self.with_memo(led, |memo| memo.emptied.remove(&partition.key));
                 return self.delete(&partition, &segments).await.map(|()| Next::Now);
             }
         }
@@ -38,17 +42,21 @@ impl<R: Runtime> Manager<R> {
         }
     }
 
-    /// Removes a deleted partition from the catalog, once its late puts have had time to arrive.
+    /// Deletes the objects that late puts have left, once they have had time to arrive, and then removes a
+    /// deleted partition from the catalog. One that exists stays there, because it may be tiered again.
     async fn forget(&self, led: PartitionKey, partition: &TopicPartition) -> Result<(), JobError> {
         let (key, now) = (partition.key, self.rt.now());
-        if self.context.image().topic(key.topic).is_some() {
-            return Ok(());
-        }
-        let emptied = self.with_memo(led, |memo| *memo.emptied.entry(key).or_insert(now));
-        if now >= emptied + self.interval() * SWEEP_INTERVALS && self.is_untiered(key).await? {
-            self.sweep(partition, None).await?;
-            self.commit(key, [partition.deleted(self.author())]).await?;
-            self.with_memo(led, |memo| memo.emptied.remove(&key));
+        let exists = || self.context.image().topic(key.topic).is_some();
+        let emptied = self.with_memo(led, |memo| *memo.emptied.entry(key).or_insert(Some(now)));
+        let is_due = emptied.map_or(!exists(), |at| now >= at + self.interval() * SWEEP_INTERVALS);
+        if is_due && self.is_untiered(key).await? {
+            let is_deleted = !exists();
+            self.sweep(partition).await?;
+            self.with_memo(led, |memo| memo.emptied.insert(key, None));
+            if is_deleted {
+                self.commit(key, [partition.deleted(self.author())]).await?;
+                self.with_memo(led, |memo| memo.emptied.remove(&key));
+            }
         }
         Ok(())
     }

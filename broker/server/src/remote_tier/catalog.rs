@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use client::producer::murmur2;
-use model::{Offset, PartitionIndex, PartitionKey, TopicId};
+use model::{Offset, PartitionIndex, PartitionKey, TopicId, Uuid};
 use records::batch::{BatchError, BatchHeader, Record, check_crc, records, split};
 use records::remote_log::RemoteLogRecord;
 use std::collections::{BTreeMap, BTreeSet};
@@ -81,7 +81,8 @@ impl Catalog {
 pub struct Decoded {
     /// Each with its offset, and `None` if it is malformed.
     records: Vec<(Offset, Option<RemoteLogRecord>)>,
-    next: Offset,
+    /// The offset after the last whole batch.
+    pub next: Offset,
 }
 
 impl Decoded {
@@ -97,6 +98,14 @@ impl Decoded {
             decoded.next = decoded.next.max(header.next_offset());
         }
         Ok(decoded)
+    }
+
+    /// The segments whose copies these records start.
+    pub fn started(&self) -> impl Iterator<Item = Uuid> {
+        self.records.iter().filter_map(|(_, record)| match record {
+            Some(RemoteLogRecord::Segment(record)) => Some(record.remote_log_segment_id.id),
+            _ => None,
+        })
     }
 }
 

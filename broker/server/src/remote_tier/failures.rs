@@ -53,6 +53,12 @@ impl Failures {
         self.0.with(|all| all.remove(&operation));
     }
 
+    /// Drops the failures of the jobs whose partitions this broker no longer has.
+    pub(crate) fn keep_jobs_of(&self, has: impl Fn(&PartitionKey) -> bool) {
+        self.0
+            .with(|all| all.retain(|operation, _| !matches!(operation, Operation::Job(_, key) if !has(key))));
+    }
+
     /// The message of the first operation that is failing.
     pub(crate) fn current(&self, now: Instant) -> Option<String> {
         self.0.with(|all| all.values().find(|(expiry, _)| now < *expiry).map(|(_, message)| message.clone()))

@@ -143,7 +143,32 @@ fn cluster_with_older_disks_keeps_the_newer_objects() {
         }
         (0..3).for_each(|node| tiered.cluster.boot(node));
         tiered.all_in_sync().await;
-        tiered.cluster.seconds(150).await;
-        assert_eq!((offset(&tiered, -1).await, tiered.objects("")), (13, objects));
+        assert_eq!(offset(&tiered, -1).await, 13);
+        // Its own copies cover the offsets of the newer objects.
+        tiered.use_new_producer();
+        tiered.write(25).await;
+        tiered.cluster.seconds(130).await;
+        let kept = tiered.objects("");
+        assert!(kept.len() > objects.len() && objects.iter().all(|it| kept.contains(it)), "{kept:?}");
+    });
+}
+
+#[test]
+fn upload_that_ends_after_tiering_is_disabled_leaves_no_object() {
+    run(57, |mut tiered| async move {
+        tiered.write(6).await;
+        tiered.copied(1).await;
+        let (name, content) = tiered.bucket.objects().into_iter().find(|it| it.0.ends_with(".log")).unwrap();
+        tiered.bucket.set_params(BucketParams { delay_us: (2_000_000, 2_000_000), ..Default::default() });
+        tiered.write(5).await;
+        tiered.until("the upload does not start", || tiered.objects(".log").len() == 2).await;
+        tiered.bucket.set_params(BucketParams::default());
+        tiered
+            .configure(&[("remote.storage.enable", "false"), ("remote.log.delete.on.disable", "true")])
+            .await;
+        tiered.cluster.seconds(20).await;
+        assert_eq!(tiered.objects(""), [""; 0]);
+        tiered.bucket.set_object(&ObjectKey::new(&name).unwrap(), Some(content));
+        tiered.until("the object of a late put stays", || tiered.objects("").is_empty()).await;
     });
 }

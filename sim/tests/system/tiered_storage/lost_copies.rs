@@ -74,3 +74,24 @@ fn leader_replaces_nothing_if_its_store_lacks_what_a_follower_relies_on() {
         tiered.check_all().await;
     });
 }
+
+/// The store is first an empty mount point, and then one that Kafka has filled.
+#[test]
+fn store_without_an_owner_is_claimed_only_if_it_has_the_segments() {
+    run_with(83, &[], &[], |mut tiered| async move {
+        tiered.write(11).await;
+        tiered.copied(2).await;
+        let objects = tiered.bucket.objects();
+        objects.keys().for_each(|name| tiered.bucket.set_object(&ObjectKey::new(name).unwrap(), None));
+        tiered.restart_without(|_, _| false).await;
+        tiered.write(10).await;
+        tiered.cluster.seconds(20).await;
+        assert_eq!(tiered.bucket.objects().len(), 0);
+        for (name, content) in objects.into_iter().filter(|(name, _)| name.starts_with("p/t-")) {
+            tiered.bucket.set_object(&ObjectKey::new(&name).unwrap(), Some(content));
+        }
+        tiered.copied(4).await;
+        assert!(tiered.bucket.objects().contains_key("p/tidemark-owner.properties"));
+        tiered.check_all().await;
+    });
+}

@@ -1,0 +1,96 @@
+//! Opens the object store. One that is down prevents no start, because the local segments need none.
+//!
+//! A store without an owner may be an empty mount point or a mistyped prefix. Copies there would be lost, so
+//! a cluster that has remote segments claims it only if it has one of them, as after a take-over from Kafka.
+
+use super::{JobError, Manager, TICK};
+use crate::remote_tier::{METADATA_TOPIC, Operation};
+use model::config::StoreSettings;
+use model::time::Duration;
+use remote::{ReadSettings, RemoteError, RemoteStore};
+use runtime::Runtime;
+use runtime::store::StoreUrl;
+use std::cmp::Reverse;
+use std::sync::Arc;
+use tiering::{Layout, SegmentState};
+use tracing::{error, info};
+
+/// The longest backoff after the store could not be opened.
+const BACKOFF_MAX: Duration = Duration::from_secs(30);
+/// The time for which the broker waits for the leaders of the metadata topic without a message, and the
+/// interval of its attempts meanwhile.
+const QUIET_TIME: Duration = Duration::from_secs(10);
+const QUIET_BACKOFF: Duration = Duration::from_millis(100);
+/// The most chunks that are read ahead of a sequential reader.
+const PREFETCH_CHUNKS: u32 = 16;
+/// The most segments that are looked for in a store without an owner.
+const SOUGHT_MAX: usize = 8;
+
+impl<R: Runtime> Manager<R> {
+    pub(super) async fn open_store(self: Arc<Self>) {
+        let url: StoreUrl = self.tier.settings.url.parse().expect("the settings were checked");
+        let (quiet_until, mut backoff) = (self.rt.now() + QUIET_TIME, TICK);
+        let failures = &self.tier.stats.failures;
+        loop {
+            let pause = match self.try_open_store(&url).await {
+                Ok(store) => {
+                    info!(%url, "opened the object store");
+                    failures.clear(Operation::Open);
+                    return drop(self.tier.store.set(store));
+                }
+                Err(JobError::Cluster(_)) if self.rt.now() < quiet_until => QUIET_BACKOFF,
+                Err(error) => {
+                    error!(%error, "cannot open the object store; will retry");
+                    failures.record(Operation::Open, "open the object store", &error, self.rt.now());
+                    let next = (backoff * 2).min(BACKOFF_MAX);
+                    std::mem::replace(&mut backoff, next)
+                }
+            };
+            self.rt.sleep_until(self.rt.now() + pause).await;
+        }
+    }
+
+    async fn try_open_store(&self, url: &StoreUrl) -> Result<RemoteStore<R>, JobError> {
+        let StoreSettings { ref options, has_local_layout, cache_bytes, .. } = self.tier.settings;
+        let foreign_layout = if has_local_layout { Layout::LocalTieredStorage } else { Layout::Aiven };
+        let settings = ReadSettings { foreign_layout, cache_bytes, prefetch_chunks: PREFETCH_CHUNKS };
+        let cluster = self.context.image().cluster_id().clone();
+        let store = RemoteStore::unclaimed(&self.rt, (url, options), cluster, settings).await?;
+        if !store.has_owner().await? && !self.may_claim(&store).await? {
+            return Err(JobError::OtherStore(url.clone()));
+        }
+        store.claim().await?;
+        Ok(store)
+    }
+
+    /// Whether the tiered topics have no remote segment, or the store has one of their newest.
+    async fn may_claim(&self, store: &RemoteStore<R>) -> Result<bool, JobError> {
+        let (image, now) = (self.context.image(), self.rt.now());
+        let Some(topic) = image.topic_named(METADATA_TOPIC) else { return Ok(true) };
+        self.tier.catalog.with(|catalog| catalog.set_topic(topic.id, topic.partitions.len()));
+        for partition in Vec::from_iter(topic.partitions.keys().map(|index| topic.key(*index))) {
+            self.refresh_partition(partition, now).await?;
+        }
+        let mut newest = self.tier.catalog.with(|catalog| {
+            Vec::from_iter(catalog.logs.partitions().filter_map(|partition| {
+                let last = catalog
+                    .logs
+                    .of(partition.key)
+                    .iter()
+                    .rfind(|it| it.state == SegmentState::CopyFinished)?;
+                Some((partition, last.clone()))
+            }))
+        });
+        newest.retain(|(partition, _)| self.config(partition.key).is_some());
+        newest.sort_by_key(|(_, segment)| Reverse(segment.max_timestamp));
+        newest.truncate(SOUGHT_MAX);
+        for (partition, segment) in &newest {
+            match store.confirm(partition, segment).await {
+                Ok(()) | Err(RemoteError::Transformed { .. }) => return Ok(true),
+                Err(error) if error.is_loss() => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(newest.is_empty())
+    }
+}

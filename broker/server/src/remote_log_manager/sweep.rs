@@ -1,0 +1,41 @@
+//! Deletes the objects of deleted segments. A put that arrives late leaves one.
+//!
+//! An object of which the metadata topic has no record stays. The cluster may run from an older copy of its
+//! data directories, and the object may then have the only copy of newer records.
+
+use super::{JobError, Manager};
+use model::{PartitionKey, Uuid};
+use runtime::Runtime;
+use std::collections::BTreeSet;
+use tiering::TopicPartition;
+use tracing::{error, info};
+
+impl<R: Runtime> Manager<R> {
+    /// The segments that the catalog has, in any state.
+    pub(super) async fn segment_ids(&self, key: PartitionKey) -> BTreeSet<Uuid> {
+        let all = self.tier.catalog.with(|it| Vec::from_iter(it.logs.of(key).iter().map(|it| it.id)));
+        self.rt.compute(|| BTreeSet::from_iter(all)).await
+    }
+
+    pub(super) async fn sweep(&self, partition: &TopicPartition) -> Result<(), JobError> {
+        let mut found = self.store()?.unreferenced(partition, &self.segment_ids(partition.key).await).await?;
+        if found.is_empty() {
+            return Ok(());
+        }
+        // An object is written only after its segment's record is committed.
+        self.barrier(partition).await?;
+        let known = self.segment_ids(partition.key).await;
+        found.retain(|(id, _)| !known.contains(id));
+        let unrecorded = self.never_started(partition.key, found.iter().map(|(id, _)| *id).collect()).await?;
+        let (kept, deleted): (Vec<_>, Vec<_>) =
+            found.into_iter().partition(|(id, _)| unrecorded.contains(id));
+        if let Some((_, object)) = kept.first() {
+            error!(%object, objects = kept.len(), "keeping objects of segments that this cluster has never copied; if it runs from a copy of its data directories, stop it");
+        }
+        for (_, object) in deleted {
+            self.store()?.delete_unreferenced(&object).await?;
+            info!(%object, "deleted an object that no remote segment refers to");
+        }
+        Ok(())
+    }
+}
