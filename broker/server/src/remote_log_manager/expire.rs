@@ -46,11 +46,14 @@ impl<R: Runtime> Manager<R> {
             return self.delete(&log.view.partition, &deletable).await.map(|()| Next::Now);
         }
         known?;
-        // With a gap, an unknown object may have the only copy of its records.
-        let has_gap =
-            || self.tier.with_tiers(&log.view, |tiers| tiers.pieces(log.view.start).any(|it| it.is_err()));
+        if start > log.view.start {
+            return Ok(Next::Later);
+        }
+        // A gap is a failure even if no consumer reaches it. An unknown object may have its records.
+        self.tier
+            .with_tiers(&log.view, |tiers| tiers.pieces(log.view.start).try_for_each(|it| it.map(drop)))?;
         let (now, has_copied) = (self.rt.now(), log.summary.active_base > Offset::ZERO);
-        if has_copied && self.with_memo(key, |memo| now >= memo.next_sweep) && !has_gap() {
+        if has_copied && self.with_memo(key, |memo| now >= memo.next_sweep) {
             self.sweep(&log.view.partition).await?;
             self.with_memo(key, |memo| memo.next_sweep = now + self.interval() * SWEEP_INTERVALS);
         }

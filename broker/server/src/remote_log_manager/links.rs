@@ -26,7 +26,7 @@ use tokio::sync::oneshot;
 pub(super) const EARLIEST: i64 = -2;
 pub(super) const LATEST_TIERED: i64 = -5;
 /// Those of the local start offset and of the log end offset.
-const EARLIEST_LOCAL: i64 = -4;
+pub(super) const EARLIEST_LOCAL: i64 = -4;
 const LATEST: i64 = -1;
 /// The replica ID of a ListOffsets request that a follower responds to.
 const DEBUGGER: i32 = -2;

@@ -4,7 +4,8 @@
 use super::{JobError, Manager};
 use crate::handlers::create_internal_topic;
 use crate::remote_tier::{Decoded, METADATA_TOPIC};
-use model::{Instant, Offset, PartitionKey, Uuid};
+use controller::{ClusterImage, Topic};
+use model::{Instant, Offset, PartitionKey, TopicId, Uuid};
 use protocol::ErrorCode;
 use records::batch::BatchBuilder;
 use records::remote_log::RemoteLogRecord;
@@ -15,8 +16,10 @@ use std::sync::Arc;
 use sync::Locked;
 use tiering::TopicPartition;
 use tokio::sync::Semaphore;
-use tracing::warn;
+use tracing::{info, warn};
 
+/// The replication factor of the topic from which no warning is logged.
+const REPLICAS_ENOUGH: usize = 3;
 /// A larger fetch is decoded on a thread that serves no clients.
 const DECODED_INLINE_BYTES_MAX: usize = 16 << 10;
 
@@ -37,7 +40,12 @@ struct Reader {
 
 impl<R: Runtime> Manager<R> {
     /// Only this creates a store's directory. Once the topic exists, a missing one may have had segments.
-    pub(super) async fn create_topic(&self) {
+    pub(super) async fn create_topic(&self, is_first_attempt: bool) {
+        if is_first_attempt {
+            info!(
+                "creating {METADATA_TOPIC}; unless its replication factor is set, a new cluster may wait for more brokers"
+            );
+        }
         if self.tier.settings.is_on_demand
             && let Ok(StoreUrl::Directory(path)) = self.tier.settings.url.parse()
             && let Err(error) = self.rt.open_disk(&path, true).await
@@ -45,6 +53,16 @@ impl<R: Runtime> Manager<R> {
             return warn!(path = %path.display(), %error, "cannot create the directory for tiered storage");
         }
         create_internal_topic(&self.context, METADATA_TOPIC).await;
+    }
+
+    /// A tiered topic that has more replicas than the list of its remote segments, if that has few.
+    pub(super) fn better_replicated(image: &ClusterImage, tiered: &BTreeSet<TopicId>) -> Option<Arc<str>> {
+        let fewest =
+            |topic: &Topic| topic.partitions.values().map(|it| it.replicas.len() - it.adding.len()).min();
+        let own = fewest(image.topic_named(METADATA_TOPIC)?).filter(|own| *own < REPLICAS_ENOUGH)?;
+        let found =
+            tiered.iter().filter_map(|id| image.topic(*id)).find(|topic| fewest(topic) > Some(own))?;
+        Some(found.name.clone())
     }
 
     /// Begins to read the partitions that fetches wait for, ahead of the jobs, which report any failure.
@@ -157,6 +175,8 @@ impl<R: Runtime> Manager<R> {
                 catalog.with(|catalog| catalog.skip_to(partition, start));
                 if start > from {
                     warn!(partition = %partition.index, %start, "records of {METADATA_TOPIC} have been deleted; their segments cannot be read");
+                } else if start < from {
+                    warn!(partition = %partition.index, "{METADATA_TOPIC} has lost its last records; a broker that restarts cannot read their segments");
                 }
             }
             if position() == Some(from) {

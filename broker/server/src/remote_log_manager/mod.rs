@@ -158,7 +158,7 @@ impl<R: Runtime> Manager<R> {
 
     async fn run(self: Arc<Self>) {
         let (mut image_end, mut tiered) = (None, Arc::<BTreeSet<TopicId>>::default());
-        let mut opening = Some(self.clone());
+        let (mut opening, mut is_creating, mut has_warned) = (Some(self.clone()), false, false);
         loop {
             let image = self.context.image();
             let is_needed = !self.tier.settings.is_on_demand || image.topic_named(METADATA_TOPIC).is_some();
@@ -169,6 +169,12 @@ impl<R: Runtime> Manager<R> {
                 let topics = image.topics().filter(|it| tiered_topics::is_tiered(&image, &it.name));
                 tiered = Arc::new(topics.map(|it| it.id).collect());
                 self.apply_rates(&image);
+                let exposed = Self::better_replicated(&image, &tiered);
+                if !std::mem::replace(&mut has_warned, exposed.is_some())
+                    && let Some(topic) = exposed
+                {
+                    warn!(%topic, "{METADATA_TOPIC} has fewer replicas than this tiered topic, whose remote segments are lost with it; give it more replicas");
+                }
             }
             match image.topic_named(METADATA_TOPIC) {
                 Some(topic) => {
@@ -180,7 +186,7 @@ impl<R: Runtime> Manager<R> {
                     self.start_due_jobs(self.list_logs(&tiered).await, led);
                 }
                 None if tiered.is_empty() => {}
-                None => self.create_topic().await,
+                None => self.create_topic(!std::mem::replace(&mut is_creating, true)).await,
             }
             let now = self.rt.now();
             tokio::select! { biased;

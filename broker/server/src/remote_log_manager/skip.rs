@@ -2,19 +2,26 @@
 //!
 //! The follower skips to the end of the last copied segment, and not only to the leader's local start offset.
 //! It takes the leader epochs and the producers from that segment.
+//!
+//! The leader may have the only copy of a segment that the store has lost, and a reassignment would delete
+//! it. So the follower skips only those of the leader's local segments that it has found in its store.
 
-use super::links::{EARLIEST, LATEST_TIERED};
+use super::links::{EARLIEST, EARLIEST_LOCAL, LATEST_TIERED};
 use super::schedule::Next;
 use super::{JobError, Manager};
-use crate::remote_tier::MovedFetch;
+use crate::remote_tier::{MovedFetch, ReplicaView};
 use crate::shard::messages::Message;
 use crate::shard::replica::messages::{
     ContinuationSender, ReplicatedData, ReplicatedPart, ReplicatedPayload,
 };
 use log::RemoteEnd;
-use model::{EpochEnd, PartitionKey};
+use model::{EpochEnd, Offset, PartitionKey};
 use remote::SegmentEnd;
 use runtime::Runtime;
+use tiering::{Gap, RemoteSegment};
+
+/// The copies that are looked for in the store at a time.
+const CONFIRMED_AT_ONCE: usize = 16;
 
 impl<R: Runtime> Manager<R> {
     /// The fetcher asks again for as long as the leader's response stays the same.
@@ -24,16 +31,28 @@ impl<R: Runtime> Manager<R> {
             return Ok(Next::Soon);
         };
         let to = self.links.leader_of(key)?;
+        let (leader_start, _) = self.links.list_offset(&to, epoch, EARLIEST_LOCAL).await?;
         let (last, last_epoch) = self.links.list_offset(&to, epoch, LATEST_TIERED).await?;
         let (log_start, _) = self.links.list_offset(&to, epoch, EARLIEST).await?;
         self.refresh(key, self.rt.now()).await?;
         let end = EpochEnd { epoch: last_epoch, end: last.plus(1) };
         let segment = self.tier.with_tiers(&log.view, |tiers| tiers.remote.ending_at(end).cloned());
-        let segment = segment.filter(|_| from.max(log_start) <= last).ok_or_else(|| {
+        let mut segment = segment.filter(|_| from.max(log_start) <= last).ok_or_else(|| {
             JobError::Cluster(format!("no remote segment ends with the leader's last tiered offset, {last}"))
         })?;
-        let SegmentEnd { epochs, producers } =
-            self.store()?.segment_end(&log.view.partition, &segment).await?;
+        let (store, partition) = (self.store()?, &log.view.partition);
+        let SegmentEnd { mut epochs, mut producers } = store.segment_end(partition, &segment).await?;
+        let (start, local_start) = (log_start, segment.end);
+        let after =
+            ReplicaView { partition: partition.clone(), start, local_start, end: local_start, epochs };
+        if let Err((lost_from, error)) = self.confirm_all(&after, leader_start).await {
+            let end = EpochEnd { epoch: after.epoch_at(lost_from.plus(-1)), end: lost_from };
+            let earlier = self.tier.with_tiers(&after, |tiers| tiers.remote.ending_at(end).cloned());
+            segment = earlier.filter(|_| from.max(log_start) < lost_from).ok_or(error)?;
+            SegmentEnd { epochs, producers } = store.segment_end(partition, &segment).await?;
+        } else {
+            epochs = after.epochs;
+        }
         let remote = RemoteEnd::new(segment.end, &epochs, producers).ok_or_else(|| {
             JobError::Cluster(format!(
                 "remote segment {} has an invalid producer snapshot or no epochs",
@@ -53,5 +72,27 @@ impl<R: Runtime> Manager<R> {
         let reply = ContinuationSender(Box::new(drop));
         self.send(key, Message::ReplicatedData(ReplicatedData { parts: vec![part], reply })).await;
         Ok(Next::Soon)
+    }
+
+    /// Checks that the store has the remote prefix from `from` on. The error has the first offset in doubt.
+    async fn confirm_all(&self, log: &ReplicaView, from: Offset) -> Result<(), (Offset, JobError)> {
+        let store = self.store().map_err(|error| (from, error))?;
+        let mut pieces = self.tier.with_tiers(log, |tiers| {
+            Vec::from_iter(tiers.pieces(from).map(|it| it.map(|it| (it.from, it.segment.clone()))))
+        });
+        while !pieces.is_empty() {
+            let start = |piece: Result<(Offset, RemoteSegment), Gap>| {
+                let (store, partition) = (store.clone(), log.partition.clone());
+                self.rt.spawn("remote-confirm", async move {
+                    let (from, segment) = piece.map_err(|gap| (gap.from, JobError::Gap(gap)))?;
+                    store.confirm(&partition, &segment).await.map_err(|error| (from, JobError::Store(error)))
+                })
+            };
+            let tasks = Vec::from_iter(pieces.drain(..pieces.len().min(CONFIRMED_AT_ONCE)).map(start));
+            for task in tasks {
+                task.await.expect("the task is never aborted")?;
+            }
+        }
+        Ok(())
     }
 }

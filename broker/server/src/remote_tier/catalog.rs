@@ -50,9 +50,10 @@ impl Catalog {
         Some(self.positions.get(&partition.index).copied().unwrap_or_default())
     }
 
-    /// Continues at the log start offset of a partition whose first records have been deleted.
+    /// Continues at the log start offset of a partition whose first records have been deleted, or which has
+    /// been truncated. The known segments stay, and a second replay of their records changes nothing.
     pub fn skip_to(&mut self, partition: PartitionKey, start: Offset) {
-        if self.position(partition).is_some_and(|position| position < start) {
+        if self.position(partition).is_some() {
             self.positions.insert(partition.index, start);
         }
     }

@@ -113,3 +113,23 @@ fn delete_records_without_space_for_its_checkpoint_leaves_no_gap() {
         });
     }
 }
+
+#[test]
+fn full_cluster_recovers_after_restarts() {
+    for restarted in [&[1][..], &[0, 1, 2]] {
+        run_with(36, RESERVE, &[("internal.segment.bytes", "100000")], move |tiered| async move {
+            tiered.bucket.set_params(BucketParams { unavailable_ppm: ALWAYS, ..Default::default() });
+            fill(&tiered).await;
+            for node in restarted {
+                tiered.cluster.nodes[*node].power_loss();
+                tiered.cluster.seconds(12).await;
+                tiered.cluster.boot(*node);
+                tiered.cluster.seconds(3).await;
+            }
+            tiered.bucket.set_params(BucketParams::default());
+            tiered.offloaded().await;
+            tiered.all_in_sync().await;
+            tiered.cluster.produce(1, 1).await;
+        });
+    }
+}

@@ -95,3 +95,18 @@ fn store_without_an_owner_is_claimed_only_if_it_has_the_segments() {
         tiered.check_all().await;
     });
 }
+
+#[test]
+fn new_replica_copies_the_segment_that_only_its_leader_has() {
+    run_with(84, &[], &[("local.retention.bytes", "15000")], |mut tiered| async move {
+        tiered.reassign(&[2]).await;
+        tiered.write(41).await;
+        tiered.copied(8).await;
+        tiered.until("the leader keeps its segments", || tiered.segments(1) == [25, 30, 35, 40]).await;
+        replace(&tiered, ".log", 6, None);
+        tiered.reassign(&[3]).await;
+        tiered.until("the replica does not move", || tiered.segments(1).is_empty()).await;
+        assert_eq!(tiered.segments(2)[0], 30);
+        assert_eq!(tiered.read(2, 0).await, tiered.committed);
+    });
+}

@@ -5,6 +5,9 @@ use super::fixture::{Tiered, run, run_with};
 use crate::{admin_requests, retention};
 use ::client::single;
 use protocol::ErrorCode;
+use protocol::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
+};
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
 use protocol::messages::delete_topics::DeleteTopicsRequest;
@@ -83,5 +86,25 @@ fn metadata_request_does_not_create_the_metadata_topic() {
             let response = tiered.cluster.call(0, retention::METADATA, &request).await;
             assert_eq!(response.topics[0].error_code == 0, is_created, "{name}");
         }
+    });
+}
+
+#[test]
+fn copies_continue_after_the_metadata_topic_has_lost_its_records() {
+    let settings = [("rlmm.config.remote.log.metadata.topic.replication.factor", "1")];
+    run_with(63, &settings, &[], |mut tiered| async move {
+        tiered.elect(&[1, 2, 3]).await;
+        let partitions =
+            [0, 1].map(|partition_index| ReassignablePartition { partition_index, replicas: Some(vec![3]) });
+        let topics = vec![ReassignableTopic { name: NAME.into(), partitions: partitions.into() }];
+        tiered.cluster.call(0, 0, &AlterPartitionReassignmentsRequest { topics, ..Default::default() }).await;
+        let unclean = admin_requests::set_configs((2, NAME), &[("unclean.leader.election.enable", "true")]);
+        tiered.cluster.call(0, 1, &unclean).await;
+        tiered.write(21).await;
+        tiered.copied(4).await;
+        tiered.restart(2, true);
+        tiered.write(10).await;
+        tiered.copied(6).await;
+        assert_eq!(tiered.read(0, 0).await, tiered.committed);
     });
 }

@@ -247,6 +247,8 @@ pub(crate) async fn create(context: &Arc<Context>, name: &str) {
     let default_replicas = replicas(&context.settings, context.image().brokers().count(), context.uptime());
     let topic = match internal_topic(&context.settings, name, default_replicas) {
         Ok(topic) => topic,
+        // The remote log manager repeats its attempts, and has logged the first.
+        Err(_) if name == remote_tier::METADATA_TOPIC => return,
         Err(setting) => {
             return info!(
                 "delaying the creation of {name} until more brokers register; set {setting} to choose its \
