@@ -150,15 +150,21 @@ impl<D: Disk> Log<D> {
         is_marked: bool,
     ) -> Result<(), DiskError> {
         let (disk, dir) = (self.disk.clone(), self.dir.clone());
-        if log_start >= self.start {
-            return if is_marked { disk.remove_file(&dir.join(MARKER)).await } else { Ok(()) };
+        if log_start < self.start {
+            if !is_marked {
+                mark(&disk, &dir).await?;
+            }
+            self.remote_start = Some(log_start);
+            self.restore_epochs(stored.as_ref().map_or(&[], LeaderEpochCache::entries));
+        } else {
+            if is_marked {
+                disk.remove_file(&dir.join(MARKER)).await?;
+            }
+            if stored.is_none_or(|stored| stored == self.epochs) {
+                return Ok(());
+            }
         }
-        if !is_marked {
-            mark(&disk, &dir).await?;
-        }
-        self.remote_start = Some(log_start);
-        self.restore_epochs(stored.as_ref().map_or(&[], LeaderEpochCache::entries));
-        // A recovery stores only the epochs of the segments.
+        // A recovery stores only the epochs of the segments, or keeps those of a former prefix.
         if epochs::load(&disk, &dir).await?.as_ref() != Some(&self.epochs) {
             match replace(&disk, &dir, epochs::FILE, self.epochs.encode()).await {
                 Err(error) if error.kind != DiskErrorKind::NoSpace => return Err(error),

@@ -63,6 +63,17 @@ fn crash_during_an_offload_keeps_the_log_start_and_its_epochs() {
 }
 
 #[test]
+fn epochs_of_a_prefix_that_was_given_up_leave_the_checkpoint_after_a_crash() {
+    let (disk, mut log) = offloaded();
+    remove_files(&mut log);
+    drop(log);
+    disk.power_loss(0);
+    let log = open_as(&disk, Recovery { log_start: Offset(6), ..point(10) }, TIERED);
+    let stored = finish(epochs::load(&disk, Path::new("t-0"))).unwrap().unwrap();
+    assert_eq!((stored.entries(), log.epochs()[0].start), (log.epochs(), Offset(6)));
+}
+
+#[test]
 fn topic_config_identifies_the_prefix_of_a_log_from_kafka() {
     let (disk, mut log) = offloaded();
     remove_files(&mut log);

@@ -157,6 +157,21 @@ fn delete_records_and_retention_remove_remote_segments() {
     });
 }
 
+#[test]
+fn highest_timestamp_is_not_a_remote_one_while_an_open_transaction_has_it() {
+    run(1, |mut tiered| async move {
+        tiered.write(12).await;
+        tiered.offloaded().await;
+        tiered.write_in_transaction(0).await;
+        assert_eq!(offset(&tiered, -3).await, 12);
+        let mut request = single::list_offsets(&topic(), PARTITION, -3);
+        request.isolation_level = 1;
+        let (response, code) =
+            tiered.cluster.call_leader(11, &request, |it| single::listed(it).unwrap().error_code).await;
+        assert_eq!((code, single::listed(&response).unwrap().offset), (ErrorCode::None, -1));
+    });
+}
+
 /// KAFKA-15272.
 #[test]
 fn last_segment_of_an_idle_partition_is_copied() {

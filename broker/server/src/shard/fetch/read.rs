@@ -335,6 +335,9 @@ impl<D: Disk> Partition<D> {
             Target::At(timestamp) => self.log.offset_for_timestamp(timestamp),
         };
         let planned = Arc::new((search, self.validator()));
+        let visible = VisibleOffsets { below, knows_all };
+        // The highest local timestamp competes with the remote ones, also if its record is not visible.
+        let competes = query.target == Target::MaxTimestamp && self.log.has_remote_prefix();
         let local: OffsetSearch = Box::new(move |limits| {
             let planned = planned.clone();
             Box::pin(async move {
@@ -343,18 +346,40 @@ impl<D: Disk> Partition<D> {
                     Some(limits) => search.run_within(limits).await?,
                     None => search.run().await,
                 };
-                Some(validator.read(found).and_then(|found| match found {
-                    Some(TimedOffset { offset, timestamp, epoch }) if offset < below => {
-                        Ok(Some(FoundOffset { offset, timestamp, epoch }))
-                    }
-                    Some(_) if !knows_all => Err(ErrorCode::OffsetNotAvailable),
-                    _ => Ok(None),
+                Some(validator.read(found).and_then(|found| {
+                    let found = found.map(|TimedOffset { offset, timestamp, epoch }| FoundOffset {
+                        offset,
+                        timestamp,
+                        epoch,
+                    });
+                    if competes { Ok(found) } else { visible.filter(found) }
                 }))
             })
         });
         match self.log.has_remote_prefix() {
-            true => self.search_remote(query.target, below, local),
+            true => self.search_remote(query.target, visible, local),
             false => Ok(Listing::Search(local)),
+        }
+    }
+}
+
+/// The offsets that a search may return.
+#[derive(Clone, Copy)]
+pub(in crate::shard) struct VisibleOffsets {
+    below: Offset,
+    /// Whether the leader knows that no later offset is committed.
+    knows_all: bool,
+}
+
+impl VisibleOffsets {
+    pub(in crate::shard) fn filter(
+        self,
+        found: Option<FoundOffset>,
+    ) -> Result<Option<FoundOffset>, ErrorCode> {
+        match found {
+            Some(found) if found.offset < self.below => Ok(Some(found)),
+            Some(_) if !self.knows_all => Err(ErrorCode::OffsetNotAvailable),
+            _ => Ok(None),
         }
     }
 }

@@ -3,9 +3,10 @@
 use crate::remote_tier::{RemoteFetch, RemoteReads, ReplicaView};
 use crate::shard::fetch::messages::{FetchPart, PartitionRead, Records};
 use crate::shard::fetch::offset_messages::{FoundOffset, Listing, OffsetSearch, Target};
+use crate::shard::fetch::read::VisibleOffsets;
 use crate::shard::partition::Partition;
 use log::AbortedTransaction;
-use model::{Offset, Timestamp};
+use model::Timestamp;
 use protocol::ErrorCode;
 use remote::FoundRecord;
 use runtime::Disk;
@@ -59,33 +60,33 @@ impl<D: Disk> Partition<D> {
         })))
     }
 
-    /// Extends a search of the `local` segments to the remote prefix. It finds no record at or above `below`.
+    /// Extends a search of the `local` segments to the remote prefix.
     pub(in crate::shard) fn search_remote(
         &self,
         target: Target,
-        below: Offset,
+        visible: VisibleOffsets,
         local: OffsetSearch,
     ) -> Result<Listing, ErrorCode> {
         let (remote, log) = self.remote()?;
         Ok(Listing::Remote(Box::pin(async move {
             let (timestamp, otherwise) = match target {
-                Target::At(timestamp) => (Some(timestamp), Listing::Search(local)),
+                Target::At(timestamp) => (Some(timestamp), Ok(Listing::Search(local))),
                 _ => {
                     let found = local(None).await.expect("a search without limits has a result")?;
                     let latest = remote.clone().latest_timestamp(log.clone()).await?;
                     (
                         latest.filter(|latest| found.is_none_or(|it| it.timestamp <= *latest)),
-                        Listing::Known(found),
+                        visible.filter(found).map(Listing::Known),
                     )
                 }
             };
-            let Some(timestamp) = timestamp else { return Ok(otherwise) };
-            Ok(remote.search(log, timestamp).await?.map_or(
+            let Some(timestamp) = timestamp else { return otherwise };
+            remote.search(log, timestamp).await?.map_or(
                 otherwise,
                 |FoundRecord { offset, timestamp, epoch }| {
-                    Listing::Known((offset < below).then_some(FoundOffset { offset, timestamp, epoch }))
+                    visible.filter(Some(FoundOffset { offset, timestamp, epoch })).map(Listing::Known)
                 },
-            ))
+            )
         })))
     }
 }
