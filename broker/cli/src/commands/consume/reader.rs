@@ -12,6 +12,9 @@ use runtime::Runtime;
 use runtime_tokio::TokioRuntime;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The time without a record after which the reader reports the partitions that have not reached their ends.
+const STALLED_AFTER: Duration = Duration::from_secs(10);
+
 /// An offset for each partition.
 pub type Positions = BTreeMap<TopicPartition, i64>;
 
@@ -21,6 +24,8 @@ enum Wait {
     Broker,
     Topic(usize),
     Leader(usize, i32),
+    /// The partition has not reached its end, and no record has arrived for [`STALLED_AFTER`].
+    Records(usize, i32),
     NewRecords,
 }
 
@@ -210,13 +215,15 @@ impl<'a> Reader<'a> {
         partitions: impl Iterator<Item = &'k TopicPartition>,
     ) -> BTreeSet<Wait> {
         let metadata = consumer.metadata();
+        let is_stalled = self.has_ends && self.rt.now() - self.last_record_at >= STALLED_AFTER;
         let wait = |(topic, partition): &TopicPartition| {
             let index = self.topics.binary_search(topic).ok()?;
             match metadata.topic(topic) {
                 _ if !metadata.is_known() => Some(Wait::Broker),
                 Some(known) if metadata.unknown_for(topic).is_none() => {
                     let is_led = known.partitions.get(partition).is_some_and(|leader| leader.node.is_some());
-                    (!is_led).then_some(Wait::Leader(index, *partition))
+                    let stall = is_stalled.then_some(Wait::Records(index, *partition));
+                    if is_led { stall } else { Some(Wait::Leader(index, *partition)) }
                 }
                 _ => Some(Wait::Topic(index)),
             }
@@ -242,6 +249,11 @@ impl<'a> Reader<'a> {
                         self.topics[topic]
                     )
                 }
+                Wait::Records(topic, index) => format!(
+                    "waiting for the remaining records of partition {index} of topic {}: `tidemark status` shows \
+                     whether a broker cannot read them",
+                    self.topics[topic]
+                ),
                 Wait::NewRecords => {
                     "waiting for new records: use --from-beginning to read the existing records too"
                         .to_owned()
