@@ -85,7 +85,7 @@ impl Context {
         }
     }
 
-    /// Whether a partition's topic may be tiered. Its logs then report their local start offset when they open.
+    /// Whether a partition's topic may be tiered. If so, `Recovered` has the local start offset.
     pub(super) fn is_tiered(&self, key: PartitionKey) -> bool {
         self.topic(key).is_some_and(|topic| self.conditions.tiered_topics.contains(topic))
     }

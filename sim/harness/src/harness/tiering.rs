@@ -1,5 +1,5 @@
-//! The harness's steps in a scenario with a bucket: its faults, and the waits for the work on the tiers. At the
-//! end, the harness deletes or untiers the topics during further faults, and the bucket must become empty.
+//! The harness's steps in a scenario with a bucket: its faults, and the waits for the work on the tiers. At
+//! the end, the harness deletes the topics or disables their tiering, and the bucket must become empty.
 
 use super::{Phase, PhaseResult, Run};
 use crate::counts::{Category, Effects};

@@ -50,19 +50,8 @@ pub(super) fn of(scenario: &Scenario) -> Vec<(EventKind, f64)> {
         rolls(|topic| topic.configs.get("cleanup.policy").is_some_and(|it| it.contains("compact")));
     let copies = rolls(TopicSpec::may_be_tiered).min(COPY_RATE_MAX);
     let every = |config| number(&scenario.brokers.configs, config).map_or(0.0, |ms| 1000.0 / ms);
-    let appends = |client: &&ClientSpec| {
-        use ClientKind::{Auditor, ConfigAdmin, Member, Reassigner, TopicRecreator, Transactional};
-        matches!(
-            client.kind,
-            Auditor { .. }
-                | Member { .. }
-                | Reassigner { .. }
-                | TopicRecreator
-                | Transactional(_)
-                | ConfigAdmin
-        )
-    };
-    let others = OTHER_APPEND_RATE * scenario.clients.iter().filter(appends).count() as f64;
+    let others =
+        OTHER_APPEND_RATE * scenario.clients.iter().filter(|it| appends_rarely(&it.kind)).count() as f64;
     let fsyncs = if topics.iter().any(|topic| topic.durable) { batches / 2.0 } else { 0.0 };
 
     let mut rates = vec![
@@ -87,6 +76,14 @@ pub(super) fn of(scenario: &Scenario) -> Vec<(EventKind, f64)> {
     ];
     rates.retain(|(_, per_s)| *per_s > 0.0);
     rates
+}
+
+fn appends_rarely(kind: &ClientKind) -> bool {
+    use ClientKind::{Auditor, ConfigAdmin, Member, Reassigner, TopicRecreator, Transactional};
+    matches!(
+        kind,
+        Auditor { .. } | Member { .. } | Reassigner { .. } | TopicRecreator | Transactional(_) | ConfigAdmin
+    )
 }
 
 fn rate(client: &ClientSpec) -> f64 {

@@ -70,7 +70,7 @@ impl Checker for FileRemovals {
             self.replicas.retain(|(id, partition), _| !disk.had(*id, *partition));
         }
         match seen {
-            Seen::Event { broker, event } => self.event(*broker, event, report),
+            Seen::Event { broker, event } => self.event(*broker, event, context, report),
             Seen::FileRemoved { broker, operation, kind, log } => {
                 let Some(replica) = self.replicas.get_mut(&(*broker, log.partition)) else { return };
                 let (name, seconds) = (context.name(log.partition), context.now().0 as f64 / 1e9);
@@ -107,7 +107,7 @@ impl Checker for FileRemovals {
 }
 
 impl FileRemovals {
-    fn event(&mut self, broker: BrokerId, event: &Event, report: &mut Report) {
+    fn event(&mut self, broker: BrokerId, event: &Event, context: &Context, report: &mut Report) {
         let (partition, start, truncated_to) = match *event {
             Event::Synced { partition, end } => {
                 let replica = self.replicas.entry((broker, partition)).or_default();
@@ -130,8 +130,10 @@ impl FileRemovals {
         replica.start = replica.start.max(start);
         replica.late_start.take_if(|loss| loss.offset <= start);
         if let Some(end) = truncated_to {
+            // A follower empties its log, and reports that only when it has skipped the remote segments.
+            let has_skipped = context.is_tiered(partition) && end > replica.synced;
             replica.synced = replica.synced.min(end);
-            replica.early_end.take_if(|loss| loss.offset >= end);
+            replica.early_end.take_if(|loss| loss.offset >= end || has_skipped);
         }
     }
 }

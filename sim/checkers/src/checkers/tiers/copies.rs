@@ -129,8 +129,8 @@ impl Copies {
 
     /// The batches of a replica from `from` on, with those that only the bucket has before the `local` ones.
     ///
-    /// A broker estimates the size of a part of a segment from its number of offsets. So the list ends with an
-    /// entry that has the size of the possible error.
+    /// A broker estimates the size of a part of a segment from its number of offsets. So the list ends with
+    /// an entry that has the size of the possible error.
     pub(crate) fn with_remote(&self, key: PartitionKey, from: Offset, local: &[Stored]) -> Vec<Stored> {
         let copies = Vec::from_iter(self.complete(key).map(|(_, copy)| copy));
         let mut remote = Vec::from_iter(copies.iter().flat_map(|copy| &copy.batches));

@@ -1,4 +1,4 @@
-//! Invariant I131: the bucket gets only valid copies of committed batches, and loses no record that a log has.
+//! Invariant I131: the bucket gets only valid copies of committed batches, and loses no needed record.
 //!
 //! The checker sees every write and deletion in the bucket. `file_removals` checks the other half: that a
 //! replica removes a segment only when the bucket has it. The checkers of the clients read both tiers.

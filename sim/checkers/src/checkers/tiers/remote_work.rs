@@ -213,7 +213,7 @@ impl Work<'_> {
         self.require(COPIED, key, what)?;
         let rules = self.rules(partition, "local.");
         for (broker, log) in partition.replicas.iter().filter(|_| rules.deletes_files) {
-            // A follower's segments have other boundaries, so its oldest one may reach into the leader's active one.
+            // A follower's oldest segment may reach into the leader's active one.
             let is_copied = log.segments.first().is_some_and(|oldest| oldest.end <= active.base);
             let rules = Rules { retention_bytes: rules.retention_bytes.filter(|_| is_copied), ..rules };
             self.require(

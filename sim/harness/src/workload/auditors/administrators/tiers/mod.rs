@@ -1,5 +1,5 @@
-//! The administrator `tier`, which changes the configs of tiered topics and reads both tiers of every replica,
-//! and the harness's requests about those topics.
+//! The administrator `tier`, which changes the configs of tiered topics and reads both tiers of every
+//! replica, and the harness's requests about those topics.
 
 mod reads;
 mod state;
