@@ -76,7 +76,11 @@ fn check(
     let has_all = fetch.partitions.iter().all(|known| !known.failed && known.next >= known.high_watermark);
     let is_undisturbed = conditions.undisturbed_since(began);
     let has_moved = |known: &SessionPartition| context.leader_changed(&known.tp.0, Some(known.tp.1), began);
+    // As in Kafka, a fetch completes as soon as it has records from the object store.
+    let may_be_remote =
+        |known: &SessionPartition| bytes > 0 && conditions.tiered_topics.contains(&known.tp.0);
     if has_all
+        && !fetch.partitions.iter().any(may_be_remote)
         && (is_undisturbed || !conditions.drifted_since(began) && !fetch.partitions.iter().any(has_moved))
     {
         report.evaluated(MIN_BYTES);

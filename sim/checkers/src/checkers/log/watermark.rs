@@ -103,6 +103,14 @@ impl Watermark {
             }
             // A later replica on this broker starts from scratch.
             Event::Left { partition } => _ = self.own.remove(&(broker, *partition)),
+            // A follower that has skipped the remote segments has a new log, and reports no high watermark.
+            Event::Truncated { partition, end }
+                if context.is_tiered(*partition)
+                    && self.own.get(&(broker, *partition)).is_some_and(|(own, _)| *own < end.0)
+                    && context.bucket.complete(*partition).any(|(_, copy)| copy.offsets().end == end.0) =>
+            {
+                self.own.remove(&(broker, *partition));
+            }
             // Committed records are truncated only after a page cache loss; `in_sync` checks that.
             Event::Truncated { partition, end } if context.may_lose_committed(*partition) => {
                 if let Some((own, _)) = self.own.get_mut(&(broker, *partition)) {

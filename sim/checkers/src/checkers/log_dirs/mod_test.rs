@@ -70,6 +70,21 @@ fn accepted_move_ends_in_its_target_unless_the_broker_restarts() {
 }
 
 #[test]
+fn balancer_may_move_a_replica_out_of_the_requested_directory() {
+    use crate::checkers::admin::balancing;
+    let running = balancer::RunningMove { partition: T0, from: 1, to: 1, reason: balancer::Reason::Bytes };
+    let (name, value) = (balancer::RUNNING_MOVES.into(), Some(running.to_string()));
+    let record =
+        records::metadata::ConfigRecord { resource_type: 4, resource_name: String::new(), name, value };
+    let committed = balancing::Observed::Committed(model::Offset(0), Box::new(record.into()));
+    let requested =
+        Observed::MoveRequested { broker: B1, partition: T0, disk: 2, outcome: MoveOutcome::Accepted };
+    let history =
+        see(placed(HistoryBuilder::topic(true)), requested).audited(0, Observation::Balancer(committed));
+    see(history, Observed::MovesEnded).assert_violations(&[]);
+}
+
+#[test]
 fn switch_keeps_the_log_end() {
     for (end, fires) in [(0, &[][..]), (3, &["recovered"])] {
         let history = placed(HistoryBuilder::topic(true)).event(recovered(0, 0));

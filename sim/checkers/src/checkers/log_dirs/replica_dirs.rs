@@ -6,10 +6,14 @@
 //! replica got no response, because the broker may handle that one later.
 
 use super::{MoveOutcome, Observed, observed};
+use crate::checkers::admin::balancing;
+use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use crate::history::Note;
+use balancer::{RUNNING_MOVES, RunningMove};
 use model::{BrokerId, Instant, PartitionKey};
+use records::metadata::MetadataRecord;
 use runtime::internal::Event;
 use std::collections::BTreeMap;
 
@@ -25,7 +29,8 @@ pub const DESCRIBED: Rule = Rule::new(
 );
 const IN_TARGET: Rule = Rule::new(
     "in_target",
-    "An accepted move ends in its target, unless a restart, a disk fault or another request follows it.",
+    "An accepted move ends in its target, unless a restart, a disk fault, another request or a move of \
+     the balancer follows it.",
 );
 
 type Replica = (BrokerId, PartitionKey);
@@ -62,6 +67,15 @@ impl Checker for ReplicaDirs {
                     self.accepted.insert(replica, (disk, audited.began));
                 }
             }
+            (
+                Seen::Audited(Audited {
+                    what: Observation::Balancer(balancing::Observed::Committed(_, record)),
+                    ..
+                }),
+                _,
+            ) => {
+                self.yield_to_balancer(record);
+            }
             (_, Some(Observed::Compared(rule, violation))) => {
                 report.evaluated(*rule);
                 violation.iter().for_each(|what| report.violation(what));
@@ -73,6 +87,20 @@ impl Checker for ReplicaDirs {
 }
 
 impl ReplicaDirs {
+    /// Forgets the requests for the replicas that the balancer moves between directories.
+    fn yield_to_balancer(&mut self, record: &MetadataRecord) {
+        if let MetadataRecord::Config(config) = record
+            && config.name == RUNNING_MOVES
+        {
+            let listed = config.value.iter().flat_map(|value| value.split(','));
+            for running in listed.filter_map(|it| it.trim().parse::<RunningMove>().ok()) {
+                if running.is_between_directories() {
+                    self.accepted.remove(&(BrokerId(running.from), running.partition));
+                }
+            }
+        }
+    }
+
     fn check_targets(&mut self, context: &Context, report: &mut Report) {
         for (replica @ (broker, partition), (target, sent)) in std::mem::take(&mut self.accepted) {
             let disk_faults = [FaultKind::DiskError, FaultKind::DataLoss];
