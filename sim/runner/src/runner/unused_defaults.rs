@@ -16,6 +16,7 @@ pub(super) const RUNTIME_METHODS: &[&str] = &[
     "Runtime::disk_metrics",
     "Runtime::latencies",
     "Runtime::loggers",
+    "Runtime::open_store_dir",
     "Runtime::read_file",
     "Stream::drop_without_fin",
     "Stream::load_range",
