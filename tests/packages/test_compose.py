@@ -119,6 +119,14 @@ class Compose(unittest.TestCase):
         for metric in re.findall(r"\b(?:tidemark|kafka|process)_\w+", (MONITORING / "alerts.yaml").read_text()):
             self.assertIn(f"`{metric.removesuffix('_bucket')}`", documented)
 
+    def test_each_alert_names_its_section_of_the_manual(self):
+        page = "docs/operate/alerts.md"
+        headings = (ROOT / page).read_text().splitlines()
+        rules = yaml.safe_load((MONITORING / "alerts.yaml").read_text())["groups"][0]["rules"]
+        self.assertCountEqual([f"### {rule['alert']}" for rule in rules], [it for it in headings if it[:4] == "### "])
+        for rule in rules:
+            self.assertEqual(rule["annotations"]["manual"].split("#"), [page, rule["alert"].lower()])
+
     def test_the_alerts_fire_only_when_they_should(self):
         run(given("PROMETHEUS") / "promtool", "test", "rules", ROOT / "tests/packages/alerts_test.yaml")
 
