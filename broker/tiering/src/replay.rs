@@ -6,6 +6,9 @@ use records::remote_log::{RemoteLogRecord, RemoteLogSegmentMetadataUpdateRecord}
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+/// A partition's list of segments grows by this fraction of its length.
+const GROWTH_DIVISOR: usize = 4;
+
 /// The remote segments of all partitions, with their topics' names. Size limit: the partitions that have had
 /// one, until their deletion.
 #[derive(Debug, Default)]
@@ -163,6 +166,12 @@ impl RemoteSegments {
             Err(at) => {
                 let end_max = at.checked_sub(1).map_or(segment.end, |at| self.ends_max[at].max(segment.end));
                 self.ends_max.range_mut(at..).take_while(|it| **it < end_max).for_each(|it| *it = end_max);
+                // With retention the queues wrap around, and so touch all of their capacity.
+                if self.segments.len() == self.segments.capacity() {
+                    let more = self.segments.len() / GROWTH_DIVISOR + 1;
+                    self.segments.reserve_exact(more);
+                    self.ends_max.reserve_exact(more);
+                }
                 self.ends_max.insert(at, end_max);
                 self.segments.insert(at, segment);
                 Ok(())

@@ -22,13 +22,19 @@ use tracing::{info, warn};
 const REPLICAS_ENOUGH: usize = 3;
 /// A larger fetch is decoded on a thread that serves no clients.
 const DECODED_INLINE_BYTES_MAX: usize = 16 << 10;
+/// The larger fetches that are decoded and replayed at a time. Each then takes several times its size.
+const DECODING_MAX: usize = 2;
 
-/// Lets the jobs share their reads. Size limit: the topic's partitions.
-pub(super) struct Readers(Locked<BTreeMap<PartitionKey, Arc<Reader>>>);
+/// Lets the jobs share their reads.
+pub(super) struct Readers {
+    /// Size limit: the topic's partitions.
+    all: Locked<BTreeMap<PartitionKey, Arc<Reader>>>,
+    decoding: Semaphore,
+}
 
 impl Default for Readers {
     fn default() -> Readers {
-        Readers(Locked::new(BTreeMap::new()))
+        Readers { all: Locked::new(BTreeMap::new()), decoding: Semaphore::new(DECODING_MAX) }
     }
 }
 
@@ -69,7 +75,10 @@ impl<R: Runtime> Manager<R> {
     pub(super) fn load_awaited(self: &Arc<Self>) {
         let awaited = self.tier.awaited.with(std::mem::take);
         for partition in BTreeSet::from_iter(awaited.into_iter().flat_map(|key| self.partition_for(key))) {
-            if self.readers.0.with(|all| all.get(&partition).is_none_or(|it| it.turn.available_permits() > 0))
+            if self
+                .readers
+                .all
+                .with(|all| all.get(&partition).is_none_or(|it| it.turn.available_permits() > 0))
             {
                 let (manager, now) = (self.clone(), self.rt.now());
                 self.spawn(
@@ -93,7 +102,7 @@ impl<R: Runtime> Manager<R> {
         since: Instant,
     ) -> Result<(), JobError> {
         let new = || Arc::new(Reader { turn: Semaphore::new(1), last: Locked::new(None) });
-        let reader = self.readers.0.with(|all| all.entry(partition).or_insert_with(new).clone());
+        let reader = self.readers.all.with(|all| all.entry(partition).or_insert_with(new).clone());
         let _turn = reader.turn.acquire().await;
         // A failure is shared too, so that the jobs do not each wait for a broker that is down.
         if let Some((_, error)) = reader.last.with(|last| last.clone()).filter(|(began, _)| *began > since) {
@@ -161,9 +170,12 @@ impl<R: Runtime> Manager<R> {
             let from = position().ok_or_else(|| leader.error(ErrorCode::UnknownTopicId))?;
             if let Some((batches, high_watermark)) = self.links.fetch(&leader, from).await? {
                 let end: Offset = *end.get_or_insert(high_watermark);
-                let decoded = match batches.len() {
-                    ..=DECODED_INLINE_BYTES_MAX => Decoded::new(batches),
-                    _ => self.rt.compute(|| Decoded::new(batches)).await,
+                let (_turn, decoded) = match batches.len() {
+                    ..=DECODED_INLINE_BYTES_MAX => (None, Decoded::new(batches)),
+                    _ => {
+                        let turn = self.readers.decoding.acquire().await;
+                        (Some(turn), self.rt.compute(|| Decoded::new(batches)).await)
+                    }
                 };
                 let decoded = decoded.map_err(|_| leader.error(ErrorCode::CorruptMessage))?;
                 if catalog.with(|catalog| catalog.replay(partition, &decoded, end)) {
