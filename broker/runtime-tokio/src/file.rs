@@ -15,7 +15,7 @@ use rustix::fs::Dev;
 use rustix::io::Errno;
 use std::io::IoSlice;
 use std::num::NonZeroU64;
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Instant;
@@ -130,27 +130,30 @@ impl File for TokioFile {
     }
 
     async fn read_once(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
-        let (background, mut all) = (&self.open.io.background, Vec::new());
+        let (background, mut all) = (&self.open.io.background, Vec::<u8>::new());
         loop {
             let (at, wanted) =
                 (offset + all.len() as u64, (len - all.len()).min(background.piece_bytes() as usize));
             let (open, permit) = (self.open.clone(), background.transfer(wanted as u64).await);
-            let piece = self
-                .open
-                .io
-                .reads
-                .run(move || {
-                    let _permit = permit;
-                    open.read_once(at, wanted)
+            // The reading thread also joins the pieces, because a write to new memory waits for the kernel.
+            let read = move || {
+                let piece = open.read_once(at, wanted)?;
+                drop(permit);
+                if wanted == len {
+                    return Ok(ControlFlow::Break(piece));
+                }
+                all.reserve_exact(if piece.len() == wanted { len - all.len() } else { 0 });
+                all.extend_from_slice(&piece);
+                let has_ended = piece.len() < wanted || all.len() == len;
+                Ok::<_, DiskError>(if has_ended {
+                    ControlFlow::Break(all.into())
+                } else {
+                    ControlFlow::Continue(all)
                 })
-                .await?;
-            if wanted == len {
-                return Ok(piece);
-            }
-            all.reserve_exact(if piece.len() == wanted { len - all.len() } else { 0 });
-            all.extend_from_slice(&piece);
-            if piece.len() < wanted || all.len() == len {
-                return Ok(all.into());
+            };
+            match self.open.io.reads.run(read).await? {
+                ControlFlow::Break(bytes) => return Ok(bytes),
+                ControlFlow::Continue(so_far) => all = so_far,
             }
         }
     }
