@@ -20,7 +20,7 @@ const LOADING_MAX: usize = 256;
 /// A prefetch begins only while fewer loads run, so that it delays no other reader. That also leaves
 /// turns for the prefetches whose requests other prefetches wait for.
 const PREFETCH_BELOW: usize = 20;
-/// The responses that may refer to a chunk at a time. A slow client keeps that chunk in memory.
+/// The slices of chunks that responses may have at a time. A slow client keeps those chunks in memory.
 const SHARED_MAX: usize = 8;
 /// What an entry costs beside its bytes.
 const ENTRY_BYTES: usize = 256;

@@ -21,8 +21,9 @@ const SHARED_BYTES_MIN: usize = 64 << 10;
 /// Whole batches of one segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RemoteRecords {
-    /// It is empty if compaction has removed the rest of the piece.
-    pub batches: Bytes,
+    /// Their bytes, in parts that may end within a batch. There are none if compaction has removed the rest
+    /// of the piece.
+    pub batches: Vec<Bytes>,
     /// The offset at which the next read continues.
     pub next: Offset,
     /// The number of chunks of the following segments that the caller should prefetch.
@@ -95,7 +96,7 @@ impl<R: Runtime> RemoteStore<R> {
             (len, next) = (len + batch.len(), header.next_offset());
             batches.push(batch);
         }
-        let Some(first) = first else { return Ok(RemoteRecords { batches: Bytes::new(), next, ahead: 0 }) };
+        let Some(first) = first else { return Ok(RemoteRecords { batches: Vec::new(), next, ahead: 0 }) };
         let (end, earlier_reads) =
             (Place { offset: next, position: first.position + len }, history.earlier_reads);
         let read =
@@ -109,8 +110,9 @@ impl<R: Runtime> RemoteStore<R> {
         } else {
             0
         };
-        let shared = scanner.joined(first.position, &batches).filter(|_| len >= SHARED_BYTES_MIN);
-        let batches = shared.and_then(|it| self.cache.share(it)).unwrap_or_else(|| batches.concat().into());
+        let slices = scanner.slices(first.position..end.position).filter(|_| len >= SHARED_BYTES_MIN);
+        let shared = slices.and_then(|all| all.into_iter().map(|it| self.cache.share(it)).collect());
+        let batches = shared.unwrap_or_else(|| vec![batches.concat().into()]);
         Ok(RemoteRecords { batches, next, ahead })
     }
 

@@ -11,6 +11,7 @@ use bytes::{Bytes, BytesMut};
 use model::{LeaderEpoch, Offset};
 use records::batch::{BatchHeader, HEADER_LEN, check_crc};
 use runtime::Runtime;
+use std::ops::Range;
 use tiering::{CHUNK_BYTES, IndexKind, Object, index_entry_below};
 
 pub(crate) struct Scanner<'a, R: Runtime> {
@@ -19,8 +20,8 @@ pub(crate) struct Scanner<'a, R: Runtime> {
     /// The next batch's position, and its header unless the segment ends there.
     position: usize,
     header: Option<BatchHeader>,
-    /// The chunk that was used last, with its number.
-    chunk: Option<(usize, Bytes)>,
+    /// The last two chunks, with their numbers. The chunk `n` is at `n % 2`.
+    chunks: [Option<(usize, Bytes)>; 2],
 }
 
 impl<'a, R: Runtime> Scanner<'a, R> {
@@ -37,7 +38,7 @@ impl<'a, R: Runtime> Scanner<'a, R> {
                 .await?;
         }
         let position = entry.map_or(0, |(_, position)| position as usize);
-        let mut scanner = Scanner { open, from, position, header: None, chunk: None };
+        let mut scanner = Scanner { open, from, position, header: None, chunks: [None, None] };
         scanner.header = scanner.header_at(position, base).await?;
         if entry.is_some_and(|(offset, _)| scanner.header.is_none_or(|header| header.base_offset > offset)) {
             return Err(open.corrupt(Object::Log, "its offset index does not match it"));
@@ -51,7 +52,7 @@ impl<'a, R: Runtime> Scanner<'a, R> {
         from: Offset,
         Place { offset, position }: Place,
     ) -> Result<Scanner<'a, R>, RemoteError> {
-        let mut scanner = Scanner { open, from, position, header: None, chunk: None };
+        let mut scanner = Scanner { open, from, position, header: None, chunks: [None, None] };
         scanner.header = scanner.header_at(position, offset).await?;
         Ok(scanner)
     }
@@ -61,12 +62,17 @@ impl<'a, R: Runtime> Scanner<'a, R> {
         (self.position, self.header)
     }
 
-    /// The consecutive `batches` from `position` on as one slice, if they are slices of the current chunk.
-    pub(crate) fn joined(&self, position: usize, batches: &[Bytes]) -> Option<Bytes> {
-        let (_, chunk) = self.chunk.as_ref()?;
-        let (from, len) = (position % CHUNK_BYTES, batches.iter().map(Bytes::len).sum::<usize>());
-        let is_within = batches.iter().all(|batch| chunk.as_ptr_range().contains(&batch.as_ptr()));
-        is_within.then(|| chunk.slice(from..from + len))
+    /// The returned batches in this range of positions as a slice of each chunk, if the scan still has those.
+    pub(crate) fn slices(&self, Range { start, end }: Range<usize>) -> Option<Vec<Bytes>> {
+        let slice = |number: usize| {
+            let [from, to] = [start, end].map(|at| at.saturating_sub(number * CHUNK_BYTES).min(CHUNK_BYTES));
+            Some(self.kept(number)?.slice(from..to))
+        };
+        (start / CHUNK_BYTES..end.div_ceil(CHUNK_BYTES)).map(slice).collect()
+    }
+
+    fn kept(&self, number: usize) -> Option<&Bytes> {
+        self.chunks[number % 2].as_ref().filter(|(kept, _)| *kept == number).map(|(_, chunk)| chunk)
     }
 
     /// The next batch, which keeps its whole chunk in memory.
@@ -115,16 +121,17 @@ impl<'a, R: Runtime> Scanner<'a, R> {
         }
         while position < end {
             let (number, within) = (position / CHUNK_BYTES, position % CHUNK_BYTES);
-            let chunk = match self.chunk.take().filter(|(current, _)| *current == number) {
-                Some((_, chunk)) => chunk,
+            let chunk = match self.kept(number) {
+                Some(chunk) => chunk.clone(),
                 None => self.open.chunk(number as u32).await?,
             };
             let piece = chunk.slice(within..chunk.len().min(within + end - position));
-            self.chunk = Some((number, chunk));
+            self.chunks[number % 2] = Some((number, chunk));
             if piece.len() == len {
                 return Ok(piece);
             }
             position += piece.len();
+            joined.reserve(len - joined.len());
             joined.extend_from_slice(&piece);
         }
         Ok(joined.freeze())

@@ -88,8 +88,9 @@ impl Sample {
         let (mut from, mut read) = (self.segment.start, Vec::new());
         while from < self.segment.end {
             let found = store.read(&partition(), self.piece(from), 1 << 20).await?;
-            assert!(found.batches.len() <= 1 << 20);
-            read.extend_from_slice(&found.batches);
+            let batches = found.batches.concat();
+            assert!(batches.len() <= 1 << 20);
+            read.extend(batches);
             from = found.next;
         }
         assert!(read == self.batches, "the store has returned other bytes");

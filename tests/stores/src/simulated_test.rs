@@ -164,9 +164,27 @@ fn repeated_or_partial_read_has_the_same_bytes_and_needs_no_index() {
             let piece = sample.piece(sample.segment.start.plus(at as i64));
             kept.push((at, store.read(&partition(), piece, 3 * batch_bytes).await.unwrap().batches));
         }
-        for (at, batches) in kept {
-            assert!(batches == sample.batches[at * batch_bytes..][..3 * batch_bytes], "from batch {at}");
+        for (at, parts) in kept {
+            assert!(
+                parts.concat() == sample.batches[at * batch_bytes..][..3 * batch_bytes],
+                "from batch {at}"
+            );
         }
         assert_eq!(world.bucket("b").requests("get") - before, 2);
+    });
+}
+
+#[test]
+fn read_refers_to_its_two_chunks_and_copies_more() {
+    run(2, |_, rt| async move {
+        let (store, mut sample) = (open(&rt, (BUCKET, &[]), "c").await.unwrap(), Sample::new(100));
+        sample.upload(&store).await.unwrap();
+        let batch_bytes = sample.batches.len() / 100;
+        for (at, count, parts) in [(10, 3, 1), (40, 3, 2), (41, 1, 2), (40, 50, 1)] {
+            let piece = sample.piece(sample.segment.start.plus(at as i64));
+            let found = store.read(&partition(), piece, count * batch_bytes).await.unwrap().batches;
+            assert!(found.concat() == sample.batches[at * batch_bytes..][..count * batch_bytes], "from {at}");
+            assert_eq!(found.len(), parts, "from {at}");
+        }
     });
 }

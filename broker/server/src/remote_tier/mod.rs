@@ -42,7 +42,7 @@ pub struct ReplicaView {
 /// The result of a fetch from the store.
 pub enum RemoteFetch {
     /// Whole batches up to `to`, with the aborted transactions that overlap them and end in the store.
-    Batches { batches: Bytes, to: Offset, aborts: Vec<Abort> },
+    Batches { batches: Vec<Bytes>, to: Offset, aborts: Vec<Abort> },
     /// The time is up. The read continues, and the next fetch finds its result.
     NotYet,
     /// Compaction has removed the rest of the remote prefix.

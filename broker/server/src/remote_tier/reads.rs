@@ -191,8 +191,9 @@ impl<R: Runtime> RemoteTier<R> {
             }
             self.prefetch(store, log, piece.1.end, ahead);
             let aborts = if read_committed { self.aborts(log, from..to).await? } else { Vec::new() };
-            self.fetch_pace.charge(batches.len() as u32, began);
-            self.stats.fetched_bytes.add(batches.len() as u64);
+            let bytes = batches.iter().map(|part| part.len()).sum::<usize>();
+            self.fetch_pace.charge(bytes as u32, began);
+            self.stats.fetched_bytes.add(bytes as u64);
             return Ok(RemoteFetch::Batches { batches, to, aborts });
         }
         Ok(RemoteFetch::Local)

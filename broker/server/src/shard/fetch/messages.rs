@@ -191,9 +191,14 @@ pub enum Records {
 impl Records {
     /// Batches in memory that end at `to`; there may be none.
     pub fn from_bytes(batches: Bytes, to: Offset) -> Records {
-        match batches.len() {
+        Records::from_pieces(vec![batches], to)
+    }
+
+    /// As [`Records::from_bytes`]. A piece may end within a batch.
+    pub fn from_pieces(pieces: Vec<Bytes>, to: Offset) -> Records {
+        match pieces.iter().map(Bytes::len).sum() {
             0 => Records::None,
-            bytes => Records::Memory { pieces: vec![batches], bytes, to },
+            bytes => Records::Memory { pieces, bytes, to },
         }
     }
 

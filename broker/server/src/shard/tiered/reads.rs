@@ -39,7 +39,7 @@ impl<D: Disk> Partition<D> {
                         marker,
                         last_stable,
                     };
-                    (Records::from_bytes(batches, to), aborted.with(aborts.into_iter().map(convert)))
+                    (Records::from_pieces(batches, to), aborted.with(aborts.into_iter().map(convert)))
                 }
                 (RemoteFetch::NotYet, _) => (Records::None, aborted),
                 (RemoteFetch::Local, Records::Disk { read, .. }) => (read.await?, aborted),
