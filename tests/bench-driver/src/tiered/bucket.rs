@@ -34,6 +34,9 @@ pub(super) struct State {
     /// Whether the server closes the connection after the headers of each request.
     pub(super) is_dead: bool,
     pub(super) dropped_requests: u64,
+    /// Whether the objects with batches keep only their lengths. New memory for each upload would cost the
+    /// broker's cores more time than the upload itself.
+    pub(super) discards_batches: bool,
 }
 
 struct Response {
@@ -99,7 +102,7 @@ pub(super) fn read_head(from: &mut impl BufRead) -> io::Result<(String, BTreeMap
 
 fn serve(stream: TcpStream, state: &Weak<Mutex<State>>) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    let mut stream = BufReader::new(stream);
+    let mut stream = BufReader::with_capacity(256 << 10, stream);
     loop {
         let (first, headers) = read_head(&mut stream)?;
         let Some(state) = state.upgrade() else { return Ok(()) };
@@ -109,7 +112,11 @@ fn serve(stream: TcpStream, state: &Weak<Mutex<State>>) -> io::Result<()> {
             return Ok(());
         }
         let mut body = vec![0; headers.get("content-length").and_then(|it| it.parse().ok()).unwrap_or(0)];
-        stream.read_exact(&mut body)?;
+        if lock().discards_batches && first.contains(".log") {
+            io::copy(&mut stream.by_ref().take(body.len() as u64), &mut io::sink())?;
+        } else {
+            stream.read_exact(&mut body)?;
+        }
         thread::sleep(DELAY);
         let Response { status, headers, body } = lock().respond(&first, headers.get("range"), body.into());
         let length = length_of(&body);

@@ -32,6 +32,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Measurement<Vec
     let model = Model::with_bandwidth(VOLUME_MIBS, 2 + (mebibytes / 1024) as u32);
     let volume = model.mount(&programs.scratch.join("tiered-volume"))?;
     let (bucket, data) = (Bucket::start()?, volume.path.join("data"));
+    bucket.state().discards_batches = true;
     let mut settings = bucket.settings();
     settings.push(format!("log.dirs={}", data.display()));
     settings.push(format!("log.flush.interval.messages={}", Mode::Durable.flush_interval()));

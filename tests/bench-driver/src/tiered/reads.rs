@@ -20,6 +20,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 const TOPIC: &str = "remote";
+/// A topic with the same records, which is not tiered.
+const LOCAL_TOPIC: &str = "local";
 const RECORD_BYTES: u64 = 1024;
 /// The records of the topic. A third of them is four times the broker's cache.
 const RECORDS: u64 = 1_500_000;
@@ -46,12 +48,12 @@ pub(super) fn bucket(options: &Options, programs: &Programs) -> Measurement<Vec<
     for _ in 0..rounds(options) {
         // A restart empties the cache.
         node.restart(|_| Ok(()))?;
-        consume(&node, records / 3)?;
+        consume(&node, TOPIC, records / 3)?;
         let after_third = node.resident_megabytes()?;
         node.restart(|_| Ok(()))?;
         bucket.state().gets = 0;
         bucket.state().log_gets = 0;
-        let [rate, cost] = consume(&node, records)?;
+        let [rate, cost] = consume(&node, TOPIC, records)?;
         let per_range = |count: u64| count as f64 / (bytes / RANGE_BYTES as f64);
         let gets = per_range(bucket.state().gets);
         let log_gets = per_range(bucket.state().log_gets);
@@ -69,6 +71,7 @@ pub(super) fn bucket(options: &Options, programs: &Programs) -> Measurement<Vec<
         rate,
         download,
         share.with(Limit::AtLeast(0.7)),
+        Figure::new("consumer of local records, MB/s", local_rates(&node, records, rounds(options))?),
         column("broker CPU, s/GB", 2),
         column("GETs per 4 MiB", 3).with(Limit::AtMost(1.0)),
         column("GETs per 4 MiB, without manifests and indexes", 4),
@@ -76,6 +79,16 @@ pub(super) fn bucket(options: &Options, programs: &Programs) -> Measurement<Vec<
         whole,
         growth.with(Limit::Below(1.1)),
     ])
+}
+
+/// The consumer's own limit: its rates for records in the page cache.
+fn local_rates(node: &Node, records: u64, rounds: usize) -> Measurement<Vec<f64>> {
+    node.command(&format!("topics create {LOCAL_TOPIC} -p 1"))?;
+    node.perf(&format!("produce {LOCAL_TOPIC} --record-size {RECORD_BYTES}"), records, "/seconds")?;
+    settle();
+    // The appends may have bypassed the page cache.
+    consume(node, LOCAL_TOPIC, records)?;
+    (0..rounds).map(|_| consume(node, LOCAL_TOPIC, records).map(|[rate, _]| rate)).collect()
 }
 
 pub(super) fn directory(options: &Options, programs: &Programs) -> Measurement<Vec<Figure>> {
@@ -94,7 +107,7 @@ pub(super) fn directory(options: &Options, programs: &Programs) -> Measurement<V
     let mut runs = [Vec::new(), Vec::new()];
     for round in 0..rounds(options) {
         for at in (round..round + nodes.len()).map(|turn| turn % nodes.len()) {
-            runs[at].push(consume(&nodes[at], records)?);
+            runs[at].push(consume(&nodes[at], TOPIC, records)?);
         }
     }
     let column = |label, node: usize, at: usize| Figure::new(label, runs[node].iter().map(|run| run[at]));
@@ -119,10 +132,10 @@ fn with_remote_records(
 }
 
 /// The MB/s of a consumer that starts at the first record, and the broker's CPU seconds per GB.
-fn consume(node: &Node, records: u64) -> Measurement<[f64; 2]> {
+fn consume(node: &Node, topic: &str, records: u64) -> Measurement<[f64; 2]> {
     let ticks = || Usage::of(&[node.broker.pid()]).map(|usage| usage.ticks);
     let before = ticks()?;
-    let rate = node.perf(&format!("consume {TOPIC}"), records, "/mb_per_second")?;
+    let rate = node.perf(&format!("consume {topic}"), records, "/mb_per_second")?;
     Ok([rate, (ticks()? - before) as f64 * SECONDS_PER_TICK / ((records * RECORD_BYTES) as f64 / 1e9)])
 }
 
@@ -131,7 +144,7 @@ fn warm_up(node: &Node, records: u64, timeout: Duration) -> Measurement<()> {
     let (first, ticks) = (Instant::now(), || usage::compiler_ticks(node.broker.pid()));
     loop {
         let (began, before) = (Instant::now(), ticks());
-        let [rate, _] = consume(node, records)?;
+        let [rate, _] = consume(node, TOPIC, records)?;
         let load = ticks().saturating_sub(before) as f64 * SECONDS_PER_TICK / began.elapsed().as_secs_f64();
         println!("warm-up: {rate:.0} MB/s, with {:.0} % of a core for JIT compilers", load * 100.0);
         if load < COMPILER_LOAD_MAX || first.elapsed() > timeout {
