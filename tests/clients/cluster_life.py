@@ -172,8 +172,14 @@ class Load(threading.Thread):
                 # librdkafka has no offset for a batch that the broker reports as a duplicate.
                 stored |= {(partition, record.offset(), record.value()), (partition, None, record.value())}
         lost = [record[:2] for record in self.acknowledged if record not in stored]
-        assert not lost, f"{self.topic} has lost {len(lost)} acknowledged records: {lost[:5]}"
+        assert not lost, f"{self.topic} has lost {len(lost)} acknowledged records: {lost[:5]}\n{late_handovers()}"
         print(f"{self.topic}: all {len(self.acknowledged)} acknowledged records were read at their offsets")
+
+
+def late_handovers():
+    """The warnings about planned changes of leader that did not wait for the leader, as on an overloaded machine."""
+    lines = (line for node in NODES for line in (home / f"{node}.log").read_text().splitlines())
+    return "\n".join(line for line in lines if "has not confirmed its handover" in line)
 
 
 def is_healthy():

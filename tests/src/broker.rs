@@ -84,6 +84,11 @@ impl Broker {
         self.wait_until_serving();
     }
 
+    /// Leaves a setting out from the next start on.
+    pub fn remove_setting(&mut self, key: &str) {
+        self.settings.retain(|setting| setting.split('=').next() != Some(key));
+    }
+
     fn spawn(&mut self) {
         assert!(self.process.is_none(), "the broker is already running");
         self.process = Some(self.launch(&[]));

@@ -2,6 +2,7 @@
 
 mod damage;
 mod expiry;
+mod failures;
 mod fixture;
 mod full_disk;
 mod limits;

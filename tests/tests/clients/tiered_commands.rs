@@ -1,9 +1,12 @@
-//! Tests what the commands and the metrics show of a tiered topic, also while its store fails.
+//! Tests what the commands, the log and the metrics show of a tiered topic, also while its store fails.
 
 use crate::share_backlog::{client, http_get};
 use serde_json::Value;
-use std::process::Command;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 use tidemark_tests::{Broker, binary, directory, wait_until};
+
+const SHORT_INTERVAL: &str = "remote.log.manager.task.interval.ms=100";
 
 /// The exit code and both outputs of a command.
 fn attempt(broker: &Broker, command: &str) -> (Option<i32>, String) {
@@ -72,4 +75,102 @@ fn commands_and_metrics_show_both_tiers_and_a_failing_store() {
     client(&broker, "topics create plain -p 1", b"");
     assert!(described(&broker, "plain")["partitions"][0].get("tiers").is_none());
     assert!(attempt(&broker, "topics describe plain").1.ends_with("\tIsr: 1\n"));
+}
+
+/// Creates a tiered topic, and waits until its first segment is only in the store.
+fn create_with_remote_records(broker: &Broker, topic: &str) {
+    let configs = "--local-retention-bytes 1KB -c segment.bytes=1MiB -c file.delete.delay.ms=0";
+    client(broker, &format!("topics create {topic} -p 1 --tiered {configs}"), b"");
+    client(broker, &format!("produce {topic}"), format!("{}\n", "x".repeat(1000)).repeat(2500).as_bytes());
+    wait_until("the first segment is only in the store", || {
+        described(broker, topic)["partitions"][0]["tiers"]["local_start_offset"].as_i64() > Some(0)
+    });
+}
+
+/// The entry of a directory whose name has this start and this end.
+fn entry(directory: &Path, start: &str, end: &str) -> PathBuf {
+    let names = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().file_name());
+    let mut names = names.map(|name| name.into_string().unwrap());
+    directory.join(names.find(|name| name.starts_with(start) && name.ends_with(end)).unwrap())
+}
+
+#[test]
+fn lost_objects_are_named_in_the_log_and_a_stalled_consume_says_so() {
+    let Some(broker) = Broker::start_own(&[SHORT_INTERVAL]) else { return };
+    let printed = broker.scratch().join("consume");
+    let mut lost = Vec::new();
+    for topic in ["one", "two"] {
+        create_with_remote_records(&broker, topic);
+        let objects = entry(&broker.data().join("tiered_storage"), topic, "").join("0");
+        lost.push(entry(&objects, &"0".repeat(20), ".log"));
+    }
+    lost.iter().for_each(|object| std::fs::remove_file(object).unwrap());
+
+    let mut consume = Command::new(binary());
+    consume.args(["consume", "one", "two", "--from-beginning", "--exit-at-end", "-b", &broker.address()]);
+    let mut consume =
+        consume.stdout(Stdio::null()).stderr(std::fs::File::create(&printed).unwrap()).spawn().unwrap();
+    // Both lines come before the second message about any one partition.
+    let errors = || {
+        let output = broker.output();
+        Vec::from_iter(output.lines().filter(|it| it.contains("cannot read from tiered")).map(str::to_owned))
+    };
+    wait_until("two reads fail", || errors().len() >= 2);
+    wait_until("the consumer reports its wait", || {
+        std::fs::read_to_string(&printed).unwrap().contains("remaining records of partition 0 of topic two")
+    });
+    consume.kill().unwrap();
+    consume.wait().unwrap();
+    let first = errors()[..2].concat();
+    assert!(lost.iter().all(|it| first.contains(it.file_name().unwrap().to_str().unwrap())), "{first}");
+}
+
+#[test]
+fn salvage_of_a_lost_log_says_that_it_gives_up_the_remote_segments() {
+    let Some(mut broker) = Broker::start_own(&[SHORT_INTERVAL]) else { return };
+    create_with_remote_records(&broker, "t");
+    broker.stop();
+    std::fs::remove_dir_all(broker.data().join("t-0")).unwrap();
+    let output = Command::new(binary()).args(["log", "salvage"]).arg(broker.data()).output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(text.contains("if the topic is tiered, consumers no longer get its remote segments"), "{text}");
+}
+
+#[test]
+fn log_warns_of_a_broker_without_a_store_and_of_a_metadata_topic_with_fewer_replicas() {
+    let (store, key) = (directory(), "tidemark.remote.storage.url");
+    let url = format!("{key}=file://{}", store.path().display());
+    let settings = [&url, SHORT_INTERVAL, "rlmm.config.remote.log.metadata.topic.replication.factor=1"];
+    let Some(mut nodes) = Broker::start_cluster(3, &settings) else { return };
+    nodes[2].stop();
+    nodes[2].remove_setting(key);
+    nodes[2].restart();
+    // The active controller validates the topic, and needs a store for that.
+    wait_until("the topic is created", || {
+        let (code, text) = attempt(&nodes[0], "topics create t -p 1 --replication-factor 3 --tiered");
+        if text.contains("Tiered Storage functionality is disabled") {
+            nodes[2].stop();
+            nodes[2].restart();
+        }
+        code == Some(0)
+    });
+    wait_until("the broker without a store logs an error", || {
+        nodes[2].output().contains("this broker copies none of their segments")
+    });
+    wait_until("a broker warns of the metadata topic", || {
+        nodes[0].output().contains("__remote_log_metadata has fewer replicas than this tiered topic")
+    });
+}
+
+#[test]
+fn wait_for_the_brokers_of_the_metadata_topic_is_logged_once() {
+    let settings = [SHORT_INTERVAL, "rlmm.config.remote.log.metadata.topic.replication.factor=3"];
+    let Some(broker) = Broker::start_own(&settings) else { return };
+    client(&broker, "topics create t -p 1 --tiered", b"");
+    let lines = || broker.output().matches("creating __remote_log_metadata").count();
+    wait_until("the broker tries to create the topic", || lines() > 0);
+    let before = broker.output();
+    std::thread::sleep(std::time::Duration::from_secs(2));
+    let later = broker.output().split_off(before.len());
+    assert!(lines() == 1 && later.matches("__remote_log_metadata").count() <= 2, "{later}");
 }

@@ -12,3 +12,6 @@ pub(crate) mod probe;
 pub(crate) mod produce;
 pub(crate) mod profiles;
 mod progress;
+
+/// The topic that lists the remote segments of tiered topics.
+const REMOTE_LOG_METADATA_TOPIC: &str = "__remote_log_metadata";

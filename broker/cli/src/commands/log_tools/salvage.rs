@@ -7,6 +7,7 @@ use super::selection::{Selection, Survey};
 use super::target::{Part, Target};
 use super::verify::{NAME_ALL, finding_json, finding_line, offsets};
 use crate::arguments::Arguments;
+use crate::commands::REMOTE_LOG_METADATA_TOPIC;
 use crate::commands::admin::report::{Output, Report, comma_list, count, format_size};
 use crate::exit::Exit;
 use clap::Args;
@@ -15,7 +16,7 @@ use log::offline::{
     DataDir, LogCheck, METADATA_TOPIC, MarkerRepair, Outcome, Replicas, SalvageError, Severity,
     future_partition,
 };
-use model::Uuid;
+use model::{PartitionIndex, Uuid};
 use runtime::{Disk, DiskErrorKind, Runtime};
 use serde_json::{Value, json};
 use std::os::unix::fs::MetadataExt;
@@ -254,6 +255,12 @@ impl<D: Disk> Run<'_, D> {
         ))
     }
 
+    /// The offline tools read no topic configs. Only a cluster that has had tiered topics has this topic.
+    fn may_be_tiered(&self, name: &PartitionName) -> bool {
+        let list = PartitionName { topic: REMOTE_LOG_METADATA_TOPIC.to_owned(), index: PartitionIndex(0) };
+        !name.topic.starts_with("__") && self.replicas.others(&list).is_some()
+    }
+
     fn describe(&mut self, name: &PartitionName, check: &LogCheck, is_allowed: bool) {
         let corrupt = || check.findings.iter().filter(|finding| finding.severity == Severity::Corrupt);
         let lost: i64 = check.lost().iter().map(|lost| lost.end.0 - lost.start.0).sum();
@@ -270,6 +277,11 @@ impl<D: Disk> Run<'_, D> {
             ),
         };
         lines.extend(check.markers.iter().map(|repair| marker_line(name, repair)));
+        if check.records == 0 && lost > 0 && self.may_be_tiered(name) {
+            lines.push(
+                "if the topic is tiered, consumers no longer get its remote segments either".to_owned(),
+            );
+        }
         if !self.options.execute && check.space_needed() > 0 {
             lines.push(format!("needs {} of free space", format_size(check.space_needed())));
         }

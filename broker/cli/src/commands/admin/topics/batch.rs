@@ -4,7 +4,7 @@ use super::tiers::Tiering;
 use crate::commands::admin::configs;
 use crate::commands::admin::report::{Report, count};
 use crate::commands::admin::selection::{matching_topics, whole_names};
-use crate::commands::bootstrap;
+use crate::commands::{REMOTE_LOG_METADATA_TOPIC, bootstrap};
 use crate::exit::Exit;
 use crate::units;
 use clap::Args;
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 /// The topics of the schema registry and of tiered storage. Like internal topics, they are deleted only by
 /// their names.
-const PROTECTED_TOPICS: [&str; 2] = ["_schemas", "__remote_log_metadata"];
+const PROTECTED_TOPICS: [&str; 2] = ["_schemas", REMOTE_LOG_METADATA_TOPIC];
 
 /// Options of `tidemark topics create`.
 #[derive(Debug, Args)]
