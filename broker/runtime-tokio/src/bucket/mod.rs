@@ -1,7 +1,8 @@
 //! A bucket of S3, Google Cloud Storage or Azure Blob Storage, through the `object_store` crate.
 //!
 //! Each bucket has its own threads. Hashing and encrypting a part takes milliseconds, which a thread that
-//! serves clients cannot spare. The library's retries are off, because the simulator cannot see them.
+//! serves clients can neither spare nor wait for. The library's retries are off, because the simulator cannot
+//! see them.
 
 mod client;
 mod errors;
@@ -55,6 +56,7 @@ pub(crate) fn open(bucket: Bucket, options: &BucketOptions) -> Result<Arc<dyn Ob
     let threads = tokio::runtime::Builder::new_multi_thread()
         .worker_threads((cores / 4).clamp(1, THREADS_MAX))
         .thread_name("tidemark-bucket")
+        .on_thread_start(|| crate::platform::NATIVE.yield_to_wakeups())
         .enable_all()
         .build()
         .map_err(|why| errors.of_settings(&format!("cannot start the client's threads: {why}")))?;

@@ -10,6 +10,9 @@ use std::io::IoSliceMut;
 use std::num::NonZeroU64;
 use std::path::Path;
 
+/// The shortest time slice that a thread may ask for.
+const SHORTEST_SLICE_NANOS: u64 = 100_000;
+
 #[derive(Debug)]
 pub(super) struct Linux;
 
@@ -125,6 +128,25 @@ impl Platform for Linux {
     fn evict(&self, file: BorrowedFd<'_>, offset: u64, len: NonZeroU64) {
         let _ = rustix::fs::fadvise(file, offset, Some(len), Advice::DontNeed);
     }
+
+    /// A higher nice value is not enough: the thread would still finish its time slice of some milliseconds.
+    /// Linux before 6.12 ignores the length of the slice.
+    fn yield_to_wakeups(&self) {
+        let Ok(sched_nice) = rustix::process::getpriority_process(None) else { return };
+        let attributes = libc::sched_attr {
+            size: size_of::<libc::sched_attr>() as u32,
+            sched_policy: libc::SCHED_BATCH as u32,
+            sched_flags: 0,
+            sched_nice,
+            sched_priority: 0,
+            sched_runtime: SHORTEST_SLICE_NANOS,
+            sched_deadline: 0,
+            sched_period: 0,
+        };
+        // SAFETY: The kernel only reads `attributes`, which outlives the call. rustix lacks it.
+        #[allow(unsafe_code)]
+        let _ = unsafe { libc::syscall(libc::SYS_sched_setattr, 0, &raw const attributes, 0) };
+    }
 }
 
 fn sync_file_range(file: BorrowedFd<'_>, offset: u64, len: NonZeroU64, flags: libc::c_uint) -> Result<()> {
@@ -137,3 +159,7 @@ fn sync_file_range(file: BorrowedFd<'_>, offset: u64, len: NonZeroU64, flags: li
         Err(Errno::from_io_error(&std::io::Error::last_os_error()).unwrap_or(Errno::IO))
     }
 }
+
+#[cfg(test)]
+#[path = "linux_test.rs"]
+mod tests;

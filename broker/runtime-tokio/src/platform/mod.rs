@@ -102,6 +102,9 @@ pub(crate) trait Platform: Debug + Sync + std::panic::RefUnwindSafe {
     /// Starts to load the first `len` bytes into the page cache.
     fn start_read(&self, _file: BorrowedFd<'_>, _len: NonZeroU64) {}
 
+    /// Tries to let a thread that wakes up preempt the calling one, which keeps its share of the processor.
+    fn yield_to_wakeups(&self) {}
+
     /// See [`runtime::Disk::release_preallocated`].
     fn release_preallocated(&self, _root: BorrowedFd<'_>) -> bool {
         false

@@ -32,7 +32,8 @@ const LATEST: i64 = -1;
 const DEBUGGER: i32 = -2;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
-const FETCH_BYTES: usize = 1 << 20;
+/// After a start, a broker may have a fetch of each partition of the metadata topic in memory.
+const FETCH_BYTES: usize = 256 << 10;
 
 pub(super) struct Links<R: Runtime> {
     rt: R,
