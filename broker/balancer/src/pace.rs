@@ -61,14 +61,18 @@ impl<'a> Usage<'a> {
         let mut usage = Usage { cluster, copies: BTreeMap::new(), arriving: BTreeMap::new() };
         for partition in cluster.partitions.iter().filter(|partition| partition.is_moving()) {
             for replica in &partition.replicas {
-                let (copy, sender) = match replica.future {
-                    Some(future) => (Some(future), None),
-                    None if replica.role == Role::Adding => (replica.log, partition.leader),
+                let sender = match replica.future {
+                    Some(_) => None,
+                    None if replica.role == Role::Adding => partition.leader,
                     None => continue,
                 };
-                let missing = partition.bytes().saturating_sub(copy.map_or(0, |log| log.bytes));
-                *usage.arriving.entry((replica.broker, copy.map(|log| log.directory))).or_default() +=
-                    missing;
+                // A new replica that is also moving to another directory grows in both.
+                let new_log = (replica.role == Role::Adding).then_some(replica.log);
+                for copy in new_log.into_iter().chain(replica.future.map(Some)) {
+                    let missing = partition.bytes().saturating_sub(copy.map_or(0, |log| log.bytes));
+                    *usage.arriving.entry((replica.broker, copy.map(|log| log.directory))).or_default() +=
+                        missing;
+                }
                 let is_online =
                     cluster.broker(replica.broker).is_some_and(|it| it.presence == Presence::Online);
                 if partition.has_own_move && is_online && partition.leader.is_some() {

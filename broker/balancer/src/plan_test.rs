@@ -113,6 +113,20 @@ fn partition_with_the_fewest_copies_is_rebuilt_first_and_in_one_reassignment() {
 }
 
 #[test]
+fn new_replica_that_also_changes_its_directory_needs_space_in_both() {
+    let partitions = Vec::from_iter((0..2).map(|index| partition("t", index, &[0], 200 * MIB)));
+    let mut cluster = cluster(vec![broker(0, None, &[1000]), broker(1, None, &[300, 300, 300])], partitions);
+    let [log, future] = [0, 1].map(|directory| Some(StoredLog { directory, bytes: 0 }));
+    cluster.partitions[0].replicas.push(Replica { log, future, ..Replica::new(1, Role::Adding, false) });
+    let starts = [0, 1, 2].map(|directory| {
+        let action = Action::Reassign { to: 1, directory };
+        let moves = vec![Move { partition: 1, reason: Reason::Lost, from: 0, action }];
+        !next_moves(&cluster, &Plan { moves, ..Plan::default() }, PACE).is_empty()
+    });
+    assert_eq!(starts, [false, false, true]);
+}
+
+#[test]
 fn replica_that_shares_its_rack_moves_to_an_unused_rack() {
     let brokers =
         [0, 0, 1, 2].into_iter().zip(0..).map(|(rack, id)| broker(id, Some(rack), &[1000])).collect();
