@@ -18,7 +18,7 @@ use sim_checkers::oracle::{data_dir, metadata};
 use sim_runtime::disk::{DiskControl, Snapshot};
 use sim_runtime::random::Stream;
 use sim_scenario::scenario::settings::{Damage, DamagedFile};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// The scrub runs within the phase, and retention does not, so that no log start may move.
 const CONFIGS: &[(&str, &str)] = &[
@@ -299,10 +299,14 @@ impl DamagePhase<'_> {
         let found = Vec::from_iter(
             broker.all_files().flat_map(|files| data_dir::scrub_at(&files, broker.node.clock().wall_ms())),
         );
+        let active = files::list(&broker.disks, None, DamagedFile::ActiveSegment);
         // The manual lists the files that the scrub skips.
         let is_skipped = |path: &str| match self.run.scenario.settings.damaged_file {
             DamagedFile::ProducerSnapshot => path.ends_with(".snapshot"),
             DamagedFile::MetadataLog => path.starts_with(metadata::DIR),
+            DamagedFile::Index => {
+                active.iter().any(|it| it.path.with_extension("timeindex") == Path::new(path))
+            }
             // A salvage keeps the sequence numbers of lost batches, so that their producers can continue.
             _ => path.split_once('/').is_some_and(|(dir, name)| {
                 name.ends_with(".snapshot") && self.logs.get(dir).is_some_and(|log| log.is_salvaged())
