@@ -34,7 +34,7 @@ mod transaction;
 pub use common::{EncodedResponse, ListenerType, Outcome, RequestError, measured};
 pub use connection_state::ConnectionState;
 pub(crate) use data::write_txn_markers::write_markers;
-pub(crate) use group::find_coordinator::create as create_internal_topic;
+pub(crate) use group::find_coordinator::create_internal_topic;
 pub use parsed_request::parse;
 
 use crate::context::Context;

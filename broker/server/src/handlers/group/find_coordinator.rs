@@ -34,6 +34,7 @@ use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use protocol::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
+use std::pin::Pin;
 use std::sync::Arc;
 use tracing::{debug, info, warn};
 
@@ -236,6 +237,16 @@ fn remote_metadata_configs(min_isr: u16) -> Vec<(&'static str, String)> {
     ];
     let fixed = fixed.into_iter().map(|(name, value)| (name, value.to_owned()));
     fixed.chain([("min.insync.replicas", min_isr.to_string())]).collect()
+}
+
+/// [`create`] for generic code. Without the box, each crate that instantiates such code would compile all
+/// handlers again, because a forwarded request can reach them.
+#[inline(never)]
+pub(crate) fn create_internal_topic<'a>(
+    context: &'a Arc<Context>,
+    name: &'a str,
+) -> Pin<Box<dyn Future<Output = ()> + Send + 'a>> {
+    Box::pin(create(context, name))
 }
 
 /// Creates a coordinator's internal topic. If that succeeds within the timeout, the topic is in the image on
