@@ -23,7 +23,12 @@ pub(super) enum FramePart {
 
 /// Evicts the clean pages of all files below `dir` from the page cache.
 pub(crate) fn evict(dir: &Path) -> Outcome {
-    for_each_file(dir, &mut |path| Ok(fadvise(File::open(path)?, 0, None, Advice::DontNeed)?))
+    for_each_file(dir, &mut |path| evict_file(path))
+}
+
+/// Evicts the clean pages of one file.
+pub(crate) fn evict_file(path: &Path) -> std::io::Result<()> {
+    Ok(fadvise(File::open(path)?, 0, None, Advice::DontNeed)?)
 }
 
 /// The sizes of the topics' segments.

@@ -5,6 +5,7 @@ use super::{Figure, rounds};
 use crate::broker::{Broker, Implementation, LaunchSpec};
 use crate::machine::settle;
 use crate::options::Options;
+use crate::recovery::files::evict_file;
 use crate::registry::loads::Measurement;
 use crate::rows::Mode;
 use crate::sample::Spread;
@@ -24,6 +25,9 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Measurement<Vec
     let binaries = &binaries[..=usize::from(programs.baseline.is_some())];
     let (mut starts, mut memory) = ([Vec::new(), Vec::new()], [Vec::new(), Vec::new()]);
     settle();
+    // Most of an idle node's memory is its mapped binary. A file that was just written is cached in larger
+    // pieces than one that was read, which maps up to a third more.
+    programs.baseline.iter().chain([&programs.tidemark]).try_for_each(|binary| evict_file(binary))?;
     for _ in 0..rounds(options) {
         let mut times = [Vec::new(), Vec::new()];
         for turn in 0..(STARTS / options.divisor()) as usize {
