@@ -82,7 +82,7 @@ fn write(records: &[Record], publishes: bool) -> Outcome {
     let missing: Vec<&str> = rows::ROWS.iter().map(|row| row.name).filter(is_missing).collect();
     if publishes && missing.is_empty() {
         tables::publish(&cargo::root(), records)?;
-        println!("\nUpdated the section {NAME} of {}.", page::RESULTS);
+        println!("\nUpdated the section {NAME} of {}.", page::with_section(NAME));
     } else if publishes {
         println!("\nThe manual is updated when these rows are also measured: {}", missing.join(" "));
     }

@@ -236,7 +236,7 @@ fn summarize(options: &Options, programs: &Programs, results: &Results) -> Outco
     println!("\nThe report and its charts are in {}.", report_dir().display());
     if options.publishes_scale() {
         summary::publish_scale(&cargo::root(), results, &programs.setup)?;
-        println!("Updated the section scale of {}.", page::RESULTS);
+        println!("Updated the section scale of {}.", page::with_section("scale"));
     }
     Ok(())
 }

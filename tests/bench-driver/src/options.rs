@@ -40,7 +40,7 @@ const GROUP_PAIRS: usize = 3;
 /// The most partitions of a traffic row with `--targets-only`.
 const TARGET_PARTITIONS_MAX: u64 = 1000;
 
-/// Compares the release binary with Apache Kafka, and updates docs/results/benchmarks.md and the README.
+/// Compares the release binary with Apache Kafka, and updates the pages in docs/results and the README.
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask bench", no_binary_name = true, args_override_self = true)]
 pub(super) struct Options {

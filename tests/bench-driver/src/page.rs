@@ -30,6 +30,7 @@ impl Page {
 
 const README: &str = "README.md";
 
+/// The page of the everyday rows.
 pub(super) const RESULTS: &str = "docs/results/benchmarks.md";
 
 /// The name of the generated part of the README.
@@ -41,7 +42,13 @@ pub(super) const SETUP: &str = "Setup: ";
 
 /// The page that has a section.
 pub(super) fn with_section(name: &str) -> &'static str {
-    if name == tiered::NAME { tiered::PAGE } else { RESULTS }
+    match name {
+        "comparison" => "docs/results/comparison.md",
+        "scale" | "recovery" => "docs/results/scale.md",
+        "registry" | "files" | "log-dirs" | "balancer" | "app" => "docs/results/features.md",
+        tiered::NAME => tiered::PAGE,
+        _ => RESULTS,
+    }
 }
 
 /// Replaces the results in a section.

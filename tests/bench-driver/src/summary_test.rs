@@ -30,14 +30,14 @@ fn read(root: &Path, name: &str) -> String {
 pub(crate) fn copy_of_pages() -> TempDir {
     let root = TempDir::new().unwrap();
     fs::create_dir_all(root.path().join("docs/results")).unwrap();
-    for name in [page::RESULTS, README] {
+    for name in SECTIONS.into_iter().map(page::with_section).chain([README]) {
         fs::write(root.path().join(name), read(&cargo::root(), name)).unwrap();
     }
     root
 }
 
 pub(crate) fn generated(root: &Path, section: &str) -> String {
-    page::split(&read(root, page::RESULTS), section).unwrap().1.to_string()
+    page::split(&read(root, page::with_section(section)), section).unwrap().1.to_string()
 }
 
 /// The sections, and the README, that differ from the checked-in ones.
@@ -73,6 +73,13 @@ fn results() -> Results {
         results.add(commits, system, sample(json!({ "seconds": 1.0, "commits": 100 })));
     }
     results
+}
+
+#[test]
+fn each_section_has_the_results_of_one_setup() {
+    for section in SECTIONS {
+        assert_eq!(generated(&cargo::root(), section).matches(page::SETUP).count(), 1, "{section}");
+    }
 }
 
 #[test]

@@ -8,8 +8,7 @@ const INDEX: &str = "docs/README.md";
 pub(super) const PAGE_BYTES_MAX: usize = 24 * 1024;
 
 /// Pages for look-up have no size limit, because a reader searches one page more easily than several.
-const REFERENCE_PAGES: &[&str] =
-    &["docs/reference/", "docs/results/benchmarks.md", "docs/simulator/invariants.md"];
+const REFERENCE_PAGES: &[&str] = &["docs/reference/", "docs/simulator/invariants.md"];
 
 pub(super) fn check(tree: &Tree) -> Vec<Violation> {
     let listed = markdown::lines(tree.text(INDEX)).flat_map(|(_, line)| markdown::relative_links(line));
