@@ -27,8 +27,12 @@ const MIN_2: (&str, &str) = ("min.insync.replicas", "2");
 
 impl Fixture {
     async fn start_move(&self, replicas: &[i32]) {
+        self.start_move_of(&topic().name, replicas).await;
+    }
+
+    async fn start_move_of(&self, name: &str, replicas: &[i32]) {
         let partitions = vec![ReassignablePartition { partition_index: 0, replicas: Some(replicas.into()) }];
-        let topics = vec![ReassignableTopic { name: topic().name, partitions }];
+        let topics = vec![ReassignableTopic { name: name.into(), partitions }];
         let request = AlterPartitionReassignmentsRequest { topics, ..Default::default() };
         assert_eq!(self.call(0, 0, &request).await.responses[0].partitions[0].error_code, 0);
     }
@@ -123,10 +127,7 @@ fn moves_two_partitions_to_a_new_leader(seed: u64) {
             request.topics[0].assignments =
                 vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![old, new] }];
             assert_eq!(fixture.call(0, CREATE, &request).await.topics[0].error_code, 0);
-            let partitions =
-                vec![ReassignablePartition { partition_index: 0, replicas: Some(vec![new, old]) }];
-            let topics = vec![ReassignableTopic { name: name.into(), partitions }];
-            fixture.call(0, 0, &AlterPartitionReassignmentsRequest { topics, ..Default::default() }).await;
+            fixture.start_move_of(name, &[new, old]).await;
         }
         fixture.seconds(2).await;
         for name in ["first", "second"] {

@@ -17,7 +17,7 @@ use model::{BrokerId, PartitionIndex, PartitionKey, TopicId, Uuid};
 use protocol::messages::envelope::EnvelopeRequest;
 use records::metadata::MetadataRecord;
 use runtime::Runtime;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::sync::Arc;
 use tokio::sync::mpsc;
@@ -31,6 +31,9 @@ const PARTITION_LEN: usize = 20;
 const ENVELOPE_VERSION: i16 = 0;
 /// Time that a request may take beyond the leader's own wait.
 const NETWORK_MAX: Duration = Duration::from_millis(500);
+/// The times that one change asks leaders, after which it proceeds with a warning. Together they take less
+/// time than the first handover lasts.
+const ATTEMPTS_MAX: usize = 4;
 /// Capacity of the queue of balancing rounds. A further round is dropped, and its elections wait for the
 /// next.
 pub(super) const ROUNDS_MAX: usize = 64;
@@ -74,6 +77,9 @@ impl HandoverRequest {
 
 /// Unfenced brokers, each with the partitions whose leadership it is about to lose.
 type Leaders = Vec<(Arc<Broker>, Vec<PartitionKey>)>;
+
+/// The leaders that have got a request for a partition.
+type Notified = BTreeSet<(BrokerId, PartitionKey)>;
 
 /// Sends the requests, and completes when each has a response or has timed out.
 pub(super) type HandoverSender =
@@ -140,11 +146,13 @@ fn elected(records: &[MetadataRecord]) -> impl Iterator<Item = (PartitionKey, Br
     })
 }
 
-/// The leaders in `image` that `records` replace.
-fn replaced_leaders(image: &ClusterImage, records: &[MetadataRecord]) -> Leaders {
+/// The leaders in `image` that `records` replace, without those in `notified`.
+fn replaced_leaders(image: &ClusterImage, records: &[MetadataRecord], notified: &Notified) -> Leaders {
     let mut by_leader: BTreeMap<BrokerId, Vec<PartitionKey>> = BTreeMap::new();
     for (key, next) in elected(records) {
-        if let Some(leader) = image.partition(key).and_then(|it| it.leader).filter(|leader| *leader != next) {
+        if let Some(leader) = image.partition(key).and_then(|it| it.leader).filter(|leader| *leader != next)
+            && !notified.contains(&(leader, key))
+        {
             by_leader.entry(leader).or_default().push(key);
         }
     }
@@ -163,20 +171,50 @@ pub(super) fn preferred_elections(image: &ClusterImage, records: &[MetadataRecor
 }
 
 impl Handle {
-    /// As [`Handle::change`], after the handovers of the leaders that the decision would replace now.
+    /// As [`Handle::change`], after the handovers of the leaders that the decision replaces.
+    ///
+    /// The cluster can change during a handover, so that the decision then replaces further leaders. The
+    /// controller discards such a decision, and asks those leaders too.
     pub(super) async fn change_leaders<T: Send + 'static>(
         &self,
         decide: impl Fn(&Controller) -> Result<Decision<T>, ApiError> + Send + Sync + 'static,
     ) -> Result<T, ApiError> {
-        let decide = Arc::new(decide);
+        let (decide, mut leaders, mut notified) =
+            (Arc::new(decide), Leaders::new(), Arc::new(Notified::new()));
         if self.rejects_writes.is_none() {
             let plan = decide.clone();
-            let leaders = self.read(move |view| {
+            let replaced = self.read(move |view| {
                 let records = plan(view.controller).map(|decision| decision.records).unwrap_or_default();
-                replaced_leaders(view.controller.speculative(), &records)
+                replaced_leaders(view.controller.speculative(), &records, &Notified::new())
             });
-            (self.handovers)(leaders.await.unwrap_or_default()).await;
+            leaders = replaced.await.unwrap_or_default();
         }
+        for _ in 0..ATTEMPTS_MAX {
+            let new = leaders.iter().flat_map(|(broker, keys)| keys.iter().map(|key| (broker.id, *key)));
+            Arc::make_mut(&mut notified).extend(new);
+            (self.handovers)(leaders).await;
+            let (decide, notified) = (decide.clone(), notified.clone());
+            let attempt = self.decide(move |context| {
+                let Decision { records, atomicity, reply } = decide(context.controller)?;
+                let further = replaced_leaders(context.controller.speculative(), &records, &notified);
+                Ok(match further.is_empty() {
+                    true => Decision { records, atomicity, reply: Ok(reply) },
+                    false => Decision::nothing(Err(further)),
+                })
+            });
+            let committed = attempt.await?;
+            match committed.value {
+                Ok(reply) => {
+                    self.applied(committed.end).await;
+                    return Ok(reply);
+                }
+                Err(further) => leaders = further,
+            }
+        }
+        warn!(
+            "replacing a leader that has not confirmed its handover, which can lose records with acks=1; the \
+             set of leaders to replace keeps changing"
+        );
         self.change(move |context| decide(context.controller)).await
     }
 

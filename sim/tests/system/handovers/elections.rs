@@ -34,6 +34,26 @@ fn preferred_election_loses_nothing() {
     }
 }
 
+/// The topic gets a new preferred leader while the election waits for the paused leader of another topic.
+#[test]
+fn leader_that_an_election_includes_late_loses_nothing() {
+    run_with(0, &[("auto.leader.rebalance.enable", "false")], &[], |fixture| async move {
+        fixture.place_on(&[2, 1]).await;
+        fixture.call(0, CREATE, &admin_requests::create_on("other", vec![3, 1])).await;
+        fixture.start_move_of("other", &[1, 3]).await;
+        let elect = async {
+            fixture.nodes[2].pause();
+            let reorder = async {
+                fixture.world.sleep(Duration::from_millis(500)).await;
+                fixture.start_move(&[1, 2]).await;
+            };
+            tokio::join!(biased; fixture.elect_preferred(), reorder);
+        };
+        fixture.produce_during(5, elect).await;
+        assert_eq!(fixture.leader().await, (0, 2));
+    });
+}
+
 #[test]
 fn controller_without_the_name_of_the_leaders_listener_loses_nothing() {
     run(0, &[], |fixture| async move {
