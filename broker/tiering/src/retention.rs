@@ -97,7 +97,7 @@ impl<'a> Tiers<'a> {
     }
 
     /// The segments that the leader may delete, once the log start offset is durable. They never include one
-    /// that a replica with this log needs, even if the list of segments is out of date.
+    /// that a replica needs, even if this log or the list of segments is out of date.
     pub fn deletable(self, retention: Retention, now: Timestamp) -> impl Iterator<Item = &'a RemoteSegment> {
         let start = self.local.start;
         self.remote.iter().filter(move |segment| {
@@ -109,8 +109,12 @@ impl<'a> Tiers<'a> {
                 _ if agreed_end <= segment.start.max(start) => {
                     retention.is_too_old(segment.max_timestamp, now)
                 }
-                // A former leader may still finish it, and replicas may rely on that before this one knows.
-                SegmentState::CopyStarted => self.is_covered(segment.start.max(start), agreed_end),
+                // Another leader may finish it, and replicas may rely on that before this one knows. That
+                // includes its records which this log lacks.
+                SegmentState::CopyStarted => {
+                    self.is_covered(segment.start.max(start), agreed_end)
+                        && (agreed_end == segment.end || retention.is_too_old(segment.max_timestamp, now))
+                }
                 SegmentState::CopyFinished => false,
             }
         })

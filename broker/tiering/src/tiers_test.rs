@@ -108,6 +108,17 @@ fn unfinished_copy_is_deleted_only_when_another_has_its_records() {
     }
 }
 
+/// The former leader's log ends at the successor's first offset, or has other records from there on.
+#[test]
+fn former_leader_keeps_its_successors_unfinished_copy_until_it_expires() {
+    let (mut logs, epochs) = (finished(&[segment(1, 0..10, &[(0, 0)])]), epochs(&[(0, 0)]));
+    change(&mut logs, &segment(2, 5..20, &[(0, 5), (1, 10)]), CopyStarted).unwrap();
+    for end in [10, 30] {
+        let of = |retention| deletable(tiers(&logs, [0, 0, end], &epochs), retention);
+        assert_eq!([of(FOREVER), of(age(0))], [&[][..], &[20]]);
+    }
+}
+
 #[test]
 fn segment_of_another_log_stays_until_it_expires() {
     let all = [segment(1, 0..20, &[(0, 0)]), segment(2, 20..30, &[(0, 20)])];
