@@ -112,9 +112,18 @@ impl Tiered {
         true
     }
 
-    async fn append(&mut self, mut batch: BatchBuilder) {
+    /// Writes a record with a key, and without a producer ID.
+    pub async fn write_key(&mut self, key: u8) {
+        self.append_with_key(BatchBuilder::produced(), Some(&[key])).await;
+    }
+
+    async fn append(&mut self, batch: BatchBuilder) {
+        self.append_with_key(batch, None).await;
+    }
+
+    async fn append_with_key(&mut self, mut batch: BatchBuilder, key: Option<&[u8]>) {
         let value = format!("{:0900}", self.written);
-        batch.push(Timestamp(FIRST_MS + 1000 * i64::from(self.written)), None, Some(value.as_bytes()));
+        batch.push(Timestamp(FIRST_MS + 1000 * i64::from(self.written)), key, Some(value.as_bytes()));
         let batch = batch.build();
         let is_transactional = BatchHeader::parse(&batch).unwrap().is_transactional();
         let mut request = single::produce(&topic(), PARTITION, -1, 30_000, batch);

@@ -58,6 +58,22 @@ fn metadata_topic_keeps_its_partitions_and_records_while_a_tiered_topic_exists()
     });
 }
 
+/// Otherwise a replica could delete a segment whose remote copy only one disk refers to.
+#[test]
+fn nothing_is_copied_while_the_metadata_topic_has_one_replica_in_sync() {
+    run(64, |mut tiered| async move {
+        tiered.write(6).await;
+        tiered.copied(1).await;
+        tiered.cluster.nodes[1..].iter().for_each(|node| node.kill());
+        tiered.cluster.in_sync(1).await;
+        tiered.write(10).await;
+        tiered.cluster.seconds(30).await;
+        assert_eq!(tiered.objects(".log").len(), 1);
+        tiered.cluster.boot(1);
+        tiered.copied(3).await;
+    });
+}
+
 #[test]
 fn no_config_deletes_or_rejects_the_records_of_the_metadata_topic() {
     run(61, |mut tiered| async move {

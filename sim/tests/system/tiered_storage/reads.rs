@@ -1,11 +1,12 @@
 //! Tests share groups, the prefetch, aborted transactions and offset lookups on remote segments.
 
-use super::fixture::{Tiered, run, run_with};
+use super::fixture::{FIRST_MS, Tiered, run, run_with};
 use crate::admin_requests;
 use crate::retention::{PARTITION, topic};
 use crate::share_added_partitions::{GROUP, fetch_request};
 use ::client::single;
 use ::runtime::Runtime;
+use ::runtime::store::ObjectKey;
 use model::Uuid;
 use model::time::Duration;
 use protocol::ErrorCode;
@@ -13,6 +14,7 @@ use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use records::batch::{BatchHeader, records, split};
 use sim_runtime::bucket::BucketParams;
+use std::path::Path;
 
 const SHARE_GROUPS: &[(&str, &str)] =
     &[("offsets.topic.num.partitions", "1"), ("share.coordinator.state.topic.num.partitions", "1")];
@@ -136,5 +138,84 @@ fn lookup_in_a_dead_store_ends_with_the_timeout_of_its_request() {
             (code, tiered.cluster.client.now().since(began).as_secs()),
             (ErrorCode::RequestTimedOut, 2)
         );
+    });
+}
+
+#[test]
+fn lookups_in_a_dead_store_delay_no_read_of_the_disk() {
+    run(74, |mut tiered| async move {
+        tiered.write(22).await;
+        tiered.offloaded().await;
+        // After a restart, no record is in a cache.
+        tiered.restart_without(|_, _| false).await;
+        tiered.bucket.set_params(BucketParams { delay_us: (1 << 40, 1 << 40), ..Default::default() });
+        let (cluster, leader) = (&tiered.cluster, tiered.cluster.leader().await.0);
+        let began = cluster.client.now();
+        // A broker has 64 permits for reads of the disk.
+        for _ in 0..70 {
+            let (mut connection, deadline) = (cluster.connect(leader).await, cluster.soon());
+            cluster.client.spawn_detached("lookup", async move {
+                drop(connection.call(5, &single::list_offsets(&topic(), PARTITION, 0), deadline).await);
+            });
+        }
+        assert!(!tiered.fetch(leader, 20).await.records.is_empty());
+        let took = cluster.client.now().since(began);
+        assert!(took < Duration::from_secs(5), "{took:?}");
+    });
+}
+
+#[test]
+fn read_committed_fetch_needs_no_index_after_its_transactions_have_ended() {
+    run(75, |mut tiered| async move {
+        for _ in 0..8 {
+            tiered.write_in_transaction(0).await;
+            tiered.end_transaction(false).await;
+            tiered.write(4).await;
+        }
+        tiered.offloaded().await;
+        tiered.bucket.set_object(&ObjectKey::new(&tiered.objects(".indexes")[4]).unwrap(), None);
+        let data = tiered.fetch(tiered.cluster.leader().await.0, 0).await;
+        assert_eq!(data.error_code, 0);
+        assert_eq!(Vec::from_iter(data.aborted_transactions.unwrap().iter().map(|it| it.first_offset)), [0]);
+    });
+}
+
+#[test]
+fn fetch_continues_after_offsets_that_compaction_has_removed_from_the_end_of_a_segment() {
+    let compacted = [
+        ("remote.storage.enable", "false"),
+        ("cleanup.policy", "compact"),
+        ("min.cleanable.dirty.ratio", "0.01"),
+    ];
+    run_with(76, &[], &compacted, |mut tiered| async move {
+        // Offset 4 is the last of the first segment, and offset 5 has its key.
+        for key in (0..5).chain(4..20) {
+            tiered.write_key(key).await;
+        }
+        tiered.cluster.seconds(60).await;
+        // Tidemark's cleaner keeps an empty batch there. Kafka's keeps none, and Kafka has no segment list.
+        for node in &tiered.cluster.nodes {
+            let path = Path::new("t-0/00000000000000000000.log");
+            let kept = split(node.disk().live().read(path).unwrap()).take(4).flat_map(Result::unwrap);
+            node.disk().overwrite(path, kept.collect());
+        }
+        tiered.restart_without(|_, path| path == "t-0/segment-list.deleted").await;
+        for config in [("cleanup.policy", "delete"), ("remote.storage.enable", "true")] {
+            assert_eq!(tiered.configure(&[config]).await, ErrorCode::None);
+        }
+        tiered.offloaded().await;
+        let data = tiered.fetch(tiered.cluster.leader().await.0, 4).await;
+        let mut all = split(data.records.into_bytes()).flat_map(|batch| records(&batch.unwrap()));
+        assert_eq!(all.next().map(|record| record.unwrap().offset.0), Some(5));
+    });
+}
+
+#[test]
+fn lookup_by_time_begins_at_a_log_start_offset_within_a_remote_segment() {
+    run(77, |mut tiered| async move {
+        tiered.write(21).await;
+        tiered.offloaded().await;
+        assert_eq!(tiered.cluster.delete(tiered.cluster.leader().await.0, 7).await, Ok(7));
+        assert_eq!(tiered.cluster.offset(FIRST_MS).await, 7);
     });
 }
