@@ -175,8 +175,5 @@ impl<'a> Tiers<'a> {
 }
 
 #[cfg(test)]
-#[path = "tiers_prop.rs"]
-mod properties;
-#[cfg(test)]
 #[path = "tiers_test.rs"]
 mod tests;

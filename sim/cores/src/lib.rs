@@ -19,6 +19,7 @@ mod registry;
 mod replica;
 mod share_partition;
 mod share_state;
+mod tiering;
 mod transactions;
 mod write_scheduler;
 
@@ -76,6 +77,7 @@ cores! {
     "log_cleaner": log_model::Model<log_model::Cleaner>, 2_500;
     "log_journal": log_model::Model<log_model::Journal>, 3_000;
     "write_scheduler": write_scheduler::Shard, 40_000;
+    "tiering": tiering::Cluster, 100_000;
 }
 
 /// The result of one seed.

@@ -188,6 +188,7 @@ const LAYERS: &[Layer] = &[
             "tidemark-registry",
             "tidemark-replica",
             "tidemark-scheduler",
+            "tidemark-tiering",
         ],
     ),
     Layer::adapter("tidemark-sim-runtime", &["tidemark-model", "tidemark-runtime"]),

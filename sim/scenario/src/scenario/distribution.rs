@@ -229,6 +229,12 @@ impl Distribution {
         self.brokers.configs.keys().map(String::as_str).filter(is_unknown)
     }
 
+    /// Whether the file has a `[tiering]` table.
+    #[doc(hidden)]
+    pub fn has_tiering(&self) -> bool {
+        self.tiering.is_some()
+    }
+
     /// Samples the scenario of a seed. It depends only on the distribution and the seed.
     ///
     /// Panics where [`Distribution::try_sample`] returns an error.

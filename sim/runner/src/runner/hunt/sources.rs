@@ -18,8 +18,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 const SWARM_SHARE: f64 = 36.0;
 const SHORT_RUNS_SHARE: f64 = 12.0;
 const VARIATIONS_SHARE: f64 = 7.0;
-/// The named scenarios divide it by their weights.
+/// The named scenarios without a bucket divide it by their weights.
 const NAMED_SHARE: f64 = 17.0;
+/// Those with a bucket divide it by their weights. Few of the swarm's runs read or delete remote segments.
+const TIERED_SHARE: f64 = 12.0;
 /// The machines of the log divide it equally.
 const LOG_CORES_SHARE: f64 = 12.0;
 /// The other cores divide it equally.
@@ -117,10 +119,13 @@ impl Sources {
                 sources.all.extend(cores.into_iter().map(|it| (Arc::new(Source::Core(it)) as _, share)));
             }
         }
-        let total: f64 = named.iter().map(|it| f64::from(it.hunt_weight.get())).sum();
-        for distribution in named {
-            let share = NAMED_SHARE * f64::from(distribution.hunt_weight.get()) / total;
-            sources.all.push((Arc::new(Source::from(distribution)), share));
+        let (tiered, others): (Vec<_>, _) = named.into_iter().partition(|it| it.has_tiering());
+        for (group, group_share) in [(tiered, TIERED_SHARE), (others, NAMED_SHARE)] {
+            let total: f64 = group.iter().map(|it| f64::from(it.hunt_weight.get())).sum();
+            for distribution in group {
+                let share = group_share * f64::from(distribution.hunt_weight.get()) / total;
+                sources.all.push((Arc::new(Source::from(distribution)), share));
+            }
         }
         Ok(sources)
     }

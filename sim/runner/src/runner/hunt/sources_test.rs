@@ -28,6 +28,11 @@ fn scenario_that_the_swarm_covers_runs_only_by_name() {
 }
 
 #[test]
+fn tiered_scenarios_have_a_share_of_their_own() {
+    assert_eq!(shares(&["--only", "slow_disk,tiered_logs_diverge"], 0), [TIERED_SHARE, NAMED_SHARE]);
+}
+
+#[test]
 fn short_runs_have_a_share_unless_the_options_rule_them_out() {
     assert_eq!(shares(&[], 0)[..2], [SWARM_SHARE, SHORT_RUNS_SHARE]);
     for options in [["--without", "short_run"], ["--with", "secured"]] {
