@@ -4,19 +4,21 @@ import re
 from pathlib import Path
 
 MANUAL = Path(__file__).resolve().parents[2] / "docs" / "operate"
+CODE_LINE = re.compile(r"^ {4,}(\S.*)", re.MULTILINE)
 
 
 class Section:
-    """The text from one heading to the next. Each line of a code block is a command, unless it begins with a log level."""
+    """The text from one heading to the next. A line of a code block is a command, its output, or a line of the log."""
 
     def __init__(self, title: str, text: str) -> None:
         assert not re.search(r"^ *(```|~~~)", text, re.MULTILINE), f'"{title}" has a fenced block, which the test cannot run'
         self.title = title
         self.text = " ".join(text.split())
-        blocks = re.findall(r"^ {4,}(\S.*)", text, re.MULTILINE)
+        blocks = CODE_LINE.findall(text)
         self.log_lines = [line for line in blocks if line.startswith(("ERROR ", "WARN "))]
         self.commands = [line for line in blocks if line not in self.log_lines]
-        self.commands += sorted(set(re.findall(r"`((?:tidemark |kafka-)[^`]+)`", self.text)))
+        prose = " ".join(CODE_LINE.sub("", text).split())
+        self.commands += sorted(set(re.findall(r"`((?:tidemark |kafka-)[^`]+)`", prose)))
         self.steps = [" ".join(step.split()) for step in re.findall(r"^\d+\. .*(?:\n {3}\S.*)*", text, re.MULTILINE)]
         self.unused = {*self.commands, *self.steps, *self.log_lines}
 
@@ -28,6 +30,10 @@ class Section:
 
     def command(self, part: str) -> str:
         return self._use(self.commands, part)
+
+    def output_pattern(self, part: str) -> str:
+        """A regular expression for a line that a command prints, with any numbers."""
+        return re.sub(r"\d+", r"\\d+", re.escape(self._use(self.commands, part)))
 
     def step(self, number: int, words: str) -> None:
         """Records that the test now follows this step, which must have these words."""

@@ -1,6 +1,6 @@
-"""Follows the procedures of docs/operate/recovery.md with the commands that the page prints. Needs Linux and root.
+"""Follows the procedures of docs/operate/recovery.md and backup.md with the commands that they print. Needs Linux and root.
 
-Each case has its own cluster. A run of all cases also fails if the page has a command or a numbered step that none has used.
+Each case has its own cluster. A run of all cases also fails if a page has a command or a numbered step that none has used.
 """
 
 import argparse
@@ -31,7 +31,7 @@ from numbered_records import (
 from segment_files import segments
 from wire import TIMEOUT_SECONDS, TOPIC, Connection
 
-PAGE = read_page("recovery.md")
+PAGE = read_page("recovery.md") | read_page("backup.md")
 REPAIR_PAGE = read_page("repair.md")
 LOG, METADATA_LOG = f"{TOPIC}-0", "__cluster_metadata-0"
 # They fill three closed segments and most of the active one.
@@ -70,6 +70,13 @@ def wait_for_status(cluster: IdleCluster, section: Section, code: int, text: str
         return output
 
     return eventually(check)
+
+
+def expect_corruption_status(cluster: IdleCluster, part: str) -> None:
+    """Waits until `status` prints the whole line of "Corrupt logs" that has this part."""
+    section = PAGE["Corrupt logs"]
+    output, pattern = wait_for_status(cluster, section, 1, part), section.output_pattern(part).replace("orders", TOPIC)
+    assert re.search(f"^ *{pattern}$", output, re.MULTILINE), f"`status` does not print {pattern}:\n{output}"
 
 
 def elect_if_offline(cluster: IdleCluster) -> None:
@@ -212,6 +219,8 @@ def corrupt_last_leader(cluster: IdleCluster, on_follower: int) -> list[Member]:
     PAGE["Choose a copy"].step(1, "Start all brokers")
     cluster.start(leader, follower)
     cluster.expect_no_leader()
+    expect_corruption_status(cluster, "not open on")
+    expect_corruption_status(cluster, "A log that stays closed")
     assert contents(leader, "*.log") == before, "the broker has changed the corrupt log"
     return [leader, follower]
 
@@ -293,7 +302,7 @@ def corruption_on_all_replicas(cluster: IdleCluster) -> None:
         corrupt(broker, IN_CLOSED_SEGMENT)
     cluster.start(*cluster.brokers)
     eventually(lambda: assert_read_fails(cluster.leader(), IN_CLOSED_SEGMENT))
-    wait_for_status(cluster, PAGE["Corrupt logs"], 1, "no running replica has a usable copy")
+    expect_corruption_status(cluster, "no running replica has a usable copy")
     node, *others = cluster.brokers
     salvage(cluster, node)
     cluster.start(*others)
@@ -317,6 +326,7 @@ def lose_segment_of_only_replica(cluster: IdleCluster) -> range:
     cluster.start(node)
     printed = REPAIR_PAGE["Automatic repair"].log_pattern("a segment is corrupt")
     expect_logged(node, printed.replace("orders", TOPIC).replace("4711", str(lost.start)))
+    expect_corruption_status(cluster, "it is the only replica")
 
     section = REPAIR_PAGE["A repair that waits"]
     subject = section.command("is corrupt on broker").partition(":")[0].replace("orders", TOPIC)

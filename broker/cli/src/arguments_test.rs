@@ -41,6 +41,7 @@ fn documented_commands_parse() {
         read("docs/operate/settings-files.md"),
         read("docs/operate/troubleshooting.md"),
         read("docs/operate/upgrade.md"),
+        read("docs/operate/upgrade-from-0.1.md"),
     ];
     let text = pages.join("\n");
     let documented = [commands(EXAMPLES), commands(&text)].concat();
