@@ -19,6 +19,9 @@ TRANSACTION_SIZE = 24
 NUMBERS, TRANSACTIONS, AVRO = "soak-numbers", "soak-transactions", "soak-avro"
 COPIES, COUNTS, COMPACTED = "soak-copies", "soak-counts", "soak-compacted"
 WITH_RETENTION = (NUMBERS, TRANSACTIONS, AVRO, COPIES, COUNTS)
+TIERED = (NUMBERS, TRANSACTIONS, AVRO)
+# The only topic with two replicas, so the balancer can move it between the three nodes.
+BALANCED = AVRO
 # The clients have no ACL for this topic.
 FORBIDDEN = "forbidden"
 TOMBSTONE = -1

@@ -1,6 +1,7 @@
 """The rules on processes, progress and resources. Each one yields its violations."""
 
 from collections.abc import Iterator
+from itertools import pairwise
 from statistics import median
 from typing import NamedTuple
 
@@ -33,7 +34,16 @@ ACTIVITIES = [
     ("invalid", "rejected"),
     (FORBIDDEN, "rejected"),
     ("driver", "killed"),
+    *((f"node-{node}", "moved") for node in NODES),
+    ("balancer", "moved"),
 ]
+# Each counter, and the nodes on which it must increase.
+TIERING_COUNTERS = {
+    "tidemark_remote_copied_segments_total": NODES,
+    "tidemark_remote_fetched_bytes_total": NODES,
+    # After a restart, a node delays retention in case its clock has jumped, perhaps until its next kill.
+    "tidemark_remote_deleted_segments_total": (NEVER_KILLED,),
+}
 ROLES = ("partition-leader", "group-coordinator", "transaction-coordinator", "share-coordinator")
 # The errors that a kill explains. Java's share consumer reports a disconnect as UnknownServerException.
 EXPECTED_ERRORS = {
@@ -58,6 +68,8 @@ RESOURCES = (
     Resource("threads", "threads", 1, 3),
     Resource("disk", "disk use, MiB", MIB, 2),
 )
+# Only reported, and only for the node that is never killed.
+HEAP = Resource("heap", "allocated heap, MiB", MIB, 0)
 GROWTH = 0.05
 # Except for disk use, the samples of a killed node also depend on the time since its restart.
 GROWTH_WITH_KILLS = 0.25
@@ -113,6 +125,17 @@ def not_deleted(history: History) -> Iterator[str]:
         advanced = {event.partition for event in history.of(f"late:{topic}", "log-start") if event.offset > 0}
         for partition in set(range(PARTITIONS)) - advanced:
             yield f"retention deleted nothing from {topic}-{partition}"
+
+
+def not_tiered(history: History) -> Iterator[str]:
+    """The nodes still copy, serve and delete remote segments in the second half of the run."""
+    middle = sum(period(history)) / 2
+    for counter, nodes in TIERING_COUNTERS.items():
+        for node in nodes:
+            samples = pairwise(history.of(f"node-{node}", counter))
+            # A restart resets a counter, so any other value above 0 shows progress.
+            if not any(new.time > middle and new.number not in (0, old.number) for old, new in samples):
+                yield f"node {node}: {counter} did not increase in the second half of the run"
 
 
 def idle_node(history: History) -> Iterator[str]:

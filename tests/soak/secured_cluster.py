@@ -1,35 +1,36 @@
-"""Runs `tidemark local --secure`, creates the clients' user and topics, and samples the nodes."""
+"""Runs three secured nodes with two log directories each, and creates the clients' user and topics."""
 
 import json
-import os
 import secrets
+import ssl
 import subprocess
 import time
-from collections import Counter
-from collections.abc import Iterator
-from contextlib import suppress
+from base64 import b64encode
+from collections.abc import Callable
+from contextlib import closing
+from http.client import HTTPSConnection
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
-from confluent_kafka.admin import AdminClient
+from confluent_kafka.admin import AdminClient, TopicMetadata
 from events import (
     AVRO,
+    BALANCED,
     COMPACTED,
     FORBIDDEN,
     NODES,
-    NUMBERS,
     PARTITIONS,
+    TIERED,
     WITH_RETENTION,
-    Event,
     Plan,
 )
 from record_rules import SHARE
-from run_rules import MIB, ROLES
+from run_rules import MIB
 
+T = TypeVar("T")
 USER = "soak"
 TIMEOUT_S = 120
-# A node has one of ROLES if it leads a partition of that role's topic that has records.
-ROLE_TOPICS = (NUMBERS, "__consumer_offsets", "__transaction_state", "__share_group_state")
+FIRST_PORT = 9092
 
 
 def settings(plan: Plan) -> dict[str, int]:
@@ -60,6 +61,15 @@ def settings(plan: Plan) -> dict[str, int]:
         "tidemark.journal.bytes": 16 * MIB,
         "tidemark.tail.cache.bytes": 2 * MIB,
         "tidemark.disk.reserve.bytes": 8 * MIB,
+        "rlmm.config.remote.log.metadata.topic.num.partitions": len(NODES),
+        "remote.log.manager.task.interval.ms": 5000,
+        "tidemark.remote.cache.bytes": 16 * MIB,
+        "tidemark.balancer.interval.ms": 5000,
+        "tidemark.balancer.join.delay.ms": 5000,
+        # BALANCED has only a small part of a node's replicas.
+        "tidemark.balancer.tolerance.percent": 2,
+        # Other files on the host's disk must not stop the balancer.
+        "tidemark.balancer.disk.limit.percent": 100,
     }
 
 
@@ -67,36 +77,59 @@ def read_properties(path: Path) -> dict[str, Any]:
     return dict(line.split("=", 1) for line in path.read_text().splitlines() if not line.startswith("#"))
 
 
-def disk_use(data: Path) -> Counter[str]:
-    """The allocated bytes of each topic and each other directory of a running node."""
-    sizes: Counter[str] = Counter()
-    for parent, _, names in os.walk(data):
-        for name in names:
-            with suppress(FileNotFoundError):
-                sizes[os.path.basename(parent).rsplit("-", 1)[0]] += (
-                    os.stat(f"{parent}/{name}").st_blocks * 512
-                )
-    return sizes
+def write_properties(path: Path, properties: dict[str, Any]) -> None:
+    path.write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
+
+
+def retry(call: Callable[[], T]) -> T:
+    """Repeats a call until it succeeds. After the timeout, it raises the last error."""
+    deadline = time.monotonic() + TIMEOUT_S
+    while True:
+        try:
+            return call()
+        except (OSError, RuntimeError):
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(0.5)
 
 
 class Cluster:
     """Three nodes on the default ports, so it needs its own network namespace."""
 
     def __init__(self, binary: Path, directory: Path, plan: Plan) -> None:
-        self.binary, self.directory, self.data = binary, directory, directory / "cluster"
+        self.binary, self.directory, self.data, self.plan = binary, directory, directory / "cluster", plan
         self.security = self.data / "security"
-        command = [str(binary), "local", "--secure", f"--data={self.data}"]
-        command += [f"--set={key}={value}" for key, value in settings(plan).items()]
-        with (directory / "nodes.log").open("w") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=log, env={"TIDEMARK_LOG": "info"})
-        self.pids: dict[int, int] = {}
-        deadline = time.monotonic() + TIMEOUT_S
-        while len(self.pids) < len(NODES):
-            if self.process.poll() is not None or time.monotonic() > deadline:
-                raise RuntimeError(f"the cluster did not start; see {log.name}")
-            time.sleep(1)
-            with suppress(RuntimeError):
-                self.pids = self.running()
+        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.format()
+        self.start(*NODES)
+
+    def log_dirs(self, node: int) -> list[Path]:
+        return [self.data / f"node-{node}", self.data / f"second-{node}"]
+
+    def config(self, node: int) -> Path:
+        return self.data / f"node-{node}.properties"
+
+    def format(self) -> None:
+        """Creates the cluster with `tidemark local --secure`, and adds a log directory to each node."""
+        store = self.directory / "store"
+        store.mkdir()
+        common = {**settings(self.plan), "tidemark.remote.storage.url": f"file://{store}"}
+        overrides = [f"--set={key}={value}" for key, value in common.items()]
+        local = self.spawn("local", "local", "--secure", f"--data={self.data}", *overrides)
+        for node, pid in retry(self.local_pids).items():
+            arguments = Path(f"/proc/{pid}/cmdline").read_text().split("\0")
+            properties = dict(argument.split("=", 1) for argument in arguments[1:] if "=" in argument)
+            properties["log.dirs"] = ",".join(map(str, self.log_dirs(node)))
+            write_properties(self.config(node), properties)
+        local.terminate()
+        local.wait(TIMEOUT_S)
+        for node in NODES:
+            self.run("format", "--ignore-formatted", f"--config={self.config(node)}")
+
+    def spawn(self, log_name: str, *arguments: str) -> subprocess.Popen[bytes]:
+        with (self.directory / f"{log_name}.log").open("a") as log:
+            environment = {"TIDEMARK_LOG": "info"}
+            return subprocess.Popen([self.binary, *arguments], stdout=log, stderr=log, env=environment)
 
     def run(self, *arguments: str, stdin: str = "") -> str:
         """Runs a command of `tidemark` as the super user."""
@@ -113,24 +146,33 @@ class Cluster:
             raise RuntimeError(f"tidemark {' '.join(arguments)}: {done.stderr}")
         return done.stdout
 
-    def running(self) -> dict[int, int]:
+    def local_pids(self) -> dict[int, int]:
         nodes = json.loads(self.run("local", "status", "--output=json", f"--data={self.data}"))
-        return {node["node"]: node["pid"] for node in nodes if node["state"] == "running"}
+        pids = {node["node"]: node["pid"] for node in nodes if node["state"] == "running"}
+        if len(pids) < len(NODES) or not (self.security / "admin.kcat.conf").exists():
+            raise RuntimeError("the cluster did not start; see local.log")
+        return pids
 
     def prepare(self) -> None:
         """Creates the topics, and a user with ACLs for the prefix `soak-`. Writes that user's properties."""
         password = secrets.token_hex(16)
         self.run("users", "create", USER, "--password-stdin", stdin=password)
+        # The local segments are deleted before the late readers fetch their records.
+        tiering = f"remote.storage.enable=true local.retention.ms={int(self.plan.retention * 1000 / 20)}"
         for command in (
             f"acls add {USER} --prefixed --producer --topic soak- --transactional-id soak-",
             f"acls add {USER} --prefixed --consumer --topic soak- --group soak-",
             f"acls add {USER} --prefixed --operation delete --operation describe-configs --topic soak-streams-",
-            f"topics create {FORBIDDEN} {' '.join(topic for topic in WITH_RETENTION if topic != AVRO)}",
-            f"topics create {AVRO} --set tidemark.value.schema.validation=payload",
+            f"topics create {FORBIDDEN} {' '.join(topic for topic in WITH_RETENTION if topic != BALANCED)}",
+            f"topics create {BALANCED} --replication-factor 2 --set min.insync.replicas=1",
+            f"configs set --topic {AVRO} tidemark.value.schema.validation=payload",
             f"topics create {COMPACTED} --set cleanup.policy=compact --set min.cleanable.dirty.ratio=0.1",
             f"configs set --group {SHARE} share.auto.offset.reset=earliest",
+            *(f"configs set --topic {topic} {tiering}" for topic in TIERED),
         ):
             self.run(*command.split())
+        # This topic has no retention, so with the short log.roll.ms its segments would add up.
+        retry(lambda: self.run("configs", "set", "--topic=__remote_log_metadata", "segment.ms=604800000"))
         module = "org.apache.kafka.common.security.scram.ScramLoginModule"
         for suffix, login in (
             (
@@ -140,54 +182,51 @@ class Cluster:
             ("kcat.conf", {"sasl.username": USER, "sasl.password": password}),
         ):
             properties = read_properties(self.security / f"admin.{suffix}") | login
-            lines = [f"{key}={value}\n" for key, value in properties.items()]
-            (self.directory / f"client.{suffix}").write_text("".join(lines))
+            write_properties(self.directory / f"client.{suffix}", properties)
+
+    def exclude_from_balancing(self, topic: str) -> None:
+        """Waits until the topic exists, because the clients' first requests create the internal topics."""
+        retry(lambda: self.run("configs", "set", f"--topic={topic}", "tidemark.balancer.exclude=true"))
 
     def check_running(self) -> None:
-        if exited := self.pids.items() - self.running().items():
-            raise RuntimeError(f"node {min(exited)[0]} exited by itself")
+        for node, process in self.processes.items():
+            if process.poll() is not None:
+                raise RuntimeError(f"node {node} exited by itself; see node-{node}.log")
 
     def kill(self, node: int) -> None:
         self.check_running()
-        self.run("local", "kill", str(node), f"--data={self.data}")
-        del self.pids[node]
+        process = self.processes.pop(node)
+        process.kill()
+        process.wait()
 
-    def start(self, node: int) -> None:
-        self.run("local", "start", str(node), f"--data={self.data}")
-        self.pids[node] = self.running()[node]
+    def start(self, *nodes: int) -> None:
+        for node in nodes:
+            self.processes[node] = self.spawn(f"node-{node}", f"--config={self.config(node)}")
+        retry(lambda: [self.get(node, "/ready") for node in nodes])
 
     def stop(self) -> None:
         self.check_running()
-        self.process.terminate()
-        if code := self.process.wait(TIMEOUT_S):
-            raise RuntimeError(f"tidemark local exited with code {code}")
+        for process in self.processes.values():
+            process.terminate()
+        for node, process in self.processes.items():
+            if code := process.wait(TIMEOUT_S):
+                raise RuntimeError(f"node {node} exited with code {code}")
 
-    def resources(self) -> Iterator[Event]:
-        """One sample of each resource of each running node."""
+    def get(self, node: int, path: str) -> str:
+        """Sends an HTTP request as the super user."""
         self.check_running()
-        for node, pid in self.pids.items():
-            name = f"node-{node}"
-            status = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines())
-            kib = sum(int(status[field].split()[0]) for field in ("RssAnon", "VmSwap"))
-            yield Event(name, "memory", number=kib * 1024)
-            yield Event(name, "threads", number=int(status["Threads"]))
-            yield Event(name, "descriptors", number=len(os.listdir(f"/proc/{pid}/fd")))
-            sizes = disk_use(self.data / name)
-            yield Event(name, "disk", number=sizes.total(), detail=json.dumps(sizes, sort_keys=True))
+        admin = read_properties(self.security / "admin.kcat.conf")
+        login = b64encode(f"{admin['sasl.username']}:{admin['sasl.password']}".encode()).decode()
+        port, tls = FIRST_PORT + NODES.index(node), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        tls.load_verify_locations(admin["ssl.ca.location"])
+        with closing(HTTPSConnection("127.0.0.1", port, timeout=TIMEOUT_S, context=tls)) as connection:
+            connection.request("GET", path, headers={"Authorization": f"Basic {login}"})
+            response = connection.getresponse()
+            body = response.read().decode()
+        if response.status != 200:
+            raise RuntimeError(f"node {node} responded to {path} with {response.status}: {body}")
+        return body
 
-    def roles(self) -> Iterator[Event]:
-        """For how many partitions each node has each role."""
+    def topics(self) -> dict[str, TopicMetadata]:
         admin = AdminClient(read_properties(self.security / "admin.kcat.conf"))
-        topics = admin.list_topics(timeout=TIMEOUT_S).topics
-        for role, topic in zip(ROLES, ROLE_TOPICS, strict=True):
-            partitions = topics[topic].partitions.values() if topic in topics else []
-            leaders = [p.leader for p in partitions if self.has_records(p.leader, f"{topic}-{p.id}")]
-            for node in NODES:
-                yield Event(f"node-{node}", role, number=leaders.count(node))
-
-    def has_records(self, node: int, partition: str) -> bool:
-        for segment in self.data.glob(f"node-{node}/{partition}/*.log"):
-            with suppress(FileNotFoundError):
-                if segment.stat().st_size:
-                    return True
-        return False
+        return admin.list_topics(timeout=TIMEOUT_S).topics

@@ -1,4 +1,4 @@
-"""Runs all workloads on three secured nodes, and kills two of the nodes. See `cargo xtask chaos soak`.
+"""Runs all workloads on three secured nodes, with kills and moves. See `cargo xtask chaos soak`.
 
 The run has its own network and process namespaces, so all its processes end when the driver does.
 """
@@ -10,8 +10,10 @@ import subprocess
 import sys
 import time
 import traceback
+from collections.abc import Iterable
 from pathlib import Path
 
+import sampler
 import verdict
 from events import (
     NEVER_KILLED,
@@ -24,6 +26,7 @@ from events import (
     Recorder,
     read_events,
 )
+from moves import Moves
 from record_rules import lost
 from run_rules import unfinished
 from secured_cluster import Cluster
@@ -32,6 +35,9 @@ SOURCES = Path(__file__).resolve().parent
 UNSHARE = ["unshare", "--map-root-user", "--net", "--pid", "--kill-child", "--mount-proc"]
 JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx512m"]
 SAMPLE_INTERVAL_S = 5
+HEAP_INTERVAL_S = 20
+# The time from a restart to the reassignment that gives the balancer work.
+UNBALANCE_DELAY_S = 10
 CATCH_UP_TIMEOUT_S = 240
 # On a busy machine, retention first deletes a segment after about three minutes.
 MINUTES_MIN = 4
@@ -44,6 +50,12 @@ class Driver:
         self.directory, self.plan, self.cluster = directory, plan, cluster
         self.record = Recorder(directory / "driver.tsv")
         self.clients: dict[str, subprocess.Popen[bytes]] = {}
+        self.moves = Moves(cluster, self.record, plan.seed)
+        self.next_heap_sample = time.monotonic()
+
+    def record_all(self, events: Iterable[Event]) -> None:
+        for event in events:
+            self.record(event)
 
     def start_clients(self, jars: Path) -> None:
         classes = self.directory / "classes"
@@ -59,12 +71,21 @@ class Driver:
                     command, cwd=self.directory, stdin=subprocess.PIPE, stdout=log, stderr=log
                 )
 
+    def start_balancer(self) -> None:
+        """The node that is never killed must keep its roles, so the balancer may not move their leaders."""
+        for topic in sampler.ROLE_TOPICS:
+            self.cluster.exclude_from_balancing(topic)
+        self.cluster.run("configs", "set", "--broker-defaults", "tidemark.balancer.enable=true")
+
     def sample_for(self, seconds: float) -> None:
         end = time.monotonic() + seconds
         while (left := end - time.monotonic()) > 0:
             time.sleep(min(left, SAMPLE_INTERVAL_S))
-            for event in self.cluster.resources():
-                self.record(event)
+            self.record_all(sampler.resources(self.cluster))
+            if time.monotonic() >= self.next_heap_sample:
+                self.next_heap_sample = time.monotonic() + HEAP_INTERVAL_S
+                self.record_all(sampler.allocations(self.cluster))
+            self.moves.record_directory_moves()
             for name, client in self.clients.items():
                 if client.poll() is not None:
                     raise RuntimeError(f"the {name} clients exited; see {name}.log")
@@ -77,11 +98,17 @@ class Driver:
             up, down = rng.uniform(35, 65), rng.choice([0, 3, 12, 25])
             if time.monotonic() + up + down > end:
                 break
-            self.sample_for(up)
-            for event in self.cluster.roles():
-                self.record(event)
+            self.sample_for(UNBALANCE_DELAY_S)
+            self.moves.unbalance()
+            self.sample_for(up - UNBALANCE_DELAY_S)
+            self.moves.record_balancer_moves()
+            self.record_all(sampler.roles(self.cluster))
+            self.record_all(sampler.metrics(self.cluster))
             nodes = nodes or rng.sample([node for node in NODES if node != NEVER_KILLED], len(NODES) - 1)
             node = nodes.pop()
+            # The node to kill comes last, so that its moves may still be running.
+            for broker in (*(other for other in NODES if other != node), node):
+                self.moves.start_directory_moves(broker)
             self.cluster.kill(node)
             self.record(Event("driver", "killed", number=node))
             print(f"{end - time.monotonic():5.0f} s left: killed node {node} for {down} s", flush=True)
@@ -89,6 +116,7 @@ class Driver:
             self.cluster.start(node)
             self.record(Event("driver", "restarted", number=node))
         self.sample_for(end - time.monotonic())
+        self.record_all(sampler.metrics(self.cluster))
 
     def catch_up(self) -> None:
         """Stops the producers, and waits for the readers. After a timeout, the verdict lists the losses."""
@@ -141,6 +169,7 @@ def main() -> int:
     cluster.prepare()
     driver = Driver(directory, plan, cluster)
     driver.start_clients(arguments.jars.resolve())
+    driver.start_balancer()
     driver.run()
     return verdict.report(directory)
 

@@ -28,7 +28,7 @@ from events import (
     Recorder,
 )
 from record_rules import DIRECT, GROUPS, PRODUCERS, READERS, SHARE
-from run_rules import ACTIVITIES, PART_SECONDS, RESOURCES, ROLES
+from run_rules import ACTIVITIES, PART_SECONDS, RESOURCES, ROLES, TIERING_COUNTERS
 
 PLAN = Plan("tidemark 1.2.3 (abc)", 1, 3600)
 PARTS = 12
@@ -53,7 +53,10 @@ def correct_part(part: int) -> Iterator[Event]:
         yield from (Event(f"late:{topic}", "log-start", partition, part) for topic in WITH_RETENTION)
     yield from (Event(COMPACTED, "scanned"), Event("soak-copiers", "aborted"), Event("driver", "killed"))
     yield from (Event("registry", "registered"), Event("invalid", "rejected"), Event(FORBIDDEN, "rejected"))
+    yield Event("balancer", "moved")
     for node in NODES:
+        yield Event(f"node-{node}", "moved")
+        yield from (Event(f"node-{node}", counter, number=part) for counter in TIERING_COUNTERS)
         yield from (Event(f"node-{node}", role, number=1) for role in ROLES)
         # Growth in the first half is allowed.
         yield from (Event(f"node-{node}", r.kind, number=min(part, 5) * 20 * r.unit) for r in RESOURCES)
@@ -141,6 +144,26 @@ class VerdictTest(unittest.TestCase):
 
     def test_retention_deletes_nothing(self) -> None:
         self.expect(edited(f"late:{NUMBERS}", "log-start", offset=0), "not_deleted")
+
+    def test_node_moves_no_replica_between_its_directories(self) -> None:
+        for node in NODES:
+            self.expect(edited(f"node-{node}", "moved"), "stalled")
+
+    def test_balancer_moves_no_replica(self) -> None:
+        self.expect(edited("balancer", "moved"), "stalled")
+
+    def test_tiering_never_starts_or_stops_or_has_no_samples(self) -> None:
+        for counter in TIERING_COUNTERS:
+            self.expect(edited("node-1", counter, number=0), "not_tiered")
+            self.expect(edited("node-1", counter, range(5, 12), number=5), "not_tiered")
+            self.expect(edited("node-1", counter), "not_tiered")
+
+    def test_restarted_node_must_copy_and_serve_but_may_delay_deletions(self) -> None:
+        copied, fetched, deleted = TIERING_COUNTERS
+        for counter in (copied, fetched):
+            self.expect(edited("node-2", counter, range(6, 12), number=1))
+            self.expect(edited("node-2", counter, range(6, 12), number=0), "not_tiered")
+        self.expect(edited("node-2", deleted, number=0))
 
     def test_error_that_no_kill_explains(self) -> None:
         self.expect([*CORRECT, Event(SHARE, "error", key="NetworkException")])

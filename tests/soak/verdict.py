@@ -34,6 +34,7 @@ RULES: tuple[Callable[[History], Iterator[str]], ...] = (
     record_rules.wrong_last_value,
     record_rules.not_compacted,
     run_rules.not_deleted,
+    run_rules.not_tiered,
     run_rules.stalled,
     run_rules.idle_node,
     run_rules.growing,
@@ -63,6 +64,8 @@ def print_tables(plan: Plan, history: History, violation_count: int) -> None:
         "confirmed acceptances of the share group": len(history.of(record_rules.SHARE, "accepted")),
         "schema versions": len(history.of("registry", "registered")),
         "scans of the compacted topic": len(history.of(COMPACTED, "scanned")),
+        "moves between log directories": sum(len(history.of(f"node-{node}", "moved")) for node in NODES),
+        "replicas that the balancer moved back": len(history.of("balancer", "moved")),
         "violations": violation_count,
     }
     print(f"| {plan.version}, {(end - start) / 60:.0f} minutes, seed {plan.seed} | count |\n|---|---|")
@@ -73,6 +76,10 @@ def print_tables(plan: Plan, history: History, violation_count: int) -> None:
     for resource in run_rules.RESOURCES:
         cells = [", ".join(f"{n:.0f}" for n in run_rules.quarters(history, node, resource)) for node in NODES]
         print(f"| {resource.title} | {' | '.join(cells)} |")
+    if history.of(f"node-{NEVER_KILLED}", run_rules.HEAP.kind):
+        heap = ", ".join(f"{n:.1f}" for n in run_rules.quarters(history, NEVER_KILLED, run_rules.HEAP))
+        cells = [heap if node == NEVER_KILLED else "–" for node in NODES]
+        print(f"| {run_rules.HEAP.title} | {' | '.join(cells)} |")
     print()
 
 
@@ -84,6 +91,8 @@ def report(directory: Path) -> int:
     errors = Counter((event.workload, event.key) for event in history.everywhere("error"))
     for (workload, error), count in sorted(errors.items()):
         print(f"{workload} continued after {error}: {count}")
+    if rejected := history.of("driver", "move-rejected"):
+        print(f"rejected moves: {len(rejected)}, such as {rejected[0].detail}")
     if is_short(plan):
         print(f"NOT CHECKED: whether resources level off, which needs {LEVEL_OFF_MINUTES} minutes")
     for rule, messages in found.items():
