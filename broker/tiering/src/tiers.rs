@@ -6,7 +6,7 @@
 
 use crate::replay::RemoteSegments;
 use crate::segment::{RemoteSegment, epoch_ranges};
-use model::{EpochStart, Offset, Timestamp, Uuid};
+use model::{EpochStart, Offset, Uuid};
 
 /// The offsets and the epochs of a replica's log.
 #[derive(Clone, Copy, Debug)]
@@ -74,12 +74,6 @@ impl<'a> Tiers<'a> {
             next = found.map_or_else(|gap| gap.below, |piece| piece.below);
             Some(found)
         })
-    }
-
-    /// The pieces in which a search for a timestamp must look, in order, before it looks at the local log.
-    pub fn pieces_with(self, timestamp: Timestamp) -> impl Iterator<Item = Result<Piece<'a>, Gap>> {
-        self.pieces(self.local.start)
-            .filter(move |it| !it.is_ok_and(|it| it.segment.max_timestamp < timestamp))
     }
 
     /// The offset up to which the store has the local records. The leader copies from here, and each replica

@@ -145,18 +145,6 @@ fn new_leader_starts_after_deleted_segments_but_not_after_unknown_ones() {
     );
 }
 
-/// Redpanda's 18112.
-#[test]
-fn search_for_a_timestamp_begins_at_the_log_start() {
-    let all = [segment(1, 0..10, &[(0, 0)]), segment(2, 10..20, &[(0, 10)]), segment(3, 20..30, &[(0, 20)])];
-    let (logs, epochs) = (finished(&all), epochs(&[(0, 13)]));
-    let first = |timestamp| tiers(&logs, [13, 30, 40], &epochs).pieces_with(Timestamp(timestamp)).next();
-    assert_eq!(
-        [0, 21, 31].map(|it| first(it).map(|piece| piece.unwrap().from.0)),
-        [Some(13), Some(20), None]
-    );
-}
-
 #[test]
 fn lost_epochs_come_from_the_segments_that_lead_to_the_known_ones() {
     let (first, own) = (segment(1, 0..10, &[(0, 0), (1, 5)]), segment(2, 10..30, &[(1, 10), (4, 20)]));
