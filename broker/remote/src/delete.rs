@@ -28,8 +28,13 @@ impl<R: Runtime> RemoteStore<R> {
                 self.requests.delete(&key_of(layout, partition, segment, object)).await?;
             }
         }
-        self.cache.forget(segment.id);
+        self.evict(segment.id);
         Ok(())
+    }
+
+    /// Removes a deleted segment from the cache.
+    pub fn evict(&self, segment: Uuid) {
+        self.cache.forget(segment);
     }
 
     /// Lists the partition's objects that belong to none of the `known` segments. A late put leaves such an

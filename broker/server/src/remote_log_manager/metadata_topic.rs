@@ -178,6 +178,9 @@ impl<R: Runtime> Manager<R> {
                     }
                 };
                 let decoded = decoded.map_err(|_| leader.error(ErrorCode::CorruptMessage))?;
+                if let Some(store) = self.tier.store.get() {
+                    decoded.deleted().for_each(|segment| store.evict(segment));
+                }
                 if catalog.with(|catalog| catalog.replay(partition, &decoded, end)) {
                     self.tier.loaded.notify_waiters();
                     return Ok(());

@@ -6,7 +6,7 @@ use model::{Offset, PartitionIndex, PartitionKey, TopicId, Uuid};
 use records::batch::{BatchError, BatchHeader, Record, check_crc, records, split};
 use records::remote_log::RemoteLogRecord;
 use std::collections::{BTreeMap, BTreeSet};
-use tiering::{InvalidRecord, RemoteLogs, partitioning_key};
+use tiering::{InvalidRecord, RemoteLogs, SegmentState, partitioning_key};
 use tracing::{debug, warn};
 
 /// The topic that lists the remote segments of all partitions.
@@ -106,6 +106,15 @@ impl Decoded {
         self.records.iter().filter_map(|(_, record)| match record {
             Some(RemoteLogRecord::Segment(record)) => Some(record.remote_log_segment_id.id),
             _ => None,
+        })
+    }
+
+    /// The segments whose deletion these records finish.
+    pub fn deleted(&self) -> impl Iterator<Item = Uuid> {
+        self.records.iter().filter_map(|(_, record)| {
+            let Some(RemoteLogRecord::Update(record)) = record else { return None };
+            let is_deleted = record.remote_log_segment_state == SegmentState::DeleteFinished as i8;
+            is_deleted.then_some(record.remote_log_segment_id.id)
         })
     }
 }

@@ -57,6 +57,8 @@ fn record_is_replayed_once_and_a_new_topic_starts_empty() {
         assert!(catalog.replay(own, &Decoded::new(fetched).unwrap(), Offset(3)));
         assert_eq!(state(&catalog), (true, None));
     }
+    let deleted = batches.iter().map(|batch| Decoded::new(batch.clone()).unwrap().deleted().next());
+    assert_eq!(Vec::from_iter(deleted), [None, None, Some(segment.id)]);
     catalog.set_topic(TopicId(Uuid([3; 16])), 50);
     assert_eq!((state(&catalog), catalog.position(own)), ((false, None), None));
 }
