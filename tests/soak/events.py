@@ -38,7 +38,7 @@ class Plan:
     @property
     def retention(self) -> float:
         """How long topics keep records, in seconds. The other intervals are fractions of it."""
-        return min(max(self.seconds / 12, 120), 300)
+        return min(max(self.seconds / 6, 120), 300)
 
     def save(self, directory: Path) -> None:
         (directory / "plan.json").write_text(json.dumps(asdict(self)))
