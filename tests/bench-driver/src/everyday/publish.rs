@@ -6,6 +6,7 @@ use super::table;
 use crate::report::{self, Line};
 use crate::workloads::System;
 use crate::{Outcome, page};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 /// A generated part of the page.
@@ -21,6 +22,9 @@ const SECTIONS: [Section; 4] = [
     Section { name: "fast-volume", disk: "fast-volume", has: |row| row.load == Load::Sustained },
     Section { name: "local", disk: "local", has: |row| HEADLINES.iter().any(|it| it.0 == row.name) },
 ];
+
+/// The sections that the README's table quotes.
+const QUOTED: [&str; 2] = ["volume", "local"];
 
 /// The README's lines: a row, its description and one of its figures.
 const HEADLINES: [(&str, &str, &str); 6] = [
@@ -51,7 +55,7 @@ fn summary(results: &str) -> Result<String, String> {
     let mut lines = vec![Line::from(head.map(str::to_string))];
     for (row, title, figure) in HEADLINES {
         let mut line = vec![title, figure];
-        for disk in ["volume", "local"] {
+        for disk in QUOTED {
             let table = page::split(results, disk)?.1;
             line.extend(
                 [System::Tidemark, System::Kafka].map(|it| median(table, row, figure, it).unwrap_or("–")),
@@ -59,7 +63,18 @@ fn summary(results: &str) -> Result<String, String> {
         }
         lines.push(line.into_iter().map(str::to_string).collect());
     }
-    Ok(report::markdown(&lines))
+    let mut commits = BTreeSet::new();
+    for disk in QUOTED {
+        commits.extend(named_commits(page::split(results, disk)?.1));
+    }
+    let commits = Vec::from_iter(commits).join(" and ");
+    Ok(format!("{}\nMeasured at commit {commits}.\n", report::markdown(&lines)))
+}
+
+/// The commits in a section's setup line and notes, without that of a baseline.
+fn named_commits(section: &str) -> impl Iterator<Item = &str> {
+    let rests = ["; commit ", "from commit "].into_iter().flat_map(|start| section.split(start).skip(1));
+    rests.filter_map(|rest| rest.split([';', '.', '\n']).next())
 }
 
 /// Finds a figure in a table that names each row only on its first line.

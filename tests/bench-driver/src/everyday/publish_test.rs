@@ -13,6 +13,13 @@ fn readme_quotes_the_results() {
 }
 
 #[test]
+fn commits_come_from_the_setup_and_the_notes() {
+    let section =
+        "Setup: a machine; commit a1; baseline commit b2; rounds: 3.\n\n- A row is from commit c3.\n";
+    assert_eq!(Vec::from_iter(named_commits(section)), ["a1", "c3"]);
+}
+
+#[test]
 fn only_a_complete_section_is_replaced() {
     let measured = |(name, _, _): &(&str, &str, &str)| {
         let mut record = record(name);
