@@ -125,7 +125,8 @@ impl<D: Disk> Log<D> {
     /// Opens the log in `dir`, and creates it if it is missing. On return the log and its directory entry are
     /// durable. Epochs without records may remain in the checkpoint until the next sync.
     ///
-    /// If the log directory has a journal, call [`Log::replay_journal`] next.
+    /// If the log directory has a journal, call [`Log::replay_journal`] next. That call succeeds even if a
+    /// corrupt journal has lost records, so check `unreached` in its result.
     pub async fn open(
         disk: D,
         dir: PathBuf,
