@@ -16,10 +16,12 @@ const TEST: &str = "fsync::tests::failed_writeback_fails_every_overlapping_and_l
 /// Set in the mount namespace, whose process has a temporary working directory.
 const IN_NAMESPACE: &str = "TIDEMARK_TEST_IN_NAMESPACE";
 /// The first 16 MiB of the image are allocated, and hold all metadata. The file `old` takes their data
-/// blocks. So only new data fails, and the file system stays writable.
+/// blocks. So only new data fails, and the file system stays writable. Without `noinit_itable`, ext4 zeroes
+/// its inode table after a random delay, which frees space in the pool.
 const MOUNT: &str = "mount -t tmpfs -o size=64m none . && cd \"$PWD\" && mkdir fs && truncate -s 120M image \
     && mkfs.ext4 -q -b 4096 -N 2048 -e continue -E nodiscard image && fallocate -l 16M image \
-    && mount -o loop image fs && fallocate -l 100M fs/old && fallocate -p -o 32M -l 68M fs/old && sync -f fs";
+    && mount -o loop,noinit_itable image fs && fallocate -l 100M fs/old \
+    && fallocate -p -o 32M -l 68M fs/old && sync -f fs";
 
 #[derive(Clone, Copy, Debug)]
 enum Call {
