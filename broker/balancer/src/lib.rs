@@ -26,6 +26,7 @@ mod running;
 mod settings;
 mod spread;
 mod state;
+mod topic_counts;
 
 pub use band::deviation;
 pub use cluster::{

@@ -46,6 +46,28 @@ fn each_topic_is_spread_although_the_balancer_plans_again_and_again() {
 }
 
 #[test]
+fn new_broker_gets_only_its_share_of_small_topics_beside_a_large_one() {
+    let offsets = (0..50).map(|at| partition("offsets", at, &[at % 3, (at + 1) % 3, (at + 2) % 3], 0));
+    let single = |name, count| (0..count).map(move |at| partition(name, at, &[at % 3], 0));
+    let brokers = (0..4).map(|id| broker(id, None, &[1 << 20])).collect();
+    let mut cluster = cluster(brokers, offsets.chain(single("three", 3)).chain(single("six", 6)).collect());
+    let planned = plan(&cluster, &all()).assignment;
+    let mut at_once = cluster.clone();
+    for (at, brokers) in planned {
+        at_once.partitions[at] = partition(&cluster.partitions[at].topic, 0, &brokers, 0);
+    }
+    run(&mut cluster, &all(), |_| {});
+    for cluster in [at_once, cluster] {
+        assert_within_a_tenth(&cluster.loads(), |load| load.replicas);
+        for (topic, share) in [("three", 1), ("six", 2)] {
+            let on_new =
+                cluster.partitions.iter().filter(|it| &*it.topic == topic && it.replica(3).is_some());
+            assert!(on_new.count() <= share, "{topic}");
+        }
+    }
+}
+
+#[test]
 fn small_deviation_starts_nothing_but_running_balancing_continues() {
     let sized = |at| partition("t", at, &[i32::from(at >= 107)], 100 * MIB);
     let cluster = cluster(

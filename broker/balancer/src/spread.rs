@@ -6,10 +6,13 @@
 //!
 //! The counts matter although the bytes are even: each replica costs memory and files, and a broker with few
 //! replicas cannot get its share of the leaders.
+//!
+//! Each pass first tries only the moves that leave their topic at least as even as before.
 
 use crate::band::{Band, Bands};
 use crate::layout::{Fit, Layout};
 use crate::plan::{Notice, Reason};
+use crate::topic_counts::TopicCounts;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
@@ -30,8 +33,9 @@ struct Spread<'a> {
     targets: &'a [i32],
     bytes: Bands,
     replicas: Band,
-    /// The number of replicas of each partition's topic.
-    topic_replicas: Vec<u64>,
+    topics: TopicCounts,
+    /// Whether a receiver must have fewer replicas of the topic than the source.
+    keeps_topics: bool,
 }
 
 /// If `targets` is not empty, replicas move only from other brokers to those.
@@ -43,8 +47,8 @@ pub(crate) fn spread(layout: &mut Layout<'_>, targets: &[i32]) {
     let replicas = Bands::of(loads().map(|it| it.1), percent, 0);
     let moves_bytes = goal.is_balancing || loads().any(|it| bytes.outer.distance(it.0) > 0);
     let moves_replicas = goal.is_balancing || loads().any(|it| replicas.outer.distance(it.1) > 0);
-    let topic_replicas = topic_replicas(layout);
-    let spread = Spread { targets, bytes, replicas: replicas.inner, topic_replicas };
+    let topics = TopicCounts::new(layout);
+    let mut spread = Spread { targets, bytes, replicas: replicas.inner, topics, keeps_topics: true };
     // A move that copies more than it gains is worth it only to reach the outer band.
     let passes = [
         moves_bytes.then_some(Pass::Bytes { band: bytes.inner, divisor: 1 }),
@@ -54,7 +58,11 @@ pub(crate) fn spread(layout: &mut Layout<'_>, targets: &[i32]) {
         moves_replicas.then_some(Pass::Replicas { below: replicas.inner.high }),
         moves_replicas.then_some(Pass::Replicas { below: u64::MAX }),
     ];
-    while passes.iter().flatten().any(|pass| spread.run(layout, *pass)) {}
+    let attempts = || passes.iter().flatten().flat_map(|pass| [(*pass, true), (*pass, false)]);
+    while attempts().any(|(pass, keeps_topics)| {
+        spread.keeps_topics = keeps_topics;
+        spread.run(layout, pass)
+    }) {}
     for &(stored, count, node) in &layout.by_bytes {
         let is_short = stored < bytes.outer.low || count < replicas.outer.low;
         if is_short && layout.nodes[node].best_disk(0, goal).is_some_and(|(fit, _)| fit != Fit::BelowLimit) {
@@ -64,18 +72,9 @@ pub(crate) fn spread(layout: &mut Layout<'_>, targets: &[i32]) {
     }
 }
 
-fn topic_replicas(layout: &Layout<'_>) -> Vec<u64> {
-    let mut counts = Vec::with_capacity(layout.slots.len());
-    for topic in layout.cluster.partitions.chunk_by(|a, b| a.topic == b.topic) {
-        let replicas: usize = layout.slots[counts.len()..][..topic.len()].iter().map(Vec::len).sum();
-        counts.resize(counts.len() + topic.len(), replicas as u64);
-    }
-    counts
-}
-
 impl Spread<'_> {
     /// Considers each replica at most once. Returns whether any has moved.
-    fn run(&self, layout: &mut Layout<'_>, pass: Pass) -> bool {
+    fn run(&mut self, layout: &mut Layout<'_>, pass: Pass) -> bool {
         let planned = layout.plan.moves.len();
         let load = |layout: &Layout<'_>, node: usize| match pass {
             Pass::Bytes { .. } => layout.nodes[node].load.bytes,
@@ -95,6 +94,7 @@ impl Spread<'_> {
                 let reason =
                     if matches!(pass, Pass::Replicas { .. }) { Reason::Replicas } else { Reason::Bytes };
                 layout.reassign(replica, to, reason);
+                self.topics.record_move(replica.0, source, to.0);
                 sources.push((load(layout, source), Reverse(source)));
             }
         }
@@ -130,7 +130,11 @@ impl Spread<'_> {
         let (position, bytes) = (layout.position(partition, source)?, layout.bytes[partition]);
         let from = layout.nodes[source].load.bytes;
         let gain = |band: Band, node: &usize| band.gain(from, layout.nodes[*node].load.bytes, bytes);
-        let allowed = |node: usize| Some((node, layout.optional_target(partition, position, node)?));
+        let limit = if self.keeps_topics { self.topics.on_node(partition, source) } else { u64::MAX };
+        let allowed = |node: usize| {
+            let node = Some(node).filter(|node| self.topics.on_node(partition, *node) < limit)?;
+            Some((node, layout.optional_target(partition, position, node)?))
+        };
         let receivers = self.receivers(layout, source, pass);
         let target = match pass {
             Pass::Bytes { band, divisor } => receivers
@@ -153,7 +157,7 @@ impl Spread<'_> {
             |a: &usize, b: &usize| layout.cluster.partitions[*a].topic == layout.cluster.partitions[*b].topic;
         for topic in held.chunk_by(same_topic) {
             for (rank, &partition) in topic.iter().enumerate().filter(|(_, it)| layout.is_movable(**it)) {
-                let share = ((2 * (topic.len() - rank) as u64 - 1) << 32) / self.topic_replicas[partition];
+                let share = ((2 * (topic.len() - rank) as u64 - 1) << 32) / self.topics.total(partition);
                 let bytes = layout.bytes[partition];
                 let class = match pass {
                     Pass::Replicas { .. } => (bytes / SMALL_BYTES).checked_ilog2(),
