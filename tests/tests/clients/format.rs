@@ -93,6 +93,20 @@ fn formatted_directory_is_not_formatted_again() {
 }
 
 #[test]
+fn further_disk_of_a_dynamic_voter_needs_no_option_for_the_voters() {
+    let dir = directory();
+    let dynamic = ["-t", "a-cluster", "--set", "controller.quorum.bootstrap.servers=127.0.0.1:9094"];
+    let (code, text) = format(dir.path(), &[&dynamic[..], &["--ignore-formatted"]].concat());
+    assert!(code == Some(2) && text.contains("give one of --standalone"), "{code:?}: {text}");
+    let (code, text) = format(dir.path(), &[&dynamic[..], &["--no-initial-controllers"]].concat());
+    assert_eq!(code, Some(0), "{text}");
+
+    let both = format!("log.dirs={0}/data,{0}/second", dir.path().display());
+    let (code, text) = format(dir.path(), &[&dynamic[..], &["--ignore-formatted", "--set", &both]].concat());
+    assert!(code == Some(0) && dir.path().join("second/meta.properties").is_file(), "{code:?}: {text}");
+}
+
+#[test]
 fn format_rejects_directory_with_existing_partitions() {
     let dir = directory();
     std::fs::create_dir_all(dir.path().join("data/orders-0")).expect("creating a partition directory");

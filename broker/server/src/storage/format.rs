@@ -119,7 +119,13 @@ pub(super) async fn format_metadata_dir<R: Runtime>(
     } else {
         initial
     };
-    let voters = initial_voters::voters(settings, initial, meta.directory).map_err(StartError::Settings)?;
+    let voters = match initial_voters::voters(settings, initial, meta.directory) {
+        // A formatted metadata directory keeps its voters, so a further disk needs no option for them.
+        Err(_) if initial.is_none() && formatting.ignore_formatted && identity(rt).await?.is_some() => {
+            Vec::new()
+        }
+        voters => voters.map_err(StartError::Settings)?,
+    };
     if (has_other_nodes(settings) || voters.len() > 1) && settings.cluster_id.is_none() {
         let why =
             "the cluster has several nodes, so a cluster ID is required: give the same one to all of them";
