@@ -46,6 +46,13 @@ fn consume(address: &str, topic: &str, arguments: &[&str]) -> String {
 }
 
 #[test]
+fn tls_on_a_plaintext_listener_gets_one_remedy() {
+    let broker = Broker::start(&[]);
+    let error = run_failing(&broker.address(), &["topics", "-X", "security.protocol=SSL"], "");
+    assert!(error.contains("(check security.protocol)") && !error.contains("--command-config"), "{error}");
+}
+
+#[test]
 fn topics_are_created_described_listed_and_deleted() {
     let broker = Broker::start(&[]);
     let address = &broker.address();

@@ -145,7 +145,7 @@ impl Target {
         with_progress(rt, waiting, connecting).await.map_err(|error| {
             Exit::Client(match error {
                 AdminError::Refused { words: Some(cause), .. } => cause,
-                AdminError::Unreachable(why) if why.contains("security.protocol") => {
+                AdminError::Unreachable(why) if why.contains("set security.protocol") => {
                     format!("{why} in a client properties file, and pass that with --command-config")
                 }
                 error => format!("{error}; no broker responded: {}", self.broker_source.remedy()),
