@@ -2,7 +2,7 @@
 
 use crate::client::Cluster;
 use crate::faults::heartbeat;
-use crate::simulator::{Simulator, assert_has, eventually};
+use crate::simulator::{Simulator, assert_has, eventually, program};
 use protocol::ErrorCode;
 use std::fs;
 use std::process::Command;
@@ -181,4 +181,17 @@ fn a_strict_run_must_connect_and_meet_its_fault() {
     cluster.order(serde_json::json!({"fault": "move-leader", "on": "produce", "topic": "misspelt"}));
     cluster.produce(-1, b"a").unwrap();
     assert_has(&simulator.finish(1), &["move-leader@produce:1 was not injected"]);
+}
+
+#[test]
+fn version_is_printed() {
+    let output = Simulator::start("--version", &[]).finish(0);
+    assert_eq!(output, format!("tidemark-sim {}\n", env!("CARGO_PKG_VERSION")));
+}
+
+#[test]
+fn closed_output_is_no_panic() {
+    let (_, closed) = std::io::pipe().unwrap();
+    let output = program().args(["print", "restart_loop", "--seed", "0"]).stdout(closed).output().unwrap();
+    assert_eq!((output.status.code(), output.stderr), (Some(141), Vec::new()));
 }

@@ -8,6 +8,11 @@ use tempfile::TempDir;
 
 pub const TIMEOUT: Duration = Duration::from_secs(120);
 
+pub fn program() -> Command {
+    // Not `CARGO_BIN_EXE_tidemark-sim`: the shell of CI's compiler wrapper drops a name with a hyphen.
+    Command::new(std::env::current_exe().unwrap().parent().unwrap().with_file_name("tidemark-sim"))
+}
+
 pub struct Simulator {
     pub child: Child,
     pub dir: TempDir,
@@ -18,9 +23,7 @@ pub struct Simulator {
 impl Simulator {
     /// `options` is split at spaces, and `more` is not.
     pub fn start(options: &str, more: &[&str]) -> Simulator {
-        // Not `CARGO_BIN_EXE_tidemark-sim`: the shell of CI's compiler wrapper drops a name with a hyphen.
-        let binary = std::env::current_exe().unwrap().parent().unwrap().with_file_name("tidemark-sim");
-        let (dir, mut command) = (tempfile::tempdir().unwrap(), Command::new(binary));
+        let (dir, mut command) = (tempfile::tempdir().unwrap(), program());
         command.args(options.split(' ')).args(more).current_dir(&dir).env("TMPDIR", dir.path());
         let mut child =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();

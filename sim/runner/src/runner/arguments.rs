@@ -9,6 +9,7 @@ use std::path::PathBuf;
 #[derive(Debug, Parser)]
 #[command(
     name = "tidemark-sim",
+    version,
     args_override_self = true,
     after_help = "In a checkout:\n\
                   `cargo xtask simulate coverage` lists the code that a hunt does not execute.\n\
