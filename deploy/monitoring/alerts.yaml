@@ -158,10 +158,10 @@ groups:
           summary: "{{ $labels.instance }} has committed records that their leader lacks. Its log names the partition."
           manual: docs/operate/alerts.md#tidemarkcommittedrecordssetaside
       - alert: TidemarkCorruptSegments
-        expr: increase(tidemark_scrub_corrupt_segments_total[1h]) > 0
+        expr: increase(tidemark_scrub_corrupt_segments_total[1h]) > 0 or increase(tidemark_segment_repair_bytes_total[1h]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has found corrupt segments. Its log says whether they are repaired."
+          summary: "{{ $labels.instance }} has found corrupt or missing segments. Its log says whether they are repaired."
           manual: docs/operate/alerts.md#tidemarkcorruptsegments
       - alert: TidemarkTieredStorageFails
         expr: tidemark_remote_store_failing > 0

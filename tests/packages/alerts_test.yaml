@@ -79,6 +79,7 @@ tests:
       - { series: 'tidemark_set_aside_waiting_replicas{job="bad",instance="waiting"}', values: 1x20 }
       - { series: 'tidemark_scrub_corrupt_segments_total{job="bad"}', values: 0x10 1x9 }
       - { series: 'tidemark_scrub_corrupt_segments_total{job="earlier"}', values: 3x20 }
+      - { series: 'tidemark_segment_repair_bytes_total{job="bad",instance="read"}', values: 0x10 900x9 }
     promql_expr_test:
       - expr: *firing
         eval_time: 20m
@@ -89,7 +90,7 @@ tests:
           - { labels: '{alertname="TidemarkBalancerBlocked",job="bad"}', value: 1 }
           - { labels: '{alertname="TidemarkReplicasNotOpen",job="bad"}', value: 1 }
           - { labels: '{alertname="TidemarkCommittedRecordsSetAside",job="bad"}', value: 2 }
-          - { labels: '{alertname="TidemarkCorruptSegments",job="bad"}', value: 1 }
+          - { labels: '{alertname="TidemarkCorruptSegments",job="bad"}', value: 2 }
 
   - name: over one fsync in a hundred is slow
     interval: 1m
