@@ -1,6 +1,6 @@
 //! Invariant I132: after the faults have healed, the brokers finish their work on both tiers.
 //!
-//! The harness describes the cluster until [`undone`] finds nothing, or until the time limit. The checker
+//! The harness describes the cluster until `undone` finds nothing, or until the time limit. The checker
 //! judges the last description.
 
 use super::Observed;
