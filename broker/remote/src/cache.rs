@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use sync::Locked;
 use tiering::IndexKind;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 /// The loads that send requests at a time. Their bytes come on top of the cache's limit.
 const RUNNING_MAX: usize = 24;
@@ -35,7 +35,8 @@ pub(crate) enum Part {
 /// A segment's ID, and one of its parts.
 pub(crate) type Key = (Uuid, Part);
 
-type Loading = watch::Receiver<Option<Result<Bytes, RemoteError>>>;
+/// A reader that waits for a load.
+type Reader = oneshot::Sender<Result<Bytes, RemoteError>>;
 
 #[derive(Clone)]
 pub(crate) struct Cache {
@@ -58,7 +59,8 @@ impl AsRef<[u8]> for Shared {
 
 #[derive(Default)]
 struct State {
-    loading: BTreeMap<Key, Loading>,
+    /// The readers of each load get its result in their order. Size limit: the reads in progress.
+    loading: BTreeMap<Key, Vec<Reader>>,
     /// Each with the time of its last use. At the limit, the least recently used ones are dropped.
     loaded: BTreeMap<Key, (u64, Bytes)>,
     by_use: BTreeMap<u64, Key>,
@@ -87,17 +89,16 @@ impl Cache {
     where
         F: Future<Output = Result<Bytes, RemoteError>> + Send + 'static,
     {
-        let mut loading = self.find_or_load(rt, key, LOADING_MAX, load).ok_or(RemoteError::Busy)?;
-        // The sender disappears only when the process shuts down.
-        let loaded = loading.wait_for(Option::is_some).await.map_err(|_| RemoteError::Busy)?;
-        loaded.clone().expect("waited for it")
+        let (reader, result) = oneshot::channel();
+        self.find_or_load(rt, key, LOADING_MAX, Some(reader), load);
+        result.await.unwrap_or(Err(RemoteError::Busy))
     }
 
     pub(crate) fn prefetch<F>(&self, rt: &impl Runtime, key: Key, load: impl FnOnce() -> F)
     where
         F: Future<Output = Result<Bytes, RemoteError>> + Send + 'static,
     {
-        self.find_or_load(rt, key, PREFETCH_BELOW, load);
+        self.find_or_load(rt, key, PREFETCH_BELOW, None, load);
     }
 
     /// Whether a part is there or on its way.
@@ -126,41 +127,49 @@ impl Cache {
         });
     }
 
+    /// Drops `reader` if the part needs a load and `loading_max` loads are in progress.
     fn find_or_load<F>(
         &self,
         rt: &impl Runtime,
         key: Key,
         loading_max: usize,
+        reader: Option<Reader>,
         load: impl FnOnce() -> F,
-    ) -> Option<Loading>
-    where
+    ) where
         F: Future<Output = Result<Bytes, RemoteError>> + Send + 'static,
     {
-        let (sender, receiver) = watch::channel(None);
-        let (found, is_new) = self.state.with(|state| {
+        let is_new = self.state.with(|state| {
             if let Some(bytes) = state.remove(key) {
                 state.insert(key, bytes.clone());
-                sender.send_replace(Some(Ok(bytes)));
-                return (Some(receiver), false);
+                respond(reader, &Ok(bytes));
+                return false;
             }
             let is_new = !state.loading.contains_key(&key) && state.loading.len() < loading_max;
-            state.loading.extend(is_new.then_some((key, receiver)));
-            (state.loading.get(&key).cloned(), is_new)
+            state.loading.extend(is_new.then(|| (key, Vec::new())));
+            if let Some(readers) = state.loading.get_mut(&key) {
+                readers.retain(|waiting| !waiting.is_closed());
+                readers.extend(reader);
+            }
+            is_new
         });
         if is_new {
             let (cache, load) = (self.clone(), load());
             rt.spawn_detached("remote-read", async move {
                 let _turn = cache.running.acquire().await;
                 let result = load.await;
-                cache.state.with(|state| {
-                    state.loading.remove(&key);
+                let readers = cache.state.with(|state| {
                     result.iter().for_each(|bytes| state.insert(key, bytes.clone()));
+                    state.loading.remove(&key)
                 });
-                sender.send_replace(Some(result));
+                respond(readers.into_iter().flatten(), &result);
             });
         }
-        found
     }
+}
+
+fn respond(readers: impl IntoIterator<Item = Reader>, result: &Result<Bytes, RemoteError>) {
+    // A reader may have timed out.
+    readers.into_iter().for_each(|reader| drop(reader.send(result.clone())));
 }
 
 impl State {
