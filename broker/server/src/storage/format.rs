@@ -126,18 +126,7 @@ pub(super) async fn format_metadata_dir<R: Runtime>(
         }
         voters => voters.map_err(StartError::Settings)?,
     };
-    if (has_other_nodes(settings) || voters.len() > 1) && settings.cluster_id.is_none() {
-        let why =
-            "the cluster has several nodes, so a cluster ID is required: give the same one to all of them";
-        return Err(StartError::Settings(why.to_owned()));
-    }
-    if let Some(ClusterId(id)) = &settings.cluster_id
-        && (id.is_empty() || id.chars().any(|c| c.is_whitespace() || c.is_control()))
-    {
-        return Err(StartError::Settings(format!(
-            "invalid cluster ID {id:?}: it must not be empty or contain whitespace or control characters"
-        )));
-    }
+    check_cluster_id(settings, voters.len())?;
     let mut directory = Directory::open(rt.disk().clone()).await.map_err(StartError::Directory)?;
     if let Some(meta) = directory.meta().cloned() {
         if !formatting.ignore_formatted {
@@ -173,6 +162,22 @@ pub(super) async fn format_metadata_dir<R: Runtime>(
     written.map_err(|error| StartError::Directory(error.into()))?;
     directory.format(meta.clone()).await.map_err(|error| StartError::Directory(error.into()))?;
     Ok(Formatted::Now(meta))
+}
+
+fn check_cluster_id(settings: &BrokerSettings, voters: usize) -> Result<(), StartError> {
+    if (has_other_nodes(settings) || voters > 1) && settings.cluster_id.is_none() {
+        let why =
+            "the cluster has several nodes, so a cluster ID is required: give the same one to all of them";
+        return Err(StartError::Settings(why.to_owned()));
+    }
+    if let Some(ClusterId(id)) = &settings.cluster_id
+        && (id.is_empty() || id.chars().any(|c| c.is_whitespace() || c.is_control()))
+    {
+        return Err(StartError::Settings(format!(
+            "invalid cluster ID {id:?}: it must not be empty or contain whitespace or control characters"
+        )));
+    }
+    Ok(())
 }
 
 fn check_users(users: &[ScramUser]) -> Result<(), String> {
