@@ -86,6 +86,31 @@ fn wiped_replica_copies_only_the_tail_and_knows_the_open_transaction() {
     });
 }
 
+/// The new replicas begin at the log start offset, and have no producer snapshot there.
+#[test]
+fn replicas_that_began_at_the_log_start_have_no_remote_prefix_after_a_power_loss() {
+    let settings = [
+        ("log.flush.offset.checkpoint.interval.ms", "3600000"),
+        ("log.flush.start.offset.checkpoint.interval.ms", "3600000"),
+    ];
+    fixture::run_with(2, &settings, &[("local.retention.bytes", "-1")], |mut tiered| async move {
+        tiered.reassign(&[1]).await;
+        tiered.write(11).await;
+        assert_eq!(tiered.cluster.delete(0, 10).await, Ok(10));
+        tiered.write_in_transaction(0).await;
+        tiered.end_transaction(true).await;
+        tiered.reassign(&[2, 3]).await;
+        assert_eq!([1, 2].map(|node| tiered.segments(node)), [[10], [10]]);
+
+        [1, 2].into_iter().for_each(|node| tiered.restart(node, false));
+        tiered.write(1).await;
+        assert_eq!(offset(&tiered, -2).await, 10);
+        for node in [1, 2] {
+            assert_eq!(tiered.read(node, 10).await, tiered.committed[10..]);
+        }
+    });
+}
+
 /// Redpanda 1686.
 #[test]
 fn dead_bucket_loses_nothing_and_delays_no_local_request() {

@@ -5,7 +5,8 @@
 //! ```
 //!
 //! Jobs that wait for the checkpoints together share one write. The shard reports no offset of the log
-//! meanwhile, because that would raise them again.
+//! meanwhile, because that would raise them again. After a reset to a higher offset, a second write raises
+//! the log start offset in the checkpoint.
 
 use super::follower::Decision;
 use crate::shard::operations::Progress;
@@ -83,19 +84,26 @@ impl Truncation {
                 // A recovery must also not treat those records as deleted.
                 points.recovery_point = points.recovery_point.min(at);
                 points.log_start = points.log_start.min(at);
-                steps.watch(checkpoints.record_truncation(points, at)).await?;
+                steps.watch(checkpoints.record_truncation(points.clone(), at)).await?;
                 steps.run(Length::Long, log.reset_to(at)).await??;
+                // A start takes the offsets between the checkpoint and the first segment for remote or lost
+                // ones. Raised before a reset that then fails, the checkpoint could delete later records.
+                if std::mem::replace(&mut points.log_start, at) < at {
+                    unless_full(steps.watch(checkpoints.record_truncation(points, at)).await)?;
+                }
                 if let Sequel::SkipTo(remote) = &self.sequel {
-                    match steps.run(Length::Long, log.skip_to(remote)).await? {
-                        // The log is empty, and its next fetch leads here again.
-                        Err(error) if error.kind == DiskErrorKind::NoSpace => {}
-                        skipped => skipped?,
-                    }
+                    // On a full disk the log stays empty, and its next fetch leads here again.
+                    unless_full(steps.run(Length::Long, log.skip_to(remote)).await?)?;
                 }
             }
         }
         Ok(())
     }
+}
+
+/// Ignores a lack of space, because the job must succeed once it has reset the log.
+fn unless_full(result: Result<(), DiskError>) -> Result<(), DiskError> {
+    result.or_else(|error| if error.kind == DiskErrorKind::NoSpace { Ok(()) } else { Err(error) })
 }
 
 impl<R: Runtime> Shard<R> {
