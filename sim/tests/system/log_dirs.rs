@@ -3,7 +3,7 @@
 
 use super::retention::{FETCH, Fixture, LATEST, METADATA, PARTITION, SMALL, topic};
 use super::*;
-use crate::disk::{DiskControl, Restriction};
+use crate::disk::{DiskControl, DiskOp, NextFailure, Restriction};
 use ::client::single::{self, FetchLimits};
 use ::runtime::{Disk, File, OpenMode, Runtime};
 use model::Offset;
@@ -163,6 +163,26 @@ fn move_survives_the_failure_of_either_directory_at_every_step() {
     }
     at_every_step(|fixture| fail(fixture, 1));
     at_every_step(|fixture| fail(fixture, 2));
+}
+
+/// A copy that the broker ignored would stay on a directory in use, and repeat its move at a later start.
+#[test]
+fn copy_that_a_start_cannot_open_fails_its_directory() {
+    run(1, |fixture| async move {
+        assert_eq!(fixture.move_to(2).await, ErrorCode::None);
+        while fixture.dirs_with("-future").is_empty() {
+            fixture.world.sleep(Duration::from_micros(100)).await;
+        }
+        fixture.nodes[NODE].kill();
+        fixture.disk(2).fail_next(NextFailure { op: DiskOp::Name, path_contains: "-future".to_owned() });
+        fixture.boot(NODE);
+        fixture.seconds(15).await;
+        assert_eq!(fixture.move_to(2).await, ErrorCode::KafkaStorageError);
+
+        fixture.nodes[NODE].kill();
+        fixture.boot(NODE);
+        fixture.assert_recovers(RECORDS).await;
+    });
 }
 
 #[test]

@@ -267,7 +267,9 @@ impl<R: Runtime> ReplicaDirs<R> {
             let all = listing.futures.iter().flat_map(|(name, dirs)| dirs.iter().map(move |dir| (name, dir)));
             for (name, future) in Vec::from_iter(all) {
                 let (dir, me) = (self.disk(index), self.settings.node_id);
-                let Ok(owner) = dir_rename::owner_of(&dir.disk, future).await else { continue };
+                let Some(owner) = self.checked(index, dir_rename::owner_of(&dir.disk, future).await) else {
+                    continue;
+                };
                 let is_own = |key: &PartitionKey| {
                     image.partition(*key).is_some_and(|partition| partition.is_replica(me))
                         && !matches!(owner, DirOwner::Topic(id) if id != key.topic)
