@@ -31,7 +31,7 @@ pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
 impl Run {
     async fn wait_for_moves(&self) {
         let deadline = self.now() + self.limit();
-        while let Err((rule, what)) = self.brokers.iter().try_for_each(check) {
+        while let Err((rule, what)) = self.check_moves().await {
             if self.now() > deadline {
                 return self.recorder.log_dirs(Observed::Compared(rule, Some(what)));
             }
@@ -41,6 +41,15 @@ impl Run {
             self.recorder.log_dirs(Observed::Compared(rule, None));
         }
         self.recorder.log_dirs(Observed::MovesEnded);
+    }
+
+    async fn check_moves(&self) -> Result<(), (Rule, String)> {
+        if self.scenario.has_administrator(AdminTask::MoveReplicas)
+            && let Some(what) = self.as_client("log-dir-admin", administrators::unfinished_move).await
+        {
+            return Err((NO_FUTURE, what));
+        }
+        self.brokers.iter().try_for_each(check)
     }
 }
 

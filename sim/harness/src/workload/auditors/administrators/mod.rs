@@ -21,7 +21,7 @@ mod topics;
 pub(crate) use balancing::configure_balancer;
 pub(crate) use cluster::unregister;
 pub(super) use groups::describe_group;
-pub(crate) use moves::remove_move_limits;
+pub(crate) use moves::{remove_move_limits, unfinished_move};
 pub(crate) use racks::check_racks;
 pub(crate) use targets::Targets;
 

@@ -82,6 +82,26 @@ pub(crate) async fn remove_move_limits(mut client: Client) -> Option<()> {
     Some(())
 }
 
+/// Describes a broker that lists a move or does not respond. A move that has not begun has no files yet.
+pub(crate) async fn unfinished_move(mut client: Client) -> Option<String> {
+    let context = client.context.clone();
+    for (broker, addr) in context.ids.iter().zip(context.brokers.iter()) {
+        let response = match Session::open_at(&mut client, *addr).await {
+            Some(mut session) => {
+                call(&client, &mut session, 0, &DescribeLogDirsRequest { topics: None }).await
+            }
+            None => None,
+        };
+        let Some(response) = response else {
+            return Some(format!("broker {broker} does not describe its log directories"));
+        };
+        if let Some((topic, index)) = replicas(&response.results, true).next() {
+            return Some(format!("broker {broker} still moves {topic}-{index}"));
+        }
+    }
+    None
+}
+
 async fn alter(
     client: &Client,
     session: &mut Session,
