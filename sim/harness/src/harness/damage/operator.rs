@@ -88,7 +88,7 @@ impl DamagePhase<'_> {
         }
         broker.stopped().await;
         broker.take_failure();
-        broker.run_before_start(LogCommand::Discard(metadata::DIR.trim_end_matches('/').into()));
+        broker.run_before_start(LogCommand::Discard(format!("{}0", metadata::DIR)));
         broker.start();
     }
 }
