@@ -46,9 +46,8 @@ pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
     }
     if phase == Phase::Damage && damage != Damage::None {
         let stream = run.world.stream("damage");
-        DamagePhase { run, stream, logs: Logs::new(), done: Vec::new(), last_copies: None, unreadable: None }
-            .play()
-            .await?;
+        let (logs, done, unread) = (Logs::new(), Vec::new(), Vec::new());
+        DamagePhase { run, stream, logs, done, last_copies: None, unreadable: None, unread }.play().await?;
     }
     Ok(())
 }
@@ -71,6 +70,9 @@ struct DamagePhase<'a> {
     last_copies: Option<LastCopies>,
     /// The ID of the broker that has last got a bad sector, the disk and the file.
     unreadable: Option<(i32, usize, PathBuf)>,
+    /// The broker and the path of each active segment with a flipped bit below the log start offset. No
+    /// fetch reads that bit, and the scrub skips the segment until it rolls.
+    unread: Vec<(i32, PathBuf)>,
 }
 
 impl DamagePhase<'_> {
@@ -223,10 +225,15 @@ impl DamagePhase<'_> {
 
     fn damage_one_of(&mut self, node: usize, targets: Vec<Target>) -> Option<Target> {
         let (broker, target) = (&self.run.brokers[node], files::choose(targets, &mut self.stream)?);
-        let what =
-            target.damage(&broker.disks[target.disk], self.run.scenario.settings.damage, &mut self.stream);
-        if self.run.scenario.settings.damage == Damage::BadSector {
+        let settings = self.run.scenario.settings;
+        let (what, at) = target.damage(&broker.disks[target.disk], settings.damage, &mut self.stream);
+        let start = self.logs.get(&target.dir).and_then(|log| log.start());
+        if settings.damage == Damage::BadSector {
             self.unreadable = Some((broker.id, target.disk, target.path.clone()));
+        } else if (settings.damage, settings.damaged_file) == (Damage::FlipBit, DamagedFile::ActiveSegment)
+            && start.is_some_and(|start| target.is_below(at, start))
+        {
+            self.unread.push((broker.id, target.path.clone()));
         }
         let state = if broker.node.is_up() { "running" } else { "stopped" };
         self.note(format!("{what} on the {state} b{}", broker.id));
@@ -312,7 +319,12 @@ impl DamagePhase<'_> {
                 name.ends_with(".snapshot") && self.logs.get(dir).is_some_and(|log| log.is_salvaged())
             }),
         };
-        let wrong = found.iter().find(|file| !is_skipped(&file.path));
+        let unread = active.iter().filter(|it| self.unread.contains(&(broker.id, it.path.clone())));
+        let unread = Vec::from_iter(unread.map(|it| it.dir.as_str()));
+        // The oracle stops at that bit, and then also rejects the log's other files and its checkpoints.
+        let is_unread = |text: &str| text.split(['/', ' ']).any(|word| unread.contains(&word));
+        let wrong =
+            found.iter().find(|it| !is_skipped(&it.path) && !is_unread(&it.path) && !is_unread(&it.why));
         wrong.map_or(Ok(()), |it| Err(format!("node {}: {}: {}", broker.id, it.path, it.why)))
     }
 

@@ -103,10 +103,15 @@ impl Target {
         kind == Some(DamagedFile::ClosedSegment)
     }
 
-    /// Damages the file, and returns a description.
-    pub(super) fn damage(&self, disk: &DiskControl, damage: Damage, stream: &mut Stream) -> String {
+    /// Damages the file, and returns a description and the position.
+    pub(super) fn damage(&self, disk: &DiskControl, damage: Damage, stream: &mut Stream) -> (String, usize) {
         let at = self.position(damage, stream);
-        self.damage_at(disk, damage, at, stream)
+        (self.damage_at(disk, damage, at, stream), at)
+    }
+
+    /// Whether this byte of a segment is in a batch below `offset`.
+    pub(super) fn is_below(&self, at: usize, offset: i64) -> bool {
+        self.batches().iter().any(|(offsets, bytes)| bytes.contains(&at) && offsets.end <= offset)
     }
 
     /// The offsets and the bytes of each batch of a segment.
