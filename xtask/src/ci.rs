@@ -52,7 +52,8 @@ const STAGES: &[Stage] = &[
     Stage::new("unit", Processes, |checks| programs::test(Part::Broker, checks)).needs(&["broker"]),
     Stage::new("parallel", Processes, programs::parallel_clients).needs(&["broker", "downloads"]),
     Stage::new("console", Processes, programs::test_console).needs(&["broker", "downloads"]),
-    Stage::new("system", Processes, |checks| programs::test(Part::Simulator, checks)).needs(&["build"]),
+    Stage::new("system", Processes, |checks| programs::test(Part::Simulator, checks))
+        .needs(&["build", "downloads"]),
     Stage::new("kill", Processes, programs::kill_loop).needs(&["build", "downloads"]),
     Stage::new("licences", Processes, |_| licences::run(&[])).only_with_all(),
     Stage::new("packages", Processes, programs::packages).needs(&["build"]).only_with_all(),
