@@ -1,5 +1,6 @@
 package tidemark;
 
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -12,6 +13,7 @@ import org.apache.kafka.common.test.api.ClusterConfig;
 import org.apache.kafka.common.test.api.TestKitDefaults;
 import org.apache.kafka.common.test.api.Type;
 import org.apache.kafka.server.common.MetadataVersion;
+import org.apache.kafka.test.TestUtils;
 
 /** Translates a test's {@link ClusterConfig} into nodes, their settings and the arguments that format them. */
 final class Layout {
@@ -23,6 +25,8 @@ final class Layout {
     final List<Node> nodes = new ArrayList<>();
 
     private final ClusterConfig config;
+    /** Null unless the test enables tiered storage. */
+    private Path store;
 
     Layout(ClusterConfig config, Type type) {
         this.config = config;
@@ -52,9 +56,6 @@ final class Layout {
         MetadataVersion version = config.metadataVersion();
         if (version.isLessThan(MetadataVersion.IBP_4_0_IV1)) {
             throw new NotApplicable("needs a `metadata.version` below 4.0-IV1");
-        }
-        if (brokers().anyMatch(node -> "true".equals(node.settings.get("remote.log.storage.system.enable")))) {
-            throw new NotApplicable("needs tiered storage");
         }
         for (Node node : nodes) {
             List<String> arguments =
@@ -96,7 +97,6 @@ final class Layout {
             "listener.security.protocol.map", List.of(
                 clientListener + ":" + config.brokerSecurityProtocol(),
                 controllerListener + ":" + config.controllerSecurityProtocol()),
-            "log.dirs", node.newLogDirectories(node.broker == null ? 1 : config.numDisksPerBroker()),
             // The directories are in memory.
             "tidemark.disk.reserve.bytes", 0,
             // Tests rely on this value of Kafka's framework, and on the next default of Kafka.
@@ -104,12 +104,27 @@ final class Layout {
             "group.initial.rebalance.delay.ms", 3000));
         node.configure(quorumSettings());
         node.configure(config.serverProperties());
+        // As in Kafka's framework, each node has its own directories even if the common settings name some.
+        int disks = node.broker == null ? 1 : config.numDisksPerBroker();
+        node.configure(Map.of("log.dirs", node.newLogDirectories(disks)));
         if (node.broker != null) {
             node.settings.remove("controller.quorum.auto.join.enable");
         }
         node.configure(config.perServerOverrideProperties().getOrDefault(node.id, Map.of()));
+        if ("true".equals(node.settings.get("remote.log.storage.system.enable"))) {
+            useDirectoryStore(node);
+        }
         assignPort(node, clientListener, node.broker);
         assignPort(node, controllerListener, node.controller);
+    }
+
+    /** Replaces the test's Java plugin for tiered storage with a directory that all nodes share. */
+    private void useDirectoryStore(Node node) {
+        if (store == null) {
+            store = TestUtils.tempDirectory().toPath();
+        }
+        node.settings.remove("remote.log.storage.manager.class.name");
+        node.configure(Map.of("tidemark.remote.storage.url", "file://" + store));
     }
 
     private Map<String, ?> quorumSettings() {
