@@ -4,7 +4,9 @@
 //! a snapshot of the segments and validates each header. It returns whole batches in order, or an error.
 //!
 //! No checksum covers a batch's base offset, and a corrupt one looks like a gap that compaction has left. So
-//! a batch after a gap is returned only if it also ends at or before the next batch.
+//! a batch after a gap is returned only if it also ends at or before the next batch. The same check applies
+//! to a first batch that ends beyond the bound: if its last offset were corrupt, every read would be empty,
+//! and no consumer would see its checksum.
 
 use crate::Log;
 use crate::batch_scanner::InvalidBatch;
@@ -279,7 +281,7 @@ impl<D: Disk> Slice<D> {
             return Ok(None);
         }
         let run = Run { len: first.total_len(), to: first.next_offset(), before_gap: None };
-        if first.base_offset > expected
+        if (first.base_offset > expected || run.to > self.below)
             && let Some(flaw) = self.overlap(&window, run, range).await?
         {
             return Err(corrupt(&window, flaw));
