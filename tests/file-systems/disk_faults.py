@@ -44,14 +44,21 @@ def forbid(node: Member, pattern: str) -> None:
 
 def recover_from_errors(cluster: Cluster, node: Member) -> None:
     """The file system can fail, or become unable to read a file, also some time later. The machine is then rebooted."""
+    reboots = 0
 
     def reboot_if_failed() -> None:
+        nonlocal reboots
         # The error shows only when the kernel evicts the block, which it may do at any time.
         is_unreadable = UNREADABLE in node.output_since(node.process_mark) and node.disk.has_unreadable_file()
         if is_unreadable or node.disk.has_failed():
             cluster.stop(node, "kill")
             cluster.note(f"node {node.id} is rebooted, because its file system has failed")
             node.reboot()
+            reboots += 1
+            if reboots > 1:
+                # A device error while a directory grows can corrupt it. ext4 then fails at each later attempt to extend it.
+                cluster.note(f"the file system of node {node.id} is repaired, because it has failed again")
+                node.disk.repair()
             cluster.start(node)
 
     reboot_if_failed()

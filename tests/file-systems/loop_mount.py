@@ -102,6 +102,14 @@ class LoopMount:
         run("umount", self.path)
         self.mount()
 
+    def repair(self) -> None:
+        """As `remount`, with a run of e2fsck in between if the file system is ext4 and has recorded an error."""
+        run("umount", self.path)
+        if self.kind == "ext4":
+            # The exit code 1 means that e2fsck has corrected the errors.
+            run("sh", "-c", 'e2fsck -y "$0" >&2 || [ $? = 1 ]', self.image)
+        self.mount()
+
     def replace(self) -> None:
         """Mounts an empty file system at the same path, as after the exchange of a disk."""
         size = self.image.stat().st_size
