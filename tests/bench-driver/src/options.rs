@@ -50,7 +50,7 @@ pub(super) struct Options {
     #[arg(value_name = "ROW", value_parser = names())]
     names: Vec<String>,
     /// Number of pairs for the comparison and every paired row, of rounds for everyday, and of runs for
-    /// every workload
+    /// every other row
     #[arg(long, visible_alias = "rounds", value_name = "N")]
     pub(super) pairs: Option<NonZeroUsize>,
     /// Run a tenth of the load and one pair, and write no page

@@ -29,7 +29,7 @@ const RECORD_BYTES: u64 = 1024;
 /// The times from the last acknowledgement to the kill.
 const KILL_DELAYS: [(&str, Duration); 2] =
     [("killed after 3 idle seconds", Duration::from_secs(3)), ("killed at once", Duration::ZERO)];
-/// The default number of restarts of each kind and size in `restart-growth`.
+/// The default number of restarts in each case.
 const RESTARTS: usize = 3;
 
 /// The size of a row.
@@ -60,9 +60,17 @@ struct Tables {
 }
 
 impl Tables {
-    fn figure(&mut self, case: &str, metric: &str, ours: Option<f64>, theirs: Option<f64>) {
-        let [ours, theirs] = [ours, theirs].map(|value| value.map_or("–".to_string(), report::number));
+    /// Adds the values of Tidemark's runs and of Kafka's, and returns their medians.
+    fn figure(&mut self, case: &str, metric: &str, values: [Vec<f64>; 2]) -> [Option<f64>; 2] {
+        let spreads = values.map(Spread::of_values);
+        let [ours, theirs] = spreads.map(|spread| spread.map_or("–".to_string(), report::spread));
         self.figures.push(vec![case.to_string(), metric.to_string(), ours, theirs]);
+        spreads.map(|spread| spread.map(|spread| spread.median))
+    }
+
+    /// As [`Tables::figure`], for a case that Kafka does not run.
+    fn own_figure(&mut self, case: &str, metric: &str, values: impl Iterator<Item = f64>) -> Option<f64> {
+        self.figure(case, metric, [values.collect(), Vec::new()])[0]
     }
 }
 
@@ -78,38 +86,48 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
         figures: line(&["case", "metric", System::Tidemark.label(), System::Kafka.label()]),
     };
     let mut measured = Measured::default();
+    let restarts = options.pairs.map_or(RESTARTS, NonZeroUsize::get);
     if selected[0] {
-        cold_restart(Size::of(options, 200, 10_000), programs, &mut tables, &mut measured)?;
+        cold_restart(Size::of(options, 200, 10_000), restarts, programs, &mut tables, &mut measured)?;
     }
     if selected[1] {
-        let restarts = options.pairs.map_or(RESTARTS, NonZeroUsize::get);
         restart_growth(Size::of(options, 100_000, 0).partitions, restarts, programs, &mut tables)?;
     }
     if selected[2] {
-        journal::measure(Size::of(options, 3000, 1000), programs, &mut tables)?;
+        journal::measure(Size::of(options, 3000, 1000), restarts, programs, &mut tables)?;
     }
-    let setup = programs.setup.of_group(&measured);
+    let setup = format!("{}; runs of each case: {restarts}", programs.setup.of_group(&measured));
     let group = Group { name: NAME, setup, tables: &[tables.verdicts, tables.figures] };
     group.write(options.publishes_recovery() && programs.kafka.is_some())
 }
 
-fn cold_restart(size: Size, programs: &Programs, tables: &mut Tables, measured: &mut Measured) -> Outcome {
+fn cold_restart(
+    size: Size,
+    pairs: usize,
+    programs: &Programs,
+    tables: &mut Tables,
+    measured: &mut Measured,
+) -> Outcome {
+    let systems = [Some(System::Tidemark), programs.kafka.as_ref().map(|_| System::Kafka)];
     for (label, delay) in KILL_DELAYS {
         let case = format!("{} MB in {} partitions, {label}", size.megabytes, size.partitions);
         println!("\n── {case} ──");
-        let run = |system| killed_with_data(system, size, delay, programs);
-        let ours = run(System::Tidemark)?;
-        let theirs = programs.kafka.as_ref().map(|_| run(System::Kafka)).transpose()?;
-        let both = |field| (ours.number(field), theirs.as_ref().and_then(|theirs| theirs.number(field)));
-        for (metric, field) in [("restart, s", "seconds"), ("read, % of the log", "read_percent")] {
-            tables.figure(&case, metric, both(field).0, both(field).1);
+        let mut runs: [Vec<Sample>; 2] = Default::default();
+        // The systems take turns to be first.
+        for at in (0..pairs).flat_map(|pair| [pair % 2, 1 - pair % 2]) {
+            let run = systems[at].map(|system| killed_with_data(system, size, delay, programs));
+            runs[at].extend(run.transpose()?);
         }
-        let ratio = both("seconds").0.zip(both("seconds").1).map(|(ours, theirs)| ours / theirs);
+        let both =
+            |field| runs.each_ref().map(|runs| runs.iter().filter_map(|run| run.number(field)).collect());
+        let [ours, theirs] = tables.figure(&case, "restart, s", both("seconds"));
+        let [read, _] = tables.figure(&case, "read, % of the log", both("read_percent"));
+        let ratio = ours.zip(theirs).map(|(ours, theirs)| ours / theirs);
         tables.verdicts.extend([
-            targets::line(&case, "% of the log that is read", Limit::Below(2.0), ours.number("read_percent")),
+            targets::line(&case, "% of the log that is read", Limit::Below(2.0), read),
             targets::line(&case, "restart time over Kafka's", Limit::AtMost(0.1), ratio),
         ]);
-        measured.kafka.extend(theirs);
+        measured.kafka.append(&mut runs[1]);
     }
     Ok(())
 }
@@ -146,13 +164,10 @@ fn restart_growth(partitions: u64, restarts: usize, programs: &Programs, tables:
                 }
                 runs.push(restart_cold(&mut node, programs)?);
             }
-            let median = |values| Spread::of_values(values).map(|spread| spread.median);
-            let time = median(runs.iter().map(|(seconds, _)| *seconds).collect());
-            let read = median(runs.iter().map(|(_, read)| *read as f64 / 1e3 / count as f64).collect());
             let case = format!("{count} partitions, {kind}");
-            tables.figure(&case, "restart, s", time, None);
-            tables.figure(&case, "read per partition, kB", read, None);
-            seconds.extend(time);
+            seconds.extend(tables.own_figure(&case, "restart, s", runs.iter().map(|(seconds, _)| *seconds)));
+            let read = runs.iter().map(|(_, read)| *read as f64 / 1e3 / count as f64);
+            tables.own_figure(&case, "read per partition, kB", read);
         }
     }
     for (kind, seconds) in kinds.into_iter().zip(seconds) {

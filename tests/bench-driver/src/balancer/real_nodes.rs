@@ -52,6 +52,8 @@ pub(super) fn three_to_six(programs: &Programs) -> Measurement<Vec<Figure>> {
     // The command fails if a record was not acknowledged.
     let has_failed = !load.wait(TIMEOUT)?.success();
     let printed = launcher::read_log(&output);
+    // The next run would append to the file.
+    std::fs::remove_file(&output)?;
     let during = p99(&serde_json::from_str(&printed[printed.find('{').ok_or_else(|| printed.clone())?..])?)?;
     let mut moved = 0.0;
     for node in &nodes.running[..nodes.controllers.len()] {

@@ -18,8 +18,32 @@ const VICTIM: usize = 2;
 const SMALL_BYTES: u64 = 100;
 const JOURNAL_ROUNDS: usize = 3;
 const COPIED_METRIC: &str = "tidemark_topic_replication_bytes_in_total";
+const PARTS: [(&str, FramePart); 2] = [("a record", FramePart::Record), ("an entry", FramePart::Entry)];
 
-pub(super) fn measure(size: Size, programs: &Programs, tables: &mut Tables) -> Outcome {
+struct Repair {
+    /// The time until all replicas are in sync.
+    seconds: f64,
+    copied_percent: f64,
+}
+
+pub(super) fn measure(size: Size, runs: usize, programs: &Programs, tables: &mut Tables) -> Outcome {
+    let runs: Vec<Vec<Repair>> = (0..runs).map(|_| run(size, programs)).collect::<Result<_, _>>()?;
+    for (at, (label, _)) in PARTS.into_iter().enumerate() {
+        let case =
+            format!("{} MB in {} partitions, a changed bit in {label}", size.megabytes, size.partitions);
+        let seconds = tables.own_figure(&case, "until in sync, s", runs.iter().map(|run| run[at].seconds));
+        let copied = runs.iter().map(|run| run[at].copied_percent);
+        let copied = tables.own_figure(&case, "copied, % of the data", copied);
+        tables.verdicts.extend([
+            targets::line(&case, "seconds until all replicas are in sync", Limit::AtMost(30.0), seconds),
+            targets::line(&case, "% of the data that is copied", Limit::Below(1.0), copied),
+        ]);
+    }
+    Ok(())
+}
+
+/// Starts a cluster, and measures one repair for each of [`PARTS`].
+fn run(size: Size, programs: &Programs) -> Result<Vec<Repair>, String> {
     println!("\n── a corrupt journal with {} partitions ──", size.partitions);
     let (implementation, mode) = System::Tidemark.launch();
     let mut cluster = Cluster::start_with(NODES, implementation, mode, programs, |node| {
@@ -42,7 +66,8 @@ pub(super) fn measure(size: Size, programs: &Programs, tables: &mut Tables) -> O
     };
     produce(&cluster, size.records() / topics, RECORD_BYTES)?;
     let dir = cluster.node(VICTIM).log_dir();
-    for (label, part) in [("a record", FramePart::Record), ("an entry", FramePart::Entry)] {
+    let mut repairs = Vec::new();
+    for (_, part) in PARTS {
         // After a clean restart the first append of each log fsyncs its segment, and later ones use the
         // journal.
         cluster.node(VICTIM).stop()?;
@@ -60,22 +85,10 @@ pub(super) fn measure(size: Size, programs: &Programs, tables: &mut Tables) -> O
         wait_until_quiet();
         let seconds = restart(&mut cluster, programs)?;
         let copied = scale::metric_sum(cluster.node(VICTIM).addr(), COPIED_METRIC)?;
-        let percent = 100.0 * copied / fsynced.values().sum::<u64>() as f64;
-        let case =
-            format!("{} MB in {} partitions, a changed bit in {label}", size.megabytes, size.partitions);
-        tables.figure(&case, "until in sync, s", Some(seconds), None);
-        tables.figure(&case, "copied, % of the data", Some(percent), None);
-        tables.verdicts.extend([
-            targets::line(
-                &case,
-                "seconds until all replicas are in sync",
-                Limit::AtMost(30.0),
-                Some(seconds),
-            ),
-            targets::line(&case, "% of the data that is copied", Limit::Below(1.0), Some(percent)),
-        ]);
+        let copied_percent = 100.0 * copied / fsynced.values().sum::<u64>() as f64;
+        repairs.push(Repair { seconds, copied_percent });
     }
-    Ok(())
+    Ok(repairs)
 }
 
 /// Starts the stopped node, and returns the seconds until all replicas are in sync.
