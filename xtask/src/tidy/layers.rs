@@ -117,6 +117,7 @@ const LAYERS: &[Layer] = &[
             "tidemark-http",
             "tidemark-inspection",
             "tidemark-log",
+            "tidemark-memory-disk",
             "tidemark-model",
             "tidemark-protocol",
             "tidemark-raft",

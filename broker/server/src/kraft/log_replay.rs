@@ -42,6 +42,8 @@ pub enum ReplayError {
     Batch(Offset, BatchError),
     /// The same, for a batch in this file.
     Corrupt(PathBuf, Offset, BatchError),
+    /// In the log with this directory, the batch after the first offset begins at the second.
+    Gap(PathBuf, Offset, Offset),
     /// A record has an unknown type or is malformed.
     Record(Offset, RecordError),
     /// A record is inconsistent with the earlier ones.
@@ -58,6 +60,12 @@ impl fmt::Display for ReplayError {
                 "metadata log: batch at {offset}: {error}. {} is corrupt: see section Corrupt logs of \
                  docs/operate/recovery.md in the manual",
                 path.display()
+            ),
+            ReplayError::Gap(dir, end, base) => write!(
+                f,
+                "metadata log: the records end at offset {end}, but the next batch begins at {base}. A segment \
+                 in {} is missing or corrupt: see section Corrupt logs of docs/operate/recovery.md in the manual",
+                dir.display()
             ),
             ReplayError::Record(offset, error) => write!(f, "metadata log: record {offset}: {error}"),
             ReplayError::Inconsistent(error) => write!(f, "metadata log: {error}"),
@@ -79,6 +87,7 @@ pub(super) async fn replay<D: Disk>(
                 Err(error) | Ok(Err(ReplayError::Batch(_, error))) => return Err(corrupt(log, next, error)),
                 Ok(decoded) => decoded?,
             };
+            check_follows(log, next, batch.base)?;
             next = batch.end;
             apply(batch).map_err(ReplayError::Inconsistent)?;
         }
@@ -93,6 +102,11 @@ async fn read<D: Disk>(log: &Log<D>, from: Offset, below: Offset) -> Result<Byte
         Ok(_) => Ok(bytes),
         Err(error) => Err(corrupt(log, from, error)),
     }
+}
+
+/// A read skips missing offsets, as a compacted log needs. The metadata log has no gaps.
+fn check_follows<D: Disk>(log: &Log<D>, end: Offset, base: Offset) -> Result<(), ReplayError> {
+    if base == end { Ok(()) } else { Err(ReplayError::Gap(log.dir().to_owned(), end, base)) }
 }
 
 fn corrupt<D: Disk>(log: &Log<D>, at: Offset, error: BatchError) -> ReplayError {
@@ -112,6 +126,7 @@ pub(super) async fn read_voters<D: Disk>(
             let invalid = |error| corrupt(log, next, error).to_string();
             let batch = batch.map_err(invalid)?;
             let header = BatchHeader::parse(&batch).map_err(invalid)?;
+            check_follows(log, next, header.base_offset).map_err(|error| error.to_string())?;
             if header.is_control() {
                 check_crc(&batch).map_err(invalid)?;
                 history.read(&batch).map_err(|error| format!("metadata log: batch at {next}: {error}"))?;
