@@ -59,6 +59,14 @@ pub fn next_moves(cluster: &Cluster, plan: &Plan, pace: Pace) -> Vec<Move> {
 impl<'a> Usage<'a> {
     fn new(cluster: &'a Cluster) -> Usage<'a> {
         let mut usage = Usage { cluster, copies: BTreeMap::new(), arriving: BTreeMap::new() };
+        for partition in &cluster.partitions {
+            // A replica that catches up grows without a move.
+            for replica in partition.replicas.iter().filter(|it| !it.is_in_sync && it.role != Role::Adding) {
+                let Some(log) = replica.log else { continue };
+                *usage.arriving.entry((replica.broker, Some(log.directory))).or_default() +=
+                    partition.bytes().saturating_sub(log.bytes);
+            }
+        }
         for partition in cluster.partitions.iter().filter(|partition| partition.is_moving()) {
             for replica in &partition.replicas {
                 let sender = match replica.future {

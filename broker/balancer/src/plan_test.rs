@@ -149,6 +149,20 @@ fn new_replica_that_also_changes_its_directory_needs_space_in_both() {
 }
 
 #[test]
+fn move_leaves_space_for_a_replica_that_catches_up() {
+    let partitions = Vec::from_iter((0..2).map(|index| partition("t", index, &[0], 200 * MIB)));
+    let mut cluster = cluster(vec![broker(0, None, &[1000]), broker(1, None, &[300, 300])], partitions);
+    let log = Some(StoredLog { directory: 0, bytes: 0 });
+    cluster.partitions[0].replicas.push(Replica { log, ..Replica::new(1, Role::Stays, false) });
+    let starts = [0, 1].map(|directory| {
+        let action = Action::Reassign { to: 1, directory };
+        let moves = vec![Move { partition: 1, reason: Reason::Bytes, from: 0, action }];
+        !next_moves(&cluster, &Plan { moves, ..Plan::default() }, PACE).is_empty()
+    });
+    assert_eq!(starts, [false, true]);
+}
+
+#[test]
 fn replica_that_shares_its_rack_moves_to_an_unused_rack() {
     let brokers =
         [0, 0, 1, 2].into_iter().zip(0..).map(|(rack, id)| broker(id, Some(rack), &[1000])).collect();

@@ -275,7 +275,17 @@ impl BalancedCluster {
             .controller
             .reassign_partitions(&ReassignPartitions { topics, allow_factor_change: true });
         if self.node.append(decision.required()?)?[0].1[0].1.is_ok() {
-            self.of_operator.insert(key);
+            // The balancer cannot tell its own move from the same one that an operator has started again.
+            let (image, running) = (self.node.image(), self.node.image().balancer_state().running);
+            let new = image.partition(key).required()?;
+            let is_repeated = running.iter().any(|it| {
+                it.partition == key && new.adding == [BrokerId(it.to)] && new.removing == [BrokerId(it.from)]
+            });
+            if is_repeated {
+                self.of_operator.remove(&key);
+            } else {
+                self.of_operator.insert(key);
+            }
             self.is_space_outdated = true;
         }
         Ok(())
