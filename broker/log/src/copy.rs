@@ -12,6 +12,7 @@
 //! The original is deleted afterwards, so a wrong read must not reach the copy. Each range is read twice, and
 //! each batch must match its checksum.
 
+use crate::checkpoint::non_retriable;
 use crate::journal::parse_token;
 use crate::names::{FileName, TRANSACTION_INDEX, first_offset};
 use crate::partition_metadata;
@@ -170,8 +171,9 @@ impl<D: Disk> LogCopy<D> {
         }
         let Some(file) = self.planned.front() else {
             self.sync_files().await?;
-            if std::mem::take(&mut self.has_new_names) {
+            if self.has_new_names {
                 self.target.0.sync_dir(&self.target.1).await.map_err(LogCopyError::Target)?;
+                self.has_new_names = false;
             }
             return Ok(None);
         };
@@ -260,10 +262,11 @@ impl<D: Disk> LogCopy<D> {
     async fn sync_files(&mut self) -> Result<(), LogCopyError> {
         let files = Vec::from_iter(std::mem::take(&mut self.unsynced).into_values());
         self.unsynced_bytes = 0;
-        match files.is_empty() {
-            true => Ok(()),
-            false => self.target.0.sync_many(files).await.map_err(LogCopyError::Target),
+        if files.is_empty() {
+            return Ok(());
         }
+        // A failed fsync has lost its data, so no further round may follow.
+        self.target.0.sync_many(files).await.map_err(|error| LogCopyError::Target(non_retriable(error)))
     }
 }
 

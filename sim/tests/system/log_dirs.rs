@@ -12,6 +12,9 @@ use protocol::ErrorCode;
 use protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
 };
+use protocol::messages::describe_quorum::{
+    DescribeQuorumRequest, RequestedPartitionData, RequestedTopicData,
+};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::offset_fetch::OffsetFetchRequest;
 use std::path::Path;
@@ -167,6 +170,22 @@ fn move_survives_the_failure_of_either_directory_at_every_step() {
 
 /// A copy that the broker ignored would stay on a directory in use, and repeat its move at a later start.
 #[test]
+fn copy_whose_fsync_has_failed_does_not_replace_the_original() {
+    // With some seeds, the error is that of a full disk.
+    for seed in 0..12 {
+        run(seed, |fixture| async move {
+            fixture
+                .disk(2)
+                .fail_next(NextFailure { op: DiskOp::Sync, path_contains: "-future/0".to_owned() });
+            assert_eq!(fixture.move_to(2).await, ErrorCode::None);
+            fixture.seconds(5).await;
+            assert_eq!(fixture.dirs_with("t-0"), [1]);
+            fixture.assert_records(RECORDS).await;
+        });
+    }
+}
+
+#[test]
 fn copy_that_a_start_cannot_open_fails_its_directory() {
     run(1, |fixture| async move {
         assert_eq!(fixture.move_to(2).await, ErrorCode::None);
@@ -216,6 +235,33 @@ fn failed_directory_has_no_open_log_and_takes_no_replica() {
         assert!(fixture.disk(1).open_files() < open);
         assert_eq!([fixture.move_to(1).await, fixture.move_to(2).await], [ErrorCode::KafkaStorageError; 2]);
         assert_eq!(fixture.dirs_with("t-0"), [1]);
+    });
+}
+
+#[test]
+fn fetches_for_an_offline_replica_do_not_flood_the_metadata_log() {
+    run(1, |fixture| async move {
+        fixture.complete_move(&[NODE as i32 + 1, 3]).await;
+        fixture.disk(1).restrict(Some(Restriction::Failed));
+        fixture.append(1, 1000).await;
+        fixture.seconds(15).await;
+        assert_eq!(fixture.leader().await, (2, 1));
+        let metadata_end = async || {
+            let partitions = vec![RequestedPartitionData { partition_index: 0 }];
+            let topics = vec![RequestedTopicData { topic_name: "__cluster_metadata".to_owned(), partitions }];
+            fixture.call(0, 2, &DescribeQuorumRequest { topics }).await.topics[0].partitions[0].high_watermark
+        };
+        // A follower with outdated metadata keeps fetching.
+        let limits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 << 20 };
+        let mut fetch = single::fetch(&topic(), PARTITION, Offset(fixture.offset(LATEST).await), limits);
+        (fetch.replica_id, fetch.topics[0].partitions[0].log_start_offset) = (NODE as i32 + 1, 0);
+        let (mut connection, before) = (fixture.connect(2).await, metadata_end().await);
+        let until = fixture.client.now() + Duration::from_secs(2);
+        while fixture.client.now() < until {
+            connection.call(FETCH, &fetch, fixture.soon()).await.unwrap();
+        }
+        let records = metadata_end().await - before;
+        assert!((10..100).contains(&records), "{records} metadata records");
     });
 }
 
@@ -306,6 +352,22 @@ fn coordinator_serves_again_after_its_log_has_moved_under_its_requests() {
         }
         assert!(failures > 0, "no request has met a switch");
         assert_eq!(connection.call(7, &fetch, fixture.soon()).await.unwrap().error_code, 0);
+    });
+}
+
+#[test]
+fn appended_request_times_out_if_its_log_moves_below_the_minimum_isr() {
+    run(1, |fixture| async move {
+        fixture.complete_move(&[NODE as i32 + 1, 3]).await;
+        fixture.configure(&[("min.insync.replicas", "2")]).await;
+        fixture.nodes[2].kill();
+        let began = fixture.client.now();
+        let (code, ()) = tokio::join!(biased; fixture.append(1, 60_000), async {
+            fixture.in_sync(1).await;
+            assert_eq!(fixture.move_to(2).await, ErrorCode::None);
+        });
+        assert_eq!(code, ErrorCode::RequestTimedOut);
+        assert!(fixture.client.now() < began + Duration::from_secs(20), "the switch ends the wait");
     });
 }
 

@@ -38,7 +38,7 @@ use tracing::debug;
 const VERSIONS: RangeInclusive<i16> = 3..=3;
 /// Timeout of an AlterPartition request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// Delay before a failed request is reported to the shards, which then retry.
+/// Delay before a failed request is reported to the shards, which then retry, and after a refusal.
 const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 /// Maximum number of partitions in one request.
 const REQUEST_PARTITIONS_MAX: usize = 10_000;
@@ -86,11 +86,17 @@ impl<R: Runtime> AlterPartitionManager<R> {
                 }
             };
             let mut results: BTreeMap<_, _> = results.into_iter().collect();
+            let is_refused = results.values().any(|result| *result == ProposalResult::Refused);
             for (partition, proposal) in pending {
                 let result = results.remove(&partition).unwrap_or(ProposalResult::Unheard);
                 let altered =
                     IsrChangeResult { partition, partition_epoch: proposal.partition_epoch, result };
                 self.shards.send(self.shards.shard_of(partition), Message::IsrChangeResult(altered)).await;
+            }
+            // A leader proposes a follower again for as long as it is caught up, and each refusal writes a
+            // metadata record.
+            if is_refused {
+                self.rt.sleep_until(self.rt.now() + RETRY_BACKOFF).await;
             }
         }
     }

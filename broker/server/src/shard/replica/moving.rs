@@ -7,7 +7,8 @@
 //!
 //! The leader epoch stays, and the target builds the replication state from the metadata. So a leader closes
 //! its log only while its ISR is that of the metadata and it has no proposal in flight. Its records
-//! must be committed, so that no producer has to repeat an appended batch.
+//! must be committed, so that no producer has to repeat an appended batch. Below `min.insync.replicas` they
+//! cannot be, and the requests that wait for them time out early.
 
 use crate::shard::Shard;
 use crate::shard::messages::{Message, ProducePart};
@@ -179,8 +180,13 @@ impl<R: Runtime> Shard<R> {
     }
 
     fn release(&mut self, key: PartitionKey) -> Released {
+        // While the leader stays, NOT_LEADER_OR_FOLLOWER would tell a producer that nothing was appended.
+        let partition = &self.partitions[&key];
+        let has_uncommitted =
+            partition.leader().is_ok() && partition.high_watermark() < partition.log.end().0;
+        let code = if has_uncommitted { ErrorCode::RequestTimedOut } else { ErrorCode::NotLeaderOrFollower };
         // A request that waits for other partitions keeps the results of its committed parts.
-        self.evict(key, ErrorCode::NotLeaderOrFollower);
+        self.evict(key, code);
         let partition = self.take_partition(key).expect("checked by the caller");
         let log = closed_log(&partition);
         let Partition { log: slot, sequence_gate, .. } = *partition;
