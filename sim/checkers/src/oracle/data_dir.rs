@@ -11,7 +11,7 @@ mod scrub;
 
 pub use scrub::scrub;
 #[doc(hidden)]
-pub use scrub::scrub_at;
+pub use scrub::{EARLY_INDEX_ENTRY, scrub_at};
 
 use super::cleanup::{LogSummary, SegmentSummary};
 use super::journal::Journal;
@@ -158,7 +158,8 @@ fn continue_from_journal(log: &mut Log<'_>, files: &Files, journal: &Journal) {
 
 /// All batches of the single log in these files, including those below the log start offset.
 pub fn stored(files: &Files) -> Vec<Stored> {
-    let logs = logs(files, &BTreeMap::new());
+    let (mut logs, journal) = (logs(files, &BTreeMap::new()), Journal::read(files));
+    logs.iter_mut().for_each(|log| continue_from_journal(log, files, &journal));
     let batches = logs.iter().flat_map(|log| &log.segments).flat_map(|segment| &segment.batches);
     let stored = |placed: &SegmentBatch| Stored {
         base: Offset(placed.base),

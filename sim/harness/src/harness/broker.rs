@@ -363,7 +363,8 @@ impl Broker {
         let (stop, stop_requested) = watch::channel(false);
         let heals = {
             let mut state = self.lock();
-            state.stop = Some(stop);
+            // A stop that was requested while the broker was down does not concern this process.
+            (state.stop, state.down_ms) = (Some(stop), None);
             std::mem::take(&mut state.heals)
         };
         let Inner { spec, main, recorder, .. } = &*self.inner;
@@ -418,7 +419,14 @@ fn log_of(disk: &DiskControl, partition: PartitionKey) -> Files {
     let segments =
         snapshot.files().map(|(path, _)| path).filter(|path| path.extension() == Some("log".as_ref()));
     let read = |path: &Path| Some((path.to_string_lossy().into_owned(), snapshot.read(path)?));
-    segments.filter(|path| own(path)).filter_map(read).collect()
+    let mut files: Files = segments.filter(|path| own(path)).filter_map(read).collect();
+    // The retention of remote segments also counts the write buffer, whose batches only the journal has.
+    let paths = || snapshot.files().map(|(path, _)| path);
+    if paths().any(|path| path.ends_with("remote-prefix") && own(path)) {
+        let journal = paths().filter(|path| path.to_string_lossy().contains(".journal"));
+        files.extend(journal.filter(|path| path.components().count() == 1 || own(path)).filter_map(read));
+    }
+    files
 }
 
 /// Whether a file is needed to read the cluster metadata.

@@ -323,8 +323,20 @@ impl DamagePhase<'_> {
         let unread = Vec::from_iter(unread.map(|it| it.dir.as_str()));
         // The oracle stops at that bit, and then also rejects the log's other files and its checkpoints.
         let is_unread = |text: &str| text.split(['/', ' ']).any(|word| unread.contains(&word));
-        let wrong =
-            found.iter().find(|it| !is_skipped(&it.path) && !is_unread(&it.path) && !is_unread(&it.why));
+        let is_harmless = |path: &str, why: &str| match self.run.scenario.settings.damaged_file {
+            // Lookups through such an entry succeed, so only the scrub notices it, after the roll.
+            DamagedFile::Index => {
+                why.starts_with(data_dir::EARLY_INDEX_ENTRY)
+                    && active.iter().any(|it| it.path.with_extension("index") == Path::new(path))
+            }
+            // The file has no checksum, so a changed name is an entry that no log uses.
+            DamagedFile::Checkpoint => {
+                path == "replication-offset-checkpoint" && why.ends_with("has a checkpoint but no log")
+            }
+            _ => false,
+        };
+        let mut found = found.iter().filter(|it| !is_harmless(&it.path, &it.why));
+        let wrong = found.find(|it| !is_skipped(&it.path) && !is_unread(&it.path) && !is_unread(&it.why));
         wrong.map_or(Ok(()), |it| Err(format!("node {}: {}: {}", broker.id, it.path, it.why)))
     }
 

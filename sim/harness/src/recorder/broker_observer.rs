@@ -3,6 +3,7 @@
 //! replica is, and the steps of moves.
 
 use super::Recorder;
+use model::time::Duration;
 use model::{BrokerId, Instant};
 use runtime::internal::Event;
 use sim_checkers::checkers::audits::Observation;
@@ -20,6 +21,10 @@ use std::path::Path;
 use std::sync::{Arc, Weak};
 use tokio::sync::mpsc;
 
+/// The time after a directory's failure in which a task may finish the writes that it has begun. The broker
+/// checks for a failure only between its tasks' steps.
+const RUNNING_WRITE_MAX: Duration = Duration::from_millis(100);
+
 struct BrokerObserver {
     broker: BrokerId,
     /// Weak, because the world owns the observer.
@@ -34,8 +39,8 @@ struct Disks {
     settings: RunSettings,
     /// Passes the steps of moves to a task, which can inject a fault because the world is not locked.
     steps: mpsc::UnboundedSender<EventKind>,
-    /// The incarnation in which each disk has last gone offline.
-    offline_in: BTreeMap<usize, u32>,
+    /// The incarnation in which each disk has last gone offline, and when.
+    offline_in: BTreeMap<usize, (u32, Instant)>,
 }
 
 impl Recorder {
@@ -107,7 +112,7 @@ impl MachineObserver for BrokerObserver {
             }
             Event::DirectoryFailed { directory, .. } => {
                 let disk = own.settings.disk_of(directory);
-                own.offline_in.insert(disk, disks.incarnation);
+                own.offline_in.insert(disk, (disks.incarnation, Instant(now)));
                 self.reports.set_offline(disks.incarnation, disk);
                 Observed::Offline { broker, disk }
             }
@@ -118,7 +123,8 @@ impl MachineObserver for BrokerObserver {
 
     fn writes(&mut self, now: u64, incarnation: u32, disk: usize, path: &Path) {
         let Some(disks) = &self.disks else { return };
-        if disk >= disks.count || disks.offline_in.get(&disk) == Some(&incarnation) {
+        let failed_at = disks.offline_in.get(&disk).filter(|(of, _)| *of == incarnation).map(|(_, at)| *at);
+        if disk >= disks.count || failed_at.is_some_and(|at| Instant(now) >= at + RUNNING_WRITE_MAX) {
             let path = path.display().to_string();
             self.report_disks(Instant(now), Observed::OfflineWrite { broker: self.broker, path });
         }

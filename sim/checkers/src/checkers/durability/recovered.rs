@@ -97,9 +97,9 @@ impl Checker for Recovered {
                 };
                 let was_reset = self.truncations.remove(&replica).is_some_and(|all| all.contains(start));
                 let stored = stored.map(|(from, to)| (if was_reset { from.max(*start) } else { from }, to));
-                let Some(expected) = stored.filter(|_| !self.offline.remove(&replica)).or(new) else {
-                    return;
-                };
+                // A move may have completed just before its source failed, and the log is then not new.
+                let may_be_new = self.offline.remove(&replica) && end.0 == Offset::ZERO;
+                let Some(expected) = stored.filter(|_| !may_be_new).or(new) else { return };
                 // An open log reports no change of its local start offset.
                 let is_offloaded =
                     context.is_tiered(*partition) && context.conditions.settings.has_several_disks();

@@ -1,5 +1,7 @@
 //! Tests that `recovered` reports a recovery that keeps more or less than the disk holds.
 
+use crate::checkers::audits::Observation;
+use crate::checkers::log_dirs::Observed;
 use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, recovered};
 use crate::checkers::{InconsistentFile, Metadata, Replayed, Seen};
 use model::{LogEnd, Offset};
@@ -42,6 +44,16 @@ fn moved_log_may_start_where_a_truncation_can_have_reset_it() {
             disk(0, 7).under(|run| run.settings.log_dirs = 3.try_into().unwrap()).event(recovered(0, 7));
         let history = history.event(Event::Truncated { partition: T0, end: LogEnd(Offset(7)) });
         history.event(recovered(start, 7)).assert_violations(expected);
+    }
+}
+
+#[test]
+fn log_of_an_offline_directory_is_opened_whole_or_as_a_new_one() {
+    for (end, expected) in [(7, &[][..]), (0, &[]), (5, &["recovered"])] {
+        let history =
+            disk(0, 7).under(|run| run.settings.log_dirs = 3.try_into().unwrap()).event(recovered(0, 7));
+        let history = history.audited(0, Observation::LogDirs(Observed::Offline { broker: B1, disk: 1 }));
+        history.event(recovered(0, end)).assert_violations(expected);
     }
 }
 

@@ -9,7 +9,7 @@ use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::support::placement::LostDisk;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::{Call, Note};
-use model::{BrokerId, Offset, PartitionEpoch, PartitionKey};
+use model::{BrokerId, Offset, PartitionEpoch, PartitionKey, TopicId};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,6 +39,9 @@ pub struct LogStarts {
     down: BTreeSet<BrokerId>,
     /// The highest high watermark ever reported for each partition.
     committed: BTreeMap<PartitionKey, Offset>,
+    /// The topics that a client has tried to delete. Their remote segments may be deleted, and the log start
+    /// offset follows those on a broker that has not learned of the deletion.
+    deleted: BTreeSet<TopicId>,
 }
 
 impl Checker for LogStarts {
@@ -57,6 +60,9 @@ impl Checker for LogStarts {
                     };
                     self.requested.extend(self.reported.keys().filter(is_removed));
                     self.update_leaving();
+                } else if let Call::DeleteTopic { topic } = &operation.call {
+                    let named = context.names.iter().filter(|(_, name)| *name == topic);
+                    self.deleted.extend(named.map(|(id, _)| *id));
                 }
             }
             Seen::Note(Note::Killed { broker } | Note::PowerLost { broker } | Note::Stopped { broker }) => {
@@ -151,6 +157,9 @@ impl LogStarts {
                 "{name}: broker {broker} advanced the log start offset to {start}, beyond the \
                  high watermark {committed}"
             ));
+        }
+        if context.is_tiered(partition) && self.deleted.contains(&partition.topic) {
+            return;
         }
         let Some(allowed) = context.may_begin(partition) else { return };
         report.evaluated(ELIGIBLE);

@@ -25,6 +25,17 @@ fn deleting_ineligible_records_is_reported() {
 }
 
 #[test]
+fn log_start_offset_may_follow_the_remote_segments_of_a_deleted_topic() {
+    let tiered = || deleted(5).under(|it| it.tiered_topics = ["t".to_owned()].into());
+    let without_topic = |builder: HistoryBuilder| {
+        builder.done("admin", Call::DeleteTopic { topic: "t".into() }, Step::Ok { reply: Reply::Done })
+    };
+    advance_log_start(without_topic(tiered()), 6).assert_violations(&[]);
+    advance_log_start(tiered(), 6).assert_violations(&["log_starts"]);
+    advance_log_start(without_topic(deleted(5)), 6).assert_violations(&["log_starts"]);
+}
+
+#[test]
 fn log_start_offset_moving_back_is_reported() {
     advance_log_start(deleted(5), 5).event(recovered(5, 9)).assert_violations(&[]);
     advance_log_start(deleted(5), 5).event(recovered(4, 9)).assert_violations(&["log_starts"]);

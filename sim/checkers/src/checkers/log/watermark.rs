@@ -8,6 +8,7 @@
 //! only between two seeks.
 
 use crate::checkers::context::{Context, TopicPartition};
+use crate::checkers::log_dirs::{self, Observed};
 use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Note, Reply};
 use model::{BrokerId, Offset, PartitionKey};
@@ -34,6 +35,10 @@ impl Checker for Watermark {
     identify!("watermark", "I9", [SERVED, SEEN_BY_CLIENT, ON_BROKER]);
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
+        if let Some(&Observed::Offline { broker, disk }) = log_dirs::observed(seen) {
+            // A replica that is removed and added again meanwhile begins in another directory.
+            self.own.retain(|(id, key), _| *id != broker || !context.placement.may_be_on(disk, broker, *key));
+        }
         match seen {
             Seen::Invoked(operation) => {
                 let Call::Assign { topic, partition, .. } = &operation.call else { return };

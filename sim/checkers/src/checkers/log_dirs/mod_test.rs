@@ -1,6 +1,8 @@
 //! Tests the rules for several disks, and that a lost disk exempts only its own replicas.
 
 use super::*;
+use crate::checkers::Checkers;
+use crate::checkers::log::watermark::Watermark;
 use crate::checkers::support::history_builder::*;
 use crate::history::Note;
 use runtime::internal::Event;
@@ -99,5 +101,14 @@ fn lost_disk_explains_only_the_losses_of_its_logs() {
         let (from, end) = (model::Offset(0), model::Offset(1));
         let lacks = Event::LeaderLacksCommitted { partition: T0, from, end };
         see(placed(HistoryBuilder::topic(true)), lost).event(lacks).assert_violations(fires);
+    }
+}
+
+#[test]
+fn only_a_replica_of_an_offline_directory_may_begin_again_with_a_low_high_watermark() {
+    for (disk, expected) in [(1, &[][..]), (2, &["watermark"])] {
+        let history = placed(HistoryBuilder::with(Checkers::only(Watermark::default())).created(true, 2));
+        let history = see(history.event(high_watermark(5)), Observed::Offline { broker: B1, disk });
+        history.event(high_watermark(2)).assert_violations(expected);
     }
 }

@@ -16,8 +16,8 @@ use std::collections::BTreeMap;
 
 const UNUSED: Rule = Rule::new(
     "unused",
-    "A broker writes nothing to an offline directory or an empty mount point, and acknowledges no further \
-     record from it.",
+    "A broker writes nothing to an empty mount point, or to a directory that has been offline for 100 ms. It \
+     acknowledges no further record from an offline directory.",
 );
 const ISOLATED: Rule = Rule::new(
     "isolated",

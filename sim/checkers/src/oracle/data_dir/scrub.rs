@@ -169,12 +169,18 @@ fn check_offset_index(segment: &Segment<'_>, bytes: &[u8]) -> Option<String> {
         }
         before = Some((offset, position));
         let at = segment.batches.binary_search_by_key(&position, |b| b.position);
+        if at.is_ok_and(|n| segment.batches[n].last < offset) {
+            return Some(format!("{EARLY_INDEX_ENTRY}: offset {offset} is after the one at {position}"));
+        }
         if !at.is_ok_and(|n| (segment.batches[n].base..=segment.batches[n].last).contains(&offset)) {
             return Some(format!("offset {offset} is not in a batch that begins at {position}"));
         }
     }
     None
 }
+
+/// How the finding begins for an offset index entry that only makes a lookup scan more batches.
+pub const EARLY_INDEX_ENTRY: &str = "an entry points to an earlier batch";
 
 /// Checks a time index. Each entry is a timestamp (i64) and a relative offset (u32). The batch at that offset
 /// must have that maximum timestamp, and no earlier batch may have a later one.
