@@ -83,20 +83,25 @@ pub(super) fn measure(programs: &Programs) -> Measurement<Vec<Figure>> {
 }
 
 fn start_controller(programs: &Programs, addr: SocketAddr) -> Measurement<Process> {
+    let (data, log) = (programs.scratch.join("large-plan"), programs.scratch.join("large-plan.log"));
+    // An earlier run has left its topics and its log.
+    if data.exists() {
+        std::fs::remove_dir_all(&data)?;
+        std::fs::remove_file(&log)?;
+    }
     let settings = [
         "process.roles=controller".to_owned(),
         format!("node.id={}", 2 * BROKERS),
         format!("controller.quorum.voters={}@{addr}", 2 * BROKERS),
         "controller.listener.names=CONTROLLER".to_owned(),
         format!("listeners=CONTROLLER://{addr}"),
-        format!("log.dirs={}", programs.scratch.join("large-plan").display()),
+        format!("log.dirs={}", data.display()),
         format!("tidemark.cluster.id={CLUSTER_ID}"),
         "broker.session.timeout.ms=60000".to_owned(),
     ];
     let mut command = Command::new(&programs.tidemark);
     command.args(settings::arguments(&settings));
-    let mut process =
-        Process::spawn("the controller", &mut command, &programs.scratch.join("large-plan.log"))?;
+    let mut process = Process::spawn("the controller", &mut command, &log)?;
     while metric(addr, "plan_seconds").is_err() {
         process.check()?;
         thread::sleep(Duration::from_millis(100));
