@@ -3,6 +3,7 @@
 //! The scanner does not trust the file: it bounds every length by the file size, and distinguishes invalid
 //! bytes from the end. It reads a batch's body only on request.
 
+use crate::old_format;
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset};
 use records::batch::{BatchError, BatchHeader, HEADER_LEN, check_crc};
@@ -127,9 +128,13 @@ impl<F: File> BatchScanner<F> {
         }
         let position = self.next;
         let bytes = self.read(position, HEADER_LEN).await?;
-        let header = match parse_stored(&bytes) {
+        let header = match BatchHeader::parse(&bytes) {
             Ok(header) => header,
-            Err(error) => return Ok(ScanStep::InvalidBatch(InvalidBatch::Batch(error))),
+            Err(error) => {
+                return old_format::classify(&self.file, position, &bytes, error)
+                    .await
+                    .map(ScanStep::InvalidBatch);
+            }
         };
         let remaining = self.limit - position;
         if header.total_len() as u64 > remaining {
@@ -208,24 +213,4 @@ impl OrderValidator {
 /// and leads past the log end that a clean shutdown recorded. `end` is that of the previous batch.
 pub(crate) fn skips_clean_end(end: Offset, header: &BatchHeader, clean_end: Option<Offset>) -> bool {
     end < header.base_offset && clean_end.is_some_and(|it| end < it && it < header.next_offset())
-}
-
-/// Parses a header in a segment. Zeros and a changed magic byte can look like the old formats, which are not
-/// corruption. So the error has version 0 or 1 only if the bytes begin such a message, and otherwise -1.
-pub(crate) fn parse_stored(bytes: &[u8]) -> Result<BatchHeader, BatchError> {
-    BatchHeader::parse(bytes).map_err(|error| match error {
-        BatchError::UnsupportedMagic(version @ (0 | 1)) if !begins_old_message(bytes, version) => {
-            BatchError::UnsupportedMagic(-1)
-        }
-        other => other,
-    })
-}
-
-/// Whether the attributes are valid for a message of version 0 or 1, and its key fits in its length.
-fn begins_old_message(bytes: &[u8], version: i8) -> bool {
-    let int = |at: usize| bytes.get(at..)?.first_chunk().map(|it| i64::from(i32::from_be_bytes(*it)));
-    // Version 1 has a timestamp before the key.
-    let timestamp_len = if version == 0 { 0 } else { 8 };
-    let (Some(length), Some(key_len)) = (int(8), int(18 + timestamp_len)) else { return false };
-    bytes[17] < 16 && key_len >= -1 && 14 + timestamp_len as i64 + key_len.max(0) <= length
 }

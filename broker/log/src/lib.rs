@@ -30,6 +30,7 @@ mod names;
 #[doc(hidden)]
 pub mod offline;
 mod offset_index;
+mod old_format;
 mod open;
 pub mod partition_metadata;
 pub mod producers;

@@ -13,6 +13,7 @@ use crate::batch_scanner::InvalidBatch;
 use crate::evidence::Defect;
 use crate::names::{self, segment_file};
 use crate::offset_index::SearchStart;
+use crate::old_format;
 use crate::segment_reader::SegmentReader;
 use crate::view::LogView;
 use bytes::Bytes;
@@ -261,7 +262,11 @@ impl<D: Disk> Slice<D> {
                     }
                     return self.ends_early(&window, range).map(|it| Some(SegmentRead::Batches(it)));
                 }
-                Err(error) => return Err(corrupt(&window, InvalidBatch::Batch(error))),
+                Err(error) => {
+                    let flaw =
+                        old_format::classify(window.file, window.position(), &window.rest(), error).await?;
+                    return Err(corrupt(&window, flaw));
+                }
             };
             if header.base_offset < expected {
                 return Err(corrupt(&window, InvalidBatch::Offset { found: header.base_offset, expected }));
@@ -448,7 +453,7 @@ impl<'a, F: File> Window<'a, F> {
     }
 
     fn header(&self) -> Result<BatchHeader, BatchError> {
-        crate::batch_scanner::parse_stored(self.bytes.get(self.cursor..).unwrap_or_default())
+        BatchHeader::parse(self.bytes.get(self.cursor..).unwrap_or_default())
     }
 
     /// Moves the cursor past a batch.

@@ -78,22 +78,6 @@ fn raised_offset_of_the_last_batch_is_found_after_a_clean_shutdown() {
 }
 
 #[test]
-fn only_a_message_of_an_old_format_is_reported_with_its_version() {
-    use crate::batch_scanner::parse_stored;
-    use records::batch::BatchError::UnsupportedMagic;
-    for version in [0u8, 1] {
-        let mut changed = batch(0).head.to_vec();
-        changed[16] = version;
-        assert_eq!(parse_stored(&changed), Err(UnsupportedMagic(-1)));
-        let timestamp = vec![1; 8 * usize::from(version)];
-        let body = [&[9, 9, 9, 9, version, 0][..], &timestamp, &[0, 0, 0, 1, b'k'], &[0xff; 4]].concat();
-        let message = [&[0; 8][..], &(body.len() as u32).to_be_bytes(), &body].concat();
-        assert_eq!(parse_stored(&message), Err(UnsupportedMagic(version as i8)));
-    }
-    assert_eq!(parse_stored(&[0; 512]), Err(UnsupportedMagic(-1)));
-}
-
-#[test]
 fn prefix_ends_before_a_missing_or_unreadable_segment() {
     for is_missing in [false, true] {
         let disk = written(11);

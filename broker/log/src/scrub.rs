@@ -5,20 +5,21 @@
 //! replaced. A defect therefore counts only if a second pass over the same segment finds it again.
 
 use crate::append::GAP_MIN;
-use crate::batch_scanner::{InvalidBatch, LocatedBatch, OrderValidator, parse_stored};
+use crate::batch_scanner::{InvalidBatch, LocatedBatch, OrderValidator};
 use crate::epochs::LeaderEpochCache;
 use crate::evidence::Defect;
 use crate::index::IndexEntry;
 use crate::index_match::IndexMatch;
 use crate::names::{self, segment_file};
 use crate::offset_index::OffsetEntry;
+use crate::old_format;
 use crate::segment::SealedSegment;
 use crate::segment_list::format::Digest;
 use crate::time_index::TimeEntry;
 use crate::view::LogView;
 use crate::{Log, ReadError};
 use model::Offset;
-use records::batch::{BatchError, CRC_COVERS_FROM, HEADER_LEN, crc32c, crc32c_append};
+use records::batch::{BatchError, BatchHeader, CRC_COVERS_FROM, HEADER_LEN, crc32c, crc32c_append};
 use runtime::{Disk, DiskError, DiskErrorKind, File};
 use std::fmt::Display;
 use std::sync::Arc;
@@ -199,13 +200,16 @@ impl<D: Disk> ScrubStep<D> {
                 flaw,
             };
             let rest = chunk.get((position - start) as usize..).unwrap_or_default();
-            let header = parse_stored(rest);
+            let header = BatchHeader::parse(rest);
             if position > start
                 && (rest.len() < HEADER_LEN || header.is_ok_and(|it| it.total_len() > rest.len()))
             {
                 break;
             }
-            let header = header.map_err(|error| corrupt(InvalidBatch::Batch(error)))?;
+            let header = match header {
+                Ok(header) => header,
+                Err(error) => return Err(corrupt(old_format::classify(file, position, rest, error).await?)),
+            };
             let (needed, have) = (header.total_len(), (size - position) as usize);
             if needed > have {
                 return Err(corrupt(InvalidBatch::Batch(BatchError::Truncated { needed, have })));

@@ -9,6 +9,7 @@ use super::resume::{Evidence, MAGIC_AT, Search};
 use crate::epochs::LeaderEpochCache;
 use crate::names;
 use crate::offset_index::OffsetEntry;
+use crate::old_format::ValueLength;
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset};
 use records::batch::{BatchError, BatchHeader, CRC_COVERS_FROM, HEADER_LEN, LENGTH_PREFIX_LEN, MAGIC};
@@ -339,13 +340,8 @@ impl<F: File> Walk<F> {
 
     /// Whether the lengths of a version 0 or 1 message, of its key and of its value agree.
     async fn is_old_format(&mut self, start: u64, head: &[u8]) -> Result<bool, DiskError> {
-        let mut position = start + 18 + 8 * u64::from(head[MAGIC_AT]);
-        for _key_and_value in 0..2 {
-            let field = self.blocks.read(position, 4).await?;
-            let Some(len) = field.first_chunk().map(|it| i32::from_be_bytes(*it)) else { return Ok(false) };
-            position += 4 + u64::try_from(len).unwrap_or(0);
-        }
-        Ok(head[8..12] == ((position - start) as u32).wrapping_sub(LENGTH_PREFIX_LEN as u32).to_be_bytes())
+        let Some(value) = ValueLength::of(head) else { return Ok(false) };
+        Ok(value.matches(&self.blocks.read(start + value.at, ValueLength::LEN).await?))
     }
 }
 
