@@ -64,15 +64,23 @@ impl<D: Disk> SealedSegments<D> {
         let (segment, end) = self.segment(base);
         let file = self.view.open_undamaged(&segment).await?;
         let aborts = self.aborted.ended_from(base).take_while(|it| it.marker < end).copied().collect();
-        Ok(ExportedSegment { file, aborts, producers: self.producers_at(end).await?.encode() })
+        Ok(ExportedSegment { file, aborts, producers: self.producers_at(end).await?.0.encode() })
+    }
+
+    /// Rebuilds the producer snapshot at the end of a sealed segment. Returns `None` if the state at the
+    /// start of the first segment is lost, so that the result could lack a transaction.
+    pub async fn rebuild_producer_snapshot(&self, end: Offset) -> Result<Option<Bytes>, ReadError> {
+        let (state, is_complete) = self.producers_at(end).await?;
+        Ok(is_complete.then(|| state.encode()))
     }
 
     fn segment(&self, base: Offset) -> (SealedSegment, Offset) {
         self.view.sealed_from(base).next().filter(|(it, _)| it.base == base).expect("the segment is sealed")
     }
 
-    /// A roll on a full disk writes no snapshot, so the state may have to come from an earlier one.
-    async fn producers_at(&self, end: Offset) -> Result<ProducerState, ReadError> {
+    /// A roll on a full disk writes no snapshot, so the state may have to come from an earlier one. Also
+    /// returns whether the log still has all batches since that one.
+    async fn producers_at(&self, end: Offset) -> Result<(ProducerState, bool), ReadError> {
         let LogView { disk, dir, sealed, .. } = &self.view;
         let (mut table, mut from) = (Producers::default(), Offset::ZERO);
         for at in self.snapshots.range(..=end).rev() {
@@ -81,7 +89,8 @@ impl<D: Disk> SealedSegments<D> {
                 break;
             }
         }
-        if from < sealed[0].base {
+        let is_complete = from >= sealed[0].base;
+        if !is_complete {
             table.forget_transactions();
         }
         let mut state = ProducerState { table, ..ProducerState::default() };
@@ -94,6 +103,6 @@ impl<D: Disk> SealedSegments<D> {
                 return Err(error.into());
             }
         }
-        Ok(state)
+        Ok((state, is_complete))
     }
 }

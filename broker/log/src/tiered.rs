@@ -16,7 +16,7 @@ use crate::epochs::{self, LeaderEpochCache};
 use crate::names::{self, segment_file};
 use crate::producers::encoding::decode;
 use crate::segment::ActiveSegment;
-use crate::{Action, Log};
+use crate::{Action, AppendError, Log};
 use bytes::Bytes;
 use model::{EpochStart, LogEnd, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
@@ -75,6 +75,38 @@ impl<D: Disk> Log<D> {
         }
     }
 
+    /// The base offsets at which [`Log::offload`] lacks a producer snapshot, for example after a roll on a
+    /// full disk. It is empty while a segment is damaged, because a rebuild reads the earlier segments.
+    #[doc(hidden)]
+    pub fn missing_producer_snapshots(&self) -> Vec<Offset> {
+        if self.damaged_segments().next().is_some() {
+            return Vec::new();
+        }
+        let fsynced =
+            self.segment_bases().filter(|base| self.start < *base && *base <= self.recovery_point());
+        fsynced.filter(|base| !self.producer_state.snapshots.contains(base)).collect()
+    }
+
+    /// Durably stores a rebuilt producer snapshot, if it is still missing. The log must not have been
+    /// truncated since the rebuild began. The future must be polled to completion.
+    #[doc(hidden)]
+    pub async fn restore_producer_snapshot(&mut self, at: Offset, content: Bytes) -> Result<(), AppendError> {
+        if let Some(failure) = self.durability.failure() {
+            return Err(AppendError::Fenced(failure.clone()));
+        }
+        if self.missing_producer_snapshots().contains(&at) {
+            let stored = async {
+                // Recovery replays no marker below a producer snapshot.
+                self.write_buffer().await?;
+                self.save_aborted().await?;
+                replace(&self.disk, &self.dir, &snapshot_name(at), content).await
+            };
+            stored.await.map_err(|error| self.write_failed(error))?;
+            self.producer_state.snapshots.insert(at);
+        }
+        Ok(())
+    }
+
     /// For each segment with damaged batches, the lowest argument with which [`Log::offload`] passes it.
     #[doc(hidden)]
     pub fn damage_ends(&self) -> impl Iterator<Item = Offset> {
@@ -131,7 +163,7 @@ impl<D: Disk> Log<D> {
         mark(disk, dir).await?;
         self.durability.epochs_changed();
         replace(disk, dir, epochs::FILE, epochs.encode()).await?;
-        replace(disk, dir, &format!("{:020}{}", to.0, names::PRODUCERS), remote.producers.clone()).await?;
+        replace(disk, dir, &snapshot_name(to), remote.producers.clone()).await?;
         let (old, new) = (segment_file(dir, self.start, names::LOG), segment_file(dir, to, names::LOG));
         let commit = async {
             disk.rename(&old, &new).await?;
@@ -173,6 +205,10 @@ impl<D: Disk> Log<D> {
         }
         Ok(())
     }
+}
+
+fn snapshot_name(at: Offset) -> String {
+    format!("{:020}{}", at.0, names::PRODUCERS)
 }
 
 /// Durably creates the [`MARKER`], unless the disk is full. The topic's config then has to suffice.

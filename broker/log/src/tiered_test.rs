@@ -147,6 +147,45 @@ fn export_replays_the_producers_if_the_snapshot_is_lost() {
     }
 }
 
+/// [`with_transaction`] after a restart without the snapshot at offset 2, and the content of that file.
+fn without_snapshot() -> (MemoryDisk, TestLog, Vec<u8>) {
+    let (disk, log) = with_transaction();
+    finish(log.close()).unwrap();
+    let path = format!("t-0/{:020}.snapshot", 2);
+    let content = disk.content(&path).unwrap();
+    disk.delete(path);
+    let log = open_as(&disk, Recovery { clean: true, ..point(4) }, TIERED);
+    (disk, log, content)
+}
+
+#[test]
+fn rebuilt_snapshot_lets_its_segment_become_the_first() {
+    let (disk, mut log, lost) = without_snapshot();
+    log.offload(Offset(2));
+    assert_eq!((starts(&log), log.missing_producer_snapshots()), ([0, 0], vec![Offset(2)]));
+
+    let rebuilt = finish(log.sealed_segments().rebuild_producer_snapshot(Offset(2))).unwrap().unwrap();
+    assert_eq!(rebuilt, lost);
+    finish(log.restore_producer_snapshot(Offset(2), rebuilt)).unwrap();
+    log.offload(Offset(2));
+    assert_eq!((starts(&log), log.missing_producer_snapshots()), ([0, 2], vec![]));
+
+    remove_files(&mut log);
+    drop(log);
+    disk.power_loss(0);
+    disk.put(format!("t-0/{:020}.txnindex", 2), b"torn");
+    assert_eq!(listed(&open_as(&disk, point(4), TIERED), 0, 2), [(7, 1)]);
+}
+
+#[test]
+fn snapshot_is_not_rebuilt_without_that_of_the_first_segment() {
+    let (disk, mut log) = with_transaction();
+    log.offload(Offset(2));
+    remove_files(&mut log);
+    [2, 4].iter().for_each(|at| disk.delete(format!("t-0/{at:020}.snapshot")));
+    assert_eq!(finish(log.sealed_segments().rebuild_producer_snapshot(Offset(4))).unwrap(), None);
+}
+
 #[test]
 fn crash_during_a_skip_leaves_the_empty_log_or_the_whole_remote_state() {
     let (_, leader) = with_transaction();

@@ -37,9 +37,20 @@ impl<R: Runtime> Manager<R> {
             let (confirmed, result) = self.confirm(&log, to).await;
             self.change(&log, TierChange::Offload(confirmed)).await;
             result?;
+            self.restore_producers(&log, confirmed).await?;
         }
         let is_waiting = to > log.view.local_start || (config.copies && copied_end < active.base);
         Ok(if is_waiting { Next::Soon } else { Next::Later })
+    }
+
+    /// Rebuilds the producer snapshot at `at` if it is missing, so that the next run can offload up to there.
+    async fn restore_producers(&self, log: &TieredLog, at: Offset) -> Result<(), JobError> {
+        if log.missing_snapshots.contains(&at)
+            && let Some(content) = log.files.rebuild_producer_snapshot(at).await?
+        {
+            self.change(log, TierChange::RestoreProducers(at, content)).await;
+        }
+        Ok(())
     }
 
     /// Gives up the remote prefix of a topic that is no longer tiered.

@@ -42,6 +42,26 @@ fn nearly_full_disk_deletes_the_copied_segments_and_no_others() {
     }
 }
 
+/// A roll on a full disk writes no snapshot.
+#[test]
+fn last_copied_segment_is_deleted_although_the_next_has_no_producer_snapshot() {
+    run_with(37, RESERVE, &[("local.retention.bytes", "-1")], |mut tiered| async move {
+        tiered.write(21).await;
+        tiered.copied(4).await;
+        tiered.configure(&[("remote.log.copy.disable", "true")]).await;
+        tiered.write(15).await;
+        tiered.cluster.seconds(70).await;
+        let (snapshot, all) = (format!("t-0/{:020}.snapshot", 20), tiered.segments(0));
+        tiered.restart_without(|_, path| path.ends_with(&snapshot)).await;
+        assert!(!tiered.cluster.nodes[0].disk().live().files().any(|(path, _)| path.ends_with(&snapshot)));
+        nearly_fill(&tiered, 0);
+        tiered.until("the segment stays", || tiered.segments(0) == all[4..]).await;
+        tiered.restart(0, false);
+        tiered.all_in_sync().await;
+        tiered.check_all().await;
+    });
+}
+
 #[test]
 fn nearly_full_leader_copies_without_the_lag() {
     let configs =

@@ -10,6 +10,7 @@ use crate::shard::replica::truncation::{Truncation, TruncationError};
 use crate::storage::log_dir::LogDir;
 use crate::storage::set_aside::LostRecords;
 use crate::support::deadline_timer::DeadlineTimer;
+use bytes::Bytes;
 use log::set_aside::LogSuffix;
 use log::{AppendError, Log, Preparation};
 use model::{Offset, PartitionKey};
@@ -26,6 +27,8 @@ pub(crate) enum Job {
     /// Roll a log whose records have expired up to this offset.
     RollExpired(Offset),
     SealAll,
+    /// Store the producer snapshot at this offset.
+    RestoreProducers(Offset, Bytes),
     Truncate(Truncation),
     /// Find the batches that a follower has to set aside.
     FindSuffix(LostRecords),
@@ -40,6 +43,7 @@ pub(crate) enum JobResult {
     ExpiredRolled(Offset, Result<(), AppendError>),
     /// With whether the log has rolled.
     AllSealed(bool, Result<(), AppendError>),
+    ProducersRestored(Result<(), AppendError>),
     Truncated(Truncation, Result<(), TruncationError>),
     SuffixFound(LostRecords, Result<LogSuffix, AppendError>),
     BufferWritten(RemoveReplica, Result<(), AppendError>),
@@ -90,6 +94,7 @@ impl<R: Runtime> Shard<R> {
             JobResult::SnapshotPrepared(result) => self.snapshot_prepared(key, result, now),
             JobResult::ExpiredRolled(to, result) => self.expired_rolled(key, to, result, now),
             JobResult::AllSealed(has_rolled, result) => self.roll_ended(key, has_rolled, result, now),
+            JobResult::ProducersRestored(result) => self.producers_restored(key, result),
             JobResult::SuffixFound(records, result) => self.suffix_found(records, result, now),
             JobResult::BufferWritten(removal, result) => self.remove_written_replica(removal, result, now),
         }
@@ -122,6 +127,9 @@ impl Job {
                 let result = steps.run(Length::Long, log.seal_all()).await.flatten();
                 JobResult::AllSealed(log.active_base() != segment, result)
             }
+            Job::RestoreProducers(at, content) => JobResult::ProducersRestored(
+                steps.run(Length::Long, log.restore_producer_snapshot(at, content)).await.flatten(),
+            ),
             Job::Truncate(truncation) => {
                 let result = Box::pin(truncation.run(log, steps)).await;
                 JobResult::Truncated(truncation, result)

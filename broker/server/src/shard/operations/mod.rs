@@ -27,6 +27,7 @@ use super::produce::transactions::PendingVerification;
 use super::replica::fetch_responses::PartId;
 use super::replica::messages::ReplicatedPart;
 use appends::Append;
+use bytes::Bytes;
 use model::{Offset, PartitionKey};
 use runtime::Runtime;
 use std::sync::Weak;
@@ -47,6 +48,8 @@ pub(crate) enum Operation {
     SealAll,
     /// Roll a log whose records have expired up to this offset, unless it was truncated since.
     RollExpired(Offset, Weak<()>),
+    /// Store the producer snapshot at this offset, unless the log was truncated since its rebuild.
+    RestoreProducers(Offset, Bytes, Weak<()>),
     /// A message that concerns only this partition.
     Message(Message),
 }
@@ -70,6 +73,9 @@ impl<R: Runtime> Shard<R> {
             Operation::PrepareSnapshot => return self.prepare_snapshot(key),
             Operation::SealAll => return self.seal_all(key),
             Operation::RollExpired(to, open) => return self.roll_expired(key, to, open),
+            Operation::RestoreProducers(at, content, open) => {
+                return self.restore_producers(key, at, content, &open);
+            }
             Operation::Message(Message::RemoveReplica(removal)) => return self.begin_removal(removal),
             Operation::Message(Message::Move(_, step)) => return self.run_move_step(key, *step),
             Operation::Message(message) => self.serve(message),

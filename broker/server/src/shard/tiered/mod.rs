@@ -5,18 +5,22 @@ mod reads;
 
 use super::Shard;
 use super::corruption::{CorruptionReporter, suspected_segment};
-use super::operations::Operation;
+use super::operations::jobs::Job;
+use super::operations::{Operation, Progress};
 use super::partition::Partition;
 use crate::remote_tier::ReplicaView;
-use log::{ExportedSegment, ReadError, SealedSegments};
+use bytes::Bytes;
+use log::{AppendError, ExportedSegment, ReadError, SealedSegments};
 use model::{EpochStart, LeaderEpoch, Offset, PartitionKey, Timestamp, TopicId};
 use remote::ReadAt;
+use runtime::OfflineReason;
 use runtime::{Disk, File, Runtime};
 use std::collections::BTreeSet;
 use std::pin::Pin;
 use std::sync::{Arc, Weak};
 use tiering::{LocalSegment, TopicPartition};
 use tokio::sync::oneshot;
+use tracing::error;
 
 /// A message about tiered logs.
 pub enum TierRequest {
@@ -55,6 +59,8 @@ pub struct TieredLog {
     pub stable: Offset,
     /// For each segment with damaged batches, in order, the local start offset that leaves it behind.
     pub damage_ends: Vec<Offset>,
+    /// The base offsets of the segments that need a producer snapshot to become the first.
+    pub missing_snapshots: Vec<Offset>,
     /// The time for retention.
     pub now: Timestamp,
     /// Alive until the log is closed or truncated.
@@ -69,6 +75,8 @@ pub enum TierChange {
     /// Give up the remote prefix below this offset.
     AdvanceStart(Offset),
     RestoreEpochs(Vec<EpochStart>),
+    /// Store the producer snapshot at this offset.
+    RestoreProducers(Offset, Bytes),
     /// Roll the active segment, if it has this base offset.
     Roll(Offset),
 }
@@ -79,6 +87,7 @@ type FileRead<'a, T> = Pin<Box<dyn Future<Output = Result<T, ReadError>> + Send 
 pub trait SegmentFiles: Send + Sync {
     fn latest(&self, base: Offset) -> FileRead<'_, Timestamp>;
     fn export(&self, base: Offset) -> FileRead<'_, ExportedSegment<Box<ReadAt>>>;
+    fn rebuild_producer_snapshot(&self, at: Offset) -> FileRead<'_, Option<Bytes>>;
     /// Asks for an inspection of a segment.
     fn report_corruption(&self, base: Offset);
 }
@@ -115,6 +124,10 @@ impl<D: Disk> SegmentFiles for Files<D> {
             });
             Ok(ExportedSegment { file, aborts, producers })
         })
+    }
+
+    fn rebuild_producer_snapshot(&self, at: Offset) -> FileRead<'_, Option<Bytes>> {
+        Box::pin(self.run(Box::pin(self.segments.rebuild_producer_snapshot(at))))
     }
 
     fn report_corruption(&self, base: Offset) {
@@ -185,6 +198,7 @@ impl<R: Runtime> Shard<R> {
             segments: log.segment_extents().into_iter().map(segment).collect(),
             stable: partition.last_stable_offset().min(log.recovery_point()),
             damage_ends: log.damage_ends().collect(),
+            missing_snapshots: log.missing_producer_snapshots(),
             now,
             open: partition.read_token(),
             files: Box::new(Files { key, disk, segments: log.sealed_segments(), corruption }),
@@ -214,6 +228,35 @@ impl<R: Runtime> Shard<R> {
                 self.operations.push(key, Operation::SealAll);
             }
             TierChange::Roll(_) => {}
+            TierChange::RestoreProducers(at, content) => {
+                self.operations.push(key, Operation::RestoreProducers(at, content, partition.read_token()));
+            }
+        }
+    }
+
+    /// Stores a rebuilt producer snapshot, unless the log was closed or truncated since.
+    pub(super) fn restore_producers(
+        &mut self,
+        key: PartitionKey,
+        at: Offset,
+        content: Bytes,
+        open: &Weak<()>,
+    ) -> Progress {
+        if self.dir.failure.has_failed() || open.strong_count() == 0 {
+            return Progress::Done;
+        }
+        self.start_job(key, Job::RestoreProducers(at, content))
+    }
+
+    /// If the disk is full, the manager's next run tries again.
+    pub(super) fn producers_restored(&mut self, key: PartitionKey, result: Result<(), AppendError>) {
+        match result {
+            Ok(()) => {}
+            Err(AppendError::NoSpace(error)) => self.dir.space.optional_write_failed(&error),
+            Err(error) => {
+                error!(partition = %key, %error, "cannot write a producer snapshot");
+                self.fail_dir(OfflineReason::WriteFailed);
+            }
         }
     }
 }
