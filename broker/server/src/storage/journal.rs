@@ -192,7 +192,9 @@ impl<R: Runtime> JournalTask<R> {
                 }
                 () = timer.until(check_at), if self.writer.takes_space() => {
                     check_at = rt.now() + CHECK_INTERVAL;
-                    self.check_files().await;
+                    // The next round waits for this.
+                    let stall = self.health.stall.clone();
+                    stall.watch(&rt, &mut stall_timer, self.check_files()).await;
                     continue;
                 }
                 request = inbox.recv() => match request {

@@ -98,9 +98,10 @@ fn leadership_moves_away_from_full_disk() {
     }
 }
 
+/// An idle journal removes its files, so the first fsync that hangs may be one for which no record waits.
 #[test]
 fn leadership_moves_away_from_hung_disk() {
-    for seed in 0..4 {
+    for (seed, is_idle) in (0..4).flat_map(|seed| [(seed, false), (seed, true)]) {
         run(seed, ClusterLayout { controllers: 1, ..DEFAULT_LAYOUT }, move |fixture| async move {
             fixture.ready().await;
             // Find a leader other than the controller, because a sole controller has no peer to detect that
@@ -117,9 +118,17 @@ fn leadership_moves_away_from_hung_disk() {
             assert_ne!(hangs, 0, "seed {seed}");
             fixture.seconds(3).await;
             let disk = fixture.nodes[hangs].disk();
+            if is_idle {
+                assert_eq!(fixture.produce(&mut fixture.connect(hangs).await, &topic).await, ErrorCode::None);
+                fixture.seconds(3).await;
+            }
             disk.adjust(|params| params.hung_sync = true);
+            if is_idle {
+                fixture.seconds(15).await;
+            }
             let code = fixture.produce(&mut fixture.connect(hangs).await, &topic).await;
-            assert_eq!(code, ErrorCode::RequestTimedOut, "seed {seed}");
+            let has_resigned = is_idle && code == ErrorCode::NotLeaderOrFollower;
+            assert!(code == ErrorCode::RequestTimedOut || has_resigned, "seed {seed}: {code:?}");
             fixture.seconds(5).await;
             let next = fixture.leader_of(0, &topic).await;
             assert_ne!(next, hangs, "seed {seed}");
