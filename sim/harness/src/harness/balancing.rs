@@ -34,6 +34,15 @@ pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
 }
 
 impl Run {
+    /// Withdraws the administrator's requests. No topic can be created if all healthy brokers are
+    /// decommissioned.
+    pub(super) async fn withdraw_balancer_requests(&self) {
+        if self.scenario.has_administrator(AdminTask::Balance) {
+            // The caller reports a cluster that commits no metadata.
+            self.as_client("balancer-admin", |client| configure_balancer(client, false, None)).await;
+        }
+    }
+
     async fn configure_balancer(&self, is_enabled: bool, maintenance: Option<i32>) -> PhaseResult {
         let configured = self
             .as_client("balancer-admin", move |client| configure_balancer(client, is_enabled, maintenance));

@@ -82,6 +82,7 @@ impl Run {
     /// Demands progress during the outage. The caller then heals it.
     pub(super) async fn check_liveness(&self, outage: ActiveOutage) {
         let ActiveOutage { demands, supervisor, resignations } = outage;
+        self.withdraw_balancer_requests().await;
         let context = self.client_context(NEVER);
         let client = move |runtime| Client::of_harness("majority", context, runtime);
         self.harness.boot(move |runtime| majority::run(client(runtime), demands));

@@ -226,8 +226,9 @@ impl ClientError {
         Some(match code {
             ErrorCode::UnknownServerError => (NO_UNKNOWN_ERROR, false),
             ErrorCode::KafkaStorageError => {
-                // A produce request must not keep its connection from the broker's other disks.
-                let is_stalled = is_produce
+                // A produce request must not keep its connection from the broker's other disks, and
+                // DescribeLogDirs reports a hung directory as offline.
+                let is_stalled = (is_produce || request.api == ApiKey::DescribeLogDirs)
                     && conditions.settings.has_several_disks()
                     && conditions.faults.disk_delayed_since(*broker, since);
                 let kinds = &[FaultKind::DiskError, FaultKind::DataLoss, FaultKind::Process];
@@ -242,6 +243,12 @@ impl ClientError {
                 if matches!(request.api, ApiKey::ShareFetch | ApiKey::ShareAcknowledge) =>
             {
                 return None;
+            }
+            // Before version 6, Fetch reports a storage error with this code.
+            ErrorCode::NotLeaderOrFollower
+                if request.api == ApiKey::Fetch && self.may_lack_remote_segment(since, context) =>
+            {
+                (STORAGE, true)
             }
             ErrorCode::OffsetNotAvailable if self.precedes_epoch_start(context) => (LEADER, true),
             ErrorCode::NotLeaderOrFollower

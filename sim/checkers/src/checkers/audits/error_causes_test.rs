@@ -36,13 +36,23 @@ fn storage_error_needs_a_disk_fault_of_the_same_broker() {
 }
 
 #[test]
-fn hung_disk_explains_a_storage_error_only_of_produce_on_a_broker_with_several_disks() {
+fn bucket_fault_explains_the_old_storage_error_only_of_a_tiered_topic() {
+    let tiered = || stable().under(|run| _ = run.tiered_topics.insert("t".into()));
+    check(tiered().fault(FaultKind::Bucket), 1, ErrorCode::NotLeaderOrFollower, true);
+    check(tiered(), 1, ErrorCode::NotLeaderOrFollower, false);
+    check(stable().fault(FaultKind::Bucket), 1, ErrorCode::NotLeaderOrFollower, false);
+}
+
+#[test]
+fn hung_disk_explains_a_storage_error_only_of_some_requests_on_a_broker_with_several_disks() {
     let hung = Action::Disk { fault: DiskFault::Hung, for_ms: 10_000 };
     for (api, broker, disks, expected) in [
         (ApiKey::Produce, 1, 3, &[][..]),
         (ApiKey::Produce, 1, 1, &["error_causes"]),
         (ApiKey::Produce, 2, 3, &["error_causes"]),
         (ApiKey::Fetch, 1, 3, &["error_causes"]),
+        (ApiKey::DescribeLogDirs, 1, 3, &[]),
+        (ApiKey::DescribeLogDirs, 2, 3, &["error_causes"]),
     ] {
         let (request, partition) = (RequestFields::of(api), Some((Topic::Name("t".into()), 0)));
         let error = ErrorResponse {

@@ -7,6 +7,7 @@
 
 use super::{Audited, Observation};
 use crate::checkers::context::{Context, TopicPartition};
+use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Checker, Report, Rule, Seen};
 
 const ALL_CHANGES: Rule =
@@ -81,6 +82,9 @@ impl Checker for FetchSessions {
             if !is_overloaded {
                 report.evaluated(NO_STARVATION);
             }
+            // A remote read that outlasts `remote.fetch.max.wait.ms` continues for the next fetch.
+            let waits_for_bucket = context.conditions.tiered_topics.contains(topic)
+                && context.conditions.faults.kinds_since(&[FaultKind::Bucket], *began);
             let why = match known.listed {
                 _ if known.stale_epoch => "has a stale leader epoch, but got no error".to_string(),
                 _ if known.passed_over > PASSED_OVER_MAX && !is_overloaded => {
@@ -89,7 +93,7 @@ impl Checker for FetchSessions {
                 Some((earliest, latest)) if *log_start < earliest || *high_watermark < latest => {
                     format!("still has offsets {log_start} to {high_watermark}, not {earliest} to {latest}")
                 }
-                Some((_, latest)) if *from < latest && !may_be_empty => {
+                Some((_, latest)) if *from < latest && !may_be_empty && !waits_for_bucket => {
                     format!("got no records at offset {from}, below the high watermark {latest}")
                 }
                 _ => continue,

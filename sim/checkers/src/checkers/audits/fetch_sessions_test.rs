@@ -29,3 +29,25 @@ fn response_has_every_change() {
     assert_valid(SessionPartition { stale_epoch: true, ..fine() }, 0, false);
     assert_valid(SessionPartition { stale_epoch: true, failed: true, ..fine() }, 0, true);
 }
+
+#[test]
+fn only_a_bucket_fault_explains_an_empty_response_of_a_tiered_topic() {
+    let partition = SessionPartition {
+        tp: ("t".into(), 0),
+        high_watermark: 5,
+        listed: Some((0, 5)),
+        ..Default::default()
+    };
+    for (tiered, fault, expected) in [
+        ("t", FaultKind::Bucket, &[][..]),
+        ("t", FaultKind::Network, &["fetch_sessions"]),
+        ("other", FaultKind::Bucket, &["fetch_sessions"]),
+    ] {
+        let fetch = SessionFetch { partitions: vec![partition.clone()], ..SessionFetch::default() };
+        HistoryBuilder::topic(true)
+            .under(|run| _ = run.tiered_topics.insert(tiered.into()))
+            .fault(fault)
+            .audited(1, Observation::Fetched(fetch))
+            .assert_violations(expected);
+    }
+}

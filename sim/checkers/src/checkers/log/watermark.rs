@@ -9,8 +9,10 @@
 
 use crate::checkers::context::{Context, TopicPartition};
 use crate::checkers::log_dirs::{self, Observed};
+use crate::checkers::support::conditions::SLACK;
 use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Note, Reply};
+use crate::time::Instant;
 use model::{BrokerId, Offset, PartitionKey};
 use runtime::internal::Event;
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,6 +31,8 @@ pub struct Watermark {
     assigned: BTreeSet<(String, TopicPartition)>,
     /// Per broker and partition: the high watermark reported by the current incarnation, and its era.
     own: BTreeMap<(BrokerId, PartitionKey), (Offset, u32)>,
+    /// Per broker and partition: when it last truncated records that may have been committed.
+    truncated: BTreeMap<(BrokerId, PartitionKey), Instant>,
 }
 
 impl Checker for Watermark {
@@ -118,6 +122,7 @@ impl Watermark {
             }
             // Committed records are truncated only after a page cache loss; `in_sync` checks that.
             Event::Truncated { partition, end } if context.may_lose_committed(*partition) => {
+                self.truncated.insert((broker, *partition), context.now());
                 if let Some((own, _)) = self.own.get_mut(&(broker, *partition)) {
                     *own = (*own).min(end.0);
                 }
@@ -128,7 +133,14 @@ impl Watermark {
                 let era = context.era_by_id(*partition).unwrap_or_default();
                 let (own, _) = *self.own.entry((broker, *partition)).or_insert((*high_watermark, era));
                 report.evaluated(SERVED);
-                if to > high_watermark || *high_watermark > own {
+                // As in Kafka, a remote read that began before a truncation returns the high watermark of
+                // that time.
+                let may_be_outdated = context.is_tiered(*partition)
+                    && self
+                        .truncated
+                        .get(&(broker, *partition))
+                        .is_some_and(|at| context.now() < *at + SLACK);
+                if to > high_watermark || (*high_watermark > own && !may_be_outdated) {
                     report.violation(format!(
                         "{}: broker {broker} served offsets {from} to {to} with high watermark \
                          {high_watermark}; its last reported high watermark is {own}",

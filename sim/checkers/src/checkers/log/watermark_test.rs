@@ -48,6 +48,24 @@ fn serving_beyond_own_high_watermark_is_reported() {
 }
 
 #[test]
+fn only_a_remote_read_shortly_after_a_truncation_has_the_earlier_high_watermark() {
+    let served = Event::Served { partition: T0, from: Offset(0), to: Offset(1), high_watermark: Offset(5) };
+    for (tiered, seconds, expected) in
+        [("t", 0, &[][..]), ("t", 60, &["watermark"]), ("other", 0, &["watermark"])]
+    {
+        HistoryBuilder::with(Checkers::only(Watermark::default()))
+            .created(true, 3)
+            .unclean()
+            .under(|run| _ = run.tiered_topics.insert(tiered.into()))
+            .event(high_watermark(5))
+            .event(Event::Truncated { partition: T0, end: model::LogEnd(Offset(2)) })
+            .later(seconds)
+            .event(served.clone())
+            .assert_violations(expected);
+    }
+}
+
+#[test]
 fn follower_high_watermark_may_decrease_after_leader_loses_page_cache() {
     let goes_back = |durable, power_lost| {
         let mut builder = HistoryBuilder::with(Checkers::only(Watermark::default())).created(durable, 2);

@@ -168,7 +168,9 @@ async fn log_dirs(client: &mut Client, session: &mut Session) -> Option<()> {
     let request = AlterReplicaLogDirsRequest { dirs: vec![AlterReplicaLogDir { path: dir.log_dir, topics }] };
     let moved = call(client, session, 0, &request).await?.results.pop()?.partitions.pop()?;
     let code = ErrorCode::from_code(moved.error_code);
-    let holds = matches!(code, ErrorCode::None | ErrorCode::ReplicaNotAvailable);
+    // I100 checks that a storage error has a cause.
+    let holds =
+        matches!(code, ErrorCode::None | ErrorCode::ReplicaNotAvailable | ErrorCode::KafkaStorageError);
     client.verify(LOG_DIRS, holds, || format!("{request:?} got {code:?}"));
     Some(())
 }
