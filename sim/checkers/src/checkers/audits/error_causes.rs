@@ -226,11 +226,7 @@ impl ClientError {
         Some(match code {
             ErrorCode::UnknownServerError => (NO_UNKNOWN_ERROR, false),
             ErrorCode::KafkaStorageError => {
-                // A produce request must not keep its connection from the broker's other disks, and
-                // DescribeLogDirs reports a hung directory as offline.
-                let is_stalled = (is_produce || request.api == ApiKey::DescribeLogDirs)
-                    && conditions.settings.has_several_disks()
-                    && conditions.faults.disk_delayed_since(*broker, since);
+                let is_stalled = self.may_report_stall(since, context);
                 let kinds = &[FaultKind::DiskError, FaultKind::DataLoss, FaultKind::Process];
                 (STORAGE, is_stalled || on_broker(kinds) || self.may_lack_remote_segment(since, context))
             }
@@ -268,20 +264,30 @@ impl ClientError {
                 (COORDINATOR, has_fault || !self.has_coordinator(since, context))
             }
             ErrorCode::NotEnoughReplicas | ErrorCode::NotEnoughReplicasAfterAppend => {
-                // Produce also reports the retriable errors of a transaction's verification this way.
-                let is_verified = !request.transactional_ids.is_empty();
-                // A new partition's ISR lacks the brokers that are still starting.
-                let is_starting = self.sent < conditions.brokers_joined_at + SLACK;
-                (
-                    REPLICAS,
-                    has_fault || is_starting || is_verified || context.moved(self.partition(context)?.0),
-                )
+                (REPLICAS, has_fault || self.may_lack_replicas(context)?)
             }
             ErrorCode::RequestTimedOut | ErrorCode::NetworkException => {
                 (TIMEOUT, self.is_expected_timeout() || may_be_slow(since, context))
             }
             _ => return None,
         })
+    }
+
+    /// Whether one of the broker's several disks may have hung. A produce request must not keep its
+    /// connection from the other disks, and DescribeLogDirs reports such a directory as offline.
+    fn may_report_stall(&self, since: Instant, context: &Context) -> bool {
+        matches!(self.response.request.api, ApiKey::Produce | ApiKey::DescribeLogDirs)
+            && context.conditions.settings.has_several_disks()
+            && context.conditions.faults.disk_delayed_since(self.response.broker, since)
+    }
+
+    /// Whether too few replicas may be in sync without a fault. `None` if that depends on an unknown topic.
+    fn may_lack_replicas(&self, context: &Context) -> Option<bool> {
+        // Produce also reports the retriable errors of a transaction's verification this way.
+        let is_verified = !self.response.request.transactional_ids.is_empty();
+        // A new partition's ISR lacks the brokers that are still starting.
+        let is_starting = self.sent < context.conditions.brokers_joined_at + SLACK;
+        Some(is_starting || is_verified || context.moved(self.partition(context)?.0))
     }
 
     /// Whether the request may have needed a remote segment that the broker could not read, or did not know.
