@@ -31,7 +31,7 @@ const LEFT_TO_CI: &str = "Only `cargo xtask ci` runs:
   the tests of the other crates, including those that compare Markdown pages with the code
   sim/tests/system, all other scenarios and the regressions
   the tests with real processes: tests/tests, the console and the differential test
-  doc tests, the script linters and the released API";
+  doc tests and the script linters";
 
 /// Runs rustfmt, tidy, clippy, and the tests of the changed crates and their dependents. After a change in
 /// the broker or the simulator, also runs a few simulation seeds. Rewrites the pages that those crates

@@ -18,8 +18,7 @@ mod summary;
 mod tally;
 
 use crate::cargo::command_line;
-use crate::{Outcome, api, last_passed, licences, lint, tidy};
-pub(crate) use analysis::clippy;
+use crate::{Outcome, last_passed, licences, lint, tidy};
 use builds::Part;
 pub(crate) use builds::{PROFILE, compile, first_selection};
 pub(crate) use effects::list as list_effects;
@@ -35,8 +34,7 @@ const STAGES: &[Stage] = &[
     Stage::new("fmt", Exclusive, analysis::fmt),
     Stage::new("tidy", Exclusive, |_| tidy::run(&[])),
     Stage::new("build-cores", Cargo, |_| Part::Cores.build()),
-    Stage::new("clippy", Cargo, |_| crate::cargo::run_command(&mut clippy(&[]))),
-    Stage::new("api", Cargo, |_| api::check()),
+    Stage::new("clippy", Cargo, analysis::clippy),
     Stage::new("broker", Cargo, |_| Part::Broker.build()).needs(&["build-cores"]),
     Stage::new("build", Cargo, |_| Part::Simulator.build()).needs(&["broker"]),
     Stage::new("doctests", Cargo, analysis::doctests).needs(&["build"]),
@@ -67,7 +65,7 @@ const STAGES: &[Stage] = &[
 
 /// Names that select several stages.
 const GROUPS: &[(&str, &[&str])] = &[
-    ("analysis", &["clippy", "api", "alone", "doc", "loom"]),
+    ("analysis", &["clippy", "alone", "doc", "loom"]),
     ("clients", &["serial", "parallel", "kill", "disks"]),
     ("test", &["cores", "unit", "system", "doctests"]),
 ];

@@ -6,7 +6,6 @@
 // A build tool needs real files, processes and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
-mod api;
 mod arguments;
 mod bench;
 mod cargo;
@@ -62,7 +61,6 @@ const COMMANDS: &[Command] = &[
         help: "checks the source rules: crate layers, headers, file sizes, banned calls",
         run: tidy::run,
     },
-    Command { name: "api", help: "checks that programs using the released Rust API compile", run: api::run },
     Command { name: "dist", help: "writes a tarball, a .deb and a wheel to target/dist", run: dist::run },
     Command {
         name: "licences",

@@ -8,7 +8,6 @@
 
 mod docs;
 mod features;
-mod frozen_types;
 pub(crate) mod layers;
 mod long_functions;
 mod machine;
@@ -69,13 +68,9 @@ pub(crate) fn run(_args: &[String]) -> Outcome {
     violations.extend(docs::check(&files, &git::files()?, &metadata));
     violations.extend(mutants::check(&files));
     violations.extend(long_functions::check(&files));
-    violations.extend(frozen_types::check(&files));
     violations.extend(packaging::check(&files));
     for file in &files {
         violations.extend(machine::check(file));
-        if file.path.starts_with(crate::api::GENERATED) {
-            continue;
-        }
         violations.extend(server_layers::check(file));
         violations.extend(wording::check(file));
         if file.path.ends_with(".rs") {

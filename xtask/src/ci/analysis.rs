@@ -7,18 +7,15 @@ use crate::cargo::run_command;
 use crate::tidy::layers;
 use crate::workspace::{self, EXCLUDE_BENCH};
 use crate::{Outcome, cargo};
-use std::process::Command;
 
 pub(super) fn fmt(_: &mut Checks) -> Outcome {
     run_command(&mut cargo::command(&["fmt", "--all", "--check"]))
 }
 
-/// The command that lints all targets, with further arguments for cargo.
-pub(crate) fn clippy(args: &[&str]) -> Command {
+pub(super) fn clippy(_: &mut Checks) -> Outcome {
     let mut command =
         cargo::command(&["clippy", "--locked", "--quiet", "--profile", PROFILE, "--all-targets"]);
-    command.args(EXCLUDE_BENCH).args(args).args(["--", "-D", "warnings"]);
-    command
+    run_command(command.args(EXCLUDE_BENCH).args(["--", "-D", "warnings"]))
 }
 
 /// Checks the libraries without the adapters and the tests, whose features can hide a missing one.

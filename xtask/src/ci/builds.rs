@@ -21,8 +21,8 @@ const BROKER: &str = "tidemark";
 /// The packages outside `broker/` that test the broker's binary.
 const BROKER_TESTS: &[&str] = &["tidemark-differential", "tidemark-tests", "tidemark-wire-tests"];
 
-/// The programs that only the benchmarks, `release-check` and a release run.
-const DRIVERS: &[&str] = &["tidemark-api-recorder", "tidemark-bench-driver", "tidemark-chaos"];
+/// The programs that only the benchmarks and `release-check` run.
+const DRIVERS: &[&str] = &["tidemark-bench-driver", "tidemark-chaos"];
 
 /// A part of the workspace, in the order of the builds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -290,9 +290,6 @@ const LAYERS: &[Layer] = &[
         "tidemark-differential",
         &["tidemark-model", "tidemark-protocol", "tidemark-tests", "tidemark-wire-tests"],
     ),
-    // It may depend on every library.
-    Layer::adapter(crate::api::PACKAGE, &[]),
-    Layer::adapter("tidemark-api-recorder", &[]),
     Layer::adapter("xtask", &[]),
 ];
 
@@ -397,8 +394,7 @@ fn violation(layer: &Layer, dependency: &Value, members: &[&str]) -> Option<Stri
     let name = dependency["name"].as_str().unwrap_or("");
     if members.contains(&name) {
         // Dev and build dependencies on workspace crates follow the same table.
-        let allowed = layer.allowed_crates.contains(&name) || layer.package == crate::api::PACKAGE;
-        return (!allowed)
+        return (!layer.allowed_crates.contains(&name))
             .then(|| format!("{} may not depend on {name}: it is not in the layer table", layer.package));
     }
     if layer.adapter || dependency["kind"].as_str() == Some("dev") {
