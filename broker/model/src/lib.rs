@@ -7,6 +7,7 @@ mod collect;
 pub mod config;
 mod deprecated;
 mod epochs;
+mod history;
 mod ids;
 mod offsets;
 mod retention_clock;
@@ -18,6 +19,7 @@ pub mod time;
 #[doc(hidden)]
 pub use collect::CollectByInsert;
 pub use epochs::{BrokerEpoch, EpochEnd, EpochStart, LeaderEpoch, PartitionEpoch};
+pub use history::{Descent, History, HistoryError};
 pub use ids::{
     BrokerId, ClusterId, DirectoryId, PartitionIndex, PartitionKey, ProducerId, TopicId, Uuid, UuidError,
 };
