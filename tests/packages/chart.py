@@ -14,6 +14,7 @@ from containers import ROOT, run
 CHART = ROOT / "deploy/helm/tidemark"
 RELEASED_CHART = Path(__file__).with_name("chart-7257aa88.tgz")
 SECURE = ["tls.enabled=true", "sasl.enabled=true"]
+OPEN = ["tls.enabled=false", "sasl.enabled=false"]
 EXTERNAL = ["external.enabled=true", "external.domain=kafka.example"]
 
 Object = dict[str, Any]
@@ -39,6 +40,11 @@ def helm(*arguments: str | Path) -> str:
 
 
 def render(*values: str, chart: Path = CHART) -> Objects:
+    """Renders a release that has TLS or SASL only if the values say so."""
+    return render_with_defaults(*OPEN, *values, chart=chart)
+
+
+def render_with_defaults(*values: str, chart: Path = CHART) -> Objects:
     text = helm("template", "tidemark", chart, "--kube-version=1.35.0", *options(values))
     return {(it["kind"], it["metadata"]["name"]): it for it in yaml.load_all(text, yaml.CSafeLoader) if it}
 
@@ -52,7 +58,7 @@ def render_upgrade(installed: Objects, *values: str) -> Objects:
         chart = Path(shutil.copytree(CHART, f"{directory}/tidemark"))
         (chart / "templates/_lookup.tpl").write_text(LOOKUP)
         (chart / "installed.json").write_text(json.dumps(by_kind))
-        return render(*values, chart=chart)
+        return render_with_defaults(*values, chart=chart)
 
 
 def pod_spec(objects: Objects) -> Object:

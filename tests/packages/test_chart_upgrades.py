@@ -8,11 +8,13 @@ from pathlib import Path
 from chart import (
     CHART,
     EXTERNAL,
+    OPEN,
     RELEASED_CHART,
     SECURE,
     render,
     render_upgrade,
     secret,
+    settings,
 )
 from containers import run
 
@@ -86,9 +88,25 @@ class Upgrades(unittest.TestCase):
         for field in ["selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates"]:
             self.assertEqual(new[field], old[field])
 
-    def test_forgotten_values_do_not_turn_security_off(self):
-        self.assert_rejected("SASL_SSL to PLAINTEXT", self.secure)
-        self.assert_rejected("confirm.protocol=1", with_status(self.secure, 0, 0))
+    def test_new_release_has_tls_and_logins_unless_a_value_turns_them_off(self):
+        for values, protocol in [([], "SASL_SSL"), (["tls.enabled=false"], "SASL_PLAINTEXT"), (OPEN, "PLAINTEXT")]:
+            found = settings(render_upgrade({}, *values))
+            self.assertIn(f"CLIENT:{protocol},", found["listener.security.protocol.map"])
+            self.assertEqual("authorizer.class.name" in found, "SASL" in protocol)
+
+    def test_upgrade_without_values_keeps_the_installed_protocol(self):
+        for chart in [CHART, RELEASED_CHART]:
+            for values in [[], ["tls.enabled=true"], ["sasl.enabled=true"], SECURE]:
+                installed = render(*values, chart=chart)
+                orphaned = {key: it for key, it in installed.items() if key[0] != "StatefulSet"}
+                for objects in [installed, orphaned]:
+                    with self.subTest(chart=chart.name, values=values, objects=len(objects)):
+                        before, after = settings(installed), settings(render_upgrade(objects))
+                        self.assertEqual(*(it["listener.security.protocol.map"] for it in [before, after]))
+
+    def test_security_is_turned_off_only_with_a_confirmation(self):
+        self.assert_rejected("SASL_SSL to PLAINTEXT", self.secure, *OPEN)
+        self.assert_rejected("confirm.protocol=1", with_status(self.secure, 0, 0), *OPEN)
 
     def test_protocols_change_once_all_pods_have_stopped(self):
         values = ["tls.enabled=true", "confirm.protocol=1"]

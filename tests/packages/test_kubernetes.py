@@ -6,7 +6,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import yaml
-from chart import CHART, EXTERNAL, RELEASED_CHART, SECURE, options
+from chart import CHART, EXTERNAL, OPEN, RELEASED_CHART, SECURE, options
 from containers import eventually, given, run
 from control_plane import ControlPlane
 
@@ -66,7 +66,7 @@ class Kubernetes(unittest.TestCase):
         self.set_ready(0, 1, 2)
         secrets = [self.call("GET", f"secrets/tidemark-{name}")["data"] for name in ["tls", "sasl"]]
         self.assert_rejected("controllers must stay 3", "--reuse-values", "controllers=1")
-        self.assert_rejected("SASL_SSL to PLAINTEXT", "image.tag=new")
+        self.assert_rejected("SASL_SSL to PLAINTEXT", *OPEN, "image.tag=new")
 
         monitor = ["serviceMonitor.enabled=true", "serviceMonitor.secretName=metrics"]
         self.helm("--reuse-values", "image.tag=new", *EXTERNAL, *monitor)
@@ -112,7 +112,7 @@ class Kubernetes(unittest.TestCase):
         eventually(lambda: self.assertEqual({service: is_ready(service) for service in services}, services))
 
     def test_stopped_cluster_may_turn_tls_on(self):
-        self.helm("image.tag=old")
+        self.helm(*OPEN, "image.tag=old")
         self.wait_for_images("old", "old", "old")
         self.assert_rejected("stopped=true", "--reuse-values", "tls.enabled=true")
         self.helm("--reuse-values", "stopped=true")

@@ -46,7 +46,8 @@ tieredStorage:
   secretName: ""
 
 tls:
-  enabled: false
+  # true, false or auto. With auto, a new release has TLS, and an upgrade keeps what is installed.
+  enabled: auto
   # A secret with the keys ca.crt and tls-combined.pem (the private key and the certificate chain). The
   # certificate must be valid for servers and clients, and for the names that docs/operate/kubernetes.md lists.
   # If empty, the chart creates a CA and a certificate.
@@ -54,7 +55,8 @@ tls:
 
 sasl:
   # Requires SCRAM-SHA-512 logins from clients, and turns on ACLs. The user "admin" is a super user.
-  enabled: false
+  # true, false or auto, as for TLS.
+  enabled: auto
   # A secret with the keys admin-password and node-password. If empty, the chart creates one.
   secretName: ""
 

@@ -63,6 +63,23 @@ adds the defaults that an older chart lacks, unless they are empty.
 {{- range $key, $value := $section }}{{ if not (hasKey $given $key) }}{{ $_ := set $given $key $value }}{{ end }}{{ end -}}
 {{- $_ := set $.Values $name $given -}}
 {{- end -}}
+{{- include "tidemark.resolveSecurity" . -}}
+{{- end -}}
+
+{{/*
+Replaces each tls.enabled and sasl.enabled that is not a boolean. A new release gets both. An installed release keeps
+the protocol in its ConfigMap, which also exists while the StatefulSet is deleted to add a volume.
+*/}}
+{{- define "tidemark.resolveSecurity" -}}
+{{- range $name, $marker := dict "tls" "SSL" "sasl" "SASL_" -}}
+{{- $section := get $.Values $name | default dict -}}
+{{- if not (kindIs "bool" $section.enabled) -}}
+{{- $installed := include "tidemark.lookup" (list $ "v1" "ConfigMap" (include "tidemark.name" $)) | fromJson -}}
+{{- $client := dig "data" "client.properties" "" $installed | include "tidemark.parseProperties" | fromJson -}}
+{{- $_ := set $section "enabled" (or (not $installed) (contains $marker (get $client "security.protocol"))) -}}
+{{- $_ := set $.Values $name $section -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{- define "tidemark.image" -}}
