@@ -89,6 +89,19 @@ class TestSession:
         assert "KAFKA_SASL_USERNAME" not in os.environ
 
 
+class TestNotStrict:
+    def drop_a_record(self, cluster):
+        cluster.inject("move-leader", on="produce", topic="orders")
+        produce("orders", retries=0)
+
+    def test_dropped(self, tidemark):
+        self.drop_a_record(tidemark)
+
+    @pytest.mark.tidemark(allow="dropped_records")
+    def test_allowed(self, tidemark):
+        self.drop_a_record(tidemark)
+
+
 @pytest.mark.usefixtures("tidemark_session")
 class TestStrict:
     @pytest.mark.tidemark(allow="duplicates:orders")

@@ -80,6 +80,13 @@ class SessionCluster(Suite):
             self.assertIn("lose-response@produce", properties["faults"])
             self.assertNotIn("finding", properties)
 
+    def test_missing_records_fail_a_test_without_strict_unless_they_are_allowed(self):
+        for session in ["", "--tidemark-session"]:
+            with self.subTest(session):
+                output = self.pytest(f"{session} cases.py::TestNotStrict::test_dropped", code=1)
+                self.assertIn("the cluster found dropped_records", output)
+                self.pytest(f"{session} cases.py::TestNotStrict::test_allowed")
+
     def test_strict_fails_only_the_test_that_has_a_finding_or_an_unmet_fault(self):
         output = self.pytest("-o tidemark_strict=true cases.py::TestStrict", code=1)
         self.assertIn("4 failed, 2 passed, 1 error", output)

@@ -7,6 +7,7 @@ import re
 import shutil
 import tempfile
 from argparse import Namespace
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -28,7 +29,7 @@ from ._summary import ALLOW_UNDER_APP, Summary
 from .cluster import Cluster
 
 SEED_FIXTURE = "_tidemark_seed"
-# The failures of `serve --strict` about which the plugin decides for each test, because a marker can allow them.
+# The failures of `serve` about which the plugin decides for each test, because a marker can allow them.
 DECIDED_BY_TEST = re.compile(r"^the cluster found | was not injected")
 
 
@@ -37,10 +38,10 @@ class Session:
         self.config = config
         #: The command line. `config.getoption` does not have it until pytest has imported the first conftest.py files.
         self.options = options
-        self.settings = Settings.of_session(config, options)
         self.summary = Summary()
         #: The cluster of the `tidemark-sim app` that started this process.
         self.external = external_cluster()
+        self.settings = replace(Settings.of_session(config, options), is_under_app=self.external is not None)
         #: The cluster to which the tests are announced.
         self.shared: SharedCluster | None = None
         #: The name of the only test to run.

@@ -32,7 +32,7 @@ def add_options(parser: pytest.Parser) -> None:
     parser.addini("tidemark_sasl", "require SASL, with one USER:PASSWORD on each line", "linelist")
     parser.addini("tidemark_tls", "require TLS", "bool", False)
     parser.addini("tidemark_strict", "a finding, or an ordered fault that is not injected, fails the test", "bool", False)
-    parser.addini("tidemark_allow", "the findings that strict accepts, each FINDING[:TOPIC]", "args")
+    parser.addini("tidemark_allow", "the findings that fail no test, each FINDING[:TOPIC]", "args")
 
 
 @dataclass(frozen=True)
@@ -70,6 +70,8 @@ class Settings:
     strict: bool
     allow: Sequence[str]
     faults: Sequence[str] = ()
+    #: Under `tidemark-sim app`, that command's own --allow decides about the fatal findings.
+    is_under_app: bool = False
 
     @classmethod
     def of_session(cls, config: pytest.Config, options: Namespace) -> Settings:
@@ -112,12 +114,13 @@ class Settings:
                 "and each of topics, faults, allow and sasl is a string or a list of strings"
             )
             raise pytest.fail.Exception(message, pytrace=False) from None
-        return Settings(cluster, marker.get("strict", self.strict), allow, faults)
+        return replace(self, cluster=cluster, strict=marker.get("strict", self.strict), allow=allow, faults=faults)
 
     def rejects(self, finding: Finding) -> bool:
         names = [finding["name"], "all"]
         patterns = [*names, *(f"{name}:{finding.get('topic')}" for name in names if finding.get("topic"))]
-        return self.strict and not any(pattern in self.allow for pattern in patterns)
+        is_fatal = finding.get("is_fatal", False) and not self.is_under_app
+        return (self.strict or is_fatal) and not any(pattern in self.allow for pattern in patterns)
 
     def serve_options(self) -> list[str]:
         options = [*self.cluster.options(), *(f"--allow={finding}" for finding in self.allow)]

@@ -62,7 +62,7 @@ class SharedCluster:
             self._running = self.cases[case.name] = case
 
     def end(self, case: Case) -> str | None:
-        """Heals the cluster. If the test has passed but is strict, returns the reason why it must fail."""
+        """Heals the cluster. If the test has passed but must fail, returns the reason."""
         if self._running is not case:
             return None
         ended = self._end(case.outcome.failure)
@@ -72,10 +72,11 @@ class SharedCluster:
         self.add_findings(ended["findings"], case)
         self._running = None
         reasons = [f"the cluster found {it['name']}" for it in case.outcome.findings if case.settings.rejects(it)]
-        return next(iter(reasons + unmet), None) if case.settings.strict and case.outcome.failure is None else None
+        reasons += unmet if case.settings.strict else []
+        return next(iter(reasons), None) if case.outcome.failure is None else None
 
     def report_failure(self, case: Case) -> None:
-        """Reports a failure that the end of the test did not: one of a fixture, or of `strict`. This also heals."""
+        """Reports a failure that the end of the test did not: one of a fixture, or of a finding. This also heals."""
         self.cases[case.name] = case
         # The test has failed anyway, and the simulator's output says why it does not respond.
         with suppress(SimulatorError):
@@ -97,7 +98,7 @@ class SharedCluster:
             outcome.findings = others + alike
 
     def rejected_late_findings(self) -> list[Finding]:
-        """The findings that must fail the session, because they could not fail their strict test."""
+        """The findings that must fail the session, because they could not fail their test."""
         settings = {name: case.settings for name, case in self.cases.items()}
         return [it for it in self._late if settings.get(it.get("test") or SESSION, self._settings).rejects(it)]
 

@@ -18,7 +18,7 @@ NO_CLUSTER = (
     "warning: no test used a simulated cluster, so --tidemark-seed and --tidemark-runs had no effect. "
     "Add --tidemark-session, or use the fixture tidemark."
 )
-ALLOW_UNDER_APP = "The plugin's allow does not apply to `tidemark-sim app --strict`, which has its own --allow."
+ALLOW_UNDER_APP = "The plugin's allow does not apply to `tidemark-sim app`, which has its own --allow."
 
 
 @dataclass

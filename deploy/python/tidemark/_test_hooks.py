@@ -51,9 +51,9 @@ class TestHooks:
 
     @pytest.hookimpl(trylast=True, specname="pytest_runtest_call")
     def pytest_runtest_call_end(self, item: pytest.Item) -> None:
-        """Fails a strict xfail test for a finding, because pytest decides by the call whether the test has passed."""
+        """Fails an xfail test for a finding, because pytest decides by the call whether the test has passed."""
         case = item.stash.get(CASE, None)
-        if case is None or not case.settings.strict or item.get_closest_marker("xfail") is None:
+        if case is None or item.get_closest_marker("xfail") is None:
             return
         if shared := self._shared(case):
             findings = [it for it in shared.cluster.findings() if it.get("test") == case.name]

@@ -40,6 +40,8 @@ class SimulatorWarning(UserWarning):
 class _FindingOrigin(TypedDict, total=False):
     topic: str | None
     test: str | None
+    #: Whether it proves missing or wrong records, and so fails a test that is not strict.
+    is_fatal: bool
 
 
 class Finding(_FindingOrigin):

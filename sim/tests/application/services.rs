@@ -64,7 +64,7 @@ fn a_reset_to_the_end_after_a_kill_is_found() {
     if lacks_kcat() {
         return;
     }
-    let mut simulator = start("--strict --no-shrink --fault kill-instance@offset-commit", "latest", "true");
+    let mut simulator = start("--no-shrink --fault kill-instance@offset-commit", "latest", "true");
     assert_has(&simulator.finish(1), &["finding skipped_records", "offsets 0 to 19"]);
 }
 

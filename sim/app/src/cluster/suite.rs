@@ -39,7 +39,8 @@ impl Finding {
     /// As the control API lists it.
     pub fn to_json(&self) -> Value {
         let Finding { name, what, remedy, topic, test, .. } = self;
-        json!({"name": name, "what": what, "remedy": remedy, "topic": topic, "test": test})
+        let is_fatal = self.is_fatal();
+        json!({"name": name, "what": what, "remedy": remedy, "topic": topic, "test": test, "is_fatal": is_fatal})
     }
 }
 

@@ -23,6 +23,18 @@ pub const FINDINGS: &[&str] = &[
     "stalled_consumer",
 ];
 
+/// The findings that prove missing or wrong records. `duplicates` is not one, because an application may
+/// have chosen to deliver at least once.
+const FATAL: &[&str] = &[
+    "aborted_reads",
+    "commit_beyond_fetch",
+    "dropped_records",
+    "lost_records",
+    "offsets_outside_transaction",
+    "reordered_records",
+    "skipped_records",
+];
+
 /// A mistake of the application, or a violated invariant of the broker.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Finding {
@@ -49,6 +61,11 @@ pub struct Finding {
 }
 
 impl Finding {
+    /// Whether it fails a run also without `--strict`.
+    pub fn is_fatal(&self) -> bool {
+        FATAL.contains(&self.name.as_str())
+    }
+
     pub(super) fn about(self, topic: &str) -> Finding {
         Finding { topic: Some(topic.into()), ..self }
     }

@@ -54,10 +54,11 @@ pub struct ClusterArguments {
     /// The directory for the report and the input log of a failed run
     #[arg(long, value_name = "DIR", default_value = OUT)]
     pub out: PathBuf,
-    /// Fail a run that has a finding, such as duplicates, or that has tested nothing
+    /// Fail a run for any finding, also for duplicates, or if it has tested nothing. Without this option, only
+    /// the findings that prove missing or wrong records fail it
     #[arg(long)]
     pub strict: bool,
-    /// A finding that --strict accepts, in all topics or in one. FINDING may be `all`. Can be repeated
+    /// A finding that fails no run, in all topics or in one. FINDING may be `all`. Can be repeated
     #[arg(long = "allow", value_name = "FINDING[:TOPIC]", value_parser = parse_allowed)]
     allowed: Vec<String>,
     /// Also check the brokers' invariants, which is slower
@@ -192,6 +193,11 @@ impl ClusterArguments {
                 allowed.split_once(':').map_or((&**allowed, None), |(name, it)| (name, Some(it)));
             (name == "all" || name == finding.name) && (topic.is_none() || topic == finding.topic.as_deref())
         })
+    }
+
+    /// Whether the finding fails the run.
+    pub fn rejects(&self, finding: &Finding) -> bool {
+        (self.strict || finding.is_fatal()) && !self.allows(finding)
     }
 
     /// The kinds that a seed draws from. `default` stands for a missing `--faults`.

@@ -45,10 +45,12 @@ impl Ended {
         if let Some((_, why)) = failure {
             return Some(why.lines().next().unwrap_or_default().into());
         }
-        let finding = findings.iter().find(|it| !arguments.allows(it));
+        if let Some(finding) = findings.iter().find(|it| arguments.rejects(it)) {
+            return Some(format!("the cluster found {}", finding.name));
+        }
         let is_unconnected = *connections == 0 && profile.triggers.is_empty();
-        (finding.map(|it| format!("the cluster found {}", it.name)))
-            .or_else(|| is_unconnected.then(|| NO_CONNECTION.into()))
+        is_unconnected
+            .then(|| NO_CONNECTION.into())
             .or_else(|| self.unmet(arguments).next())
             .filter(|_| arguments.strict)
     }
@@ -68,7 +70,7 @@ impl Ended {
         if failure.is_some() {
             return self.outcome.failed_test();
         }
-        let finding = findings.iter().find(|it| !arguments.allows(it))?;
+        let finding = findings.iter().find(|it| arguments.rejects(it))?;
         tests.iter().rfind(|test| Some(&test.name) == finding.test.as_ref() && test.began <= finding.at)
     }
 
