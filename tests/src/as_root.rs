@@ -1,7 +1,6 @@
 //! Runs the scripts that mount their own file systems, which needs root.
 
 use crate::tools::{missing, python, root};
-use std::io::Write;
 use std::path::Path;
 use std::process::Command;
 
@@ -22,27 +21,25 @@ pub fn file_system_script(name: &str) -> Option<Command> {
     Some(command)
 }
 
-/// Whether the scripts can mount XFS. A missing `mkfs.xfs` counts as a skip. A kernel without XFS is only
-/// reported, because no package adds it.
+/// Whether the scripts can mount XFS. If not, the test is reported as skipped.
 pub fn has_xfs() -> bool {
     let works = |command: &str| {
         let script = format!("PATH=$PATH:/usr/sbin:/sbin; {command}");
         Command::new("sh").args(["-c", &script]).output().is_ok_and(|output| output.status.success())
     };
-    if !works("grep -qw xfs /proc/filesystems || modprobe --dry-run xfs") {
-        // The test harness captures `eprintln!`.
-        let _ = writeln!(std::io::stderr(), "NOT TESTED: the tests on XFS, because this kernel has no XFS");
-        return false;
-    }
-    works("mkfs.xfs -V") || missing::<()>("mkfs.xfs, from xfsprogs,").is_some()
+    kernel_has("XFS", works("grep -qw xfs /proc/filesystems || modprobe --dry-run xfs"))
+        && (works("mkfs.xfs -V") || missing::<()>("mkfs.xfs, from xfsprogs,").is_some())
 }
 
-/// Whether the scripts can serve a file through FUSE. A machine without it is only reported, because no
-/// package adds it.
+/// Whether the scripts can serve a file through FUSE. If not, the test is reported as skipped.
 pub fn has_fuse() -> bool {
-    let exists = Path::new("/dev/fuse").exists();
-    if !exists {
-        let _ = writeln!(std::io::stderr(), "NOT TESTED: torn writes, because this machine has no /dev/fuse");
+    kernel_has("FUSE", Path::new("/dev/fuse").exists())
+}
+
+/// No package adds a feature to the kernel, so CI accepts a skip with this reason (`xtask/src/ci/skips.rs`).
+fn kernel_has(feature: &str, has_it: bool) -> bool {
+    if !has_it {
+        crate::skip::report(&format!("the kernel lacks {feature}"));
     }
-    exists
+    has_it
 }

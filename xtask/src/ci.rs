@@ -5,7 +5,7 @@
 //! at the lowest priority. [`STAGES`] has the order, and `--all` adds the stages that few changes can break.
 //!
 //! A check that cannot run because a tool is missing is listed and counted as skipped. With `CI=true`, which
-//! `.ci/run` sets, a skip fails the run.
+//! `.ci/run` sets, a skip fails the run, unless the kernel lacks a feature.
 
 mod analysis;
 mod builds;
@@ -24,6 +24,7 @@ pub(crate) use builds::{PROFILE, compile, first_selection};
 pub(crate) use effects::list as list_effects;
 use schedule::Queue::{Cargo, Exclusive, Jvm, Processes, Simulation};
 use schedule::Stage;
+pub(crate) use skips::REJECT_ALL;
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 pub(crate) use summary::{Checks, Summary};

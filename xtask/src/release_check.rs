@@ -3,7 +3,7 @@
 //! Each stage prints and runs other commands of xtask or cargo, so that a failure can be repeated alone.
 
 use crate::cargo::{command_line, run_command};
-use crate::ci::Summary;
+use crate::ci::{REJECT_ALL, Summary};
 use crate::{Outcome, arguments, cargo};
 use clap::Parser;
 use clap::builder::PossibleValuesParser;
@@ -16,6 +16,7 @@ struct Stage {
 
 const STAGES: &[Stage] = &[
     Stage { name: "macos", commands: &["check-macos"] },
+    Stage { name: "disks", commands: &["xtask ci disks"] },
     Stage { name: "upgrade", commands: &["xtask conformance upgrade"] },
     Stage {
         name: "conformance",
@@ -113,8 +114,8 @@ fn run_all(commands: &[&str]) -> Outcome {
     for line in commands {
         let mut command = cargo::command(&Vec::from_iter(line.split(' ')));
         println!("$ {}", command_line(&command));
-        // With this variable, a missing tool is a failure and not a skip.
-        outcome = outcome.and(run_command(command.env("CI", "true")));
+        // With these variables, a missing tool or feature of the kernel is a failure and not a skip.
+        outcome = outcome.and(run_command(command.env("CI", "true").env(REJECT_ALL, "1")));
     }
     outcome
 }

@@ -21,11 +21,20 @@ fn run_fault(script: &str, fault: &str, options: &[&str]) {
     println!("{}", run(script.args(options), b"").expect(fault).text());
 }
 
+fn check_assumptions(file_system: &str) {
+    let Some(mut script) = file_system_script("assumptions.py") else { return };
+    println!("{}", run(script.arg(file_system), b"").expect(file_system).text());
+}
+
 #[test]
-fn kernel_behaves_as_the_simulated_disk_assumes() {
-    for file_system in ["ext4"].into_iter().chain(has_xfs().then_some("xfs")) {
-        let Some(mut script) = file_system_script("assumptions.py") else { return };
-        println!("{}", run(script.arg(file_system), b"").expect(file_system).text());
+fn ext4_behaves_as_the_simulated_disk_assumes() {
+    check_assumptions("ext4");
+}
+
+#[test]
+fn xfs_behaves_as_the_simulated_disk_assumes() {
+    if has_xfs() {
+        check_assumptions("xfs");
     }
 }
 

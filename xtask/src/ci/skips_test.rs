@@ -11,3 +11,12 @@ fn each_test_is_listed_once_even_if_the_program_fails() {
     assert!(collect(&mut command, &mut skips, cargo::run_command).is_err());
     assert_eq!(skips, ["a: no kcat", "b: no JDK"]);
 }
+
+#[test]
+fn only_a_release_check_rejects_a_skip_for_a_feature_of_the_kernel() {
+    let accepts = |why: &str| {
+        [Rejected::None, Rejected::MissingTools, Rejected::All].map(|it| it.check(&[format!("a: {why}")]).is_ok())
+    };
+    assert_eq!(accepts("the kernel lacks FUSE"), [true, true, false]);
+    assert_eq!(accepts("kcat is missing"), [true, false, false]);
+}

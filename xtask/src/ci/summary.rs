@@ -1,6 +1,7 @@
 //! The results of a run's stages, and the table that ends its output.
 
 use super::Tally;
+use super::skips::Rejected;
 use crate::Outcome;
 use std::time::{Duration, Instant};
 
@@ -24,11 +25,9 @@ impl StageResult {
     /// Runs and times a stage.
     pub fn of(name: &'static str, run: impl FnOnce(&mut Checks) -> Outcome) -> StageResult {
         let (began, mut checks) = (Instant::now(), Checks::default());
-        let mut outcome = run(&mut checks);
+        let outcome = run(&mut checks);
         checks.tally.end_stage(outcome.is_ok(), checks.skips.len() as u64);
-        if super::is_ci() && !checks.skips.is_empty() {
-            outcome = outcome.and(Err("a check was skipped, which CI=true does not allow".to_string()));
-        }
+        let outcome = outcome.and(Rejected::in_this_run().check(&checks.skips));
         StageResult { name, began, duration: began.elapsed(), checks, outcome }
     }
 }
