@@ -23,8 +23,7 @@ fn code(response: io::Result<ProduceResponse>) -> ErrorCode {
 
 #[test]
 fn duplicates_and_lost_records_are_reported_and_replay_exactly() {
-    let (mut simulator, cluster) =
-        Simulator::serve(&["--record", "--fault", "lose-response@produce"]);
+    let (mut simulator, cluster) = Simulator::serve(&["--record", "--fault", "lose-response@produce"]);
     assert_eq!(cluster.produce(-1, b"twice").unwrap_err().kind(), ErrorKind::ConnectionReset);
     assert_eq!(code(cluster.produce(-1, b"twice")), ErrorCode::None);
     cluster.order(json!({"fault": "power-loss", "on": "produce"}));
@@ -33,7 +32,10 @@ fn duplicates_and_lost_records_are_reported_and_replay_exactly() {
     assert_eq!(eventually(|| Some(cluster.leader()).filter(|(new, _)| *new != old)).1, 2);
     assert_has(&http(&cluster.control, "GET /findings", "", "").1, &["duplicates"]);
     let findings = ["finding duplicates", "enable.idempotence", "finding lost_records", "acks=all"];
-    assert_has(&simulator.finish(1), &[&findings[..], &["FAILED seed 0: the cluster found lost_records"]].concat());
+    assert_has(
+        &simulator.finish(1),
+        &[&findings[..], &["FAILED seed 0: the cluster found lost_records"]].concat(),
+    );
     let page = std::fs::read_to_string(simulator.saved("seed-0.html")).unwrap();
     assert_has(&page, &["1/_test_", "Produce response lost", "Remedy: "]);
     assert!(!page.contains("<test>"));

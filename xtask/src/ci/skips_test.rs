@@ -15,7 +15,8 @@ fn each_test_is_listed_once_even_if_the_program_fails() {
 #[test]
 fn only_a_release_check_rejects_a_skip_for_a_feature_of_the_kernel() {
     let accepts = |why: &str| {
-        [Rejected::None, Rejected::MissingTools, Rejected::All].map(|it| it.check(&[format!("a: {why}")]).is_ok())
+        [Rejected::None, Rejected::MissingTools, Rejected::All]
+            .map(|it| it.check(&[format!("a: {why}")]).is_ok())
     };
     assert_eq!(accepts("the kernel lacks FUSE"), [true, true, false]);
     assert_eq!(accepts("kcat is missing"), [true, false, false]);

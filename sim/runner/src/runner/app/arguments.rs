@@ -54,8 +54,8 @@ pub struct ClusterArguments {
     /// The directory for the report and the input log of a failed run
     #[arg(long, value_name = "DIR", default_value = OUT)]
     pub out: PathBuf,
-    /// Fail a run for any finding, also for duplicates, or if it has tested nothing. Without this option, only
-    /// the findings that prove missing or wrong records fail it
+    /// Fail a run for any finding, also for duplicates, or if it has tested nothing. Without this option,
+    /// only the findings that prove missing or wrong records fail it
     #[arg(long)]
     pub strict: bool,
     /// A finding that fails no run, in all topics or in one. FINDING may be `all`. Can be repeated
