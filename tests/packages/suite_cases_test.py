@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import sys
+import time
 import unittest
 from urllib.request import ProxyHandler, build_opener
 
@@ -90,16 +91,19 @@ class TestSession:
 
 
 class TestNotStrict:
-    def drop_a_record(self, cluster):
-        cluster.inject("move-leader", on="produce", topic="orders")
-        produce("orders", retries=0)
+    def lose_a_record(self, cluster):
+        cluster.inject("power-loss", on="produce", topic="orders")
+        produce("orders", acks=1)
+        # The next leader takes these, so the log has certainly lost the first record.
+        time.sleep(0.2)
+        produce("orders", 2)
 
-    def test_dropped(self, tidemark):
-        self.drop_a_record(tidemark)
+    def test_lost(self, tidemark):
+        self.lose_a_record(tidemark)
 
-    @pytest.mark.tidemark(allow="dropped_records")
+    @pytest.mark.tidemark(allow="lost_records")
     def test_allowed(self, tidemark):
-        self.drop_a_record(tidemark)
+        self.lose_a_record(tidemark)
 
 
 @pytest.mark.usefixtures("tidemark_session")

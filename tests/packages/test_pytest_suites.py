@@ -83,8 +83,8 @@ class SessionCluster(Suite):
     def test_missing_records_fail_a_test_without_strict_unless_they_are_allowed(self):
         for session in ["", "--tidemark-session"]:
             with self.subTest(session):
-                output = self.pytest(f"{session} cases.py::TestNotStrict::test_dropped", code=1)
-                self.assertIn("the cluster found dropped_records", output)
+                output = self.pytest(f"{session} cases.py::TestNotStrict::test_lost", code=1)
+                self.assertIn("the cluster found lost_records", output)
                 self.pytest(f"{session} cases.py::TestNotStrict::test_allowed")
 
     def test_strict_fails_only_the_test_that_has_a_finding_or_an_unmet_fault(self):
