@@ -4,6 +4,7 @@
     generate.py 2 PATH_OF_AN_8c868d33_BINARY
     generate.py 2.1 PATH_OF_A_7257aa88_BINARY
     generate.py 2.5 PATH_OF_AN_f3398f3e_BINARY
+    generate.py 2.8 PATH_OF_A_23f74bbc_BINARY
 
 It needs Linux, the packages of tests/clients/requirements.txt, and from format 2 Debian's libfaketime. The
 archives hold the data directories as the binary left them, except for `drop_unsynced_batches` and `archive`.
@@ -36,6 +37,7 @@ ENDINGS = {
     "2": ["stopped", "killed", "power-loss"],
     "2.1": ["killed", "power-loss"],
     "2.5": ["stopped", "killed", "power-loss"],
+    "2.8": ["stopped", "killed", "power-loss"],
 }
 
 # A node updates the journal's manifest at most 2 s after its last write.

@@ -2,7 +2,7 @@
 
     rolling_upgrade.py OLD_BINARY NEW_BINARY
 
-The cluster starts with the content of a fixture of format 2.5, which must be intact at the end. The load is
+The cluster starts with the content of a fixture of format 2.8, which must be intact at the end. The load is
 an idempotent producer with a classic group, and the transactions and the consumer group of migration_load.py.
 """
 
@@ -21,7 +21,7 @@ from content.manifest import Writer
 from content.writes import populate, write_more
 
 TESTS = Path(__file__).resolve().parents[1]
-PROPERTIES = TESTS / "testdata/format-2.5/node.properties"
+PROPERTIES = TESTS / "testdata/format-2.8/node.properties"
 # Not the address that the fixtures have recorded.
 HOST = "127.0.77.2"
 USER = "load"

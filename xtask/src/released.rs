@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The release from which the rolling upgrade starts.
-const UPGRADE_FROM: &str = "f3398f3e";
+const UPGRADE_FROM: &str = "23f74bbc";
 
 pub(crate) fn record_interfaces(args: &[String]) -> Outcome {
     let commit = match args {

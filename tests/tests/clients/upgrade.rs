@@ -1,10 +1,10 @@
 //! Starts the binary on data directories that earlier releases wrote, and reads everything back.
 //!
 //! Release c6f19e4 wrote the fixtures in `tests/testdata/format-1`, 8c868d33 those in `format-2`, 7257aa88
-//! those in `format-2.1`, and f3398f3e those in `format-2.5`. `generate.py` in `tests/released` made them,
-//! and `verify.py` compares a running cluster with a fixture's manifest. The recorded boot id is all zeros,
-//! so the nodes of a killed fixture recover as they do after a reboot. In a `power-loss` fixture, the last
-//! acknowledged records are only in the journal.
+//! those in `format-2.1`, f3398f3e those in `format-2.5`, and 23f74bbc those in `format-2.8`. `generate.py`
+//! in `tests/released` made them, and `verify.py` compares a running cluster with a fixture's manifest. The
+//! recorded boot id is all zeros, so the nodes of a killed fixture recover as they do after a reboot. In a
+//! `power-loss` fixture, the last acknowledged records are only in the journal.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -169,6 +169,36 @@ fn format_2_5_opens_on_three_nodes_after_a_kill() {
 #[test]
 fn format_2_5_opens_on_three_nodes_after_a_power_loss() {
     check_upgrade("2.5", "three-nodes-power-loss", 3);
+}
+
+#[test]
+fn format_2_8_opens_on_one_node_after_a_clean_shutdown() {
+    check_upgrade("2.8", "one-node-stopped", 1);
+}
+
+#[test]
+fn format_2_8_opens_on_one_node_after_a_kill() {
+    check_upgrade("2.8", "one-node-killed", 1);
+}
+
+#[test]
+fn format_2_8_opens_on_one_node_after_a_power_loss() {
+    check_upgrade("2.8", "one-node-power-loss", 1);
+}
+
+#[test]
+fn format_2_8_opens_on_three_nodes_after_a_clean_shutdown() {
+    check_upgrade("2.8", "three-nodes-stopped", 3);
+}
+
+#[test]
+fn format_2_8_opens_on_three_nodes_after_a_kill() {
+    check_upgrade("2.8", "three-nodes-killed", 3);
+}
+
+#[test]
+fn format_2_8_opens_on_three_nodes_after_a_power_loss() {
+    check_upgrade("2.8", "three-nodes-power-loss", 3);
 }
 
 /// Only the journal's manifest shows that the removed file had records.
