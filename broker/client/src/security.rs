@@ -12,7 +12,7 @@ pub(crate) use credentials::random;
 use credentials::Credentials;
 use model::security::{SaslMechanism, Secret, SecurityProtocol};
 use runtime::Runtime;
-use sasl::JaasConfig;
+use sasl::{ClientCredentials, JaasConfig};
 use std::fmt;
 use std::sync::Arc;
 use sync::Snapshot;
@@ -102,6 +102,17 @@ impl Security {
     /// The SASL mechanism, if the protocol has a login.
     pub fn mechanism(&self) -> Option<SaslMechanism> {
         self.credentials.as_ref().map(|credentials| credentials.mechanism())
+    }
+
+    /// The user's name, if the login is with a SCRAM user.
+    pub fn scram_user(&self) -> Option<&str> {
+        match self.credentials.as_deref()? {
+            Credentials::Password {
+                credentials: ClientCredentials::Scram { user, token_auth: false, .. },
+                ..
+            } => Some(user),
+            _ => None,
+        }
     }
 
     /// The login as the value of an HTTP `Authorization` header. Unlike a SCRAM exchange, it contains the

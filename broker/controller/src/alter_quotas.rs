@@ -5,6 +5,7 @@
 use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::image::ClusterImage;
 use crate::image::quotas::{EntityKind, QuotaEntity, Quotas, record};
+use model::text::is_padded;
 use records::metadata::MetadataRecord;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -41,6 +42,13 @@ pub(crate) fn alter_quotas(
         let entity = entity(&requested.entity)?;
         if !seen.insert(entity.clone()) {
             return invalid("Ignoring duplicate entity");
+        }
+        // Such a quota looks like the intended one but never applies. One that is stored can be removed.
+        let mut names = requested.entity.iter().filter_map(|(_, name)| name.as_deref());
+        if let Some(name) = names.find(|name| is_padded(name))
+            && requested.quotas.iter().any(|(_, value)| value.is_some())
+        {
+            return invalid(format!("{name:?} starts or ends with white space or an invisible character"));
         }
         let changes = changes(image, &entity, &requested.quotas)?;
         if records.len() + changes.len() > RECORDS_MAX {

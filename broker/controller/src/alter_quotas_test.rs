@@ -106,3 +106,12 @@ fn a_quota_beyond_the_range_of_its_type_is_rejected() {
     assert_eq!(rejected, [true, true, false]);
     assert_eq!(describe_quotas(fixture.image()).len(), 1);
 }
+
+#[test]
+fn quota_of_a_padded_name_can_only_be_removed() {
+    let mut fixture = Fixture::with_brokers(&[1]);
+    let mut change =
+        |value| alter(&mut fixture, vec![entry(&[("user", Some("u "))], &[("producer_byte_rate", value)])]);
+    assert!(change(Some(9.0))[0].contains("white space"));
+    assert_eq!(change(None), [""]);
+}

@@ -53,8 +53,16 @@ impl Login {
     }
 
     /// A login that ends with the first of the two.
-    pub(crate) fn and(self, other: Login) -> Login {
-        Login::new(move || self.is_valid() && other.is_valid())
+    pub fn and(self, other: Login) -> Login {
+        match self.may_end() {
+            true => Login::new(move || self.is_valid() && other.is_valid()),
+            false => other,
+        }
+    }
+
+    /// Whether anything can end the login.
+    pub fn may_end(&self) -> bool {
+        self.0.is_some()
     }
 
     pub(crate) fn check(&self) -> Result<(), ApiError> {

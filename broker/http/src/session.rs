@@ -44,6 +44,12 @@ impl Session {
         Session { login, ..self.clone() }
     }
 
+    /// The same client with access that does not end with its login, for a short series of requests of which
+    /// one may change the client's own credentials.
+    pub fn outlasting_login(&self) -> Session {
+        self.with_login(Login::default())
+    }
+
     /// The scheme and the authority by which the client has addressed this node, without a final slash. It is
     /// empty if the request has no `Host`.
     pub fn base_url(&self) -> String {

@@ -37,6 +37,16 @@ pub fn escape(text: &str) -> Cow<'_, str> {
     Cow::Owned(escaped)
 }
 
+/// Whether `name` starts or ends with white space or an invisible character, as a pasted name often does.
+pub fn is_padded(name: &str) -> bool {
+    name.trim_matches(|c: char| c.is_whitespace() || needs_escape(c)) != name
+}
+
+/// `name`, in quotes if it [is padded](is_padded).
+pub fn show_padding(name: &str) -> Cow<'_, str> {
+    if is_padded(name) { format!("\"{name}\"").into() } else { name.into() }
+}
+
 #[cfg(test)]
 #[path = "text_test.rs"]
 mod tests;

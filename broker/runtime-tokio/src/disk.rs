@@ -12,6 +12,7 @@ use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
 use rustix::fs::{AtFlags, Dir, FileType, Mode, OFlags};
 use rustix::io::Errno;
 use std::io;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -25,6 +26,14 @@ const SHARED_COMMIT_FILES_MIN: usize = 4;
 
 /// Interval between attempts to open a directory for its fsync, while no descriptor is free.
 const DESCRIPTOR_RETRY_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The mode of a data directory that the node creates. It holds the records and the SCRAM keys.
+const ROOT_MODE: u32 = 0o700;
+/// The mode of the directories inside it, before the umask. An existing data directory may be open to all
+/// users, or shared with a group on purpose.
+const DIR_MODE: Mode = Mode::from_raw_mode(0o770);
+/// The mode of the files, before the umask.
+const FILE_MODE: Mode = Mode::from_raw_mode(0o660);
 
 /// The tree below the data directory. All clones refer to the same tree.
 #[derive(Clone, Debug)]
@@ -50,7 +59,7 @@ pub struct TokioLock {
 
 impl TokioDisk {
     pub(crate) fn root_at(platform: &'static dyn Platform, data_dir: &Path) -> io::Result<TokioDisk> {
-        create_durably(platform, data_dir)?;
+        create_durably(platform, data_dir, ROOT_MODE)?;
         TokioDisk::existing_at(platform, data_dir)
     }
 
@@ -154,8 +163,7 @@ impl Disk for TokioDisk {
     }
 
     async fn create_dir(&self, path: &Path) -> Result<(), DiskError> {
-        self.blocking("create_dir", path, |root, path| rustix::fs::mkdirat(root, path, Mode::from(0o777)))
-            .await
+        self.blocking("create_dir", path, |root, path| rustix::fs::mkdirat(root, path, DIR_MODE)).await
     }
 
     async fn list(&self, path: &Path) -> Result<Vec<Entry>, DiskError> {
@@ -320,7 +328,7 @@ fn open_cached(
 }
 
 fn open_file(root: BorrowedFd<'_>, path: &Path, flags: OFlags) -> rustix::io::Result<(OwnedFd, FsyncTarget)> {
-    let fd = uninterrupted(|| rustix::fs::openat(root, path, flags | OFlags::CLOEXEC, Mode::from(0o666)))?;
+    let fd = uninterrupted(|| rustix::fs::openat(root, path, flags | OFlags::CLOEXEC, FILE_MODE))?;
     reject_directory(fd)
 }
 
@@ -396,8 +404,8 @@ fn read_entries(dir: &mut Dir) -> rustix::io::Result<Vec<Entry>> {
     Ok(entries)
 }
 
-/// Creates a directory and its missing parents, and fsyncs the parent of each.
-fn create_durably(platform: &dyn Platform, dir: &Path) -> io::Result<()> {
+/// Creates a directory with `mode` and its missing parents, and fsyncs the parent of each.
+fn create_durably(platform: &dyn Platform, dir: &Path, mode: u32) -> io::Result<()> {
     if dir.is_dir() {
         return Ok(());
     }
@@ -405,8 +413,8 @@ fn create_durably(platform: &dyn Platform, dir: &Path) -> io::Result<()> {
         // The current directory exists but is inaccessible. Return the reason.
         return std::fs::metadata(dir).map(drop);
     };
-    create_durably(platform, parent)?;
-    match std::fs::create_dir(dir) {
+    create_durably(platform, parent, 0o777)?;
+    match std::fs::DirBuilder::new().mode(mode).create(dir) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
         _ => {}
     }

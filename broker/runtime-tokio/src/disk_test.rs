@@ -148,3 +148,17 @@ fn parent_chain_ends_at_the_current_directory() {
     assert_eq!(parent("..").as_deref(), Some("."));
     assert_eq!((parent("."), parent("./")), (None, None));
 }
+
+#[test]
+fn created_files_and_directories_are_closed_to_other_users() {
+    use std::os::unix::fs::PermissionsExt;
+    let dir = directory();
+    let root = dir.path().join("parent/data");
+    let create = |rt: TokioRuntime| async move {
+        rt.disk().create_dir(Path::new("t-0")).await.unwrap();
+        rt.disk().open(Path::new("t-0/log"), OpenMode::CreateNew).await.unwrap();
+    };
+    Threads::default().run(&root, create).unwrap();
+    let mode = |path: &str| std::fs::metadata(root.join(path)).unwrap().permissions().mode();
+    assert_eq!([mode("") & 0o777, mode("t-0") & 0o007, mode("t-0/log") & 0o007], [0o700, 0, 0]);
+}

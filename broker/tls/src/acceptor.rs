@@ -11,6 +11,7 @@ use crate::store::{Files, LoadError, LoadedFiles, StoreError};
 use crate::stream::MaybeTls;
 use crate::verify::{PeerVerifier, Role, Trust};
 use runtime::{Runtime, Stream};
+use rustls::pki_types::CertificateDer;
 use rustls::server::NoServerSessionStorage;
 use rustls::{ConfigBuilder, ServerConfig, ServerConnection, WantsVerifier};
 use std::fmt;
@@ -30,6 +31,15 @@ struct Loaded {
     files: LoadedFiles,
     allow_dn_changes: bool,
     allow_san_changes: bool,
+}
+
+/// The certificate with which a client has completed a handshake.
+#[derive(Debug)]
+pub struct ClientCertificate {
+    /// The subject in RFC 2253 form.
+    pub subject: String,
+    /// Invariant: not empty.
+    chain: Vec<CertificateDer<'static>>,
 }
 
 /// Why a new certificate may not replace a listener's current one.
@@ -68,7 +78,8 @@ impl Acceptor {
         let identity = identity.ok_or_else(|| StoreError::NoKeystore.of("ssl.keystore.location"))?;
         let trust = match (settings.client_auth, &settings.truststore) {
             (ClientAuth::None, None) => None,
-            _ => Some(Arc::new(files.trust(source, settings).await?)),
+            (_, None) => return Err(StoreError::NoClientTruststore.of("ssl.truststore.location")),
+            (_, Some(_)) => Some(Arc::new(files.trust(source, settings).await?)),
         };
         let builder = ServerConfig::builder_with_details(settings.provider(), Arc::new(clock))
             .with_protocol_versions(&settings.versions())
@@ -91,13 +102,13 @@ impl Acceptor {
         Arc::new(config)
     }
 
-    /// Runs the handshake. Returns the stream, and the subject of the client's certificate in RFC 2253 form
-    /// if it sent one. The caller must apply a timeout.
+    /// Runs the handshake. Returns the stream, and the client's certificate if it sent one. The caller must
+    /// apply a timeout.
     pub async fn accept<R: Runtime>(
         &self,
         rt: &R,
         stream: R::Stream,
-    ) -> Result<(MaybeTls<R::Stream>, Option<String>), HandshakeError> {
+    ) -> Result<(MaybeTls<R::Stream>, Option<ClientCertificate>), HandshakeError> {
         // Boxed, so that the task of a plain connection does not grow.
         Box::pin(self.accept_stream(stream, handshake::linger(rt))).await
     }
@@ -106,7 +117,7 @@ impl Acceptor {
         &self,
         stream: S,
         linger: impl Future<Output = ()>,
-    ) -> Result<(MaybeTls<S>, Option<String>), HandshakeError> {
+    ) -> Result<(MaybeTls<S>, Option<ClientCertificate>), HandshakeError> {
         let failed = |error| HandshakeError::new(Role::Client, Cause::Tls(error));
         let verifier = self.0.trust.as_ref().map(|trust| PeerVerifier::of_client(trust, self.0.client_auth));
         let connection =
@@ -115,8 +126,16 @@ impl Acceptor {
             Some(verifier) => verifier.explain(error),
             None => error,
         })?;
-        let subject = stream.peer_certificate().map(|leaf| Certificate::parse(&leaf)?.subject()).transpose();
-        Ok((MaybeTls::Tls(Box::new(stream)), subject.map_err(|error| failed(error.into()))?))
+        let chain = stream.peer_chain();
+        let subject = chain.first().map(|leaf| Certificate::parse(leaf)?.subject()).transpose();
+        let subject = subject.map_err(|error| failed(error.into()))?;
+        Ok((MaybeTls::Tls(Box::new(stream)), subject.map(|subject| ClientCertificate { subject, chain })))
+    }
+
+    /// Whether this version of the truststore admits the certificate at `wall_ms`.
+    pub fn trusts(&self, ClientCertificate { chain, .. }: &ClientCertificate, wall_ms: i64) -> bool {
+        let (trust, now) = (self.0.trust.as_ref(), unix_time(wall_ms / 1000));
+        trust.is_some_and(|trust| trust.verify(Role::Client, &chain[0], &chain[1..], None, now).is_ok())
     }
 
     /// Checks that `new` keeps the subject and all subject alternative names, unless its settings allow

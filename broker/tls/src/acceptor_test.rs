@@ -47,3 +47,21 @@ fn a_rotation_keeps_the_subject_and_the_names_unless_changes_are_allowed() {
     current.check_trusted_by(&trusting, NOW_MS).unwrap();
     assert_contains(current.check_trusted_by(&connector(""), NOW_MS).unwrap_err(), "unknown CA");
 }
+
+#[test]
+fn a_client_is_no_longer_trusted_once_its_ca_has_left_the_truststore() {
+    let server = |ca: &str| {
+        acceptor(&format!("keystore.location=sec1.pem;client.auth=required;truststore.location={ca}"))
+    };
+    let (before, client, (near, far)) =
+        (server("ca.pem"), connector("keystore.location=sec1.pem"), pipe(1 << 16));
+    let (_, accepted) = run(async {
+        tokio::join!(
+            client.connect_stream("localhost", near, std::future::pending()),
+            before.accept_stream(far, std::future::pending())
+        )
+    });
+    let certificate = accepted.unwrap().1.unwrap();
+    assert!(server("ca.pem").trusts(&certificate, NOW_MS));
+    assert!(!server("self-signed.pem").trusts(&certificate, NOW_MS));
+}

@@ -97,10 +97,10 @@ pub fn connect(
 ) -> Result<Option<String>, [String; 2]> {
     let (near, far) = pipe(1 << 16);
     let server = async {
-        let (mut stream, subject) =
+        let (mut stream, certificate) =
             acceptor.accept_stream(far, pending()).await.map_err(|e| e.to_string())?;
         stream.write_u8(7).await.unwrap();
-        Ok(subject)
+        Ok(certificate.map(|certificate| certificate.subject))
     };
     let client = async {
         let mut stream = connector.connect_stream(host, near, pending()).await.map_err(|e| e.to_string())?;

@@ -36,7 +36,7 @@ mod store;
 mod stream;
 mod verify;
 
-pub use acceptor::{Acceptor, RotationError};
+pub use acceptor::{Acceptor, ClientCertificate, RotationError};
 pub use authority::{Authority, IssueError, Issued};
 pub use connector::Connector;
 pub use handshake::is_tls_record;

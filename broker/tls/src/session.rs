@@ -51,8 +51,9 @@ impl<S: Stream> TlsStream<S> {
         TlsStream { reader, writer: TlsWriter { socket: Some(writer), connection, limit }, address }
     }
 
-    pub(crate) fn peer_certificate(&self) -> Option<CertificateDer<'static>> {
-        self.reader.connection.with(|connection| connection.peer_certificates()?.first().cloned())
+    /// The certificates that the peer has sent, its own first.
+    pub(crate) fn peer_chain(&self) -> Vec<CertificateDer<'static>> {
+        self.reader.connection.with(|connection| connection.peer_certificates().unwrap_or_default().to_vec())
     }
 }
 

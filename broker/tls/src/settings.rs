@@ -154,10 +154,6 @@ impl TlsSettings {
             let ignored: Vec<_> = self.ignored.iter().map(|name| quotable(name)).collect();
             warnings.push(format!("ignoring unsupported TLS protocols and cipher suites: {ignored:?}"));
         }
-        if self.client_auth != ClientAuth::None && self.truststore.is_none() {
-            let warning = "ssl.client.auth is set without a truststore, so a certificate from any public CA is accepted";
-            warnings.push(warning.to_owned());
-        }
         warnings
     }
 

@@ -21,12 +21,6 @@ fn unsupported_protocols_and_suites_are_ignored_with_a_warning() {
 }
 
 #[test]
-fn client_auth_without_a_truststore_is_a_warning() {
-    assert!(settings("client.auth=required").warnings().is_empty());
-    assert_contains(&settings("client.auth=required;truststore.location=").warnings()[0], "any public CA");
-}
-
-#[test]
 fn an_invalid_setting_is_named() {
     for (pairs, setting) in [
         ("client.auth=true", "ssl.client.auth"),

@@ -98,12 +98,19 @@ fn cve_2026_112375_configs_are_authorized_before_they_are_validated() {
 }
 
 #[test]
-fn metrics_on_a_plaintext_listener_need_describe_only_with_the_setting() {
+fn metrics_on_a_plaintext_listener_name_only_what_the_client_may_describe() {
     run(30, |fixture| async move {
-        let status = async |listener| fixture.user.http(listener, "GET /metrics", "").await.0;
-        assert_eq!((status(LEADER).await, status(FOLLOWER).await), (200, 403));
+        let (user, names) = (&fixture.user, &fixture.existing);
+        let page = async |listener| user.http(listener, "GET /metrics", "").await;
+        let (status, text) = page(LEADER).await;
+        assert!(status == 200 && text.contains("\nkafka_brokers 2") && !text.contains("secret"), "{text}");
+        assert_eq!(page(FOLLOWER).await.0, 403);
+        fixture.grant(Describe, Topic, names.topic).await;
+        let (_, text) = page(LEADER).await;
+        assert!(text.contains(names.topic) && !text.contains(names.group), "{text}");
         fixture.grant(Describe, Cluster, CLUSTER_NAME).await;
-        assert_eq!(status(FOLLOWER).await, 200);
+        assert!((page(LEADER).await.1 + &page(FOLLOWER).await.1).contains(names.group));
+        assert_eq!(page(FOLLOWER).await.0, 200);
     });
 }
 

@@ -1,4 +1,4 @@
-//! Tests that HTTP streams and waiting fetches end with their logins.
+//! Tests that connections, HTTP streams and waiting fetches end with their logins.
 //!
 //! Broker 1 leads the topic. HTTP clients use broker 2, which relays their requests.
 
@@ -8,14 +8,15 @@ use crate::{BrokerSettings, CONTROLLER_PORT, cluster, cluster::CLUSTER_ID};
 use ::client::Connection;
 use ::client::single::{self, FetchLimits, Topic};
 use ::runtime::{Runtime, Stream};
-use model::security::ScramMechanism;
+use model::security::{ScramMechanism, Secret};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionIndex, TopicId, Uuid};
-use protocol::Request;
 use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
-use protocol::messages::{create_topics, find_coordinator, sasl_authenticate, sasl_handshake};
+use protocol::messages::{create_topics, find_coordinator, list_groups, sasl_authenticate, sasl_handshake};
+use protocol::{ErrorCode, Request};
+use sasl::{ClientCredentials, ClientStep, SaslClient};
 use std::net::{IpAddr, SocketAddr};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -59,12 +60,20 @@ impl HttpStream {
 }
 
 fn run(seed: u64, main: impl AsyncFnOnce(Fixture) + Send + 'static) {
+    run_with(seed, Vec::new(), main);
+}
+
+fn run_with(
+    seed: u64,
+    more: Vec<(&'static str, &'static str)>,
+    main: impl AsyncFnOnce(Fixture) + Send + 'static,
+) {
     cluster::simulate(seed, move |world| async move {
         let nodes = [world.node("b1"), world.node("b2")];
         let client = cluster::boot_client(&world.node("client"));
         let brokers = [nodes[0].ip(), nodes[1].ip()];
         for (at, node) in nodes.iter().enumerate() {
-            cluster::boot_broker(node, settings(&nodes, at));
+            cluster::boot_broker(node, settings(&nodes, at, &more));
         }
         let fixture = Fixture { world, client, brokers };
         fixture.world.sleep(Duration::from_secs(10)).await;
@@ -77,7 +86,7 @@ fn run(seed: u64, main: impl AsyncFnOnce(Fixture) + Send + 'static) {
     });
 }
 
-fn settings(nodes: &[NodeHandle], at: usize) -> BrokerSettings {
+fn settings(nodes: &[NodeHandle], at: usize, more: &[(&str, &str)]) -> BrokerSettings {
     let ip = nodes[at].ip();
     let mut listeners = format!("PLAINTEXT://{ip}:9092,SASL_PLAINTEXT://{ip}:{SASL_PORT}");
     if at == 0 {
@@ -97,9 +106,28 @@ fn settings(nodes: &[NodeHandle], at: usize) -> BrokerSettings {
             "sasl.jaas.config",
             "org.apache.kafka.common.security.plain.PlainLoginModule required user_plain=\"pw\";",
         ),
-        ("connections.max.reauth.ms", "4000"),
+        ("listener.name.sasl_plaintext.plain.connections.max.reauth.ms", "4000"),
     ];
-    cluster::settings(nodes, at, 1, &pairs)
+    cluster::settings(nodes, at, 1, &[&pairs[..], more].concat())
+}
+
+fn set_password(user: &str, mechanism: ScramMechanism, password: &str) -> AlterUserScramCredentialsRequest {
+    let upsertion = ScramCredentialUpsertion {
+        name: user.to_owned(),
+        mechanism: mechanism.id(),
+        iterations: 4096,
+        salt: "salt".into(),
+        salted_password: sasl::scram::salted_password(mechanism, password, b"salt", 4096)
+            .expose()
+            .clone()
+            .into(),
+    };
+    AlterUserScramCredentialsRequest { upsertions: vec![upsertion], deletions: Vec::new() }
+}
+
+fn delete_user(user: &str) -> AlterUserScramCredentialsRequest {
+    let deletions = vec![ScramCredentialDeletion { name: user.to_owned(), mechanism: SCRAM.id() }];
+    AlterUserScramCredentialsRequest { upsertions: Vec::new(), deletions }
 }
 
 impl Fixture {
@@ -126,6 +154,29 @@ impl Fixture {
         connection
     }
 
+    /// Creates a SCRAM user, and connects as that user.
+    async fn log_in_as_new(&self, user: &str, broker: usize) -> Connection<SimRuntime> {
+        self.alter_users(set_password(user, SCRAM, "pw")).await;
+        let mut connection = self.connect(broker, SASL_PORT).await;
+        let handshake = sasl_handshake::SaslHandshakeRequest { mechanism: SCRAM.name().to_owned() };
+        connection.call(1, &handshake, self.soon()).await.unwrap();
+        let (user, password) = (user.to_owned(), Secret::new("pw".to_owned()));
+        let credentials = ClientCredentials::Scram { mechanism: SCRAM, user, password, token_auth: false };
+        let (mut exchange, mut message) = SaslClient::start(&credentials, &[7; 32]);
+        loop {
+            let request = sasl_authenticate::SaslAuthenticateRequest { auth_bytes: message.into() };
+            let response = connection.call(1, &request, self.soon()).await.unwrap();
+            match exchange.step(&response.auth_bytes).unwrap() {
+                ClientStep::Send(next) => message = next,
+                ClientStep::Done => return connection,
+            }
+        }
+    }
+
+    async fn is_served(&self, connection: &mut Connection<SimRuntime>) -> bool {
+        connection.call(0, &list_groups::ListGroupsRequest::default(), self.soon()).await.is_ok()
+    }
+
     async fn alter_users(&self, request: AlterUserScramCredentialsRequest) {
         assert!(self.call(0, request).await.results.iter().all(|result| result.error_code == 0));
         self.world.sleep(Duration::from_millis(100)).await;
@@ -143,15 +194,9 @@ impl Fixture {
 #[test]
 fn http_streams_of_a_deleted_user_end_and_those_of_other_users_continue() {
     run(1, async |fixture| {
-        let upsertion = |name: &str| ScramCredentialUpsertion {
-            name: name.to_owned(),
-            mechanism: SCRAM.id(),
-            iterations: 4096,
-            salt: "salt".into(),
-            salted_password: sasl::scram::salted_password(SCRAM, "pw", b"salt", 4096).expose().clone().into(),
-        };
-        let upsertions = vec![upsertion("leaver"), upsertion("stayer")];
-        fixture.alter_users(AlterUserScramCredentialsRequest { upsertions, deletions: Vec::new() }).await;
+        for user in ["leaver", "stayer"] {
+            fixture.alter_users(set_password(user, SCRAM, "pw")).await;
+        }
         let follow =
             async |user| fixture.open(user, "GET /topics/orders/records?format=sse&offset=0", "").await;
         let (line, chunked) = (
@@ -167,8 +212,7 @@ fn http_streams_of_a_deleted_user_end_and_those_of_other_users_continue() {
         let mut leaver_import = fixture.open(LEAVER, "POST /topics/orders/records", import).await;
         fixture.world.sleep(Duration::from_millis(100)).await;
 
-        let deletions = vec![ScramCredentialDeletion { name: "leaver".to_owned(), mechanism: SCRAM.id() }];
-        fixture.alter_users(AlterUserScramCredentialsRequest { upsertions: Vec::new(), deletions }).await;
+        fixture.alter_users(delete_user("leaver")).await;
         leaver_import.writer.write_all(br#"["denied"]"#).await.unwrap();
         let (rejected, accepted) =
             tokio::join!(biased; leaver_writes.produce("denied"), stayer_writes.produce("late"));
@@ -207,5 +251,61 @@ fn fetch_does_not_respond_long_after_its_session() {
             (connection.send(3, &join).await.unwrap(), connection.send(12, &fetch).await.unwrap());
         assert_eq!(joined.response(fixture.soon()).await.unwrap().error_code, 0);
         assert!(matches!(fetched.response(fixture.soon()).await, Err(::client::CallError::Closed(_))));
+    });
+}
+
+#[test]
+fn connections_end_with_their_credential() {
+    run(3, async |fixture| {
+        let mut waiting = fixture.log_in_as_new("leaver", 0).await;
+        let mut changed = fixture.log_in_as_new("changer", 1).await;
+        let mut unchanged = fixture.log_in_as_new("stayer", 0).await;
+        let topic = Topic { name: "orders".into(), id: TopicId(Uuid::ZERO) };
+        let limits = FetchLimits { max_wait_ms: 2000, min_bytes: 1, max_bytes: 1 << 20 };
+        let fetch = single::fetch(&topic, PartitionIndex(0), Offset(0), limits);
+        let fetched = waiting.send(12, &fetch).await.unwrap();
+        fixture.world.sleep(Duration::from_millis(100)).await;
+        fixture.alter_users(delete_user("leaver")).await;
+        fixture.alter_users(set_password("changer", SCRAM, "new")).await;
+        fixture.alter_users(set_password("stayer", ScramMechanism::Sha512, "other")).await;
+        assert!(!fixture.is_served(&mut changed).await);
+        assert!(matches!(fetched.response(fixture.soon()).await, Err(::client::CallError::Closed(_))));
+        assert!(fixture.is_served(&mut unchanged).await);
+
+        // An idle connection has been closed by the time that its credential returns.
+        fixture.alter_users(delete_user("stayer")).await;
+        fixture.world.sleep(Duration::from_secs(6)).await;
+        fixture.alter_users(set_password("stayer", SCRAM, "pw")).await;
+        assert!(!fixture.is_served(&mut unchanged).await);
+    });
+}
+
+#[test]
+fn user_changes_all_its_own_mechanisms_and_can_then_do_nothing_else() {
+    run(4, async |fixture| {
+        let mut connection = fixture.log_in_as_new("ops", 1).await;
+        for mechanism in ScramMechanism::ALL {
+            let request = set_password("ops", mechanism, "new");
+            assert_eq!(connection.call(0, &request, fixture.soon()).await.unwrap().results[0].error_code, 0);
+        }
+        assert!(!fixture.is_served(&mut connection).await);
+    });
+}
+
+#[test]
+fn user_of_the_nodes_cannot_be_deleted_and_outlasts_a_new_password() {
+    let jaas =
+        r#"org.apache.kafka.common.security.scram.ScramLoginModule required username="node" password="pw";"#;
+    let node_login = [
+        ("inter.broker.listener.name", "SASL_PLAINTEXT"),
+        ("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-256"),
+        ("listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config", jaas),
+    ];
+    run_with(5, node_login.to_vec(), async |fixture| {
+        let mut connection = fixture.log_in_as_new("node", 0).await;
+        let rejected = fixture.call(0, delete_user("node")).await.results.remove(0);
+        assert_eq!(rejected.error_code, ErrorCode::PolicyViolation as i16, "{rejected:?}");
+        fixture.alter_users(set_password("node", SCRAM, "new")).await;
+        assert!(fixture.is_served(&mut connection).await);
     });
 }

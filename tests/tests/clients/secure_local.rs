@@ -208,6 +208,16 @@ fn changes_are_audited(cluster: &SecureCluster) {
         r#"DENY acl_principal="User:alice" host="*" operation=READ pattern=LITERAL resource=TOPIC:"orders""#;
     assert_eq!((count("created ACL", denial), count("deleted ACL", denial)), (1, 1));
     assert!(!cluster.output().contains("user=\"mallory\" mechanism"));
+    for command in [
+        "topics create doomed",
+        "produce doomed",
+        "topics delete-records doomed --all --execute",
+        "topics delete doomed",
+    ] {
+        succeeds(&cluster.admin, command, "line\n");
+    }
+    wait_until("the deletion is logged", || count("deleted topic", "topic=\"doomed\"") == 1);
+    assert!(count("deleted records", "topic=\"doomed\" partition=0 before=1") > 0);
 }
 
 fn stock_tools_accept_the_printed_files(cluster: &SecureCluster) {

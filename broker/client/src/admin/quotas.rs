@@ -2,6 +2,7 @@
 
 use super::{Admin, AdminError, check};
 use model::CollectByInsert;
+use model::text::show_padding;
 use protocol::ErrorCode;
 use protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, EntityData, OpData, RequestedEntryData,
@@ -83,7 +84,7 @@ impl fmt::Display for QuotaEntity {
             f.write_str(if index == 0 { "" } else { ", " })?;
             match name {
                 QuotaName::Default => write!(f, "default {entity_type}")?,
-                QuotaName::Named(name) => write!(f, "{entity_type} {name}")?,
+                QuotaName::Named(name) => write!(f, "{entity_type} {}", show_padding(name))?,
             }
         }
         Ok(())

@@ -89,6 +89,7 @@ impl AclForm {
             host if host.parse::<IpAddr>().is_ok() => acl_host(host),
             _ => return Err("Enter an IP address or * as the host. Brokers do not resolve names.".to_owned()),
         };
+        self.name = self.name.trim().to_owned();
         if self.resource_type == ResourceType::Cluster {
             (self.name, self.pattern_type) = (CLUSTER_NAME.to_owned(), PatternType::Literal);
         }

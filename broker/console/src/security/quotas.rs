@@ -75,6 +75,7 @@ fn add_page(by_ip: bool, fields: &Fields) -> Page {
 async fn add(cx: Context, Query(Kind { by_ip }): Query<Kind>, Form(mut fields): Form<Fields>) -> Response {
     // This form does not show the entity's current quotas, so an empty field must not remove one.
     fields.retain(|(_, value)| !value.trim().is_empty());
+    fields.iter_mut().for_each(|(_, value)| *value = value.trim().to_owned());
     match store(&cx, &fields, &fields).await {
         Ok(redirect) => redirect.into_response(),
         Err(error) => add_page(by_ip, &fields).rejected(error).into_response(),

@@ -1,7 +1,8 @@
 //! Lists, creates and deletes SCRAM users, and changes their passwords.
 
 use crate::prelude::*;
-use client::admin::ScramUser;
+use client::admin::{Admin, ScramUser};
+use http::SessionRuntime;
 use model::security::{KafkaPrincipal, ScramMechanism, Secret};
 
 const LIST: &str = "/console/users";
@@ -116,7 +117,7 @@ async fn change_password(
 async fn store_password(cx: &Context, name: &str, form: &Credential) -> Result<()> {
     let password = form.password()?;
     let user = find(cx, name).await?;
-    let mut admin = cx.admin().await?;
+    let mut admin = uninterrupted_admin(cx).await?;
     for (mechanism, iterations) in user.credentials {
         admin.set_scram_password(name, mechanism, &password, iterations.unsigned_abs()).await?;
     }
@@ -127,7 +128,9 @@ async fn ask_delete(cx: Context, Query(Named { name }): Query<Named>) -> Result<
     find(&cx, &name).await?;
     let is_own = cx.session.identity().principal == KafkaPrincipal::user(&name);
     let page = Confirm::new(format!("Delete user {name}?"), "Delete user", LIST)
-        .text("The user can no longer log in with SCRAM. Its ACLs, quotas and open connections stay.")
+        .text(
+            "The user can no longer log in with SCRAM, and loses its connections. Its ACLs and quotas stay.",
+        )
         .page()
         .crumb("Users", LIST);
     Ok(if is_own { page.warning("You are logged in as this user.") } else { page })
@@ -135,11 +138,18 @@ async fn ask_delete(cx: Context, Query(Named { name }): Query<Named>) -> Result<
 
 async fn delete(cx: Context, Query(Named { name }): Query<Named>) -> Result<Redirect> {
     let user = find(&cx, &name).await?;
-    let mut admin = cx.admin().await?;
+    let mut admin = uninterrupted_admin(&cx).await?;
     for (mechanism, _) in user.credentials {
         admin.delete_scram_credential(&name, mechanism).await?;
     }
     Ok(Redirect::to(LIST).flash(format!("Deleted user {name}.")))
+}
+
+/// Each mechanism takes its own request. If the user changes itself, one of them ends its login, and the
+/// others must still be sent.
+async fn uninterrupted_admin(cx: &Context) -> Result<Admin<SessionRuntime>> {
+    let session = cx.session.outlasting_login();
+    Ok(Admin::connect(session.runtime(), session.cluster_config(CLIENT_ID)).await?)
 }
 
 async fn find(cx: &Context, name: &str) -> Result<ScramUser> {

@@ -40,3 +40,9 @@ pub fn exact(text: impl Display, _: &dyn Values) -> Result<Safe<String>> {
     Html.write_escaped_str(&mut escaped, &text.to_string())?;
     Ok(Safe(escaped))
 }
+
+/// A name, in quotes if it has white space at an end, which the page would hide.
+#[filter_fn]
+pub fn padding(name: impl Display, _: &dyn Values) -> Result<String> {
+    Ok(model::text::show_padding(&name.to_string()).into_owned())
+}

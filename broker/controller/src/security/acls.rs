@@ -7,6 +7,7 @@ use crate::image::acls::host::HostPattern;
 use crate::image::acls::{self, AclFilter};
 use model::Uuid;
 use model::security::{AclBinding, CLUSTER_NAME, ResourceType};
+use model::text::is_padded;
 use records::metadata::RemoveAccessControlEntryRecord;
 use std::collections::BTreeSet;
 
@@ -41,6 +42,9 @@ pub(crate) fn create(
 
 fn validate(acl: &AclBinding) -> Result<(), ApiError> {
     let AclBinding { resource_name, principal, host, .. } = acl;
+    // Kafka stores an ACL with a padded name, which looks like the intended one but never applies.
+    let (principal_type, user) = principal.split_once(':').unwrap_or_default();
+    let names = [resource_name.as_str(), principal_type, user, host.as_str()];
     let message = if acl.resource_type == ResourceType::Cluster && resource_name != CLUSTER_NAME {
         format!("The only valid name for the CLUSTER resource is {CLUSTER_NAME}")
     } else if resource_name.is_empty() {
@@ -54,6 +58,8 @@ fn validate(acl: &AclBinding) -> Result<(), ApiError> {
         "Host pattern cannot be null or empty".to_owned()
     } else if host.contains('/') && HostPattern::parse(host) == HostPattern::Unmatched {
         format!("Invalid CIDR notation '{host}': expected an IPv4 or IPv6 address and a prefix length")
+    } else if let Some(name) = names.into_iter().find(|name| is_padded(name)) {
+        format!("{name:?} starts or ends with white space or an invisible character")
     } else {
         return Ok(());
     };

@@ -81,3 +81,20 @@ fn deletion_beyond_the_limits_is_rejected() {
     let reasons = [1, 2, 4000].map(|filters| reason(filters).map(|error| error.reason));
     assert_eq!(reasons, [None, Some(Reason::InvalidRequest), Some(Reason::PolicyViolation)]);
 }
+
+#[test]
+fn padded_names_are_rejected() {
+    let with_principal = |principal: &str| AclBinding { principal: principal.to_owned(), ..acl("orders") };
+    let padded = [
+        acl("orders "),
+        acl("\u{200b}orders"),
+        AclBinding { resource_type: ResourceType::Group, ..acl("billing\r") },
+        AclBinding { host: "10.0.0.1\u{a0}".to_owned(), ..acl("orders") },
+        with_principal(" User:alice"),
+        with_principal("User: alice"),
+    ];
+    let mut fixture = Fixture::with_brokers(&[1]);
+    assert_eq!(create(&mut fixture, &padded), Ok(vec![false; padded.len()]));
+    assert_eq!(create(&mut fixture, &[with_principal("User:CN=Ann Lee, OU=Sales")]), Ok(vec![true]));
+    assert!(padded[0].to_string().ends_with(r#"LITERAL:"orders ""#));
+}

@@ -328,7 +328,7 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("tidemark.http.listeners", Kind::List, "").obeyed(),
     Entry::broker("tidemark.http.max.request.bytes", Kind::Int, "16777216").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("tidemark.http.memory.bytes", Kind::Long, "134217728").check(Check::AtLeast(1)).obeyed(),
-    Entry::broker("tidemark.http.metrics.acl.enable", Kind::Bool, "false").obeyed(),
+    Entry::broker("tidemark.http.metrics.acl.enable", Kind::Bool, "").unset().obeyed(),
     Entry::broker("tidemark.jaas.file", Kind::Text, "").unset().obeyed(),
     Entry::broker("tidemark.journal.bytes", Kind::Long, "1073741824").check(Check::AtLeast(0)).obeyed(),
     Entry::broker("tidemark.journal.linger.ms", Kind::Int, "2").check(Check::Between(0, 100)).obeyed(),

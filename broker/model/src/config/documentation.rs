@@ -154,7 +154,7 @@ const BROKER: &[(&str, &str)] = &[
      milliseconds."),
     ("advertised.listeners", "The addresses that the broker advertises to clients. Defaults to the bound addresses."),
     ("allow.everyone.if.no.acl.found", "Whether the authorizer allows access to a resource that has no ACLs."),
-    ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer turns ACLs on. Empty allows every request."),
+    ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer turns ACLs on. Empty allows every request. If it is not set, a node does not start while the cluster has ACLs."),
     ("auto.create.topics.enable", "Whether a topic is created automatically when a client requests one that does not exist."),
     ("auto.leader.rebalance.enable", "Whether the controller periodically moves leadership back to preferred replicas."),
     ("background.threads", "The number of threads for background work."),
@@ -465,7 +465,7 @@ const BROKER: &[(&str, &str)] = &[
     ("tidemark.http.max.request.bytes", "The maximum size of the body of an HTTP request, in bytes."),
     ("tidemark.http.memory.bytes", "Memory for the bodies of HTTP requests. Responses that clients have not read yet have a separate \
      budget of the same size."),
-    ("tidemark.http.metrics.acl.enable", "Whether /metrics needs Describe on the cluster on PLAINTEXT listeners too."),
+    ("tidemark.http.metrics.acl.enable", "What /metrics gives a client of a PLAINTEXT listener that lacks Describe on the cluster: nothing if true, and all series if false. If it is not set, the client gets no series of a topic or group that it may not describe."),
     ("tidemark.jaas.file", "A JAAS file with a KafkaServer section, for listeners without sasl.jaas.config. Defaults to \
      java.security.auth.login.config in KAFKA_OPTS."),
     (

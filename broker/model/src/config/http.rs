@@ -33,11 +33,10 @@ impl BrokerSettings {
         HttpSettings::read(&StaticConfigs(&self.given)).expect("validated in from_map")
     }
 
-    /// `tidemark.http.metrics.acl.enable`: whether the authorizer applies to `/metrics` on PLAINTEXT
-    /// listeners too.
-    #[doc(hidden)]
-    pub fn metrics_need_acl(&self) -> bool {
-        StaticConfigs(&self.given).value("tidemark.http.metrics.acl.enable").bool()
+    /// `tidemark.http.metrics.acl.enable`, if it is set: whether `/metrics` needs Describe on the cluster on
+    /// PLAINTEXT listeners too.
+    pub fn metrics_need_acl(&self) -> Option<bool> {
+        StaticConfigs(&self.given).optional("tidemark.http.metrics.acl.enable").map(|value| value.bool())
     }
 }
 

@@ -42,6 +42,9 @@ pub struct DelegationTokenSettings {
 pub struct SecuritySettings {
     /// The authorizer, if `authorizer.class.name` is set.
     pub authorizer: Option<AuthorizerSettings>,
+    /// The authorizer that applies while the cluster has ACLs, if `authorizer.class.name` is missing. An
+    /// empty value turns ACLs off on purpose.
+    pub fallback_authorizer: Option<AuthorizerSettings>,
     /// `early.start.listeners`, in capitals: the listeners that serve requests before the ACLs are loaded.
     /// Defaults to `controller.listener.names`.
     pub early_start_listeners: Vec<String>,
@@ -82,11 +85,13 @@ impl BrokerSettings {
         let own = self.given.iter().filter(|(name, _)| {
             is_security_setting(name) || FOR_ALL_LISTENERS.iter().any(|prefix| name.starts_with(prefix))
         });
+        let authorizer = || AuthorizerSettings {
+            super_users: super_users(&users).filter_map(KafkaPrincipal::parse).collect(),
+            allow_if_no_acl: given.value("allow.everyone.if.no.acl.found").bool(),
+        };
         SecuritySettings {
-            authorizer: text("authorizer.class.name").map(|_| AuthorizerSettings {
-                super_users: super_users(&users).filter_map(KafkaPrincipal::parse).collect(),
-                allow_if_no_acl: given.value("allow.everyone.if.no.acl.found").bool(),
-            }),
+            authorizer: text("authorizer.class.name").map(|_| authorizer()),
+            fallback_authorizer: given.optional("authorizer.class.name").is_none().then(authorizer),
             tokens: DelegationTokenSettings {
                 secret_key: text("delegation.token.secret.key").map(Secret::new),
                 lifetime_ms_max: given.number("delegation.token.max.lifetime.ms"),

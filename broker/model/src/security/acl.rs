@@ -138,6 +138,8 @@ pub struct AclBinding {
 impl fmt::Display for AclBinding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let AclBinding { resource_type, resource_name, pattern_type, principal, host, .. } = self;
+        let [resource_name, principal, host] =
+            [resource_name, principal, host].map(|name| crate::text::show_padding(name));
         write!(f, "{} {principal} from {host} {}", self.permission, self.operation)?;
         write!(f, " on {resource_type}:{pattern_type}:{resource_name}")
     }

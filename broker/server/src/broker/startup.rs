@@ -189,6 +189,7 @@ async fn check<R: Runtime>(rt: &R, settings: &BrokerSettings) -> Result<Checked<
     let (inspection, others) = startup_checks::check(rt, settings, &security, rejected).await?;
     let (mut logins, login_tasks) = logins.expect("the check fails if a listener was rejected");
     logins.stored_credentials = inspection.credentials.clone();
+    logins.node_users.extend(security.scram_users().map(str::to_owned));
     Ok(Checked { listeners, logins, login_tasks, security, inspection, others })
 }
 

@@ -20,6 +20,11 @@ const WAIT_AFTER_SESSION_MAX: Duration = Duration::from_secs(5);
 /// Maximum time after the end of a SASL session at which the broker begins to send records.
 const RECORDS_AFTER_SESSION_MAX: Duration = Duration::from_secs(8);
 
+/// Whether the responses of an API contain records.
+pub fn returns_records(api: i16) -> bool {
+    api == ApiKey::Fetch as i16 || api == ApiKey::ShareFetch as i16
+}
+
 /// The state that one connection keeps between its requests.
 pub struct ConnectionState {
     /// The fetch state, including the fetch session.
@@ -96,8 +101,7 @@ impl ConnectionState {
     /// The time after which the response to the current request must not be sent. A fetch reads its records
     /// when its turn to respond comes, which the client can delay by not reading earlier responses.
     pub fn response_deadline(&self, api: i16) -> Option<Instant> {
-        let has_records = api == ApiKey::Fetch as i16 || api == ApiKey::ShareFetch as i16;
-        Some(self.session_end.filter(|_| has_records)? + RECORDS_AFTER_SESSION_MAX)
+        Some(self.session_end.filter(|_| returns_records(api))? + RECORDS_AFTER_SESSION_MAX)
     }
 
     /// Makes `origin` the sender of all following requests. Returns false if the connection is already bound,

@@ -32,23 +32,23 @@ mod streams;
 mod transaction;
 
 pub use common::{EncodedResponse, ListenerType, Outcome, RequestError, measured};
-pub use connection_state::ConnectionState;
+pub use connection_state::{ConnectionState, returns_records};
 pub(crate) use data::write_txn_markers::write_markers;
 pub(crate) use group::find_coordinator::create_internal_topic;
 pub use parsed_request::parse;
 
 use crate::context::Context;
 use crate::quotas::QuotaType;
-use crate::security::audit::Requester;
 use admin::{api_versions, broker_loggers};
 use api_spec::{ApiSpec, BrokerRoute, ControllerRoute, HandlerFuture};
 use authorization::enforce;
 use common::client_quota::ClientQuota;
-use common::{RequestContext, decode};
+use common::decode;
 use model::Instant;
 use model::security::AclOperation;
 use parsed_request::{Origin, ParsedRequest, Request, heartbeat_of};
 use protocol::ApiKey;
+use security::alter_user_scram_credentials::protect_node_users;
 use std::future::ready;
 use std::sync::Arc;
 
@@ -134,6 +134,9 @@ fn serve_on_broker<'a>(
     api: &'static ApiSpec,
     mut request: Request,
 ) -> HandlerFuture<'a> {
+    if let Some(rejection) = protect_node_users(context, api.key, &request) {
+        return Box::pin(ready(Ok(rejection)));
+    }
     if !matches!(api.broker, BrokerRoute::Forwarded) {
         request.context.throttle = connection.request_throttle_time();
     }
@@ -156,6 +159,9 @@ fn serve_on_broker<'a>(
 
 /// Calls the controller's handler for a request.
 fn serve_on_controller<'a>(context: &'a Arc<Context>, api: &ApiSpec, request: Request) -> HandlerFuture<'a> {
+    if let Some(rejection) = protect_node_users(context, api.key, &request) {
+        return Box::pin(ready(Ok(rejection)));
+    }
     match api.controller {
         ControllerRoute::Local(handler) | ControllerRoute::Quorum(handler) => {
             enforce(api.controller_acl, request, |request| handler(context, request.context, request.body))
@@ -164,10 +170,9 @@ fn serve_on_controller<'a>(context: &'a Arc<Context>, api: &ApiSpec, request: Re
             // A standby's ACLs may be old. It must not write on their authority if it is elected meanwhile.
             let is_standby = request.context.access.is_enforced()
                 && context.metadata.leadership().leader != Some(context.settings.node_id);
-            let RequestContext { principal, peer, .. } = &request.context;
             let metadata = match is_standby {
                 true => context.metadata.standby(),
-                false => context.metadata.observed(Requester::new(principal, *peer, api.key)),
+                false => context.metadata.observed(request.context.requester(api.key)),
             };
             enforce(api.controller_acl, request, |Request { context: request_ctx, body, .. }| {
                 Box::pin(async move { handler(&metadata, request_ctx, body).await })

@@ -97,13 +97,7 @@ pub async fn inspect<R: Runtime>(rt: &R, settings: &BrokerSettings, security: &N
     }
     let image = findings.image.visible();
     errors.extend(ignored_restrictions(image, settings));
-    if !image.acls().is_empty() && settings.security().authorizer.is_none() {
-        warn!(
-            acls = image.acls().len(),
-            "the metadata has ACLs, but this node does not enforce them and allows every request: set \
-             authorizer.class.name to org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-        );
-    }
+    errors.extend(missing_authorizer(image, settings));
     // The bootstrap records in a log without a snapshot may be uncommitted, and may have to be written again.
     let may_bootstrap = settings.roles.controller && from == Offset::ZERO;
     let (bootstrap, bootstrap_error) = match may_bootstrap {
@@ -119,6 +113,17 @@ pub async fn inspect<R: Runtime>(rt: &R, settings: &BrokerSettings, security: &N
     }
     let credentials = credentials(image, &bootstrap.credentials);
     Inspection { errors, timestamp_deltas_end, credentials, bootstrap, bootstrap_error }
+}
+
+/// The error of a node whose settings have lost the authorizer.
+fn missing_authorizer(image: &ClusterImage, settings: &BrokerSettings) -> Option<String> {
+    let acls = image.acls().len();
+    (acls > 0 && settings.security().fallback_authorizer.is_some()).then(|| {
+        format!(
+            "the metadata has {acls} ACL(s), but authorizer.class.name is not set: set it to \
+             org.apache.kafka.metadata.authorizer.StandardAuthorizer, or to the empty value to allow every request"
+        )
+    })
 }
 
 /// See [`Inspection::credentials`]. A user that was deleted does not come back from the bootstrap file.

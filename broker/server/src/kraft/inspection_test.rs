@@ -117,3 +117,25 @@ fn dynamic_restriction_of_this_broker_prevents_a_start_until_it_is_static() {
     assert!(error(("node.id", "1")).unwrap().contains(name));
     assert_eq!([error(("node.id", "2")), error(("ssl.client.auth", "required"))], [None, None]);
 }
+
+#[test]
+fn stored_acls_prevent_a_start_unless_the_authorizer_is_set_or_empty() {
+    let acl = MetadataRecord::AccessControlEntry(AccessControlEntryRecord {
+        id: model::Uuid([7; 16]),
+        resource_type: 2,
+        resource_name: "orders".to_owned(),
+        pattern_type: 3,
+        principal: "User:alice".to_owned(),
+        host: "*".to_owned(),
+        operation: 3,
+        permission_type: 3,
+    });
+    let refuses = |records: &[MetadataRecord], class: Option<&str>| {
+        let (settings, _) =
+            BrokerSettings::from_pairs(class.map(|it| ("authorizer.class.name", it))).unwrap();
+        missing_authorizer(&findings(records).image, &settings).is_some()
+    };
+    let (acls, standard) = ([acl], "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    assert!(refuses(&acls, None));
+    assert!(!refuses(&acls, Some(standard)) && !refuses(&acls, Some("")) && !refuses(&[], None));
+}

@@ -41,6 +41,11 @@ impl SecurityImage {
         self.loaded.initialized()
     }
 
+    /// Whether the committed image has ACLs, loaded or not.
+    pub fn has_acls(&self) -> bool {
+        !self.committed.load().visible().acls().is_empty()
+    }
+
     /// A number that changes after the ACLs have changed.
     pub fn acl_changes(&self) -> u64 {
         self.acl_changes.get()
@@ -55,9 +60,8 @@ impl SecurityImage {
 
     /// Runs `publish`, which replaces the committed image. Only the driver calls this.
     pub fn replace(&self, publish: impl FnOnce()) {
-        let before = self.observer.is_some().then(|| self.committed.load());
+        let before = self.committed.load();
         publish();
-        let Some(before) = before else { return };
         if before.visible().acls() != self.committed.load().visible().acls() {
             self.acl_changes.add(1);
         }

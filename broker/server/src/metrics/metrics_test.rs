@@ -88,7 +88,10 @@ fn page_with(min_isr: &str, is_broker: bool) -> String {
     ends.insert(remote[0], Offset(5));
     let given = Overrides::from([("min.insync.replicas".into(), min_isr.into())]);
     let (given, metrics_snapshot) = (&given, &metrics_snapshot);
-    write(&MetricsInputs { me, is_broker, controller, image, given, logs, groups, ends, metrics_snapshot })
+    write(
+        &MetricsInputs { me, is_broker, controller, image, given, logs, groups, ends, metrics_snapshot },
+        None,
+    )
 }
 
 fn assert_has(page: &str, lines: &[&str]) {
@@ -164,17 +167,20 @@ fn isr_is_compared_with_min_insync_replicas() {
 fn page_during_move(me: i32) -> String {
     let image = Arc::new(with_move(image(), &[1], &[1], &[2, 3]));
     let given = Overrides::from([("min.insync.replicas".into(), "2".into())]);
-    write(&MetricsInputs {
-        me: BrokerId(me),
-        is_broker: true,
-        controller: None,
-        logs: BTreeMap::from([log(&image, "m", 0, 7)]),
-        image,
-        given: &given,
-        groups: Vec::new(),
-        ends: lag::Ends::default(),
-        metrics_snapshot: &RuntimeMetrics { counted: Vec::new(), answered: Vec::new(), process: None },
-    })
+    write(
+        &MetricsInputs {
+            me: BrokerId(me),
+            is_broker: true,
+            controller: None,
+            logs: BTreeMap::from([log(&image, "m", 0, 7)]),
+            image,
+            given: &given,
+            groups: Vec::new(),
+            ends: lag::Ends::default(),
+            metrics_snapshot: &RuntimeMetrics { counted: Vec::new(), answered: Vec::new(), process: None },
+        },
+        None,
+    )
 }
 
 #[test]

@@ -28,6 +28,7 @@ mod topics;
 mod transactions;
 
 use crate::context::Context;
+use crate::security::Access;
 use crate::shard::messages::LogStats;
 use controller::ClusterImage;
 use model::config::Overrides;
@@ -57,11 +58,13 @@ struct MetricsInputs<'a> {
     metrics_snapshot: &'a RuntimeMetrics,
 }
 
-/// Renders the metrics page.
+/// Renders the metrics page. A restricted `reader` gets no series of a topic or group that it may not
+/// describe.
 pub async fn page(
     context: &Context,
     metrics_snapshot: &RuntimeMetrics,
     http_stats: &::http::Stats,
+    reader: Option<Access>,
 ) -> String {
     let groups = lag::groups(context).await.groups;
     let logs: BTreeMap<_, _> =
@@ -72,7 +75,7 @@ pub async fn page(
     let remote = lag::remote_partitions(&image, &groups, &ends);
     ends.extend(context.remote_offsets.lookup(remote).await);
     let (given, is_broker) = (&context.settings.given, context.settings.roles.broker);
-    let mut text = MetricsWriter::default();
+    let mut text = MetricsWriter::for_reader(reader.clone());
     memory::write(&mut text, context, &http_stats.pools());
     http::write(&mut text, http_stats);
     certificates::write(&mut text, context);
@@ -93,12 +96,13 @@ pub async fn page(
     remote::write_topics(&mut text, context).await;
     share::write(&mut text, context).await;
     registry::write(&mut text, context).await;
-    write(&MetricsInputs { me, is_broker, controller, image, given, logs, groups, ends, metrics_snapshot })
-        + &text.finish()
+    let inputs =
+        MetricsInputs { me, is_broker, controller, image, given, logs, groups, ends, metrics_snapshot };
+    write(&inputs, reader) + &text.finish()
 }
 
-fn write(inputs: &MetricsInputs<'_>) -> String {
-    let mut text = MetricsWriter::default();
+fn write(inputs: &MetricsInputs<'_>, reader: Option<Access>) -> String {
+    let mut text = MetricsWriter::for_reader(reader);
     node::write(&mut text, inputs);
     topics::write(&mut text, inputs);
     partitions::write(&mut text, inputs);

@@ -1,6 +1,8 @@
 //! Writes the Prometheus text format, version 0.0.4: metric families, each with a type, help text and
 //! samples.
 
+use crate::security::Access;
+use model::security::{AclOperation, ResourceType};
 use model::text::needs_escape;
 use runtime::LATENCY_BUCKETS;
 use std::borrow::Cow;
@@ -32,9 +34,28 @@ pub(super) enum MetricType {
 
 /// A page that is being written.
 #[derive(Debug, Default)]
-pub(super) struct MetricsWriter(String);
+pub(super) struct MetricsWriter {
+    page: String,
+    /// Set if the page has only the topics and groups that this client may describe.
+    reader: Option<Access>,
+}
+
+/// Whether `reader` may see a label. Every label that names a topic or a group must be listed here.
+fn may_see(reader: &Access, (label, name): (&str, &str)) -> bool {
+    let resource_type = match label {
+        "topic" => ResourceType::Topic,
+        "group" | "consumergroup" => ResourceType::Group,
+        _ => return true,
+    };
+    // The ACLs of a truncated name are unknown.
+    name.len() <= NAME_BYTES_MAX && reader.allows(AclOperation::Describe, resource_type, name)
+}
 
 impl MetricsWriter {
+    pub(super) fn for_reader(reader: Option<Access>) -> MetricsWriter {
+        MetricsWriter { page: String::new(), reader }
+    }
+
     /// Begins a family: its samples come next.
     pub(super) fn family(&mut self, name: &str, kind: MetricType, help: &str) {
         let kind = match kind {
@@ -48,24 +69,27 @@ impl MetricsWriter {
 
     /// One sample of the family.
     pub(super) fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display) {
-        self.0.push_str(name);
+        if self.reader.as_ref().is_some_and(|reader| !labels.iter().all(|label| may_see(reader, *label))) {
+            return;
+        }
+        self.page.push_str(name);
         for (n, (label, label_value)) in labels.iter().enumerate() {
-            self.0.push(if n == 0 { '{' } else { ',' });
-            self.0.push_str(label);
-            self.0.push_str("=\"");
+            self.page.push(if n == 0 { '{' } else { ',' });
+            self.page.push_str(label);
+            self.page.push_str("=\"");
             for (at, c) in label_value.char_indices() {
                 match c {
                     // A literal `\u{` is escaped too, so that two different values never share a label.
-                    '\\' if label_value[at + 1..].starts_with("u{") => self.0.push_str("\\\\u{5c}"),
-                    '\\' => self.0.push_str("\\\\"),
-                    '"' => self.0.push_str("\\\""),
-                    '\n' => self.0.push_str("\\n"),
+                    '\\' if label_value[at + 1..].starts_with("u{") => self.page.push_str("\\\\u{5c}"),
+                    '\\' => self.page.push_str("\\\\"),
+                    '"' => self.page.push_str("\\\""),
+                    '\n' => self.page.push_str("\\n"),
                     // The format has no escape for these, so the label's value contains the text `\u{1b}`.
-                    c if needs_escape(c) => self.0.push_str(&format!("\\{}", c.escape_unicode())),
-                    c => self.0.push(c),
+                    c if needs_escape(c) => self.page.push_str(&format!("\\{}", c.escape_unicode())),
+                    c => self.page.push(c),
                 }
             }
-            self.0.push('"');
+            self.page.push('"');
         }
         let end = if labels.is_empty() { "" } else { "}" };
         self.line(format_args!("{end} {value}"));
@@ -91,11 +115,11 @@ impl MetricsWriter {
 
     /// Returns the finished page.
     pub(super) fn finish(self) -> String {
-        self.0
+        self.page
     }
 
     fn line(&mut self, line: std::fmt::Arguments<'_>) {
-        writeln!(self.0, "{line}").expect("writing to a String cannot fail");
+        writeln!(self.page, "{line}").expect("writing to a String cannot fail");
     }
 }
 

@@ -11,8 +11,10 @@ use crate::handlers::{ConnectionState, EncodedResponse, ListenerType, Outcome, R
 use crate::support::client_pools::{Class, UNPOOLED_BYTES, pool_time};
 use crate::support::deadline_timer::DeadlineTimer;
 use bytes::Bytes;
+use http::Login;
 use model::Instant;
 use model::time::Duration;
+use protocol::ApiKey;
 use runtime::{Runtime, SEND_LIMIT};
 use std::io;
 use std::pin::pin;
@@ -33,6 +35,13 @@ const PREPARED_KIB_MIN: u32 = PENDING_KIB_MAX / 4;
 /// Without it, the connections of clients that have timed out would stay open until the broker joins.
 const STARTUP_WAIT_MAX: Duration = Duration::from_secs(30);
 
+/// Interval at which a connection without requests checks whether its credential has been withdrawn.
+const LOGIN_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Time for which a client that has withdrawn its own SCRAM credential may still change credentials. One
+/// request changes only one mechanism of a user, so the others would otherwise keep the old password.
+const OWN_CHANGE_GRACE: Duration = Duration::from_secs(30);
+
 /// Why a connection stopped reading requests.
 pub(super) enum CloseReason {
     /// The next frame could not be read.
@@ -45,7 +54,7 @@ pub(super) enum CloseReason {
     NotReady,
     /// The broker is shutting down.
     Closing,
-    /// The session has expired, or a re-authentication has failed.
+    /// The session has expired, its credential was withdrawn, or a re-authentication has failed.
     Login,
     /// The client has begun an HTTP request.
     Http,
@@ -90,6 +99,8 @@ pub(super) struct RequestLoop<'a, R> {
     /// The unused part of [`PENDING_KIB_MAX`].
     budget: Arc<Semaphore>,
     queue: mpsc::Sender<InFlight>,
+    /// The end of [`OWN_CHANGE_GRACE`].
+    grace_until: Instant,
 }
 
 impl<'a, R: Runtime> RequestLoop<'a, R> {
@@ -101,7 +112,16 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
         queue: mpsc::Sender<InFlight>,
     ) -> RequestLoop<'a, R> {
         let budget = Arc::new(Semaphore::new(PENDING_KIB_MAX as usize));
-        RequestLoop { rt, context, listener_type, peer, class: Class::New, budget, queue }
+        RequestLoop {
+            rt,
+            context,
+            listener_type,
+            peer,
+            class: Class::New,
+            budget,
+            queue,
+            grace_until: Instant::default(),
+        }
     }
 
     /// Reads and applies requests until the connection must end.
@@ -127,6 +147,7 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
                 }
             }
             let idle_until = rt.now() + idle_max;
+            let login = session.as_ref().map(|session| session.login()).filter(|login| login.may_end());
             let (frame, mut lease) = tokio::select! { biased;
                 () = &mut closing => return CloseReason::Closing,
                 frame = next_frame(rt, reader, context, peer, &mut self.class) => match frame {
@@ -138,7 +159,7 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
                     Err(end) => return end,
                 },
                 () = self.queue.closed() => return CloseReason::Unwritable,
-                () = idle_timeout(&mut idle, idle_until, context, connection) => return CloseReason::Idle,
+                end = watch_idle(&mut idle, idle_until, context, connection, login, self.grace_until) => return end,
             };
             if listener_type == ListenerType::Broker && !context.is_open() {
                 lease.iter_mut().for_each(|lease| lease.stall(&peer.holder, pool_time(rt.now())));
@@ -147,6 +168,11 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
                 }
             }
             let arrived = rt.now();
+            let alters_users = frame.starts_with(&(ApiKey::AlterUserScramCredentials as i16).to_be_bytes());
+            let is_withdrawn = login.is_some_and(|login| !login.is_valid());
+            if is_withdrawn && !(alters_users && arrived < self.grace_until) {
+                return CloseReason::Login;
+            }
             if let Some(session) = session.as_mut().filter(|session| !session.admits(&frame, arrived)) {
                 let queue = &self.queue;
                 match Box::pin(reauthenticate(rt, context, session, connection, frame.clone(), queue)).await {
@@ -156,8 +182,12 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
                 }
             }
             connection.session_end = session.as_ref().and_then(|session| session.end());
-            if let Err(end) = self.apply(connection, frame, lease, arrived).await {
+            let login = session.as_ref().map(|session| session.login());
+            if let Err(end) = self.apply(connection, login, frame, lease, arrived).await {
                 return end;
+            }
+            if alters_users && !is_withdrawn && login.is_some_and(|login| !login.is_valid()) {
+                self.grace_until = rt.now() + OWN_CHANGE_GRACE;
             }
         }
     }
@@ -166,11 +196,12 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
     async fn apply(
         &self,
         connection: &mut ConnectionState,
+        login: Option<&Login>,
         frame: Bytes,
         mut lease: Option<Lease>,
         arrived: Instant,
     ) -> Result<(), CloseReason> {
-        let RequestLoop { rt, context, listener_type, peer, class, ref budget, ref queue } = *self;
+        let RequestLoop { rt, context, listener_type, peer, class, ref budget, ref queue, .. } = *self;
         let parsed = handlers::parse(frame).map_err(CloseReason::Malformed)?;
         parsed.count(&connection.stats, connection.is_follower, arrived);
         let least = if parsed.prepares_response() { PREPARED_KIB_MIN } else { 0 };
@@ -225,6 +256,7 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
             pending,
             is_node,
             deadline: connection.response_deadline(api),
+            login: login.filter(|_| handlers::returns_records(api)).cloned(),
         });
         queue.send(in_flight).await.map_err(|_| CloseReason::Unwritable)
     }
@@ -235,18 +267,30 @@ fn pending_kib(bytes: usize) -> u32 {
     u32::try_from(bytes.div_ceil(1024)).unwrap_or(u32::MAX).min(PENDING_KIB_MAX)
 }
 
-/// Completes when a connection has been idle for too long. Meanwhile its fetch session may be evicted.
-async fn idle_timeout<R: Runtime>(
+/// Completes when a connection has been idle for too long, or when its `login` has ended and `grace_until`
+/// has passed. Meanwhile its fetch session may be evicted.
+async fn watch_idle<R: Runtime>(
     timer: &mut DeadlineTimer<'_, R>,
     idle_until: Instant,
     context: &Context,
     connection: &mut ConnectionState,
-) {
-    while let Some(stale_at) = connection.fetches.stale_at().filter(|at| *at < idle_until) {
-        timer.until(stale_at).await;
-        connection.fetches.evict(context);
+    login: Option<&Login>,
+    grace_until: Instant,
+) -> CloseReason {
+    loop {
+        let check_at = login.map(|_| grace_until.max(context.now() + LOGIN_CHECK_INTERVAL));
+        let stale_at = connection.fetches.stale_at();
+        let wake_at = [check_at, stale_at].into_iter().flatten().fold(idle_until, Instant::min);
+        timer.until(wake_at).await;
+        if wake_at == idle_until {
+            return CloseReason::Idle;
+        }
+        if Some(wake_at) == stale_at {
+            connection.fetches.evict(context);
+        } else if login.is_some_and(|login| !login.is_valid()) {
+            return CloseReason::Login;
+        }
     }
-    timer.until(idle_until).await;
 }
 
 /// Waits until the broker has joined the cluster. Returns the reason if the connection ends first.
@@ -268,7 +312,7 @@ async fn wait_until_open<R: Runtime>(
 /// respond.
 async fn reauthenticate<R: Runtime>(
     rt: &R,
-    context: &Context,
+    context: &Arc<Context>,
     session: &mut Session,
     connection: &mut ConnectionState,
     frame: Bytes,
@@ -318,6 +362,7 @@ async fn enqueue(
         pending: None,
         is_node: false,
         deadline: None,
+        login: None,
     };
     queue.send(Box::new(applied)).await.map_err(|_| CloseReason::Unwritable)
 }

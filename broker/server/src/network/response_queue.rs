@@ -13,6 +13,7 @@ use crate::diagnostics::connections::ConnectionStats;
 use crate::handlers::{EncodedResponse, Outcome, measured};
 use crate::support::client_pools::{ReadHistory, UNPOOLED_BYTES};
 use bytes::Bytes;
+use http::Login;
 use model::Instant;
 use model::time::Duration;
 use protocol::ApiKey;
@@ -53,6 +54,8 @@ pub(crate) struct AppliedRequest {
     pub is_node: bool,
     /// The time after which the connection is closed instead, because its session has ended.
     pub deadline: Option<Instant>,
+    /// The login of a fetch. If it has ended when the records are read, the connection is closed instead.
+    pub login: Option<Login>,
 }
 
 impl AppliedRequest {
@@ -124,7 +127,7 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
         loop {
             let applied = if next.is_some() { next.take() } else { queue.recv().await };
             let Some(applied) = applied.map(|in_flight| *in_flight) else { return true };
-            let AppliedRequest { api, version, arrived, outcome, permit, pending, is_node, deadline } =
+            let AppliedRequest { api, version, arrived, outcome, permit, pending, is_node, deadline, login } =
                 applied;
             let response = match outcome {
                 Outcome::Ready(response_result) => Some(response_result),
@@ -135,8 +138,8 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
                 }
             };
             drop((permit, pending));
-            if deadline.is_some_and(|deadline| rt.now() > deadline) {
-                debug!(peer = %self.peer.addr, "closing connection: a fetch has outlasted its SASL session");
+            if deadline.is_some_and(|at| rt.now() > at) || login.is_some_and(|login| !login.is_valid()) {
+                debug!(peer = %self.peer.addr, "closing connection: a fetch has outlasted its login");
                 return false;
             }
             if let Some(response_result) = response {

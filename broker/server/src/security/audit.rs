@@ -1,5 +1,6 @@
-//! The audit log: denied operations, failed logins and security changes, at INFO. At DEBUG it also has the
-//! allowed operations. Its logger is `tidemark_server.security.audit`.
+//! The audit log: denied operations, failed logins, and changes that affect security or can lose data, at
+//! INFO. At DEBUG it also has the allowed operations.
+//! Its logger is `tidemark_server.security.audit`.
 //!
 //! A client can cause denials as fast as it can send requests, so the lines are rate-limited. Clients are
 //! spread over a few limits, by principal for denials and by address for logins, so that one client does not
@@ -7,6 +8,7 @@
 //! Events, and so metrics, are not limited. Neither are changes.
 
 mod changes;
+mod losses;
 
 use crate::kraft::{ResultCallback, WriteObserver};
 use crate::support::principal::Principal;
@@ -14,7 +16,7 @@ use controller::{ClusterImage, Reason};
 use model::Instant;
 use model::security::{AclOperation, ResourceType};
 use model::time::Duration;
-use protocol::ApiKey;
+use protocol::{ApiKey, ErrorCode};
 use records::metadata::MetadataRecord;
 use runtime::internal::Event;
 use std::fmt::{self, Display};
@@ -115,7 +117,8 @@ impl Audit {
     }
 }
 
-/// The client of a controller write. It logs the security changes among the write's records.
+/// The client of an administrative request. It logs the changes among the records of a controller write, and
+/// those that a broker's handler [begins](Requester::begin).
 pub struct Requester {
     principal: Principal,
     address: IpAddr,
@@ -128,17 +131,47 @@ impl Requester {
         Requester { principal: principal.clone(), address: address.to_canonical(), api }
     }
 
-    /// One line for each security change that the records make to `image`.
-    fn lines(&self, image: &ClusterImage, records: &[MetadataRecord]) -> Vec<String> {
+    /// Begins a change that the client is authorized for. `fields` must quote what a client can choose.
+    pub fn begin(&self, event: &str, fields: fmt::Arguments<'_>) -> PendingChange {
+        PendingChange(Some(self.line(event, &fields)))
+    }
+
+    fn line(&self, event: &str, fields: &dyn Display) -> String {
         let Requester { principal, address, api } = self;
-        let changes = records.iter().filter_map(|record| changes::describe(image, record, *api));
-        let line = |(event, fields)| {
-            format!(
-                "{event} principal={} address={address} api={api:?} {fields}",
-                Quoted(&principal.as_str())
-            )
+        format!("{event} principal={} address={address} api={api:?} {fields}", Quoted(&principal.as_str()))
+    }
+
+    /// One line for each audited change that the records make to `image`.
+    fn lines(&self, image: &ClusterImage, records: &[MetadataRecord]) -> Vec<String> {
+        let describe = |record| {
+            changes::describe(image, record, self.api).or_else(|| losses::describe(image, record, self.api))
         };
-        changes.map(line).collect()
+        records.iter().filter_map(describe).map(|(event, fields)| self.line(event, &fields)).collect()
+    }
+}
+
+/// A change whose result is not known yet. If it is dropped, as when the client disconnects, it is logged as
+/// unconfirmed.
+#[must_use]
+pub struct PendingChange(Option<String>);
+
+impl PendingChange {
+    /// Logs the change, unless `code` proves that it was rejected.
+    pub fn end(mut self, code: ErrorCode) {
+        use ErrorCode::{CoordinatorNotAvailable, KafkaStorageError, NotCoordinator, RequestTimedOut};
+        match code {
+            ErrorCode::None => self.0.take().into_iter().for_each(|line| info!("{line}")),
+            RequestTimedOut | NotCoordinator | CoordinatorNotAvailable | KafkaStorageError => {}
+            _ => self.0 = None,
+        }
+    }
+}
+
+impl Drop for PendingChange {
+    fn drop(&mut self) {
+        if let Some(line) = &self.0 {
+            info!("unconfirmed change: {line}");
+        }
     }
 }
 
@@ -166,7 +199,7 @@ impl Display for Action<'_> {
 }
 
 /// Shows a value in quotes, escaped, and truncated to [`FIELD_CHARS_MAX`].
-struct Quoted<'a>(&'a dyn Display);
+pub struct Quoted<'a>(pub &'a dyn Display);
 
 impl Display for Quoted<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -147,9 +147,53 @@ fn broker_config_is_logged_without_its_value() {
         (ApiKey::IncrementalAlterConfigs, ConfigRecord { resource_type, resource_name, name, value }.into())
     };
     let password = "listener.name.ssl.ssl.keystore.password";
-    let of_group = config(32, "consumer.session.timeout.ms", Some("50000"));
+    let of_metrics = config(16, "interval.ms", Some("50000"));
     assert_eq!(
-        change_lines(vec![config(4, password, Some("secret")), of_group, config(4, password, None)]),
+        change_lines(vec![config(4, password, Some("secret")), of_metrics, config(4, password, None)]),
         ["set", "deleted"].map(|event| format!(r#"{event} broker config: broker="1" config="{password}""#))
     );
+}
+
+#[test]
+fn changes_that_can_lose_data_are_logged() {
+    use records::metadata::{
+        ClientQuotaRecord, EntityData, PartitionChangeRecord, PartitionRecord, RemoveTopicRecord, TopicRecord,
+    };
+    let topic_id = Uuid([7; 16]);
+    let retention = |value: &str| ConfigRecord {
+        resource_type: 2,
+        resource_name: "t".to_owned(),
+        name: "retention.ms".to_owned(),
+        value: Some(value.to_owned()),
+    };
+    let partition = PartitionRecord {
+        partition_id: 0,
+        topic_id,
+        replicas: vec![1, 2],
+        isr: vec![1],
+        leader: 1,
+        ..Default::default()
+    };
+    let change = PartitionChangeRecord { partition_id: 0, topic_id, ..Default::default() };
+    let unclean = PartitionChangeRecord { leader: 2, isr: Some(vec![2]), ..change.clone() };
+    let shrunk = PartitionChangeRecord { removing_replicas: Some(vec![1]), ..change };
+    let entity = vec![EntityData { entity_type: "user".to_owned(), entity_name: Some("bob".to_owned()) }];
+    let quota = ClientQuotaRecord { entity, key: "producer_byte_rate".to_owned(), value: 9.0, remove: false };
+    let lines = change_lines(vec![
+        (ApiKey::CreateTopics, TopicRecord { name: "t".to_owned(), topic_id }.into()),
+        (ApiKey::CreateTopics, partition.into()),
+        (ApiKey::IncrementalAlterConfigs, retention("1").into()),
+        (ApiKey::ElectLeaders, unclean.into()),
+        (ApiKey::AlterPartitionReassignments, shrunk.into()),
+        (ApiKey::AlterClientQuotas, quota.into()),
+        (ApiKey::DeleteTopics, RemoveTopicRecord { topic_id }.into()),
+    ]);
+    let expected = [
+        r#"set topic config: topic="t" config="retention.ms" value="1""#,
+        r#"elected unclean leader: topic="t" partition=0 leader=2"#,
+        r#"reassigned partition: topic="t" partition=0 from=[1, 2] to=[2]"#,
+        r#"set quota: user="bob" quota="producer_byte_rate" value=9"#,
+        &format!(r#"deleted topic: topic="t" topic_id={topic_id}"#),
+    ];
+    assert_eq!(lines, expected);
 }

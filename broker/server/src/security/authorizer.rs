@@ -2,7 +2,8 @@
 //!
 //! The first of these rules that applies decides:
 //!
-//! 1. Without `authorizer.class.name`, everything is allowed.
+//! 1. Everything is allowed if `authorizer.class.name` is empty, or if it is missing and the cluster has no
+//!    ACLs. Kafka allows everything whenever it is missing.
 //! 2. A principal in `super.users` may do everything.
 //! 3. Until this node has loaded the ACLs (`kraft::security_image`), everything is denied.
 //! 4. An ACL that denies the operation, or else one that allows it.
@@ -20,12 +21,13 @@ use crate::kraft::SecurityImage;
 use crate::support::principal::Principal;
 use controller::{AclVerdict, ClusterImage};
 use model::config::{AuthorizerSettings, BrokerSettings};
-use model::security::{AclBinding, AclOperation, CLUSTER_NAME, PatternType, ResourceType, SecurityProtocol};
+use model::security::{AclBinding, AclOperation, CLUSTER_NAME, PatternType, ResourceType};
 use protocol::ApiKey;
 use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 use sync::Counter;
+use tokio::sync::SetOnce;
 use tracing::warn;
 
 /// The rights on the cluster whose holder can reach every subject anyway: Alter creates any ACL, and
@@ -36,7 +38,12 @@ const TRUSTED_RIGHTS: [AclOperation; 2] = [AclOperation::Alter, AclOperation::Cl
 const COLLIDING_TOPIC: &str = ".schemas";
 
 /// A node's authorizer, if it has one.
-pub struct Authorizer(Option<Arc<Rules>>);
+pub struct Authorizer {
+    rules: Option<Arc<Rules>>,
+    /// Whether the rules apply only while the cluster has ACLs.
+    is_fallback: bool,
+    fallback_logged: SetOnce<()>,
+}
 
 struct Rules {
     settings: AuthorizerSettings,
@@ -54,21 +61,33 @@ impl Authorizer {
         image: Arc<SecurityImage>,
         audit: Arc<Audit>,
     ) -> Self {
-        Authorizer(settings.map(|settings| Arc::new(Rules { settings, has_registry, image, audit })))
+        let rules = settings.map(|settings| Arc::new(Rules { settings, has_registry, image, audit }));
+        Authorizer { rules, is_fallback: false, fallback_logged: SetOnce::new() }
     }
 
-    /// Creates a node's authorizer, and warns of the listeners on which it does not protect `/metrics`.
+    /// Creates a node's authorizer. A node without `authorizer.class.name` does not start with stored ACLs,
+    /// but it can learn of some later, or join a cluster that has them.
     pub fn of_node(settings: &BrokerSettings, image: Arc<SecurityImage>, audit: Arc<Audit>) -> Self {
-        let listeners = listeners_with_open_metrics(settings).join(",");
-        if !listeners.is_empty() {
+        let (security, has_registry) = (settings.security(), settings.serves_schema_registry());
+        let is_fallback = security.fallback_authorizer.is_some();
+        let settings = security.authorizer.or(security.fallback_authorizer);
+        Authorizer { is_fallback, ..Authorizer::new(settings, has_registry, image, audit) }
+    }
+
+    /// Whether ACLs apply at this moment.
+    pub fn is_enforced(&self) -> bool {
+        self.rules().is_some()
+    }
+
+    fn rules(&self) -> Option<&Arc<Rules>> {
+        let rules = self.rules.as_ref().filter(|rules| !self.is_fallback || rules.image.has_acls())?;
+        if self.is_fallback && !self.fallback_logged.initialized() && self.fallback_logged.set(()).is_ok() {
             warn!(
-                %listeners,
-                "/metrics shows the names of all topics and groups to every client of these PLAINTEXT \
-                 listeners: allow the scrapers Describe on the cluster, and set \
-                 tidemark.http.metrics.acl.enable=true"
+                "enforcing the cluster's ACLs although authorizer.class.name is not set: give this node the \
+                 authorizer and the super.users of the other nodes"
             );
         }
-        Authorizer::new(settings.security().authorizer, settings.serves_schema_registry(), image, audit)
+        Some(rules)
     }
 
     /// What the client at `address` may do in a request of this API.
@@ -82,7 +101,7 @@ impl Authorizer {
     }
 
     fn client(&self, principal: &Principal, address: IpAddr, api: ApiKey, may_be_node: bool) -> Access {
-        Access(self.0.as_ref().map(|rules| {
+        Access(self.rules().map(|rules| {
             Arc::new(Client {
                 rules: rules.clone(),
                 principal: principal.clone(),
@@ -94,18 +113,6 @@ impl Authorizer {
             })
         }))
     }
-}
-
-/// The listeners that serve `/metrics` to every client although the node has an authorizer.
-fn listeners_with_open_metrics(settings: &BrokerSettings) -> Vec<&str> {
-    let security = settings.security();
-    if security.authorizer.is_none() || settings.metrics_need_acl() {
-        return Vec::new();
-    }
-    let brokers = settings.listeners.iter().filter(|_| settings.roles.broker);
-    let controller = settings.controller_listeners.first().filter(|_| settings.roles.controller);
-    let names = brokers.chain(controller).map(|listener| listener.name.as_str());
-    names.filter(|name| security.protocol(name) == SecurityProtocol::Plaintext).collect()
 }
 
 /// What the client of one request may do. Cheap to clone. Without an authorizer, each method is one branch.

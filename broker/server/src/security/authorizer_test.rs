@@ -208,18 +208,15 @@ fn registry_topic_is_an_ordinary_topic_while_the_registry_is_off() {
 }
 
 #[test]
-fn metrics_are_open_on_plaintext_listeners_until_the_setting_is_on() {
-    let open = |pairs: &[(&str, &str)]| {
-        let listeners = [
-            ("listeners", "PLAINTEXT://localhost:9092,SSL://localhost:9094,CONTROLLER://localhost:9093"),
-            ("controller.listener.names", "CONTROLLER"),
-            ("ssl.keystore.location", "node.pem"),
-        ];
-        let (settings, _) = BrokerSettings::from_pairs(listeners.iter().chain(pairs).copied()).unwrap();
-        listeners_with_open_metrics(&settings).join(",")
-    };
-    let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
-    assert_eq!(open(&[authorizer]), "PLAINTEXT,CONTROLLER");
-    assert_eq!(open(&[authorizer, ("tidemark.http.metrics.acl.enable", "true")]), "");
-    assert_eq!(open(&[]), "");
+fn node_without_the_setting_enforces_acls_once_there_are_any_unless_the_setting_is_empty() {
+    for (class, is_open) in [(None, false), (Some(("authorizer.class.name", "")), true)] {
+        let pairs = class.into_iter().chain([("super.users", "User:admin")]);
+        let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
+        let (mut node, audit) = (Node::loaded(false), Arc::new(Audit::new(|| Instant(0), |_| {})));
+        node.authorizer = Authorizer::of_node(&settings, node.image.clone(), audit);
+        let readers = || ["admin", "alice", "bob"].map(|user| node.access(user).allows(Read, Topic, "t"));
+        assert_eq!(readers(), [true; 3]);
+        node.commit_acl(Permission::Allow, "alice", Read, "t");
+        assert_eq!(readers(), [true, true, is_open]);
+    }
 }

@@ -38,6 +38,8 @@ pub struct Logins {
     /// The SCRAM credentials that were on this node's disk at startup. Controllers log in to each other with
     /// them before the quorum has a leader.
     pub stored_credentials: BTreeMap<(String, ScramMechanism), ScramCredential>,
+    /// The SCRAM users as which this node logs in to other nodes.
+    pub node_users: BTreeSet<String>,
     /// The last time at which this node's credentials were known to be the cluster's.
     pub current_at: Snapshot<Option<Instant>>,
     /// One permit, held while a login updates `current_at`.
@@ -114,6 +116,7 @@ impl Logins {
             token_key: security.tokens.secret_key,
             super_users: security.authorizer.map(|authorizer| authorizer.super_users),
             stored_credentials: BTreeMap::new(),
+            node_users: BTreeSet::new(),
             current_at: Snapshot::new(None),
             confirming: Semaphore::new(1),
             reloads,

@@ -78,6 +78,11 @@ impl NodeSecurity {
         }
     }
 
+    /// The SCRAM users as which this node logs in.
+    pub fn scram_users(&self) -> impl Iterator<Item = &str> {
+        [&self.0.brokers, &self.0.controllers].into_iter().filter_map(|client| client.security.scram_user())
+    }
+
     /// The settings for a controller.
     pub(super) fn for_controller(&self) -> Security {
         self.0.controllers.security.clone()

@@ -83,6 +83,11 @@ pub(crate) enum StoreError {
     NoKeystore,
     #[error("it is not set, and the system has no CA bundle")]
     NoSystemBundle,
+    #[error(
+        "ssl.client.auth needs a truststore with the clients' CA; to accept certificates from every public \
+         CA, name the system's bundle"
+    )]
+    NoClientTruststore,
 }
 
 impl StoreError {

@@ -73,8 +73,9 @@ fn an_error_names_the_setting_the_file_and_the_cause_but_no_secret() {
         ("keystore.location=sec1.pem;truststore.location=trust.jks;truststore.password=a-secret", "is wrong"),
         (
             "keystore.location=sec1.pem;truststore.location=;client.auth=required",
-            "the system has no CA bundle",
+            "ssl.client.auth needs a truststore",
         ),
+        ("keystore.location=sec1.pem;truststore.location=;client.auth=requested", "needs a truststore"),
     ] {
         let error = try_acceptor(pairs, &[]).unwrap_err();
         assert_contains(&error, message);

@@ -166,11 +166,11 @@ impl Fixture {
             ("share.coordinator.state.topic.num.partitions", "1"),
             ("share.coordinator.state.topic.replication.factor", "2"),
             ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
-            // The leader keeps the default.
-            ("tidemark.http.metrics.acl.enable", if node == FOLLOWER.0 { "true" } else { "false" }),
             // It applies only until `create_acls` has given every resource an ACL.
             ("allow.everyone.if.no.acl.found", "true"),
         ];
+        let mut own = own.to_vec();
+        own.extend((node == FOLLOWER.0).then_some(("tidemark.http.metrics.acl.enable", "true")));
         cluster::boot_broker(&self.nodes[node], cluster::settings(&self.nodes, node, 1, &own));
     }
 

@@ -8,6 +8,7 @@ use crate::units;
 use clap::{ArgGroup, Args, Subcommand};
 use client::admin::{Admin, Quota, QuotaEntity, QuotaName};
 use model::CollectByInsert;
+use model::text::show_padding;
 use runtime_tokio::TokioRuntime;
 use serde_json::{Map, Value, json};
 
@@ -99,7 +100,7 @@ fn list(quotas: &[Quota]) -> Report {
     let mut table = Table::new(["USER", "CLIENT-ID", "IP", "QUOTA", "VALUE"]);
     for Quota { entity, values } in quotas {
         let [user, client_id, ip] = [&entity.user, &entity.client_id, &entity.ip]
-            .map(|part| optional(part.as_ref().map(|name| name.name().unwrap_or("<default>"))));
+            .map(|part| optional(part.as_ref().map(|name| show_padding(name.name().unwrap_or("<default>")))));
         values.iter().for_each(|(key, value)| table.row([&user, &client_id, &ip, key, value]));
     }
     Report::new(table.render(), quotas.iter().map(quota_json).collect())

@@ -3,12 +3,13 @@
 use super::RequestError;
 use crate::context::Context;
 use crate::security::Access;
+use crate::security::audit::Requester;
 use crate::support::principal::Principal;
 use ::controller::{ClusterImage, Topic};
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, TopicId, Uuid};
-use protocol::{Request, Supported};
+use protocol::{ApiKey, Request, Supported};
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -90,6 +91,11 @@ impl RequestContext {
     #[must_use = "the handler must authorize the resources of the request"]
     pub fn access(&self) -> Access {
         self.access.take()
+    }
+
+    /// The client, for the audit log.
+    pub fn requester(&self, api: ApiKey) -> Requester {
+        Requester::new(&self.principal, self.peer, api)
     }
 
     /// Whether the client may use the delegation token APIs: it has logged in, and not with a token.

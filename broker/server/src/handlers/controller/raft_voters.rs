@@ -12,10 +12,10 @@ use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode, encode_controller_response};
 use crate::kraft::{ChangeVoters, Handle, VoterError};
 use model::BrokerId;
-use protocol::ErrorCode;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
 use protocol::messages::remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 use protocol::messages::update_raft_voter::{CurrentLeader, UpdateRaftVoterRequest, UpdateRaftVoterResponse};
+use protocol::{ApiKey, ErrorCode};
 use raft::{VoterChange, voter_key};
 use records::control::{KRaftVersionFeature, Voter, VoterEndpoint};
 use std::sync::Arc;
@@ -48,7 +48,10 @@ pub(crate) async fn remove(
     let RemoveRaftVoterRequest { cluster_id, voter_id, voter_directory_id } = request;
     let change = VoterChange::Remove(voter_key(&Voter { voter_id, voter_directory_id, ..Voter::default() }));
     let change = ChangeVoters { cluster: cluster_id, change, waits_for_commit: true };
+    let requester = request_ctx.requester(ApiKey::RemoveRaftVoter);
+    let audited = requester.begin("removed voter", format_args!("controller={voter_id}"));
     let (error_code, error_message, not_leader) = error_fields(metadata.change_voters(change).await);
+    audited.end(ErrorCode::from_code(error_code));
     let response = RemoveRaftVoterResponse { error_code, error_message, throttle_time_ms: 0 };
     Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_leader)))
 }

@@ -15,6 +15,7 @@ use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, decode, encode, find_topic,
 };
 use crate::handlers::connection_state::ConnectionState;
+use crate::security::audit::Quoted;
 use crate::shard::cleanup::messages::{DeletePart, DeleteRecords, Deleted};
 use crate::shard::messages::Message;
 use crate::storage::tiered_topics;
@@ -22,11 +23,11 @@ use bytes::Bytes;
 use controller::INTERNAL_TOPICS;
 use model::security::{AclOperation, ResourceType};
 use model::time::Duration;
-use model::{Offset, PartitionIndex, PartitionKey, Uuid};
-use protocol::ErrorCode;
+use model::{Instant, Offset, PartitionIndex, PartitionKey, Uuid};
 use protocol::messages::delete_records::{
     DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopicResult,
 };
+use protocol::{ApiKey, ErrorCode};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -64,6 +65,7 @@ async fn apply(
     let mut topics = Vec::with_capacity(request.topics.len());
     // The position in the response of each partition that is sent to a shard.
     let mut slots: Vec<(usize, usize)> = Vec::new();
+    let (requester, mut changes) = (request_ctx.requester(ApiKey::DeleteRecords), Vec::new());
     let mut by_shard: Vec<Vec<DeletePart>> = (0..context.shards.count()).map(|_| Vec::new()).collect();
     for (name, offsets) in last_offsets(request) {
         let known = find_topic(&image, &name, Uuid::ZERO);
@@ -79,11 +81,10 @@ async fn apply(
                 Some(topic) => {
                     let key = PartitionKey { topic: topic.id, index };
                     let to = Some(offset).filter(|to| to.0 != HIGH_WATERMARK);
-                    by_shard[context.shards.shard_of(key)].push(DeletePart {
-                        slot: slots.len(),
-                        partition: key,
-                        to,
-                    });
+                    let part = DeletePart { slot: slots.len(), partition: key, to };
+                    by_shard[context.shards.shard_of(key)].push(part);
+                    let fields = format_args!("topic={} partition={index} before={offset}", Quoted(&name));
+                    changes.push(requester.begin("deleted records", fields));
                     slots.push((topics.len(), partitions.len()));
                     // This error remains only if the shard has stopped.
                     ErrorCode::KafkaStorageError
@@ -97,13 +98,7 @@ async fn apply(
         }
         topics.push(DeleteRecordsTopicResult { name, partitions });
     }
-    let mut waiting = Vec::new();
-    for (shard, parts) in by_shard.into_iter().enumerate().filter(|(_, parts)| !parts.is_empty()) {
-        let (done, receiver) = oneshot::channel();
-        let delete = DeleteRecords { parts, deadline, done };
-        context.shards.send(shard, Message::DeleteRecords(delete)).await;
-        waiting.push(receiver);
-    }
+    let waiting = send(context, by_shard, deadline).await;
     Ok(Outcome::Delayed(Box::pin(async move {
         for receiver in waiting {
             for Deleted { slot, result } in receiver.await.unwrap_or_default() {
@@ -113,12 +108,28 @@ async fn apply(
                 partition_result.error_code = result.err().unwrap_or(ErrorCode::None) as i16;
             }
         }
-        encode(
-            &request_ctx,
-            &DeleteRecordsResponse { topics, ..DeleteRecordsResponse::default() },
-            Vec::new(),
-        )
+        for (change, (topic, partition)) in changes.into_iter().zip(slots) {
+            change.end(ErrorCode::from_code(topics[topic].partitions[partition].error_code));
+        }
+        let response = DeleteRecordsResponse { topics, ..DeleteRecordsResponse::default() };
+        encode(&request_ctx, &response, Vec::new())
     })))
+}
+
+/// Sends each shard its partitions, and returns the receivers of the results.
+async fn send(
+    context: &Context,
+    by_shard: Vec<Vec<DeletePart>>,
+    deadline: Instant,
+) -> Vec<oneshot::Receiver<Vec<Deleted>>> {
+    let mut waiting = Vec::new();
+    for (shard, parts) in by_shard.into_iter().enumerate().filter(|(_, parts)| !parts.is_empty()) {
+        let (done, receiver) = oneshot::channel();
+        let delete = DeleteRecords { parts, deadline, done };
+        context.shards.send(shard, Message::DeleteRecords(delete)).await;
+        waiting.push(receiver);
+    }
+    waiting
 }
 
 /// The last offset that the request gives for each partition, by topic. Topics without partitions are left

@@ -10,11 +10,12 @@ use super::{error_codes, routing};
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use crate::handlers::share::routing::delete_all_state;
+use crate::security::audit::Quoted;
 use crate::share::SHARE_STATE_TOPIC;
 use coordinator::{GroupRequest, GroupResponse};
 use model::security::{AclOperation, ResourceType};
-use protocol::ErrorCode;
 use protocol::messages::delete_groups::{DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse};
+use protocol::{ApiKey, ErrorCode};
 use std::sync::Arc;
 
 pub(crate) async fn apply(
@@ -28,12 +29,16 @@ pub(crate) async fn apply(
     routing::deduplicate(&mut request.groups_names);
     let mut pending = Vec::with_capacity(request.groups_names.len());
     let may_have_share_state = context.image().topic_named(SHARE_STATE_TOPIC).is_some();
+    let requester = request_ctx.requester(ApiKey::DeleteGroups);
     for group in request.groups_names {
+        let is_allowed = access.allows(AclOperation::Delete, ResourceType::Group, &group);
+        let change =
+            is_allowed.then(|| requester.begin("deleted group", format_args!("group={}", Quoted(&group))));
         if may_have_share_state
-            && access.allows(AclOperation::Delete, ResourceType::Group, &group)
+            && is_allowed
             && let Err(code) = delete_all_state(context, &group).await
         {
-            pending.push((group, Err(code)));
+            pending.push((group, change, Err(code)));
             continue;
         }
         let response = routing::send_if_allowed(
@@ -44,12 +49,12 @@ pub(crate) async fn apply(
             GroupRequest::Delete(group.clone()),
         )
         .await;
-        pending.push((group, response));
+        pending.push((group, change, response));
     }
     let context = context.clone();
     Ok(Outcome::Delayed(Box::pin(async move {
         let mut results = Vec::with_capacity(pending.len());
-        for (group_id, pending) in pending {
+        for (group_id, change, pending) in pending {
             let code = match async { routing::result(&context, pending?).await }.await {
                 Ok(GroupResponse::Deleted(deleted)) => {
                     deleted.map_or_else(error_codes::group, |()| ErrorCode::None)
@@ -57,6 +62,7 @@ pub(crate) async fn apply(
                 Ok(other) => routing::unexpected_response(&other),
                 Err(code) => code,
             };
+            change.into_iter().for_each(|change| change.end(code));
             results.push(DeletableGroupResult { group_id, error_code: code as i16, error_message: None });
         }
         let response = DeleteGroupsResponse { results, ..DeleteGroupsResponse::default() };

@@ -7,13 +7,14 @@
 use super::{error_codes, routing};
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial, encode};
+use crate::security::audit::Quoted;
 use coordinator::{DeleteOffsets, GroupRequest, GroupResponse};
 use model::PartitionIndex;
 use model::security::{AclOperation, ResourceType};
-use protocol::ErrorCode;
 use protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteResponse, OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
 };
+use protocol::{ApiKey, ErrorCode};
 use std::sync::Arc;
 
 pub(crate) async fn apply(
@@ -31,6 +32,7 @@ pub(crate) async fn apply(
     }
     let mut topics = Vec::with_capacity(request.topics.len());
     let (mut requested, mut positions) = (Vec::new(), Vec::new());
+    let (requester, mut changes) = (request_ctx.requester(ApiKey::OffsetDelete), Vec::new());
     for topic in request.topics {
         let (known, error) = match access.authorize(AclOperation::Read, ResourceType::Topic, &topic.name) {
             true => (image.topic_named(&topic.name), ErrorCode::UnknownTopicOrPartition),
@@ -43,6 +45,9 @@ pub(crate) async fn apply(
             if exists {
                 positions.push((topics.len(), partitions.len()));
                 requested.push((topic.name.clone(), index));
+                let fields =
+                    format_args!("group={} topic={} partition={index}", Quoted(&group), Quoted(&topic.name));
+                changes.push(requester.begin("deleted offset", fields));
             }
             let code = if exists { ErrorCode::None } else { error };
             partitions
@@ -60,13 +65,18 @@ pub(crate) async fn apply(
         };
         match deleted {
             Ok(deleted) => {
-                for ((topic, partition), deleted) in positions.into_iter().zip(deleted) {
+                for (((topic, partition), change), deleted) in positions.into_iter().zip(changes).zip(deleted)
+                {
                     let code = deleted.map_or_else(error_codes::group, |()| ErrorCode::None);
                     topics[topic].partitions[partition].error_code = code as i16;
+                    change.end(code);
                 }
                 OffsetDeleteResponse { topics, ..OffsetDeleteResponse::default() }
             }
-            Err(code) => OffsetDeleteResponse { error_code: code as i16, ..OffsetDeleteResponse::default() },
+            Err(code) => {
+                changes.into_iter().for_each(|change| change.end(code));
+                OffsetDeleteResponse { error_code: code as i16, ..OffsetDeleteResponse::default() }
+            }
         }
     })
     .await)

@@ -3,20 +3,22 @@
 //! The client sends a salted password. Only the two keys that are derived from it reach the metadata log.
 
 use super::error_fields;
+use crate::context::Context;
 use crate::handlers::common::denial::message;
 use crate::handlers::common::{
-    Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
+    Outcome, RequestContext, RequestError, check_entry_count, decode, encode_controller_response,
 };
+use crate::handlers::parsed_request::Request;
 use crate::handlers::rejections::Rejectable;
 use crate::kraft::{Handle, error_codes};
 use controller::AlteredCredential;
 use model::CollectByInsert;
-use model::security::{ScramCredential, ScramMechanism, Secret};
-use protocol::ErrorCode;
+use model::security::{AclOperation, ScramCredential, ScramMechanism, Secret};
 use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, AlterUserScramCredentialsResult,
     ScramCredentialUpsertion,
 };
+use protocol::{ApiKey, ErrorCode};
 use sasl::scram::credential_from_salted_password;
 use std::collections::BTreeSet;
 
@@ -41,6 +43,30 @@ pub(crate) async fn apply(
         Err(rejection) => failed(request, error_fields(Some(rejection))),
     };
     Ok(Outcome::Ready(encode_controller_response(&request_ctx, &response, not_controller)))
+}
+
+/// Rejects a request that deletes a credential of a user as which this node logs in, which would disconnect
+/// the nodes from each other. The forwarding broker and the controller both check their own users.
+pub(in crate::handlers) fn protect_node_users(
+    context: &Context,
+    api: ApiKey,
+    request: &Request,
+) -> Option<Outcome> {
+    let Request { context: request_ctx, body, .. } = request;
+    if api != ApiKey::AlterUserScramCredentials || !request_ctx.access.allows_cluster(AclOperation::Alter) {
+        return None;
+    }
+    let request: AlterUserScramCredentialsRequest = decode(body.clone(), request_ctx.version).ok()?;
+    check_entry_count(std::iter::once(request.result_count())).ok()?;
+    let user = request.deletions.iter().find(|it| context.logins.node_users.contains(&it.name))?.name.clone();
+    let message = format!(
+        "Node {} logs in to other nodes as user {user}. To delete the user, first restart all nodes with \
+         another one.",
+        context.settings.node_id
+    );
+    let mut response = failed(request, (ErrorCode::PolicyViolation as i16, None));
+    response.results.iter_mut().find(|result| result.user == user)?.error_message = Some(message);
+    Some(Outcome::Ready(encode_controller_response(request_ctx, &response, false)))
 }
 
 fn upsertion(entry: &ScramCredentialUpsertion) -> AlteredCredential {

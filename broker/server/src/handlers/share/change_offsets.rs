@@ -8,17 +8,18 @@ use super::routing::{self, Failure};
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial, encode};
 use crate::security::Access;
+use crate::security::audit::{PendingChange, Quoted, Requester};
 use controller::{ClusterImage, Topic};
 use coordinator::share_group::ShareRequest;
 use model::security::{AclOperation, ResourceType};
 use model::{CollectByInsert, PartitionIndex, PartitionKey, TopicId, Uuid};
-use protocol::ErrorCode;
 use protocol::messages::alter_share_group_offsets::{
     self as alter, AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse,
 };
 use protocol::messages::delete_share_group_offsets::{
     self as delete, DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse,
 };
+use protocol::{ApiKey, ErrorCode};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -31,7 +32,8 @@ pub(crate) fn alter(
     check_entry_count(request.topics.iter().map(|topic| topic.partitions.len()))?;
     Ok(Outcome::Delayed(Box::pin(async move {
         let mut response = AlterShareGroupOffsetsResponse::default();
-        match alter_topics(&context, &access, request).await {
+        let requester = request_ctx.requester(ApiKey::AlterShareGroupOffsets);
+        match alter_topics(&context, &access, &requester, request).await {
             Ok(topics) => response.responses = topics,
             Err(Failure { code, message }) => {
                 (response.error_code, response.error_message) = (code as i16, message)
@@ -50,7 +52,8 @@ pub(crate) fn delete(
     check_entry_count(request.topics.iter().map(|_| 0))?;
     Ok(Outcome::Delayed(Box::pin(async move {
         let mut response = DeleteShareGroupOffsetsResponse::default();
-        match delete_topics(&context, &access, request).await {
+        let requester = request_ctx.requester(ApiKey::DeleteShareGroupOffsets);
+        match delete_topics(&context, &access, &requester, request).await {
             Ok(topics) => response.responses = topics,
             Err(Failure { code, message }) => {
                 (response.error_code, response.error_message) = (code as i16, message)
@@ -63,6 +66,7 @@ pub(crate) fn delete(
 async fn alter_topics(
     context: &Arc<Context>,
     access: &Access,
+    requester: &Requester,
     AlterShareGroupOffsetsRequest { group_id, topics }: AlterShareGroupOffsetsRequest,
 ) -> Result<Vec<alter::AlterShareGroupOffsetsResponseTopic>, Failure> {
     routing::admit(context, access, AclOperation::Read, &group_id)?;
@@ -87,7 +91,13 @@ async fn alter_topics(
     let work =
         routing::begin(context, &group_id, ShareRequest::Reset(start_offsets.keys().copied().collect()))
             .await?;
+    let begin = |(key, offset): (&PartitionKey, &i64)| {
+        let fields = partition_fields(&image, &group_id, *key);
+        (*key, requester.begin("reset share offset", format_args!("{fields} offset={offset}")))
+    };
+    let changes = start_offsets.iter().map(begin).collect();
     let errors = routing::perform(context, &group_id, work, &start_offsets).await?;
+    end_changes(changes, &errors);
     let results = topics.into_iter().map(|(known, topic)| {
         let partitions = topic.partitions.iter().map(|partition| {
             let code = key_of(known, partition).map_or_else(Some, |key| errors.get(&key).copied());
@@ -106,6 +116,7 @@ async fn alter_topics(
 async fn delete_topics(
     context: &Arc<Context>,
     access: &Access,
+    requester: &Requester,
     DeleteShareGroupOffsetsRequest { group_id, topics }: DeleteShareGroupOffsetsRequest,
 ) -> Result<Vec<delete::DeleteShareGroupOffsetsResponseTopic>, Failure> {
     routing::admit(context, access, AclOperation::Delete, &group_id)?;
@@ -116,7 +127,13 @@ async fn delete_topics(
     let ids = topics.iter().filter_map(|(id, _)| id.ok()).collect_by_insert();
     let work = routing::begin(context, &group_id, ShareRequest::DeleteState(Some(ids))).await?;
     let with_state: BTreeSet<TopicId> = work.partitions.iter().map(|key| key.topic).collect_by_insert();
+    let begin = |key: &PartitionKey| {
+        let fields = partition_fields(&image, &group_id, *key);
+        (*key, requester.begin("deleted share offset", format_args!("{fields}")))
+    };
+    let changes = work.partitions.iter().map(begin).collect();
     let errors = routing::perform(context, &group_id, work, &BTreeMap::new()).await?;
+    end_changes(changes, &errors);
     let errors: BTreeMap<TopicId, ErrorCode> =
         errors.into_iter().map(|(key, code)| (key.topic, code)).collect_by_insert();
     let results = topics.into_iter().map(|(id, topic_name)| {
@@ -133,6 +150,18 @@ async fn delete_topics(
         delete::DeleteShareGroupOffsetsResponseTopic { topic_name, topic_id, error_code, error_message }
     });
     Ok(results.collect())
+}
+
+/// Names a share-partition in the audit log.
+fn partition_fields(image: &ClusterImage, group: &str, key: PartitionKey) -> String {
+    let topic = image.topic(key.topic).map_or("", |topic| &*topic.name);
+    format!("group={} topic={} partition={}", Quoted(&group), Quoted(&topic), key.index)
+}
+
+fn end_changes(changes: Vec<(PartitionKey, PendingChange)>, errors: &BTreeMap<PartitionKey, ErrorCode>) {
+    for (key, change) in changes {
+        change.end(errors.get(&key).copied().unwrap_or(ErrorCode::None));
+    }
 }
 
 fn find<'a>(image: &'a ClusterImage, access: &Access, name: &str) -> Result<&'a Arc<Topic>, ErrorCode> {

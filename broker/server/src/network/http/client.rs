@@ -95,16 +95,15 @@ impl<R: Runtime> http::Client for HttpClient<R> {
 
     fn metrics<'a>(&'a self, identity: &'a Identity) -> BoxFuture<'a, Option<String>> {
         Box::pin(async move {
-            // By default a PLAINTEXT listener serves the page to every client, even with an authorizer.
-            if self.logins.is_some() || self.context.settings.metrics_need_acl() {
-                let access = self.context.authorizer.access(
-                    &principal_of(identity),
-                    self.address,
-                    ApiKey::DescribeCluster,
-                );
-                access.authorize_cluster(AclOperation::Describe).then_some(())?;
-            }
-            Some(metrics::page(&self.context, &self.rt.figures(), self.service.stats()).await)
+            let Context { authorizer, settings, .. } = &*self.context;
+            let access = authorizer.access(&principal_of(identity), self.address, ApiKey::DescribeCluster);
+            let needs_acl = if self.logins.is_some() { Some(true) } else { settings.metrics_need_acl() };
+            let reader = match needs_acl {
+                Some(true) if !access.authorize_cluster(AclOperation::Describe) => return None,
+                None if !access.allows_cluster(AclOperation::Describe) => Some(access),
+                _ => None,
+            };
+            Some(metrics::page(&self.context, &self.rt.figures(), self.service.stats(), reader).await)
         })
     }
 }

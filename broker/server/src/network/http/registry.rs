@@ -4,8 +4,10 @@ use super::client::principal_of;
 use crate::context::Context;
 use crate::handlers::registry as handlers;
 use crate::registry::Caller;
+use crate::security::audit::{PendingChange, Quoted, Requester};
 use http::{BoxFuture, Identity, RegistryService, SubjectSchema};
-use registry::{Error, Request, Response};
+use protocol::{ApiKey, ErrorCode};
+use registry::{Error, Request, Response, Version};
 use schema::Schema;
 use std::sync::Arc;
 
@@ -15,13 +17,41 @@ fn caller(identity: &Identity) -> Caller {
     Caller { principal: principal_of(identity), address: identity.address }
 }
 
+/// The entry of the audit log, if the request deletes schemas.
+fn begin_deletion(caller: &Caller, request: &Request) -> Option<PendingChange> {
+    let (subject, version, permanent) = match request {
+        Request::DeleteSubject { subject, permanent } => (subject, "all".to_owned(), permanent),
+        Request::DeleteVersion { subject, version: Version::Latest, permanent } => {
+            (subject, "latest".to_owned(), permanent)
+        }
+        Request::DeleteVersion { subject, version: Version::Number(number), permanent } => {
+            (subject, number.to_string(), permanent)
+        }
+        _ => return None,
+    };
+    let fields = format_args!("subject={} version={version} permanent={permanent}", Quoted(subject));
+    Some(Requester::new(&caller.principal, caller.address, ApiKey::Envelope).begin("deleted schema", fields))
+}
+
 impl RegistryService for HttpRegistry {
     fn request<'a>(
         &'a self,
         identity: &'a Identity,
         request: Request,
     ) -> BoxFuture<'a, Result<Response, Error>> {
-        Box::pin(async move { handlers::request(&self.0, &caller(identity), request).await })
+        Box::pin(async move {
+            let caller = caller(identity);
+            let deletion = begin_deletion(&caller, &request);
+            let result = handlers::request(&self.0, &caller, request).await;
+            if let Some(deletion) = deletion {
+                deletion.end(match result {
+                    Ok(_) => ErrorCode::None,
+                    Err(Error::Timeout(_)) => ErrorCode::RequestTimedOut,
+                    Err(_) => ErrorCode::InvalidRequest,
+                });
+            }
+            result
+        })
     }
 
     fn schema_by_id<'a>(&'a self, identity: &'a Identity, id: i32) -> BoxFuture<'a, Result<Schema, Error>> {

@@ -177,10 +177,10 @@ impl<R: Runtime> Sessions<R> {
     /// listener, and no ACL depends on their addresses. Such a session also works with Apache Kafka's
     /// brokers.
     fn is_same_as_this_node(&self, identity: &Identity) -> bool {
-        let Context { settings, logins, .. } = &*self.context;
+        let Context { settings, logins, authorizer, .. } = &*self.context;
         let mut listeners = settings.listeners.iter().zip(&logins.broker_listeners);
         *identity.listener == *settings.inter_broker_listener
             && listeners.any(|(listener, secured)| *listener.name == *identity.listener && secured.is_none())
-            && logins.super_users.is_none()
+            && !authorizer.is_enforced()
     }
 }

@@ -5,14 +5,17 @@
 //! retries.
 
 use super::LoginClient;
+use super::proof::Proof;
 use super::session::{Inputs, Rejection, SaslSession, Step};
 use super::users::{self, Lookups, Users};
 use crate::context::Context;
 use crate::support::principal::Principal;
 use bytes::Bytes;
+use http::Login;
 use model::Instant;
 use model::security::{SaslMechanism, ScramCredential};
 use sasl::Random;
+use std::sync::Arc;
 
 /// What the connection does with a request.
 pub(crate) enum Reply {
@@ -31,11 +34,14 @@ pub(crate) struct Authenticator {
     session: SaslSession,
     /// The SCRAM credential whose salt the client has received.
     offered: Option<ScramCredential>,
+    /// Ends when a credential of the last login is withdrawn.
+    pub(super) login: Login,
 }
 
 impl Authenticator {
     pub(super) fn new(client: &LoginClient) -> Authenticator {
-        Authenticator { session: SaslSession::new(client.listener.mechanisms.clone()), offered: None }
+        let session = SaslSession::new(client.listener.mechanisms.clone());
+        Authenticator { session, offered: None, login: Login::default() }
     }
 
     /// Whether `frame` is an ordinary request of a valid session. Every other frame must go through
@@ -52,7 +58,7 @@ impl Authenticator {
     /// Processes a frame. If the login fails, this returns after `connection.failed.authentication.delay.ms`.
     pub(super) async fn process(
         &mut self,
-        context: &Context,
+        context: &Arc<Context>,
         client: &LoginClient,
         frame: Bytes,
         random: Random,
@@ -89,6 +95,8 @@ impl Authenticator {
             Step::LoggedIn(response, principal) => {
                 if !lookups.before_loading || users::may_log_in_before_loading(context, &principal) {
                     self.offered = None;
+                    self.login =
+                        client.login(context, lookups.proof.map(|proof| spare_nodes(context, proof)));
                     client.log_success(context, mechanism, &principal);
                     return Reply::LoggedIn(response, principal);
                 }
@@ -124,5 +132,16 @@ impl Authenticator {
             (self.session.step(frame.clone(), &inputs), users.into_lookups())
         };
         context.logins.limits.compute(&client.queue, work).await
+    }
+}
+
+/// Nodes learn a new password only when they restart. So the connections of the user as which this node logs
+/// in outlast a change of its password, until this node restarts.
+fn spare_nodes(context: &Context, proof: Proof) -> Proof {
+    match proof {
+        Proof::Scram { user, mechanism, .. } if context.logins.node_users.contains(&user) => {
+            Proof::Scram { user, mechanism, credential: None }
+        }
+        proof => proof,
     }
 }

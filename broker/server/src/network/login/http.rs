@@ -7,9 +7,8 @@
 //! | OAUTHBEARER | `Authorization: Bearer` |
 //!
 //! A password check with SCRAM takes milliseconds. So a connection remembers its last valid header, until the
-//! login ends or [`REMEMBER_FOR`] has passed. A login ends when the user's credential changes, the token
-//! expires or its key leaves the JWKS. Until then a request continues, like a Kafka client that
-//! re-authenticates.
+//! login ends or [`REMEMBER_FOR`] has passed. A login ends when its credential is withdrawn (`proof`) or its
+//! token expires. Until then a request continues, like a Kafka client that re-authenticates.
 //!
 //! This file knows nothing about routes or about how requests are read.
 
@@ -26,7 +25,7 @@ use model::security::{KafkaPrincipal, SaslMechanism, Secret};
 use model::time::Duration;
 use sasl::{Cause, Credentials, JwtError};
 use std::sync::Arc;
-use sync::{Locked, Snapshot};
+use sync::Snapshot;
 
 /// Maximum time for which a connection accepts the same header without a new check.
 const REMEMBER_FOR: Duration = Duration::from_secs(60);
@@ -92,78 +91,36 @@ impl Authorization {
     }
 }
 
-/// A header that was valid, and what that depended on.
+/// A header that was valid.
 struct Remembered {
     header: Secret,
     principal: Principal,
-    lookups: Lookups,
+    login: Login,
     until: Instant,
-    /// The version of the JWKS that has verified the token.
-    keys_version: Locked<u64>,
 }
 
 impl Remembered {
-    /// Whether a request with `header` may use this login, if that has not ended.
+    /// Whether a request with `header` may use this login.
     fn applies(&self, header: &str, now: Instant) -> bool {
         now < self.until
-            && !self.lookups.before_loading
             // This comparison takes constant time.
             && sasl::plain::verify_password(Some(&self.header), header).is_ok()
-    }
-
-    /// Whether the header would still log in. `keys_version` is that of the listener's JWKS.
-    fn is_valid(
-        &self,
-        enabled: &[EnabledMechanism],
-        users: &dyn Credentials,
-        keys_version: u64,
-        now_ms: i64,
-    ) -> bool {
-        let is_current = |credential| {
-            enabled.iter().any(|it| match it.mechanism {
-                SaslMechanism::Scram(hash) => {
-                    users.scram_credential(hash, self.principal.name()).as_ref() == Some(credential)
-                }
-                SaslMechanism::Plain | SaslMechanism::OAuthBearer => false,
-            })
-        };
-        let Some(expires_ms) = self.lookups.token_expires_ms else {
-            return self.lookups.credential.as_ref().is_none_or(is_current);
-        };
-        if self.keys_version.with(|verified| *verified != keys_version) {
-            let token = Authorization::parse(self.header.expose().as_bytes());
-            if token.is_none_or(|token| token.verify(enabled, users, now_ms).is_err()) {
-                return false;
-            }
-            self.keys_version.with(|verified| *verified = keys_version);
-        }
-        now_ms < expires_ms
-    }
-
-    /// The login of the requests with this header.
-    fn login(self, context: &Arc<Context>, listener: &Arc<SecuredListener>) -> (Arc<Remembered>, Login) {
-        let remembered = Arc::new(self);
-        // The users of PLAIN do not change while the node runs.
-        if remembered.lookups.credential.is_none() && remembered.lookups.token_expires_ms.is_none() {
-            return (remembered, Login::default());
-        }
-        let (checked, context, listener) = (remembered.clone(), context.clone(), listener.clone());
-        let is_valid = move || {
-            let users = Users::of(&context, &listener);
-            checked.is_valid(&listener.mechanisms, &users, keys_version(&listener), context.wall().0)
-        };
-        (remembered, Login::new(is_valid))
+            && self.login.is_valid()
     }
 }
 
-fn keys_version(listener: &SecuredListener) -> u64 {
-    listener.bearer_tokens.as_ref().map_or(0, |tokens| tokens.keys_version())
+/// The login of the requests with a header that these lookups have verified.
+fn login(context: &Arc<Context>, client: &LoginClient, lookups: Lookups) -> Login {
+    let login = client.login(context, lookups.proof);
+    let Some(expires_ms) = lookups.token_expires_ms else { return login };
+    let context = context.clone();
+    login.and(Login::new(move || context.wall().0 < expires_ms))
 }
 
 /// The logins of the requests of one connection.
 pub(crate) struct RequestLogins {
     client: LoginClient,
-    last: Snapshot<Option<(Arc<Remembered>, Login)>>,
+    last: Snapshot<Option<Remembered>>,
 }
 
 impl RequestLogins {
@@ -185,18 +142,16 @@ impl RequestLogins {
     ) -> Result<(Principal, Login), Vec<&'static str>> {
         let (client, listener) = (&self.client, &*self.client.listener);
         if !listener.protocol.uses_sasl() {
-            return Ok((client.certificate_principal.clone(), Login::default()));
+            return Ok((client.certificate_principal.clone(), client.certificate_login.clone()));
         }
         // Many clients send credentials only after a first 401, so this is not a failed login.
         let Some(header) = header else { return Err(challenges(listener)) };
         let (text, now) = (str::from_utf8(header).unwrap_or_default(), context.now());
-        if let Some((last, login)) = &*self.last.load()
+        if let Some(last) = &*self.last.load()
             && last.applies(text, now)
-            && login.is_valid()
         {
-            return Ok((last.principal.clone(), login.clone()));
+            return Ok((last.principal.clone(), last.login.clone()));
         }
-        let keys_version = Locked::new(keys_version(listener));
         let authorization = Authorization::parse(header);
         let verified = match &authorization {
             Some(authorization) => verify(context, client, authorization).await,
@@ -204,10 +159,10 @@ impl RequestLogins {
         };
         let cause = match verified {
             Ok((principal, lookups)) => {
-                let (header, until) = (Secret::new(text.to_owned()), now + REMEMBER_FOR);
-                let last = Remembered { header, principal: principal.clone(), lookups, until, keys_version };
-                let (last, login) = last.login(context, &client.listener);
-                self.last.publish(Some((last, login.clone())));
+                let until = if lookups.before_loading { now } else { now + REMEMBER_FOR };
+                let (header, login) = (Secret::new(text.to_owned()), login(context, client, lookups));
+                let last = Remembered { header, principal: principal.clone(), login: login.clone(), until };
+                self.last.publish(Some(last));
                 return Ok((principal, login));
             }
             Err(cause) => cause,

@@ -8,6 +8,7 @@ mod authenticator;
 mod frames;
 pub(super) mod http;
 pub(super) mod pending;
+mod proof;
 mod session;
 mod users;
 
@@ -21,6 +22,7 @@ use crate::security::audit::FailedLogin;
 use crate::security::listener::SecuredListener;
 use crate::security::login_limits::AddressQueue;
 use crate::support::principal::Principal;
+use ::http::Login;
 use authenticator::Authenticator;
 use bytes::Bytes;
 use frames::ReadError;
@@ -28,6 +30,7 @@ use model::Instant;
 use model::security::KafkaPrincipal;
 use model::time::Duration;
 use pending::PendingLogin;
+use proof::Proof;
 use runtime::{Runtime, Stream};
 use sasl::Random;
 use std::fmt::Display;
@@ -48,6 +51,8 @@ pub(crate) struct LoginClient {
     queue: AddressQueue,
     /// The principal that TLS gives on an SSL listener.
     certificate_principal: Principal,
+    /// Ends when the listener no longer trusts the client's certificate.
+    certificate_login: Login,
 }
 
 impl LoginClient {
@@ -61,7 +66,14 @@ impl LoginClient {
             address: peer.ip().to_canonical(),
             queue: pending.queue.clone(),
             certificate_principal: Principal::Anonymous,
+            certificate_login: Login::default(),
         }
+    }
+
+    /// The login that ends when `proof` or the client's certificate is withdrawn.
+    fn login(&self, context: &Arc<Context>, proof: Option<Proof>) -> Login {
+        let login = proof.map(|proof| proof.login(context, &self.listener)).unwrap_or_default();
+        login.and(self.certificate_login.clone())
     }
 
     fn log_failure(&self, context: &Context, mechanism: &str, user: Option<&str>, cause: &dyn Display) {
@@ -93,8 +105,18 @@ impl Session {
         self.sasl.as_ref()?.session_end()
     }
 
+    /// The login, which ends when one of the client's credentials is withdrawn.
+    pub(super) fn login(&self) -> &Login {
+        self.sasl.as_ref().map_or(&self.client.certificate_login, |sasl| &sasl.login)
+    }
+
     /// Processes a frame of a login or a re-authentication.
-    pub(super) async fn process<R: Runtime>(&mut self, rt: &R, context: &Context, frame: Bytes) -> Reply {
+    pub(super) async fn process<R: Runtime>(
+        &mut self,
+        rt: &R,
+        context: &Arc<Context>,
+        frame: Bytes,
+    ) -> Reply {
         let Some(sasl) = &mut self.sasl else { return Reply::Serve };
         let mut random = Random::default();
         random.chunks_exact_mut(8).for_each(|chunk| chunk.copy_from_slice(&rt.draw().to_le_bytes()));
@@ -224,9 +246,11 @@ async fn handshake<R: Runtime>(
     let Some(tls) = &client.listener.tls else { return Ok(MaybeTls::Plain(stream)) };
     let acceptor = tls.acceptor.load();
     let accepted = context.logins.limits.compute(&client.queue, acceptor.accept(rt, stream)).await;
-    let (stream, subject) = accepted.map_err(|error| Ended::of_tls(&error))?;
-    if let Some(subject) = subject.filter(|_| !client.listener.protocol.uses_sasl()) {
-        let user = tls.mapper.map(&subject).map(|user| KafkaPrincipal::user(&user));
+    let (stream, certificate) = accepted.map_err(|error| Ended::of_tls(&error))?;
+    let Some(certificate) = certificate else { return Ok(stream) };
+    if !client.listener.protocol.uses_sasl() {
+        let subject = &certificate.subject;
+        let user = tls.mapper.map(subject).map(|user| KafkaPrincipal::user(&user));
         let Some(principal) = user.and_then(|user| Principal::new(user, false)) else {
             return Err(Ended::Failed(
                 "TLS",
@@ -236,6 +260,8 @@ async fn handshake<R: Runtime>(
         client.log_success(context, "TLS", &principal);
         client.certificate_principal = principal;
     }
+    client.certificate_login =
+        proof::certificate_login(certificate, rt.wall_ms(), acceptor, tls.acceptor.clone());
     Ok(stream)
 }
 

@@ -4,6 +4,7 @@
 //! before they can commit any of it, so a node that has not loaded the metadata uses the credentials on its
 //! disk. Those may have been deleted meanwhile, so with an authorizer only super users get in that way.
 
+use super::proof::Proof;
 use crate::context::Context;
 use crate::security::listener::SecuredListener;
 use crate::support::principal::Principal;
@@ -14,6 +15,7 @@ use model::time::Duration;
 use sasl::{Credentials, JwtError, ValidJwt};
 use std::cell::Cell;
 use std::sync::Arc;
+use sync::Locked;
 
 /// Maximum wait for the confirmation that this node's credentials are current.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(3);
@@ -23,6 +25,8 @@ const CONFIRM_TIMEOUT: Duration = Duration::from_secs(3);
 pub(super) struct Lookups {
     /// The SCRAM credential that it found.
     pub(super) credential: Option<ScramCredential>,
+    /// The last credential that it found, if that can be withdrawn.
+    pub(super) proof: Option<Proof>,
     /// Whether a bearer token named a key that is not in the JWKS.
     pub(super) unknown_key: bool,
     /// When the bearer token that it accepted expires.
@@ -52,6 +56,7 @@ impl<'a> Users<'a> {
 
 impl Credentials for Users<'_> {
     fn plain_password(&self, user: &str) -> Option<Secret> {
+        self.lookups.set(Lookups { proof: None, ..self.lookups.take() });
         self.listener.plain_users.plain_password(user).cloned()
     }
 
@@ -61,21 +66,31 @@ impl Credentials for Users<'_> {
             None => self.context.logins.stored_credentials.get(&(user.to_owned(), mechanism)),
         };
         let before_loading = self.image.is_none();
-        self.lookups.set(Lookups { credential: credential.cloned(), before_loading, ..self.lookups.take() });
+        let proof = Some(Proof::Scram { user: user.to_owned(), mechanism, credential: credential.cloned() });
+        self.lookups.set(Lookups {
+            credential: credential.cloned(),
+            proof,
+            before_loading,
+            ..self.lookups.take()
+        });
         credential.cloned()
     }
 
     fn delegation_token(&self, id: &str) -> Option<(DelegationToken, Secret<Vec<u8>>)> {
         let key = self.context.logins.token_key.as_ref()?;
+        let proof = Some(Proof::DelegationToken(id.to_owned()));
+        self.lookups.set(Lookups { proof, ..self.lookups.take() });
         Some((self.image.as_ref()?.visible().delegation_token(id)?.clone(), sasl::scram::token_hmac(key, id)))
     }
 
     fn validate_bearer_token(&self, token: &str, now_ms: i64) -> Result<ValidJwt, JwtError> {
         let tokens = self.listener.bearer_tokens.as_ref().ok_or(JwtError::Signature)?;
+        let keys_version = Locked::new(tokens.keys_version());
+        let proof = Some(Proof::Bearer { token: Secret::new(token.to_owned()), at_ms: now_ms, keys_version });
         let result = tokens.validate(token, now_ms);
         let unknown_key = matches!(result, Err(JwtError::UnknownKey(_)));
         let token_expires_ms = result.as_ref().ok().map(|valid| valid.expires_ms);
-        self.lookups.set(Lookups { unknown_key, token_expires_ms, ..self.lookups.take() });
+        self.lookups.set(Lookups { proof, unknown_key, token_expires_ms, ..self.lookups.take() });
         result
     }
 
