@@ -40,7 +40,9 @@ use crate::segment::{ActiveSegment, Indexes, SealedSegment, remove_files, remove
 use crate::staged_files::StagedFiles;
 use crate::sync::Durability;
 use crate::time_index::TimeEntry;
-use crate::{Log, LogConfig, OpenError, Recovered, Recovery, corruption, recovery_rewrite, reset};
+use crate::{
+    Log, LogConfig, OpenError, Recovered, Recovery, corruption, recovery_rewrite, reset, segment_list,
+};
 use index_mark::IndexMark;
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{Disk, DiskError, File, OpenMode};
@@ -139,7 +141,9 @@ pub(crate) async fn recover<D: Disk>(
     if recovery.log_start > end {
         let bases: Vec<Offset> =
             sealed.iter().map(|s| s.base).chain(kept.iter().map(|k| k.listed.base)).collect();
-        // All stored records are below the log start offset, so they have been deleted.
+        // All stored records are below the log start offset, so they have been deleted. A truncation can
+        // lower that offset again, and the listed segments would then count as lost.
+        segment_list::remove(&disk, &dir).await?;
         let old = OldFiles { segments: &bases, snapshots };
         let active = reset::replace(&disk, &dir, old, recovery.log_start).await.map_err(DiskError::from)?;
         snapshots.clear();

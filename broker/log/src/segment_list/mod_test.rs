@@ -91,6 +91,17 @@ fn a_missing_segment_fails_only_its_own_reads_however_the_process_has_ended() {
 }
 
 #[test]
+fn segments_that_a_start_has_deleted_are_not_missed_after_the_log_start_offset_is_lowered() {
+    let log = three_segments();
+    let disk = log.disk.clone();
+    finish(log.close()).unwrap();
+    drop(try_open(&disk, Recovery { log_start: Offset(13), ..Recovery::default() }).unwrap());
+    disk.power_loss(0);
+    let (log, _) = try_open(&disk, Recovery { log_start: Offset(5), ..Recovery::default() }).unwrap();
+    assert_eq!((log.start().0, log.end().0.0, defects(&log)), (13, 13, vec![]));
+}
+
+#[test]
 fn a_file_that_an_operator_restores_is_used_again() {
     for has_list in [true, false] {
         let log = three_segments();
