@@ -77,7 +77,7 @@ pub use dir::{Directory, DirectoryError, Predecessor, lock_existing};
 #[doc(hidden)]
 pub use dir::{
     incomplete::{IncompleteReplicas, record_incomplete},
-    registrations::Registrations,
+    registrations::{LastOnline, Registrations},
 };
 
 pub use batch_scanner::InvalidBatch;

@@ -424,3 +424,55 @@ fn older_copy_in_the_recorded_directory_does_not_replace_the_moved_log() {
         fixture.assert_recovers(RECORDS + 3).await;
     });
 }
+
+#[test]
+fn probe_file_of_an_earlier_process_is_removed() {
+    run(1, |fixture| async move {
+        let path = Path::new(".tidemark-probe");
+        fixture.nodes[NODE].kill();
+        let runtime = fixture.nodes[NODE].boot_idle();
+        let disk = runtime.open_disk(Path::new(DIRS[1]), false).await.unwrap();
+        disk.open(path, OpenMode::CreateNew).await.unwrap();
+        fixture.nodes[NODE].kill();
+        fixture.boot(NODE);
+        fixture.assert_recovers(RECORDS).await;
+        assert_eq!(fixture.disk(1).live().read(path), None);
+    });
+}
+
+#[test]
+fn last_leader_leads_again_when_its_disk_returns_but_not_with_an_older_copy() {
+    for is_older_copy in [false, true] {
+        run(1, move |fixture| async move {
+            let restart = async |seconds| {
+                fixture.nodes[NODE].kill();
+                fixture.boot(NODE);
+                fixture.seconds(seconds).await;
+            };
+            let older = fixture.disk(1).live();
+            restart(15).await;
+            fixture.configure(&[("min.insync.replicas", "1")]).await;
+            fixture.complete_move(&[NODE as i32 + 1, 3]).await;
+            fixture.nodes[2].kill();
+            fixture.seconds(15).await;
+            fixture.produce(2, 1).await;
+
+            fixture.nodes[NODE].power_loss();
+            fixture.disk(1).set_absent(true);
+            for _ in 0..2 {
+                restart(15).await;
+                assert!(!fixture.is_led().await);
+            }
+            fixture.nodes[NODE].kill();
+            fixture.disk(1).set_absent(false);
+            if is_older_copy {
+                fixture.disk(1).load(&older);
+            }
+            restart(90).await;
+            assert_eq!(fixture.is_led().await, !is_older_copy);
+            if !is_older_copy {
+                fixture.assert_records(RECORDS + 2).await;
+            }
+        });
+    }
+}

@@ -4,20 +4,60 @@
 //! is an older copy. A clean shutdown moves the epoch to its own file, because Apache Kafka may run next and
 //! would not update this one.
 //!
+//! A directory that was offline has also missed registrations. The other directories of its node know which,
+//! and so tell it from an older copy.
+//!
 //! The file is only evidence. If it is missing or corrupt, or the disk has no space for it, the next start
 //! counts as one after a power loss.
 
 use super::{CleanShutdown, Directory};
 use crate::checkpoint::{CheckpointError, read_text, replace_or_remove};
 use bytes::Bytes;
-use model::{BrokerEpoch, Uuid};
+use model::{BrokerEpoch, DirectoryId, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::path::Path;
 
 /// The file's name in the data directory.
 const FILE: &str = ".tidemark-registrations";
 /// The number of incarnations that the file lists.
 const STARTED_MAX: usize = 16;
+/// The number of offline or removed directories that the file lists. It forgets those that left first.
+const ABSENT_MAX: usize = 64;
+
+/// The broker epoch and the incarnation of the last registration of each of a node's directories.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LastOnline(BTreeMap<DirectoryId, (BrokerEpoch, Uuid)>);
+
+impl LastOnline {
+    /// `None` if it is not known.
+    pub fn of(&self, directory: DirectoryId) -> Option<(BrokerEpoch, Uuid)> {
+        self.0.get(&directory).copied()
+    }
+
+    /// The state after the next registration, in which the directories `online` take part.
+    pub fn next(self, epoch: BrokerEpoch, incarnation: Uuid, online: &[DirectoryId]) -> LastOnline {
+        let mut absent = Vec::from_iter(self.0.into_iter().filter(|(id, _)| !online.contains(id)));
+        absent.sort_by_key(|(_, (epoch, _))| Reverse(*epoch));
+        absent.truncate(ABSENT_MAX);
+        LastOnline(online.iter().map(|id| (*id, (epoch, incarnation))).chain(absent).collect())
+    }
+
+    fn encode(&self) -> String {
+        let entry = |(id, (epoch, incarnation))| format!("{id}:{epoch}:{incarnation}");
+        Vec::from_iter(self.0.iter().map(|(id, last)| entry((*id, *last)))).join(",")
+    }
+
+    fn decode(list: &str) -> Option<LastOnline> {
+        let entry = |text: &str| {
+            let mut fields = text.split(':');
+            let (id, epoch) = (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
+            Some((DirectoryId(id), (BrokerEpoch(epoch), fields.next()?.parse().ok()?)))
+        };
+        list.split(',').map(entry).collect::<Option<_>>().map(LastOnline)
+    }
+}
 
 /// What the directory knows about its registrations.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,6 +70,7 @@ pub struct Registrations {
     /// The latest incarnations, oldest first. Any of them may be registered, because a response can be lost
     /// and a request can arrive late.
     started: Vec<Uuid>,
+    last_online: LastOnline,
 }
 
 impl Registrations {
@@ -43,11 +84,22 @@ impl Registrations {
         self.epoch.is_some_and(|own| own < epoch) && !self.started.contains(&incarnation)
     }
 
+    /// When the node's directories were last online, if this one knows that as of the `registered` epoch.
+    /// After a registration that it has not recorded, any of them may have been online since.
+    pub fn last_online(&self, registered: BrokerEpoch) -> Option<&LastOnline> {
+        let latest = self.last_online.0.values().map(|(epoch, _)| *epoch).max();
+        (latest == Some(registered)).then_some(&self.last_online)
+    }
+
     fn encode(&self) -> String {
         let epoch = self.epoch.unwrap_or(BrokerEpoch(-1));
         let unclean = self.unclean.map(|id| id.to_string()).unwrap_or_default();
         let started = Vec::from_iter(self.started.iter().map(Uuid::to_string)).join(",");
-        format!("version=1\nbroker.epoch={epoch}\nunclean={unclean}\nstarted={started}\n")
+        let text = format!("version=1\nbroker.epoch={epoch}\nunclean={unclean}\nstarted={started}\n");
+        match self.last_online.0.len() {
+            0 | 1 => text,
+            _ => format!("{text}last.online={}\n", self.last_online.encode()),
+        }
     }
 
     fn decode(text: &str) -> Option<Registrations> {
@@ -60,6 +112,7 @@ impl Registrations {
             epoch: (epoch >= 0).then_some(BrokerEpoch(epoch)),
             unclean: ids(value("unclean")?)?.pop(),
             started: ids(value("started")?)?,
+            last_online: value("last.online").and_then(LastOnline::decode).unwrap_or_default(),
         })
     }
 }
@@ -93,12 +146,13 @@ impl<D: Disk> Directory<D> {
     }
 
     /// Durably records that `incarnation` is registered with `epoch`.
-    #[doc(hidden)]
     pub async fn record_registered(
         &mut self,
         incarnation: Uuid,
         epoch: BrokerEpoch,
+        last_online: LastOnline,
     ) -> Result<(), DiskError> {
+        self.registrations.last_online = last_online;
         (self.registrations.epoch, self.registrations.unclean) = (Some(epoch), Some(incarnation));
         self.write_registrations().await
     }

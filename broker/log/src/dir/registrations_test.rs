@@ -19,7 +19,7 @@ fn start(disk: &MemoryDisk, number: u8) -> (Directory<MemoryDisk>, Registrations
 
 fn register(disk: &MemoryDisk, number: u8, epoch: i64) -> Directory<MemoryDisk> {
     let (mut directory, _) = start(disk, number);
-    finish(directory.record_registered(id(number), BrokerEpoch(epoch))).unwrap();
+    finish(directory.record_registered(id(number), BrokerEpoch(epoch), LastOnline::default())).unwrap();
     directory
 }
 
@@ -87,4 +87,23 @@ fn full_disk_or_truncated_file_leaves_no_false_evidence() {
     assert_eq!(start(&disk, 2).1.epoch, Some(BrokerEpoch(5)));
     disk.set_space(None);
     assert!(!start(&disk, 3).1.precedes(BrokerEpoch(9), id(2)));
+}
+
+#[test]
+fn last_registration_of_an_absent_directory_is_known_until_one_is_missed() {
+    let (disk, own, other) = (MemoryDisk::default(), DirectoryId(id(101)), DirectoryId(id(102)));
+    let mut known = LastOnline::default();
+    for (number, online) in [(1, &[own, other][..]), (2, &[own]), (3, &[own])] {
+        let epoch = BrokerEpoch(number.into());
+        let next = known.next(epoch, id(number), online);
+        finish(start(&disk, number).0.record_registered(id(number), epoch, next)).unwrap();
+        known = start(&disk, 9).1.last_online(epoch).unwrap().clone();
+        assert_eq!(known.of(own), Some((epoch, id(number))));
+        assert_eq!(known.of(other), Some((BrokerEpoch(1), id(1))));
+    }
+    assert_eq!(start(&disk, 9).1.last_online(BrokerEpoch(4)), None);
+    for number in 4..=4 + ABSENT_MAX as u8 {
+        assert_eq!(known.of(other).is_some(), usize::from(number - 4) < ABSENT_MAX, "{number}");
+        known = known.next(BrokerEpoch(number.into()), id(number), &[DirectoryId(id(number))]);
+    }
 }

@@ -228,9 +228,7 @@ impl<R: Runtime> Lifecycle<R> {
             }
         };
         self.epoch.publish(epoch);
-        for dir in self.dirs.all_online() {
-            dir.checkpoints.record_registered(registration.incarnation, epoch).await;
-        }
+        self.record_registered(epoch).await;
         info!(%epoch, "registered");
         Ok(())
     }

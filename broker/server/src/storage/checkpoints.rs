@@ -17,7 +17,7 @@ mod table;
 mod task;
 
 use super::dir_failure::{LogDirFailure, dir_failed_error};
-use log::{Directory, JournalReplay, PartitionName, Recovery};
+use log::{Directory, JournalReplay, LastOnline, PartitionName, Recovery};
 use model::time::Duration;
 use model::{BrokerEpoch, Instant, Offset, RetentionClock, Timestamp, Uuid};
 use runtime::{DiskError, Runtime};
@@ -59,7 +59,7 @@ type DurableUpdate = (LogOffsets, Option<Offset>);
 #[derive(Debug)]
 enum LifecycleFact {
     Boot { boot: String, incarnation: Uuid },
-    Registered { incarnation: Uuid, epoch: BrokerEpoch },
+    Registered { incarnation: Uuid, epoch: BrokerEpoch, last_online: LastOnline },
     RolledBack,
     Reported,
 }
@@ -186,8 +186,9 @@ impl Checkpoints {
     }
 
     /// Records the broker's registration, without waiting for the write.
-    pub async fn record_registered(&self, incarnation: Uuid, epoch: BrokerEpoch) {
-        let (fact, (reply, _)) = (LifecycleFact::Registered { incarnation, epoch }, oneshot::channel());
+    pub async fn record_registered(&self, incarnation: Uuid, epoch: BrokerEpoch, last_online: LastOnline) {
+        let (fact, (reply, _)) =
+            (LifecycleFact::Registered { incarnation, epoch, last_online }, oneshot::channel());
         let _ = self.sender.send(CheckpointMessage::Lifecycle { fact, reply }).await;
     }
 

@@ -11,14 +11,15 @@
 //! evidence, and is reported before the broker is unfenced.
 //!
 //! The first case needs all directories. If one is offline or new, or they disagree, the second case applies,
-//! and the third to each directory that is older.
+//! and the third to each directory that is older. For a directory that has been offline, "older" refers to
+//! the last registration in which it was online, if another directory knows that one.
 
 use super::{Lifecycle, RETRY_BACKOFF};
 use crate::cluster::controller_channel::ControllerTarget;
 use crate::cluster::lifecycle_error::{AttemptError, LifecycleError, from_link_error, no_controller};
 use crate::cluster::lost_replicas::{self, REQUEST_PARTITIONS_MAX};
 use controller::{BrokerRegistration, ClusterImage};
-use log::{IncompleteReplicas, PartitionName, Registrations};
+use log::{IncompleteReplicas, LastOnline, PartitionName, Registrations};
 use model::{BrokerEpoch, BrokerId, PartitionKey, Uuid};
 use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,6 +34,8 @@ pub struct PreviousRun {
     pub was_killed: bool,
     /// The replicas that are not reported yet, by their directory's position.
     pub incomplete: BTreeMap<usize, IncompleteReplicas>,
+    /// As of the registration that this process replaces.
+    pub last_online: LastOnline,
 }
 
 impl PreviousRun {
@@ -57,6 +60,9 @@ impl<R: Runtime> Lifecycle<R> {
         if all.iter().flatten().all(|known| known.epoch.is_none()) {
             return Ok(None);
         }
+        let last_online = |registered| {
+            all.iter().flatten().find_map(|known| known.last_online(registered)).cloned().unwrap_or_default()
+        };
         // A directory that has failed since the start may have a replica that the others would create again.
         match agreed(&all).filter(|_| self.dirs.online().count() == all.len()) {
             Some((own_epoch, &Registrations { unclean: Some(incarnation), .. })) => {
@@ -69,23 +75,29 @@ impl<R: Runtime> Lifecycle<R> {
                     ..self.registration.clone()
                 };
                 if self.retry_until_accepted(&lookup).await?.is_some() {
+                    self.previous.last_online = last_online(own_epoch);
                     return Ok(None);
                 }
             }
-            Some((_, known)) if self.previous.incomplete.is_empty() => {
+            Some((own_epoch, known)) if self.previous.incomplete.is_empty() => {
                 let clean =
                     BrokerRegistration { previous_epoch: known.clean_epoch(), ..self.registration.clone() };
                 if let Some(epoch) = self.retry_until_accepted(&clean).await? {
+                    self.previous.last_online = last_online(own_epoch);
                     return Ok(Some(epoch));
                 }
             }
             _ => {}
         }
-        let Some((registered_epoch, incarnation)) = self.read_registration().await else { return Ok(None) };
+        let Some(registered) = self.read_registration().await else { return Ok(None) };
+        self.previous.last_online = last_online(registered.0);
         for (index, dir) in self.dirs.online() {
+            let own_last = dir.id.and_then(|id| self.previous.last_online.of(id));
+            let (registered_epoch, incarnation) = own_last.unwrap_or(registered);
             let known = all[index].as_ref().filter(|known| known.precedes(registered_epoch, incarnation));
             let Some(own_epoch) = known.and_then(|known| known.epoch) else { continue };
-            let cause = if all.len() > 1 { "it was offline during that run, or " } else { "" };
+            let may_have_been_offline = all.len() > 1 && own_last.is_none();
+            let cause = if may_have_been_offline { "it was offline during that run, or " } else { "" };
             warn!(
                 dir = self.dirs.data[index].path, %own_epoch, %registered_epoch,
                 "log.dirs is older than this broker's last registration, so {cause}it was restored from a copy. \
@@ -96,6 +108,16 @@ impl<R: Runtime> Lifecycle<R> {
             dir.checkpoints.record_rollback().await;
         }
         Ok(None)
+    }
+
+    /// Records this process's registration in each directory, without waiting for the writes.
+    pub(super) async fn record_registered(&mut self, epoch: BrokerEpoch) {
+        let incarnation = self.registration.incarnation;
+        let online = Vec::from_iter(self.dirs.online().filter_map(|(_, dir)| dir.id));
+        let last_online = std::mem::take(&mut self.previous.last_online).next(epoch, incarnation, &online);
+        for dir in self.dirs.all_online() {
+            dir.checkpoints.record_registered(incarnation, epoch, last_online.clone()).await;
+        }
     }
 
     /// The registered epoch and incarnation, once this node has caught up with the metadata log.

@@ -69,7 +69,8 @@ impl<R: Runtime> ReplicaDirs<R> {
         }
         let (mut table, mut new, mut incomplete) = (PlacementTable::new(), Vec::new(), Vec::new());
         for replica in replicas(image, me, |_| true) {
-            let start = at_start(&self.evidence(&replica, &listings).await);
+            let evidence = self.evidence(&replica, &listings).await;
+            let start = at_start(&evidence);
             match start {
                 Start::Open(dir) => {
                     self.check_journal(&replica, dir).await?;
@@ -86,8 +87,12 @@ impl<R: Runtime> ReplicaDirs<R> {
                 }
                 Start::StayOffline => {}
             }
-            let is_promoted = matches!(start, Start::Promote(_)) && replica.partition.replicas.len() > 1;
-            if is_promoted || matches!(start, Start::Create { is_incomplete: true, .. }) {
+            // A replica moves only once it is recorded, so one of these logs is an earlier replica's.
+            let is_ambiguous = evidence.recorded == Recorded::Unassigned && evidence.logs.len() > 1;
+            let may_lack_records = is_ambiguous || matches!(start, Start::Promote(_));
+            if (may_lack_records && evidence.is_replicated)
+                || matches!(start, Start::Create { is_incomplete: true, .. })
+            {
                 incomplete.push(replica);
             }
         }

@@ -17,7 +17,7 @@ use model::config::{BrokerSettings, Overrides};
 use model::time::Duration;
 use model::{BrokerId, DirectoryId, Instant};
 use runtime::internal::Event;
-use runtime::{Disk, OfflineReason, OpenMode, Runtime};
+use runtime::{Disk, DiskErrorKind, OfflineReason, OpenMode, Runtime};
 use std::path::Path;
 use std::sync::Arc;
 use sync::Snapshot;
@@ -127,7 +127,12 @@ impl<R: Runtime> Watcher<R> {
     /// Detects a stall while logs are being opened. Those take no records, so no other write is overdue.
     async fn probe(&self) {
         let (disk, path) = (&self.dir.disk, Path::new(PROBE_FILE));
+        // Returns whether the file may remain.
+        let remove =
+            async || disk.remove_file(path).await.is_err_and(|it| it.kind != DiskErrorKind::NotFound);
         let (mut timer, mut was_opening) = (DeadlineTimer::new(&self.rt), false);
+        // The last process may have ended before the file's removal was durable.
+        let mut may_exist = true;
         loop {
             self.rt.sleep_until(self.rt.now() + CHECK_INTERVAL).await;
             let is_opening = !self.dir.unopened.is_empty();
@@ -135,9 +140,11 @@ impl<R: Runtime> Watcher<R> {
                 // The logs report an error themselves.
                 let write = async {
                     let _ = disk.open(path, OpenMode::Truncate).await;
-                    let _ = disk.remove_file(path).await;
+                    remove().await
                 };
-                self.dir.stall.watch(&self.rt, &mut timer, write).await;
+                may_exist = self.dir.stall.watch(&self.rt, &mut timer, write).await;
+            } else if may_exist {
+                may_exist = self.dir.stall.watch(&self.rt, &mut timer, remove()).await;
             }
         }
     }

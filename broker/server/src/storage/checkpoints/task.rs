@@ -359,8 +359,8 @@ impl<R: Runtime> CheckpointTask<R> {
             LifecycleFact::Boot { boot, incarnation } => {
                 self.directory.write_boot(boot, *incarnation, None).await
             }
-            LifecycleFact::Registered { incarnation, epoch } => {
-                self.directory.record_registered(*incarnation, *epoch).await
+            LifecycleFact::Registered { incarnation, epoch, last_online } => {
+                self.directory.record_registered(*incarnation, *epoch, last_online.clone()).await
             }
             LifecycleFact::RolledBack => self.directory.record_rollback().await,
             LifecycleFact::Reported => self.directory.record_reported().await,
