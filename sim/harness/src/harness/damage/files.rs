@@ -56,6 +56,21 @@ fn list_on(index: usize, disk: &Snapshot, backup: Option<&Snapshot>, kind: Damag
     source.files().filter_map(target).collect()
 }
 
+/// The end offset of the log in `dir`, whose last segment must be intact.
+pub(super) fn log_end(disks: &[DiskControl], dir: &str) -> Option<i64> {
+    let end_on = |disk: &DiskControl| {
+        let disk = disk.live();
+        let segments = disk.files().filter_map(|(path, _)| {
+            let (_, name) = split(path).filter(|(own, name)| *own == dir && name.ends_with(".log"))?;
+            Some((base_offset(name)?, path))
+        });
+        let (base, path) = segments.max()?;
+        let last = batch::split(disk.read(path)?).map_while(Result::ok).last();
+        Some(last.and_then(|it| BatchHeader::parse(&it).ok()).map_or(base, |it| it.next_offset().0))
+    };
+    disks.iter().filter_map(end_on).max()
+}
+
 /// Chooses a directory, and then its first file, its last one or any.
 pub(super) fn choose(mut targets: Vec<Target>, stream: &mut Stream) -> Option<Target> {
     let mut dirs = Vec::from_iter(targets.iter().map(|it| it.dir.clone()));

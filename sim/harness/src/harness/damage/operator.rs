@@ -1,10 +1,11 @@
 //! The steps of `docs/operate/recovery.md` that the operator takes if the cluster does not heal by itself.
 
-use super::DamagePhase;
+use super::{DamagePhase, files};
 use crate::harness::{Broker, LogCommand};
 use crate::workload::replica_reader;
 use model::time::Duration;
 use sim_checkers::oracle::metadata;
+use std::cmp::Reverse;
 use std::ops::Range;
 use std::path::Path;
 
@@ -14,19 +15,14 @@ const NEEDED_CHECKPOINTS: [&str; 2] = ["recovery-point-offset-checkpoint", "log-
 /// A log whose replicas all lack the same batch.
 pub(super) struct LastCopies {
     dir: String,
-    /// The index of each replica's node, and its damaged offsets. The replica with the fewest comes first.
+    /// The index of each replica's node, and its damaged offsets.
     damaged: Vec<(usize, Range<i64>)>,
 }
 
 impl LastCopies {
     /// `None` if a replica is intact, because the cluster must then heal without a salvage.
-    pub(super) fn of(
-        dir: &str,
-        mut damaged: Vec<(usize, Range<i64>)>,
-        nodes: &[Broker],
-    ) -> Option<LastCopies> {
+    pub(super) fn of(dir: &str, damaged: Vec<(usize, Range<i64>)>, nodes: &[Broker]) -> Option<LastCopies> {
         let has_log = |broker: &&Broker| broker.roots().iter().any(|root| root.dirs.contains(dir));
-        damaged.sort_by_key(|(_, offsets)| offsets.end - offsets.start);
         (damaged.len() == nodes.iter().filter(has_log).count())
             .then(|| LastCopies { dir: dir.into(), damaged })
     }
@@ -51,10 +47,16 @@ impl DamagePhase<'_> {
     async fn salvage(&mut self) {
         let run = self.run;
         let LastCopies { dir, mut damaged } = self.last_copies.take().expect("all copies are damaged");
+        for (node, _) in &damaged {
+            run.brokers[*node].stopped().await;
+        }
+        // A replica that has left the ISR since the damage lacks later records too.
+        damaged.sort_by_cached_key(|(node, offsets)| {
+            (Reverse(files::log_end(&run.brokers[*node].disks, &dir)), offsets.end - offsets.start)
+        });
         self.logs.get_mut(&dir).expect("the log was read").accept_loss(damaged[0].1.clone());
         for (rank, (node, _)) in damaged.iter().enumerate() {
             let command = if rank == 0 { LogCommand::Salvage } else { LogCommand::Discard };
-            run.brokers[*node].stopped().await;
             run.brokers[*node].run_before_start(command(dir.clone()));
         }
         self.note(format!("{dir} was salvaged on b{}", run.brokers[damaged[0].0].id));
