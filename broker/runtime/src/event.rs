@@ -25,6 +25,8 @@ pub enum Event {
     Recovered {
         /// The log's partition.
         partition: PartitionKey,
+        /// Its directory's position in `log.dirs`. `None` for the metadata log.
+        directory: Option<usize>,
         /// The log start offset after recovery.
         start: Offset,
         /// The log end offset after recovery.

@@ -260,7 +260,7 @@ impl Timeline {
         Some(match event {
             Event::Started { .. } => "serves".to_string(),
             Event::Stopped { .. } => "shut down cleanly".to_string(),
-            Event::Recovered { partition, start, end, truncated_bytes: cut, clean } => {
+            Event::Recovered { partition, start, end, truncated_bytes: cut, clean, .. } => {
                 format!("recovered {} [{start}, {end}), {}", name(partition), recovery(*clean, *cut))
             }
             Event::BecameLeader { partition, epoch } => {

@@ -229,6 +229,10 @@ macro_rules! convert {
         impl From<Event> for internal::Event {
             fn from(event: Event) -> internal::Event {
                 match event {
+                    Event::Recovered { partition, start, end, truncated_bytes, clean } => {
+                        let directory = None;
+                        internal::Event::Recovered { partition, directory, start, end, truncated_bytes, clean }
+                    }
                     $(Event::$variant $({ $($field),* })? $(($value))? =>
                         internal::Event::$variant $({ $($field),* })? $(($value))?,)*
                 }
@@ -239,6 +243,9 @@ macro_rules! convert {
             /// The released form of this event, if it has one.
             pub fn into_released(self) -> Option<Event> {
                 match self {
+                    internal::Event::Recovered { partition, start, end, truncated_bytes, clean, .. } => {
+                        Some(Event::Recovered { partition, start, end, truncated_bytes, clean })
+                    }
                     $(internal::Event::$variant $({ $($field),* })? $(($value))? =>
                         Some(Event::$variant $({ $($field),* })? $(($value))?),)*
                     _ => None,
@@ -251,7 +258,6 @@ macro_rules! convert {
 convert! {
     Started { broker, epoch },
     Stopped { broker },
-    Recovered { partition, start, end, truncated_bytes, clean },
     Left { partition },
     BecameLeader { partition, epoch },
     BecameFollower { partition, epoch, leader },

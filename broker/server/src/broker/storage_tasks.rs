@@ -107,7 +107,7 @@ fn start_dirs<R: Runtime>(
             let permits = FdPermits::new(descriptors.transient_max / count as u64);
             let mut settings = settings.clone();
             settings.journal_bytes = if index < count { opened.space.journal_bytes() } else { 0 };
-            let dir = LogDir::start(rt, &settings, opened, permits, losses.clone());
+            let dir = LogDir::start(rt, &settings, index, opened, permits, losses.clone());
             (DirHandles::new(&dir, id, boot), Arc::new(dir))
         });
         let (handles, dir) = started.unzip();

@@ -95,7 +95,7 @@ pub async fn open<R: Runtime>(
             opened => break opened.map_err(|error| BootError(error.to_string()))?,
         }
     };
-    recovery_report::report_recovery(rt, METADATA, &log, &recovered);
+    recovery_report::report_recovery(rt, METADATA, None, &log, &recovered);
     let Restored { snapshots, kept, image, view, history } =
         restore(rt, &mut log, &name, checkpoints, &meta.cluster).await?;
     let state = election_state(rt.disk(), &name.dir(), votes).await?;

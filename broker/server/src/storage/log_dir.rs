@@ -25,6 +25,8 @@ pub struct OpenDirectory<D: Disk> {
 
 /// A log directory's disk, its health, and the tasks that all of its shards use.
 pub struct LogDir<D: Disk> {
+    /// The position in `log.dirs`. A separate metadata directory comes after those.
+    pub index: usize,
     pub disk: D,
     pub journal: Journal,
     pub checkpoints: Checkpoints,
@@ -45,6 +47,7 @@ impl<D: Disk> LogDir<D> {
     pub fn start<R: Runtime<Disk = D>>(
         rt: &R,
         settings: &BrokerSettings,
+        index: usize,
         OpenDirectory { disk, directory, failure, space }: OpenDirectory<D>,
         fd_permits: FdPermits,
         accepted_losses: AcceptedLosses,
@@ -70,6 +73,18 @@ impl<D: Disk> LogDir<D> {
             SetAside::start(rt, disk.clone(), settings, for_set_aside, accepted_losses),
             UnopenedLogs::default(),
         );
-        LogDir { disk, journal, checkpoints, space, failure, stall, deleter, set_aside, unopened, fd_permits }
+        LogDir {
+            index,
+            disk,
+            journal,
+            checkpoints,
+            space,
+            failure,
+            stall,
+            deleter,
+            set_aside,
+            unopened,
+            fd_permits,
+        }
     }
 }

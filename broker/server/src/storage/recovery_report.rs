@@ -11,6 +11,7 @@ use tracing::info;
 pub fn report_recovery<R: Runtime>(
     rt: &R,
     partition: PartitionKey,
+    directory: Option<usize>,
     log: &Log<R::Disk>,
     recovered: &Recovered,
 ) {
@@ -21,6 +22,7 @@ pub fn report_recovery<R: Runtime>(
     open_transactions::report(log);
     rt.report(Event::Recovered {
         partition,
+        directory,
         start,
         end,
         truncated_bytes: recovered.truncated_bytes,

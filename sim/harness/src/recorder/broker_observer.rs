@@ -59,7 +59,7 @@ impl Recorder {
         node.set_observer(BrokerObserver {
             broker,
             recorder: Arc::downgrade(self),
-            reports: Reports::default(),
+            reports: Reports::new(settings.disk_of(0)),
             disks,
         });
     }
@@ -103,6 +103,11 @@ impl MachineObserver for BrokerObserver {
     }
 
     fn reported(&mut self, now: u64, event: &Event, disks: DiskViews<'_>) {
+        if let Event::Recovered { partition, directory: Some(directory), .. } = *event
+            && self.reports.is_second_log(partition, directory, disks)
+        {
+            self.report_disks(Instant(now), Observed::SecondLog { broker: self.broker, partition });
+        }
         let verdicts = self.reports.event(event, disks);
         self.report_verdicts(Instant(now), verdicts);
         let (broker, Some(own)) = (self.broker, &mut self.disks) else { return };

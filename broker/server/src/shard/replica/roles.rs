@@ -117,7 +117,7 @@ impl<R: Runtime> Shard<R> {
         let topic = pending.topic.clone();
         match result {
             Ok(opened) => {
-                report_recovery(&self.rt, key, &opened.log, &opened.recovered);
+                report_recovery(&self.rt, key, Some(self.dir.index), &opened.log, &opened.recovered);
                 if self.pending_removals.contains_key(&key) {
                     return pending.reply(Err(ErrorCode::NotLeaderOrFollower));
                 }

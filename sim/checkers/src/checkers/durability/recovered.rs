@@ -6,6 +6,7 @@
 //! check, because each of their files may be arbitrarily stale.
 //!
 //! A move to another log directory opens the log again. It must then have the offsets that it had before.
+//! If several directories have a log of a replica, the one that the broker opens counts.
 
 use crate::checkers::context::Context;
 use crate::checkers::log_dirs::{self, Observed};
@@ -55,14 +56,19 @@ pub struct InconsistentFile {
 pub struct Recovered {
     /// Each log's start and end offsets on disk. With several disks, they follow the open log.
     expected: BTreeMap<(BrokerId, PartitionKey), (Offset, LogEnd)>,
+    /// The same for each disk, if a replica that is not open yet has several logs.
+    duplicates: BTreeMap<(BrokerId, PartitionKey), BTreeMap<usize, (Offset, LogEnd)>>,
     /// The offsets of the open logs' truncations. Each may have been a reset to a new start offset.
     truncations: BTreeMap<(BrokerId, PartitionKey), BTreeSet<Offset>>,
     /// Brokers whose disks have ignored fsyncs.
     lying_disks: BTreeSet<BrokerId>,
-    /// Those of them whose directories are offline.
+    /// Replicas whose directories are offline or hang, so that they may begin again in another.
     offline: BTreeSet<(BrokerId, PartitionKey)>,
-    /// Replicas that were given up after a disk fault. They may continue from a prefix, which I108 checks.
-    repaired: BTreeSet<(BrokerId, PartitionKey)>,
+    /// Replicas whose events may also come from the log of an earlier replica.
+    overlapping: BTreeSet<(BrokerId, PartitionKey)>,
+    /// Replicas whose offsets are not known, which I108 still checks. They were given up after a disk fault
+    /// and may continue from a prefix, or were `overlapping`.
+    unknown: BTreeSet<(BrokerId, PartitionKey)>,
 }
 
 impl Checker for Recovered {
@@ -70,59 +76,33 @@ impl Checker for Recovered {
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         self.lying_disks.extend(LostDisk::of(seen).filter(|disk| disk.has_lied).map(|disk| disk.broker));
-        if let Some(&Observed::Offline { broker, disk }) = log_dirs::observed(seen) {
-            // A replica that is removed and added again meanwhile begins in another directory.
-            let offline = self
-                .expected
-                .keys()
-                .filter(|(id, key)| *id == broker && context.placement.may_be_on(disk, broker, *key));
-            self.offline.extend(offline);
+        if let Some(observed) = log_dirs::observed(seen) {
+            self.see_disks(observed, context);
         }
         match seen {
             Seen::Scrubbed { broker, .. } if self.lying_disks.contains(broker) => {}
             Seen::Replayed { broker, logs, .. } => {
                 self.expected.retain(|(id, _), _| id != broker);
+                self.duplicates.retain(|(id, _), _| id != broker);
                 self.offline.retain(|(id, _)| id != broker);
+                self.overlapping.retain(|(id, _)| id != broker);
                 self.truncations.retain(|(id, _), _| id != broker);
                 self.expected.extend(logs.iter().map(|(key, log)| ((*broker, *key), (log.start, log.end))));
             }
-            Seen::Event { broker, event: Event::Recovered { partition, start, end, clean, .. } } => {
-                // With nothing on disk, the log is new. Only a move opens a log again.
-                let new = (*partition != METADATA).then_some((Offset::ZERO, LogEnd(Offset::ZERO)));
-                let new = new.filter(|_| !self.repaired.remove(&(*broker, *partition)));
-                let replica = (*broker, *partition);
-                let stored = match context.conditions.settings.has_several_disks() && *partition != METADATA {
-                    true => self.expected.insert(replica, (*start, *end)),
-                    false => self.expected.remove(&replica),
-                };
-                let was_reset = self.truncations.remove(&replica).is_some_and(|all| all.contains(start));
-                let stored = stored.map(|(from, to)| (if was_reset { from.max(*start) } else { from }, to));
-                // A move may have completed just before its source failed, and the log is then not new.
-                let may_be_new = self.offline.remove(&replica) && end.0 == Offset::ZERO;
-                let Some(expected) = stored.filter(|_| !may_be_new).or(new) else { return };
-                // An open log reports no change of its local start offset.
-                let is_offloaded =
-                    context.is_tiered(*partition) && context.conditions.settings.has_several_disks();
-                let expected = (if is_offloaded { *start } else { expected.0 }, expected.1);
-                report.evaluated(OFFSETS);
-                if expected != (*start, *end) {
-                    report.violation(format!(
-                        "{}: broker {broker} recovered {start}..{end} (clean: {clean}), but the disk \
-                         holds {}..{}",
-                        context.name(*partition),
-                        expected.0,
-                        expected.1
-                    ));
-                }
+            Seen::Event { broker, event: event @ Event::Recovered { .. } } => {
+                self.check_opened(*broker, event, context, report);
             }
             Seen::Event { broker, event: Event::Left { partition } } => {
                 self.expected.remove(&(*broker, *partition));
-                if context.conditions.faults.on_broker_since(
-                    *broker,
-                    &[FaultKind::DiskError, FaultKind::DataLoss],
-                    START,
-                ) {
-                    self.repaired.insert((*broker, *partition));
+                self.duplicates.remove(&(*broker, *partition));
+                if self.overlapping.remove(&(*broker, *partition))
+                    || context.conditions.faults.on_broker_since(
+                        *broker,
+                        &[FaultKind::DiskError, FaultKind::DataLoss],
+                        START,
+                    )
+                {
+                    self.unknown.insert((*broker, *partition));
                 }
             }
             Seen::Event { broker, event } if context.conditions.settings.has_several_disks() => {
@@ -140,6 +120,59 @@ impl Checker for Recovered {
 }
 
 impl Recovered {
+    fn check_opened(&mut self, broker: BrokerId, event: &Event, context: &Context, report: &mut Report) {
+        let Event::Recovered { partition, directory, start, end, clean, .. } = *event else { return };
+        // With nothing on disk, the log is new. Only a move opens a log again.
+        let new = (partition != METADATA).then_some((Offset::ZERO, LogEnd(Offset::ZERO)));
+        let new = new.filter(|_| !self.unknown.remove(&(broker, partition)));
+        let replica = (broker, partition);
+        let stored = match context.conditions.settings.has_several_disks() && partition != METADATA {
+            true => self.expected.insert(replica, (start, end)),
+            false => self.expected.remove(&replica),
+        };
+        let disk = directory.map(|directory| context.conditions.settings.disk_of(directory));
+        let stored = self.duplicates.remove(&replica).and_then(|mut logs| logs.remove(&disk?)).or(stored);
+        let was_reset = self.truncations.remove(&replica).is_some_and(|all| all.contains(&start));
+        let stored = stored.map(|(from, to)| (if was_reset { from.max(start) } else { from }, to));
+        // A move may have completed just before its source failed, and the log is then not new.
+        let may_be_new = self.offline.remove(&replica) && end.0 == Offset::ZERO;
+        let Some(expected) = stored.filter(|_| !may_be_new).or(new) else { return };
+        // An open log reports no change of its local start offset.
+        let is_offloaded = context.is_tiered(partition) && context.conditions.settings.has_several_disks();
+        let expected = (if is_offloaded { start } else { expected.0 }, expected.1);
+        report.evaluated(OFFSETS);
+        if expected != (start, end) {
+            report.violation(format!(
+                "{}: broker {broker} recovered {start}..{end} (clean: {clean}), but the disk \
+                 holds {}..{}",
+                context.name(partition),
+                expected.0,
+                expected.1
+            ));
+        }
+    }
+
+    fn see_disks(&mut self, observed: &Observed, context: &Context) {
+        match *observed {
+            Observed::Offline { broker, disk } => {
+                // A replica that is removed and added again meanwhile begins in another directory.
+                let offline = self
+                    .expected
+                    .keys()
+                    .filter(|(id, key)| *id == broker && context.placement.may_be_on(disk, broker, *key));
+                self.offline.extend(offline);
+            }
+            Observed::SecondLog { broker, partition } => {
+                self.offline.insert((broker, partition));
+                self.overlapping.insert((broker, partition));
+            }
+            Observed::Duplicate { broker, partition, disk, start, end } => {
+                self.duplicates.entry((broker, partition)).or_default().insert(disk, (start, end));
+            }
+            _ => {}
+        }
+    }
+
     fn follow(&mut self, broker: BrokerId, event: &Event) {
         let (Event::Appended { partition, .. }
         | Event::Truncated { partition, .. }

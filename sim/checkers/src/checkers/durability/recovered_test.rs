@@ -2,7 +2,7 @@
 
 use crate::checkers::audits::Observation;
 use crate::checkers::log_dirs::Observed;
-use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, recovered};
+use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, recovered, recovered_in};
 use crate::checkers::{InconsistentFile, Metadata, Replayed, Seen};
 use model::{LogEnd, Offset};
 use runtime::internal::Event;
@@ -55,6 +55,32 @@ fn log_of_an_offline_directory_is_opened_whole_or_as_a_new_one() {
         let history = history.audited(0, Observation::LogDirs(Observed::Offline { broker: B1, disk: 1 }));
         history.event(recovered(0, end)).assert_violations(expected);
     }
+}
+
+#[test]
+fn of_several_logs_of_a_replica_the_opened_one_counts() {
+    let violated = &["recovered"][..];
+    for (directory, end, expected) in [(0, 0, &[][..]), (1, 7, &[]), (0, 7, violated), (1, 0, violated)] {
+        let mut history = disk(0, 0).under(|run| run.settings.log_dirs = 3.try_into().unwrap());
+        for (disk, end) in [(0, 0), (1, 7)] {
+            let (start, end) = (Offset::ZERO, LogEnd(Offset(end)));
+            let log = Observed::Duplicate { broker: B1, partition: T0, disk, start, end };
+            history = history.audited(0, Observation::LogDirs(log));
+        }
+        history.event(recovered_in(directory, 0, end)).assert_violations(expected);
+    }
+}
+
+#[test]
+fn second_log_is_new_and_survives_the_removal_of_the_first() {
+    let second = |end| {
+        let history =
+            disk(0, 7).under(|run| run.settings.log_dirs = 3.try_into().unwrap()).event(recovered(0, 7));
+        let second = Observation::LogDirs(Observed::SecondLog { broker: B1, partition: T0 });
+        history.audited(0, second).event(recovered_in(1, 0, end))
+    };
+    second(5).assert_violations(&["recovered"]);
+    second(0).event(Event::Left { partition: T0 }).event(recovered_in(2, 0, 9)).assert_violations(&[]);
 }
 
 #[test]

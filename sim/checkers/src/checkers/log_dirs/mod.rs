@@ -5,7 +5,7 @@ pub mod replica_dirs;
 
 use super::audits::{Audited, Observation};
 use super::{Rule, Seen};
-use model::{BrokerId, PartitionKey};
+use model::{BrokerId, LogEnd, Offset, PartitionKey};
 use std::collections::BTreeSet;
 
 /// What the harness or an administrator has observed.
@@ -13,6 +13,11 @@ use std::collections::BTreeSet;
 pub enum Observed {
     /// A replica was opened on this disk, or is there before a start. `None` if the disk ignores fsyncs.
     Placed { broker: BrokerId, partition: PartitionKey, disk: Option<usize> },
+    /// The offsets of one of several logs that a replica has before a start. The broker chooses one.
+    Duplicate { broker: BrokerId, partition: PartitionKey, disk: usize, start: Offset, end: LogEnd },
+    /// The broker opens a log while that of an earlier replica is still on another disk, which may hang.
+    /// The earlier log keeps its role and reports events until that disk has applied the removal.
+    SecondLog { broker: BrokerId, partition: PartitionKey },
     /// The broker has reported the failure of the directory on this disk, or has started without the disk.
     Offline { broker: BrokerId, disk: usize },
     /// One of several disks was replaced, or has lost fsynced data. `logs` includes the metadata log.

@@ -48,8 +48,14 @@ impl Quorum {
         let seen = Seen::Replayed { broker: BrokerId(broker), logs: &BTreeMap::new(), metadata: &metadata };
         let end = start + epochs.len() as i64;
         let (start, log_end) = (Offset(start), LogEnd(Offset(end)));
-        let event =
-            Event::Recovered { partition: METADATA, start, end: log_end, truncated_bytes: 0, clean: false };
+        let event = Event::Recovered {
+            partition: METADATA,
+            directory: None,
+            start,
+            end: log_end,
+            truncated_bytes: 0,
+            clean: false,
+        };
         Quorum(self.0.seen(&seen)).seen(broker, event).synced(broker, end)
     }
 

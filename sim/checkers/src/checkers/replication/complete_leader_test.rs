@@ -20,7 +20,10 @@ impl Fixture {
     fn recovers(self, broker: i32, end: i64) -> Fixture {
         let end = LogEnd(Offset(end));
         let (start, truncated_bytes, clean) = (Offset::ZERO, 0, true);
-        self.event(broker, Event::Recovered { partition: T0, start, end, truncated_bytes, clean })
+        self.event(
+            broker,
+            Event::Recovered { partition: T0, directory: Some(0), start, end, truncated_bytes, clean },
+        )
     }
 
     fn truncate(self, broker: i32, end: i64) -> Fixture {

@@ -12,7 +12,14 @@ fn fixture(durable: bool, (log, synced): (i64, i64)) -> HistoryBuilder {
     let mut builder = HistoryBuilder::with(Checkers::only(InSync::default())).created(durable, 2);
     for (broker, log, synced) in [(1, 5, 5), (2, log, synced)] {
         let (start, end) = (Offset::ZERO, LogEnd(Offset(log)));
-        let recovered = Event::Recovered { partition: T0, start, end, truncated_bytes: 0, clean: true };
+        let recovered = Event::Recovered {
+            partition: T0,
+            directory: Some(0),
+            start,
+            end,
+            truncated_bytes: 0,
+            clean: true,
+        };
         let synced = Event::Synced { partition: T0, end: DurableEnd(Offset(synced)) };
         for event in [recovered, synced] {
             builder = builder.event_of(broker, event);
@@ -146,7 +153,7 @@ fn recreated(members: &[i32]) -> HistoryBuilder {
     let (start, end) = (Offset::ZERO, LogEnd(Offset::ZERO));
     let events = [
         Event::Left { partition: T0 },
-        Event::Recovered { partition: T0, start, end, truncated_bytes: 0, clean: false },
+        Event::Recovered { partition: T0, directory: Some(0), start, end, truncated_bytes: 0, clean: false },
         Event::BecameFollower { partition: T0, epoch, leader: B1 },
     ];
     let builder = commits(reports_isr(fixture(true, (5, 5)), &[1, 2]), 5);

@@ -1,6 +1,7 @@
 //! Tests that `partition_epochs` reports batches that their epoch's leader did not write.
 
 use super::*;
+use crate::checkers::audits::Observation;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0};
 use crate::checkers::{Batch, Checkers, Metadata, Replayed};
 use model::{BrokerId, LogEnd};
@@ -52,4 +53,14 @@ fn leader_may_die_between_write_and_event() {
     let ended = || leads(only(), 1, 3).note(Note::Killed { broker: 1 });
     appended(follows(starts(ended(), 1, 3, 5), 2, 4, 1), 2, 3, 5).assert_violations(&[]);
     appended(follows(starts(ended(), 2, 3, 5), 2, 4, 1), 2, 3, 5).assert_violations(&["partition_epochs"]);
+}
+
+#[test]
+fn replaced_log_leads_its_epoch_until_it_is_removed() {
+    let second = || Observation::LogDirs(Observed::SecondLog { broker: BrokerId(1), partition: T0 });
+    let replaced = || follows(leads(only(), 1, 3).audited(0, second()), 1, 5, 2);
+    appended(replaced(), 1, 3, 5).assert_violations(&[]);
+    appended(replaced(), 1, 4, 5).assert_violations(&["partition_epochs"]);
+    let removed = replaced().event_of(1, Event::Left { partition: T0 });
+    appended(removed, 1, 3, 5).assert_violations(&["partition_epochs"]);
 }

@@ -303,8 +303,14 @@ pub fn acknowledged(base: i64, end: i64) -> Event {
 
 /// `Recovered` of `t-0`.
 pub fn recovered(start: i64, end: i64) -> Event {
+    recovered_in(0, start, end)
+}
+
+/// The same in the log directory at this position.
+pub fn recovered_in(directory: usize, start: i64, end: i64) -> Event {
     Event::Recovered {
         partition: T0,
+        directory: Some(directory),
         start: Offset(start),
         end: LogEnd(Offset(end)),
         truncated_bytes: 0,

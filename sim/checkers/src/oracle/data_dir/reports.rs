@@ -38,6 +38,8 @@ pub type Verdict = (Rule, Option<String>);
 /// The comparisons for one broker. Its first disk has the metadata log.
 #[derive(Default)]
 pub struct Reports {
+    /// The disk of the first entry of `log.dirs`.
+    first_data_disk: usize,
     incarnation: u32,
     disks: BTreeMap<usize, DiskReports>,
     /// The disks that the running process has reported as offline.
@@ -61,23 +63,47 @@ struct OpenLog {
     end: i64,
     /// Whether a power loss left the checkpointed high watermark beyond the log end.
     has_stale_high_watermark: bool,
+    /// Whether it is a second log. Until the first has left, an event may describe either.
+    is_second: bool,
 }
 
 impl Reports {
+    /// For a broker whose `log.dirs` begin with this disk.
+    pub fn new(first_data_disk: usize) -> Reports {
+        Reports { first_data_disk, ..Reports::default() }
+    }
+
+    /// Whether a log that the broker has just opened in `directory` is its second one of the partition: the
+    /// first is still open on another disk. Call it before [`Reports::event`].
+    pub fn is_second_log(&self, partition: PartitionKey, directory: usize, disks: DiskViews<'_>) -> bool {
+        let has_open_log = |disk: &DiskView<'_>| {
+            let log = self.disks.get(&disk.index).and_then(|reports| reports.open.get(&partition));
+            !self.offline.contains(&disk.index)
+                && log.is_some_and(|log| belongs_to(*disk, &log.dir, partition))
+        };
+        self.incarnation == disks.incarnation
+            && disks.iter().any(|disk| disk.index != self.first_data_disk + directory && has_open_log(&disk))
+    }
+
     /// Checks the files that an event describes.
     pub fn event(&mut self, event: &Event, disks: DiskViews<'_>) -> Vec<Verdict> {
         self.begin(disks.incarnation);
-        let online = disks.iter().filter(|disk| !self.offline.contains(&disk.index));
-        if let Event::Recovered { partition, .. } = *event {
-            // After an interrupted move, two disks have the log.
-            let found = Vec::from_iter(online.filter(|disk| dir_of(*disk, partition).is_some()));
-            let last = self.placed.remove(&partition);
+        let mut online = disks.iter().filter(|disk| !self.offline.contains(&disk.index));
+        if let Event::Recovered { partition, directory, .. } = *event {
+            let index = directory.map_or(0, |directory| self.first_data_disk + directory);
+            let is_second =
+                directory.is_some_and(|directory| self.is_second_log(partition, directory, disks));
+            self.placed.remove(&partition);
             self.disks.values_mut().for_each(|reports| _ = reports.open.remove(&partition));
-            let Some(disk) = found.iter().find(|it| Some(it.index) == last).or(found.first()) else {
+            let Some(disk) = online.find(|disk| disk.index == index && dir_of(*disk, partition).is_some())
+            else {
                 return Vec::new();
             };
-            self.placed.insert(partition, disk.index);
-            return self.disks.entry(disk.index).or_default().event(event, *disk);
+            self.placed.insert(partition, index);
+            let reports = self.disks.entry(index).or_default();
+            let verdicts = reports.event(event, disk);
+            reports.open.entry(partition).and_modify(|log| log.is_second = is_second);
+            return verdicts;
         }
         let mut verdicts = Vec::new();
         for disk in online {
@@ -107,8 +133,8 @@ impl Reports {
 
     fn begin(&mut self, incarnation: u32) {
         if self.incarnation != incarnation {
-            let (placed, disks) = (std::mem::take(&mut self.placed), [(0, DiskReports::default())].into());
-            *self = Reports { incarnation, disks, offline: BTreeSet::new(), placed };
+            (self.incarnation, self.disks) = (incarnation, [(0, DiskReports::default())].into());
+            self.offline.clear();
         }
     }
 }
@@ -121,7 +147,11 @@ impl DiskReports {
         self.swap_budget += BYTES_PER_EVENT;
         match *event {
             Event::Recovered { partition, end, .. } => self.recovered(partition, end.0.0, &mut check),
-            Event::Left { partition } => _ = self.open.remove(&partition),
+            Event::Left { partition } => {
+                // Of two logs, the first leaves. The next append shows the end of the second.
+                let second = self.open.remove(&partition).filter(|log| log.is_second);
+                self.open.extend(second.map(|log| (partition, OpenLog { end: 0, is_second: false, ..log })));
+            }
             Event::Appended { partition, end, .. } => {
                 self.open.entry(partition).and_modify(|log| log.end = end.0.0);
             }
@@ -161,7 +191,7 @@ impl DiskReports {
         // A move gives up the original only when a power loss would leave the whole copy. If the log still
         // has its name, the renamed directory was an unused copy, or that of an earlier replica.
         if let Some(dir) = replica_of(path, "-delete")
-            && let Some(log) = self.open.values().find(|log| log.dir == dir)
+            && let Some(log) = self.open.values().find(|log| log.dir == dir && !log.is_second)
             && !belongs_to(disk, dir, log.partition)
             && let Some(target) = disk
                 .machine
@@ -209,8 +239,10 @@ impl DiskReports {
             check.fsynced(dir, end);
             check.producer_files(dir, end);
         }
-        self.open
-            .insert(partition, OpenLog { partition, dir: dir.to_owned(), end, has_stale_high_watermark });
+        self.open.insert(
+            partition,
+            OpenLog { partition, dir: dir.to_owned(), end, has_stale_high_watermark, is_second: false },
+        );
     }
 
     fn comparable(&self, partition: PartitionKey, disk: DiskView<'_>) -> Option<&OpenLog> {
@@ -220,7 +252,7 @@ impl DiskReports {
 
 impl OpenLog {
     fn is_comparable(&self, disk: DiskView<'_>) -> bool {
-        belongs_to(disk, &self.dir, self.partition) && !disk.has_failed_fsync(&self.dir)
+        !self.is_second && belongs_to(disk, &self.dir, self.partition) && !disk.has_failed_fsync(&self.dir)
     }
 }
 

@@ -165,7 +165,7 @@ impl Broker {
     /// Passes the files of a broker that is down to the checkers.
     pub(crate) fn check_files(&self) {
         let (recorder, broker, mut all) = (&self.inner.recorder, BrokerId(self.id), Replay::default());
-        let mut placed = BTreeMap::new();
+        let (mut placed, mut copies) = (BTreeMap::new(), BTreeMap::<_, Vec<_>>::new());
         for (disk, files) in self.all_files().enumerate() {
             if files.contains_key(CLEAN_SHUTDOWN) {
                 // After a clean shutdown, every file must be consistent.
@@ -181,7 +181,10 @@ impl Broker {
                 all.metadata = replay.metadata;
             }
             for (partition, log) in replay.logs {
-                // After an interrupted move, the log that was open last counts.
+                let (start, end) = (log.start, log.end);
+                let copy = Observed::Duplicate { broker, partition, disk, start, end };
+                copies.entry(partition).or_default().push(copy);
+                // Of several logs, the one that was open last has what the broker has reported.
                 if !placed.contains_key(&partition) || recorder.disk_of(broker, partition) == Some(disk) {
                     placed.insert(partition, disk);
                     all.logs.insert(partition, log);
@@ -192,6 +195,7 @@ impl Broker {
             recorder.log_dirs(Observed::Placed { broker, partition, disk: Some(disk) });
         }
         recorder.replayed(broker, &all);
+        copies.into_values().filter(|logs| logs.len() > 1).flatten().for_each(|log| recorder.log_dirs(log));
     }
 
     /// Restarts the node whenever it has an offline directory and its disks work again.
