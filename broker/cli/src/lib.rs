@@ -33,6 +33,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use tracing::{Level, enabled, error, info, warn};
 
+pub use commands::format::FormatNotes;
 pub use commands::local::node::READY;
 #[doc(hidden)]
 pub use console_url::console_url;
@@ -45,6 +46,8 @@ pub struct Node {
     pub settings: BrokerSettings,
     /// Whether it is a child of `tidemark local`.
     pub supervised: bool,
+    /// The notes to write once it has started.
+    pub notes: Option<FormatNotes>,
     /// The log levels of the process.
     pub loggers: Arc<dyn runtime::Loggers>,
 }
@@ -113,9 +116,7 @@ fn run(arguments: &Arguments, logging: Logging, run_node: RunNode) -> Result<(),
         None => {
             let loaded = settings::read(arguments)?;
             let redaction = loaded.redaction.clone();
-            node(loaded, arguments.supervised, logging)
-                .and_then(run_node)
-                .map_err(|exit| redaction.exit(exit))
+            node(loaded, arguments, logging).and_then(run_node).map_err(|exit| redaction.exit(exit))
         }
         Some(Command::Format(options)) => format::format(arguments, options),
         Some(Command::Local(options)) => local::run(arguments, options),
@@ -148,7 +149,8 @@ fn run(arguments: &Arguments, logging: Logging, run_node: RunNode) -> Result<(),
     }
 }
 
-fn node(loaded: settings::Loaded, supervised: bool, logging: Logging) -> Result<Node, Exit> {
+fn node(loaded: settings::Loaded, arguments: &Arguments, logging: Logging) -> Result<Node, Exit> {
+    let supervised = arguments.supervised;
     // Skip this under `tidemark local`, where the parent process supplies the settings of all nodes.
     if !supervised {
         info!("{}", loaded.startup_message());
@@ -165,6 +167,8 @@ fn node(loaded: settings::Loaded, supervised: bool, logging: Logging) -> Result<
         );
     }
     local::reject_cluster_dirs(&settings)?;
+    let notes = FormatNotes::of(&settings, arguments.config.as_deref()).filter(|_| !supervised);
+    notes.as_ref().map_or(Ok(()), FormatNotes::check)?;
     format::before_first_start(&settings, loaded.first_start)?;
-    Ok(Node { settings, supervised, loggers: Arc::new(logging) })
+    Ok(Node { settings, supervised, notes, loggers: Arc::new(logging) })
 }

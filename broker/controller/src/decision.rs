@@ -52,7 +52,7 @@ impl<T> Decision<T> {
     }
 
     /// A decision whose records are appended atomically.
-    pub(crate) fn atomic(records: Vec<MetadataRecord>, reply: T) -> Decision<T> {
+    pub fn atomic(records: Vec<MetadataRecord>, reply: T) -> Decision<T> {
         assert!(records.len() <= RECORDS_MAX, "{} records in one batch", records.len());
         Decision { records, atomicity: Atomicity::Whole, reply }
     }

@@ -1,3 +1,5 @@
+//! Tests of the comparison and the text form of histories.
+
 use super::*;
 
 #[test]

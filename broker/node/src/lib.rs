@@ -8,7 +8,7 @@
 
 mod systemd;
 
-use cli::{Exit, Node, READY, Signals, console_url};
+use cli::{Exit, FormatNotes, Node, READY, Signals, console_url};
 use model::config::BrokerSettings;
 use runtime_tokio::{Threads, TokioRuntime, descriptors_max};
 use server::{Broker, StartError, Stopped};
@@ -20,12 +20,12 @@ use tracing::{info, warn};
 /// Runs the node until it stops.
 #[doc(hidden)]
 #[inline(never)]
-pub fn run(Node { settings, supervised, loggers }: Node) -> Result<(), Exit> {
+pub fn run(Node { settings, supervised, notes, loggers }: Node) -> Result<(), Exit> {
     if !cfg!(target_os = "linux") {
         warn!("Tidemark on {} is for development only: use Linux in production", std::env::consts::OS);
     }
     let data_dir = settings.metadata_dir().to_owned();
-    let serve = |rt: TokioRuntime| serve(rt.with_loggers(loggers), settings, supervised);
+    let serve = |rt: TokioRuntime| serve(rt.with_loggers(loggers), settings, supervised, notes);
     let served = Threads::default().run(&data_dir, serve);
     served.map_err(|error| Exit::Directory { path: data_dir, why: error.to_string() })?
 }
@@ -41,7 +41,12 @@ pub fn start(
     Box::pin(Broker::start_reporting(rt, settings, descriptors_max(), lacks_controller))
 }
 
-async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> Result<(), Exit> {
+async fn serve(
+    rt: TokioRuntime,
+    settings: BrokerSettings,
+    supervised: bool,
+    notes: Option<FormatNotes>,
+) -> Result<(), Exit> {
     let data_dir = settings.metadata_dir().to_owned();
     let mut signals = if supervised { Signals::listen_with_stdin() } else { Signals::listen() };
     // The nodes of `tidemark local` inherit its socket, but are not the service.
@@ -55,6 +60,9 @@ async fn serve(rt: TokioRuntime, settings: BrokerSettings, supervised: bool) -> 
         }
         started = starting => started.map_err(|error| Exit::start(&error, &data_dir))?,
     };
+    if let Some(notes) = notes {
+        notes.write(false);
+    }
     let absolute = |dir: PathBuf| std::path::absolute(&dir).unwrap_or(dir).display().to_string();
     let directories = Vec::from_iter(settings.directories().into_iter().map(absolute));
     info!("listening on {}, storing in {}", broker.addr(), directories.join(", "));

@@ -25,12 +25,14 @@
 //! - `epochs`: sending and handling BeginQuorumEpoch and EndQuorumEpoch.
 //! - `serve`: handling fetches on the leader.
 //! - `follow`: fetching records and snapshots.
+//! - `refusal`: a leader that lacks committed records.
 //! - `voter_changes`: adding and removing voters.
 //! - `timers`: timeouts, and sending the requests that are due.
 
 mod appends;
 mod epochs;
 mod follow;
+mod refusal;
 mod serve;
 mod timers;
 mod transitions;
@@ -96,7 +98,7 @@ pub struct Quorum {
     incoming_voters: VoterHistory,
     /// The addresses at which to look for the leader, besides those of the voters.
     bootstrap_servers: Vec<BrokerId>,
-    /// The current epoch, written only by `transition`. Invariant: at least the log's last epoch.
+    /// The current epoch, written by `transition` and `refusal`. Invariant: at least the log's last epoch.
     epoch: LeaderEpoch,
     /// The current role, written only by `transition`.
     role: Role,
@@ -109,6 +111,10 @@ pub struct Quorum {
     /// The high watermark, written only by `advance_high_watermark`. `None` until a record is known to be
     /// committed. Invariant: at most the log's durable end.
     high_watermark: Option<Offset>,
+    /// The offset below which an earlier process has seen the log committed.
+    committed_before_start: Offset,
+    /// Set from a leader's request to truncate committed records until a leader's log matches this one.
+    refused_truncation: Option<Offset>,
     /// The ID of the next request.
     next_request: u64,
     /// Set while this voter may have lost votes or acknowledged records.
@@ -133,10 +139,7 @@ impl Quorum {
         let voted = found.voted.filter(|_| epoch == found.epoch);
         let role = Unattached { voted, deadline: None, discovery: RequestTracker::new([]) };
         let placed_end = log.end().0;
-        let peers: BTreeSet<BrokerId> = config.peers().map(|peer| peer.id).collect();
-        let needs_recovery = persisted.is_none() && config.is_voter() && !peers.is_empty();
-        let recovery = needs_recovery.then(|| VoterRecovery::new(peers));
-        Quorum {
+        let mut quorum = Quorum {
             static_voters: config.voters.clone(),
             history: VoterHistory::default(),
             incoming_voters: VoterHistory::default(),
@@ -148,12 +151,29 @@ impl Quorum {
             log,
             placed_end,
             high_watermark: None,
+            committed_before_start: Offset::ZERO,
+            refused_truncation: None,
             next_request: 0,
-            recovery,
+            recovery: None,
             running: false,
             now: Instant::default(),
             random: 0,
             retrying_since: None,
+        };
+        if persisted.is_none() {
+            quorum.recover_lost_votes();
+        }
+        quorum
+    }
+
+    /// Makes a voter that has not started recover as one without `quorum-state` does: it may have lost its
+    /// votes and the records that it acknowledged.
+    pub fn recover_lost_votes(&mut self) {
+        assert!(!self.running, "the replica has started");
+        let peers: BTreeSet<BrokerId> = self.config.peers().map(|peer| peer.id).collect();
+        if self.config.is_voter() && !peers.is_empty() {
+            self.static_voters = self.config.voters.clone();
+            self.recovery = Some(VoterRecovery::new(peers));
         }
     }
 
@@ -393,6 +413,7 @@ impl Quorum {
         {
             recovery.on_response(peer, id);
         }
+        self.return_to_epoch(response.epoch);
         // Apply the response's epoch and leader in any case, but ignore a body from a stale epoch. Treat an
         // inconsistent response as a failed request.
         if !self.is_plausible_epoch(response.epoch)

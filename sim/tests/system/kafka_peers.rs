@@ -1,8 +1,8 @@
 //! A Tidemark broker beside a node that behaves as Apache Kafka does.
 //!
 //! Node 1 is a Tidemark broker and controller behind a proxy. The proxy serves the requests of a connection
-//! one after the other, reports Kafka's range of `metadata.version`, and records every request. Node 2 is the
-//! broker under test, and reaches node 1 through the proxy only.
+//! one after the other, reports Kafka's range of `metadata.version` and no capabilities, and records every
+//! request. Node 2 is the broker under test, and reaches node 1 through the proxy only.
 
 use super::*;
 use crate::admin_requests;
@@ -128,6 +128,7 @@ fn as_kafka(frame: Bytes, version: i16) -> Bytes {
     {
         feature.min_version = KAFKA_METADATA_VERSION_MIN;
     }
+    response.capabilities = 0;
     Frame::response(id, version, &response).unwrap().concat().into()
 }
 

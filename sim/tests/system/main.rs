@@ -23,6 +23,7 @@ mod fetchers;
 mod following;
 mod group_versions;
 mod handovers;
+mod histories;
 mod isolation;
 mod journal_corruption;
 mod kafka_files;

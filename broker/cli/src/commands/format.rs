@@ -1,6 +1,10 @@
 //! `tidemark format` and `tidemark random-uuid`, the equivalents of `kafka-storage`. The server crate writes
 //! the files.
 
+mod notes;
+
+pub use notes::FormatNotes;
+
 use super::local;
 use crate::arguments::{Arguments, Format};
 use crate::exit::Exit;
@@ -41,7 +45,11 @@ pub fn format(arguments: &Arguments, options: &Format) -> Result<(), Exit> {
         add_scram: options.add_scram.clone(),
         first_start,
     };
-    for (path, formatted) in plan.run(&settings).map_err(|exit| redaction.exit(exit))? {
+    let all = plan.run(&settings).map_err(|exit| redaction.exit(exit))?;
+    if let Some(notes) = FormatNotes::of(&settings, arguments.config.as_deref()) {
+        notes.write(true);
+    }
+    for (path, formatted) in all {
         let (verb, meta) = match formatted {
             Formatted::Now(meta) => (format!("formatted {}", path.display()), meta),
             Formatted::Before(meta) => (format!("{} is already formatted", path.display()), meta),

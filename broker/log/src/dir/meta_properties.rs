@@ -9,6 +9,13 @@ use std::path::Path;
 
 /// The file's name in the data directory.
 const FILE: &str = "meta.properties";
+/// The key of the lowest data format that may open the directory. Kafka and 0.3.0 ignore it.
+const FORMAT_MIN_KEY: &str = "tidemark.data.format.min";
+/// The latest data format that this release reads.
+const FORMAT: (u32, u32) = (2, 9);
+/// The lowest data format that may open what this release writes. A release that raises it must store the
+/// new value in an existing directory before it writes anything else there.
+const FORMAT_MIN: (u32, u32) = (2, 8);
 
 /// The identity of a formatted data directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +47,7 @@ fn encode(meta: &MetaProperties) -> String {
         ("version", "1".to_string()),
         ("cluster.id", meta.cluster.to_string()),
         ("node.id", meta.node.to_string()),
+        (FORMAT_MIN_KEY, format!("{}.{}", FORMAT_MIN.0, FORMAT_MIN.1)),
     ];
     if let Some(directory) = meta.directory {
         entries.push(("directory.id", directory.to_string()));
@@ -59,6 +67,7 @@ fn decode(text: &str) -> Result<MetaProperties, String> {
         }
         Some(other) => return Err(format!("version {other:?} is not supported, only 1 is")),
     }
+    take(FORMAT_MIN_KEY).as_deref().map_or(Ok(()), check_format)?;
     let cluster = take("cluster.id").ok_or("cluster.id is missing")?;
     let node = take("node.id").ok_or("node.id is missing")?;
     let node = node.parse().map_err(|_| format!("node.id {node:?} is not a number"))?;
@@ -67,6 +76,19 @@ fn decode(text: &str) -> Result<MetaProperties, String> {
         None => None,
     };
     Ok(MetaProperties { cluster: ClusterId(cluster.into()), node: BrokerId(node), directory })
+}
+
+/// Fails unless this release may open a directory that needs the data format `needed`.
+fn check_format(needed: &str) -> Result<(), String> {
+    let (major, minor) = needed.split_once('.').unwrap_or((needed, "0"));
+    match major.parse().ok().zip(minor.parse().ok()) {
+        Some(format) if format <= FORMAT => Ok(()),
+        Some(_) => Err(format!(
+            "the directory needs data format {needed}, and this release reads only up to {}.{}: run a later release",
+            FORMAT.0, FORMAT.1
+        )),
+        None => Err(format!("{FORMAT_MIN_KEY} {needed:?} is not a data format")),
+    }
 }
 
 #[cfg(test)]

@@ -28,6 +28,18 @@ fn error_names_missing_or_invalid_key() {
 }
 
 #[test]
+fn a_directory_that_needs_a_later_data_format_is_refused() {
+    let with = |format| decode(&format!("version=1\ncluster.id=x\nnode.id=1\n{FORMAT_MIN_KEY}={format}\n"));
+    for format in ["2", "2.8", "2.9"] {
+        assert!(encode(&with(format).unwrap()).contains("tidemark.data.format.min=2.8"));
+    }
+    for format in ["2.10", "3"] {
+        assert!(with(format).unwrap_err().contains("run a later release"), "{format}");
+    }
+    assert!(with("2.x").unwrap_err().contains("is not a data format"));
+}
+
+#[test]
 fn written_file_survives_power_loss() {
     let disk = MemoryDisk::default();
     assert_eq!(finish(MetaProperties::read(&disk)), Ok(None));

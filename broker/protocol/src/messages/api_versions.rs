@@ -42,6 +42,15 @@ records::message! {
         finalized_features: Vec<FinalizedFeatureKey>, "3+", tag(2, "3+"), ignorable;
         /// Used in ZooKeeper migration. Tidemark never sets it.
         zk_migration_ready: bool, "3+", tag(3, "3+"), ignorable;
+        /// What the node can do beyond Kafka's protocol, one bit each. Only Tidemark sends this and the
+        /// following fields, and only to Tidemark.
+        capabilities: i64, "3+", tag(10000, "3+"), ignorable;
+        /// The history in a controller's metadata log, as `ID:LOG_END`; empty if the log names none yet.
+        history: String, "3+", tag(10001, "3+"), ignorable;
+        /// Whether the controller knows that the identity of that history is committed.
+        is_history_committed: bool, "3+", tag(10002, "3+"), ignorable;
+        /// The controller's cluster ID.
+        cluster_id: String, "3+", tag(10003, "3+"), ignorable;
     }
 
     /// An API and its versions.

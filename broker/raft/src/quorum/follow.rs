@@ -85,15 +85,19 @@ impl Quorum {
         let backoff = self.config.timeouts.backoff;
         let at = if body.is_err() { self.retry_time(backoff) } else { self.now + backoff };
         self.set_fetching(FetchState::NotBefore(at));
+        if matches!(body, Ok(ResponseBody::Records(_))) {
+            self.end_refusal(effects);
+        }
         match body {
             Ok(ResponseBody::Records(records)) => self.handle_records(records, effects),
             Ok(ResponseBody::Diverging(theirs)) => {
                 let to = self.log.truncation_offset(theirs);
-                // An elected leader has all committed records.
-                assert!(
-                    self.high_watermark.is_none_or(|committed| to >= committed),
-                    "the leader requires truncating committed records from {to}: {self:?}"
-                );
+                // An elected leader has all committed records, unless its disk was replaced or restored.
+                if to < self.committed_before_start || self.high_watermark.is_some_and(|end| to < end) {
+                    self.refuse_truncation(to, effects);
+                    return self.on_leader_down();
+                }
+                self.end_refusal(effects);
                 if to < self.log.end().0 && to >= self.log.start() {
                     self.log.truncated(to);
                     self.placed_end = to;
@@ -106,6 +110,7 @@ impl Quorum {
             }
             Ok(ResponseBody::Snapshot(id)) => {
                 if id.epoch <= self.epoch && self.high_watermark.is_none_or(|committed| id.end >= committed) {
+                    self.end_refusal(effects);
                     let not_before = self.now;
                     let download = SnapshotDownload { id, position: 0, waiting: None, not_before };
                     self.set_fetching(FetchState::Snapshot(download));

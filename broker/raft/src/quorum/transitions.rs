@@ -116,6 +116,7 @@ impl Quorum {
     ) {
         // Placements of an earlier leadership were discarded when it ended.
         let base = self.log.end().0;
+        self.refused_truncation = None;
         self.placed_end = base.plus(1);
         let leader = Leader::new(epoch, base, granting, &self.config, self.now);
         let message = leader.leader_change(&self.config);
@@ -174,7 +175,7 @@ impl Quorum {
             state.leader.is_none() && state == ElectionState { leader: None, ..self.persisted };
         if state != self.persisted && !only_drops_leader {
             self.persisted = state;
-            if self.recovery.is_none() {
+            if self.recovery.is_none() && !self.distrusts_epoch() {
                 effects.push(Effect::Persist(state));
             }
         }

@@ -25,6 +25,7 @@ use super::lifecycle_error::LifecycleError;
 use crate::cluster::lifecycle_error::{AttemptError, check, from_link_error, from_rejection, no_controller};
 use crate::kraft::{Handle, QuorumMembers};
 use crate::storage::log_dirs::LogDirs;
+use crate::support::capabilities::Capability;
 use controller::{BrokerHeartbeat, BrokerRegistration, ClusterImage, HeartbeatReply, NodeEndpoint, features};
 use log::MetaProperties;
 use model::config::BrokerSettings;
@@ -439,7 +440,7 @@ impl<R: Runtime> Lifecycle<R> {
         };
         let deadline = self.rt.now() + self.timeout;
         link.ready(deadline).await.map_err(|failure| from_link_error(failure.into()))?;
-        if request.endpoints.is_empty() && !link.is_to_tidemark() {
+        if request.endpoints.is_empty() && !link.has(Capability::IncarnationLookup) {
             // Kafka would publish a registration without listeners.
             return Err(AttemptError::Stale("the controller cannot look up an incarnation".to_owned()));
         }

@@ -1,6 +1,7 @@
 //! Channel to the active controller, which may be this node or another.
 
 use crate::kraft::{Handle, QuorumMembers};
+use crate::support::known_history::Mismatch;
 use crate::support::node_client::NodeClient;
 use model::BrokerId;
 use runtime::Runtime;
@@ -50,7 +51,8 @@ impl<R: Runtime> ControllerChannel<R> {
                 &self.members.security,
                 at,
                 self.client_id.clone(),
-            );
+            )
+            .refusing(Mismatch::Behind, &self.members.history);
             self.link = Some((leader, link));
         }
         self.link.as_mut().map(|(_, link)| ControllerTarget::Remote(link))

@@ -9,6 +9,7 @@ use super::committed_image::PublisherHandle;
 use super::controller_writes::PendingCommits;
 use super::failure_detector::LivenessAlert;
 use super::handle::{INBOX_MAX, QuorumView, Request};
+use super::history::HistoryTracker;
 use super::log_replay::ReplayError;
 use super::members::voter_addresses::{AddressWarnings, FoundVoter};
 use super::members::{LeaderAddress, QuorumMembers};
@@ -25,7 +26,7 @@ use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::disk_space::DiskSpaceMonitor;
 use bytes::Bytes;
-use controller::{Controller, Decision};
+use controller::{Controller, Decision, NodeEndpoint};
 use log::snapshot::{Snapshots, Writer};
 use log::{AppendError, Log, PartitionName, TruncateError};
 use model::config::BrokerSettings;
@@ -65,6 +66,7 @@ pub struct KraftDriver<R: Runtime> {
     pub(super) log: Log<R::Disk>,
     pub(super) quorum: Quorum,
     pub(super) controller: Controller,
+    pub(super) history: HistoryTracker,
     /// The snapshot files.
     pub(super) snapshots: Snapshots<R::Disk>,
     /// The existing snapshots, and when the next is due.
@@ -161,6 +163,8 @@ pub(super) enum QuorumEvent {
     Leader(LeaderAddress),
     /// A search has found a voter.
     Found(FoundVoter),
+    /// This controller belongs to another quorum with the same cluster ID.
+    OtherQuorum(NodeEndpoint),
     /// This node is stopping and reads no more requests.
     ListenersClosed,
 }
@@ -213,6 +217,15 @@ pub enum DriverError {
     /// The controller wrote while this node is not the quorum's leader. This is a bug.
     #[error("the controller wrote records while not the leader of the metadata quorum")]
     NotLeader,
+    /// This node was formatted as the only voter of a cluster that exists already.
+    #[error(
+        "this node was formatted as the only voter of a new cluster, but the controller at {}:{} has the metadata \
+         of an existing one. Mount this node's volume. If that is lost, empty the directory and run `tidemark \
+         format --replacement`",
+        .0.host,
+        .0.port
+    )]
+    OtherQuorum(NodeEndpoint),
 }
 
 impl<R: Runtime> KraftDriver<R> {
@@ -225,8 +238,10 @@ impl<R: Runtime> KraftDriver<R> {
         }
     }
 
-    /// Serves requests. Returns a stop request's reply channel, or `None` when all handles are dropped.
-    async fn serve(&mut self) -> Result<Option<oneshot::Sender<()>>, DriverError> {
+    /// Starts to take part in the quorum.
+    async fn start(&mut self) -> Result<(), DriverError> {
+        self.publish_history().await?;
+        self.check_other_controllers().await?;
         // Opening the log has fsynced it.
         self.process(Input::Synced { end: self.log.durable_end() }).await?;
         // Before a new epoch appends, so that the first commit covers everything before the roll.
@@ -234,7 +249,12 @@ impl<R: Runtime> KraftDriver<R> {
         self.process(Input::Start).await?;
         self.flush().await?;
         self.apply_retention().await?;
-        self.purge_timestamp_deltas().await?;
+        self.purge_timestamp_deltas().await
+    }
+
+    /// Serves requests. Returns a stop request's reply channel, or `None` when all handles are dropped.
+    async fn serve(&mut self) -> Result<Option<oneshot::Sender<()>>, DriverError> {
+        self.start().await?;
         let mut drained = Vec::with_capacity(INBOX_MAX);
         let mut event = Vec::with_capacity(EVENTS_MAX);
         let mut woken = self.rt.now();
@@ -293,6 +313,7 @@ impl<R: Runtime> KraftDriver<R> {
                             self.maintain_snapshots().await?;
                         }
                         self.resign().await?;
+                        self.store_history(true).await?;
                         return Ok(Some(stopped));
                     }
                 }
@@ -355,6 +376,7 @@ impl<R: Runtime> KraftDriver<R> {
                 }
                 return Ok(());
             }
+            QuorumEvent::OtherQuorum(at) => return Err(DriverError::OtherQuorum(at)),
             QuorumEvent::Found(voter) => {
                 self.use_found_address(&voter);
                 return Ok(());
@@ -390,12 +412,15 @@ impl<R: Runtime> KraftDriver<R> {
     async fn flush(&mut self) -> Result<(), DriverError> {
         self.store_initial_voters().await?;
         while let Some(end) = self.sync().await? {
+            self.publish_history().await?;
             self.process(Input::Synced { end }).await?;
             self.store_initial_voters().await?;
         }
+        self.publish_history().await?;
         self.publish_leadership();
+        self.warn_of_refused_truncation();
         self.peers.set_cluster_size(ClusterSize(self.controller.committed().broker_count()));
-        Ok(())
+        self.store_history(false).await
     }
 
     /// Publishes the quorum's leader within this process, and logs a warning if there has been none for long.
@@ -404,6 +429,7 @@ impl<R: Runtime> KraftDriver<R> {
         let active = self.controller.active().is_some();
         assert!(active || self.pending.is_empty(), "responses are pending on an inactive controller");
         let leader = self.quorum.leader().filter(|leader| *leader != me || active);
+        let leader = leader.filter(|_| self.quorum.refused_truncation().is_none());
         let before = *self.leadership.load();
         let in_contact = leader.is_some() && self.quorum.has_live_leader();
         let no_controller_since =
@@ -467,9 +493,10 @@ impl<R: Runtime> KraftDriver<R> {
             DriverError::Disk(_) => OfflineReason::SyncFailed,
             DriverError::Truncate(TruncateError::Corrupt { .. }) => OfflineReason::Damaged,
             DriverError::Append(_) | DriverError::Truncate(_) => OfflineReason::WriteFailed,
-            DriverError::Replay(_) | DriverError::Decision(_) | DriverError::NotLeader => {
-                OfflineReason::MetadataFailed
-            }
+            DriverError::Replay(_)
+            | DriverError::Decision(_)
+            | DriverError::NotLeader
+            | DriverError::OtherQuorum(_) => OfflineReason::MetadataFailed,
         };
         error!(%error, "the metadata task has failed; stopping");
         self.fail_dir(why);

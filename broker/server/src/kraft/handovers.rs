@@ -8,6 +8,7 @@
 
 use super::Handle;
 use crate::shard::produce::handover::DRAIN_MAX;
+use crate::support::capabilities::Capability;
 use crate::support::node_client::NodeClient;
 use crate::support::node_security::NodeSecurity;
 use controller::{ApiError, Broker, ClusterImage, Controller, Decision, ElectLeaders, ElectionKind};
@@ -119,7 +120,7 @@ async fn send<R: Runtime>(links: Vec<NodeClient<R>>, leader: BrokerId, request: 
     for mut link in links {
         let deadline = link.deadline(DRAIN_MAX + NETWORK_MAX);
         let response = match link.ready(deadline).await {
-            Ok(()) if !link.is_to_tidemark() => return,
+            Ok(()) if !link.has(Capability::BrokerEnvelope) => return,
             Ok(()) => link.call_unadvertised(ENVELOPE_VERSION, &request, deadline).await,
             Err(failure) => Err(failure),
         };

@@ -6,6 +6,7 @@ pub(super) mod voter_addresses;
 use self::voter_addresses::FoundVoter;
 use super::wire::{FetchLimits, LocalReplica};
 use crate::storage::initial_voters::new_voter;
+use crate::support::known_history::KnownHistory;
 use crate::support::node_security::NodeSecurity;
 use controller::NodeEndpoint;
 use log::MetaProperties;
@@ -26,6 +27,8 @@ pub struct QuorumMembers {
     pub controllers: Arc<Snapshot<Controllers>>,
     /// The settings for connections to them.
     pub security: NodeSecurity,
+    /// The history of this replica's log. Only the metadata task publishes it.
+    pub history: Arc<Snapshot<KnownHistory>>,
 }
 
 /// The addresses of the controllers.
@@ -100,13 +103,24 @@ impl QuorumMembers {
                 snapshot: limit(settings.quorum.fetch_snapshot_bytes_max),
             },
         };
-        QuorumMembers { local, controllers: Arc::new(Snapshot::new(controllers)), security: security.clone() }
+        let history = KnownHistory { cluster: meta.cluster.clone(), committed: None, logged: None };
+        let (controllers, history) = (Arc::new(Snapshot::new(controllers)), Arc::new(Snapshot::new(history)));
+        QuorumMembers { local, controllers, security: security.clone(), history }
     }
 
     /// The controller listener of a node, if it is known.
     pub fn endpoint(&self, id: BrokerId) -> Option<NodeEndpoint> {
         let own = self.local.endpoints.first().filter(|_| id == self.local.me.id);
         own.cloned().or_else(|| self.controllers.load().endpoint(id))
+    }
+
+    /// The addresses of the other voters and of the bootstrap servers.
+    pub(super) fn others(&self) -> Vec<NodeEndpoint> {
+        let controllers = self.controllers.load();
+        let mut all = controllers.voters();
+        all.remove(&self.local.me.id);
+        let servers = controllers.bootstrap.values().filter(|server| !all.values().any(|it| it == *server));
+        all.values().chain(servers).cloned().collect()
     }
 
     /// Whether the quorum is known to have one voter.

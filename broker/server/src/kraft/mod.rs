@@ -15,6 +15,8 @@
 //! - `handovers` lets leaders wait for their followers before a planned election.
 //! - `unclean_recovery` compares the logs of replicas when none is known to have all committed records.
 //! - `snapshot` takes, serves, fetches and restores metadata snapshots.
+//! - `history` gives the log an identity, and `other_quorum` keeps a newly formatted voter from starting a
+//!   second one.
 //! - `security_image` is the committed image for the authorizer and for logins.
 //! - `inspection` reads the metadata before a start writes anything. `startup` then opens the log and starts
 //!   the tasks.
@@ -30,10 +32,12 @@ mod failure_detector;
 mod fixture_test;
 mod handle;
 pub(crate) mod handovers;
+mod history;
 mod inspection;
 mod log_replay;
 mod members;
 mod no_controller_warning;
+mod other_quorum;
 mod peers;
 mod raft_effects;
 mod replay_check;

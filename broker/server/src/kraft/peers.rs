@@ -12,10 +12,13 @@ use super::cluster_size::ClusterSize;
 use super::driver::QuorumEvent;
 use super::failure_detector::LivenessAlert;
 use super::failure_detector::probe::{ProbeResult, probe_node};
+use super::history::NEXT_STEP;
 use super::members::voter_addresses::{AddressCheck, SearchSchedule};
 use super::members::{LeaderAddress, QuorumMembers};
+use super::no_controller_warning::NoControllerWarning;
 use super::wire;
 use super::wire::InvalidResponse;
+use crate::support::known_history::Mismatch;
 use crate::support::node_client::{NodeClient, NodeClientError};
 use controller::NodeEndpoint;
 use model::config::{BrokerSettings, Endpoint};
@@ -81,6 +84,11 @@ impl<R: Runtime> Peers<R> {
         }
     }
 
+    /// The driver's queue of events.
+    pub(super) fn events(&self) -> &mpsc::Sender<QuorumEvent> {
+        &self.events
+    }
+
     /// Updates the number of registered brokers.
     pub(super) fn set_cluster_size(&self, size: ClusterSize) {
         if *self.cluster_size.load() != size {
@@ -109,15 +117,18 @@ impl<R: Runtime> Peers<R> {
         let me = self.members.local.me.id;
         let client =
             |id| NodeClient::for_controller(self.rt.clone(), &self.members.security, to.1.clone(), id);
+        // A controller that is behind may vote, and must learn of the leader.
+        let refused = if kind == "fetch" { Mismatch::Behind } else { Mismatch::Foreign };
         let peer = PeerConnection {
             rt: self.rt.clone(),
-            link: client(format!("quorum-{me}-{kind}")),
+            link: client(format!("quorum-{me}-{kind}")).refusing(refused, &self.members.history),
             probe_client: client(format!("quorum-{me}-{kind}-probe")),
             alerts: self.alerts.clone(),
             members: self.members.clone(),
             to: to.0,
             timeout: self.timeout,
             warning: ClusterIdWarning::default(),
+            refusal_warning: NoControllerWarning::default(),
             cluster_size: self.cluster_size.clone(),
             is_observer: self.is_observer,
             named: None,
@@ -138,6 +149,7 @@ struct PeerConnection<R: Runtime> {
     to: ReplicaKey,
     timeout: Duration,
     warning: ClusterIdWarning,
+    refusal_warning: NoControllerWarning,
     cluster_size: Arc<Snapshot<ClusterSize>>,
     is_observer: bool,
     /// The node and address in the last response.
@@ -193,9 +205,23 @@ impl<R: Runtime> PeerConnection<R> {
                     QuorumEvent::Failure(id, failure)
                 }
             };
+            self.warn_of_refusal();
             if events.send(outcome).await.is_err() {
                 return;
             }
+        }
+    }
+
+    /// Logs why this node sends nothing to the controller, if that lasts longer than it takes to catch up.
+    fn warn_of_refusal(&mut self) {
+        let refusal = self.link.refusal();
+        if self.refusal_warning.check(refusal.is_none(), self.rt.now()).is_some() {
+            let what = match refusal {
+                Some(Mismatch::Foreign) => "has another history of the metadata",
+                _ => "lacks committed metadata",
+            };
+            let NodeEndpoint { host, port, .. } = self.link.to();
+            warn!(host, port, "not following a controller that {what}. {NEXT_STEP}");
         }
     }
 

@@ -182,6 +182,7 @@ impl<R: Runtime> KraftDriver<R> {
         }
         self.check_dir()?;
         self.log.truncate(to).await.map_err(DriverError::Truncate)?;
+        self.history.truncated(to);
         self.rt.report(Event::Truncated { partition: METADATA, end: self.log.end() });
         Ok(())
     }
@@ -307,6 +308,7 @@ impl<R: Runtime> KraftDriver<R> {
         if !decision.records.is_empty() {
             self.activation.push_back(decision);
         }
+        self.activation.extend(self.name_history());
         info!(%epoch, records = %self.log.end(), "became the active controller");
         self.applied.timeline.elected(self.settings.node_id, epoch);
         self.replay_checker =

@@ -12,6 +12,7 @@ use super::driver::{EVENTS_MAX, KraftDriver, METADATA, QuorumLeadership};
 use super::failure_detector::{ALERTS_MAX, FailureDetector, LivenessAlert};
 use super::handle::{Handle, INBOX_MAX};
 use super::handovers;
+use super::history::HistoryTracker;
 use super::inspection::Inspection;
 use super::members::QuorumMembers;
 use super::members::voter_addresses::AddressWarnings;
@@ -31,9 +32,9 @@ use crate::storage::recovery_report;
 use crate::support::node_security::NodeSecurity;
 use controller::{Controller, ElectLeaders, METADATA_TOPIC};
 use log::{CheckpointError, Log, LogConfig, MetaProperties, OpenError, PartitionName, Recovery};
-use model::PartitionIndex;
 use model::config::{BrokerSettings, QuorumSettings};
 use model::time::Duration;
+use model::{Offset, PartitionIndex};
 use raft::{Config, ELECTION_FILE_NAME, ElectionState, Quorum, ReplicaKey, Timeouts, Voters};
 use runtime::{Disk, Runtime};
 use std::collections::{BTreeMap, VecDeque};
@@ -49,6 +50,7 @@ pub struct RecoveredQuorum<R: Runtime> {
     log: Log<R::Disk>,
     quorum: Quorum,
     controller: Controller,
+    history: HistoryTracker,
     snapshots: log::snapshot::Snapshots<R::Disk>,
     shelf: SnapshotPolicy,
     purge: Option<Purge>,
@@ -112,7 +114,13 @@ pub async fn open<R: Runtime>(
         voters => Voters::new(voters.iter().map(|voter| ReplicaKey { id: voter.id, directory: None })),
     };
     let config = Config { me, voters, timeouts: timeouts(&settings.quorum) };
-    let quorum = Quorum::new(config, state, view).with_voter_history(history, bootstrap);
+    let mut quorum = Quorum::new(config, state, view).with_voter_history(history, bootstrap);
+    if state.is_none() && log.end().0 > Offset::ZERO {
+        // A voter writes no state until it has recovered, so that recovery was interrupted.
+        quorum.recover_lost_votes();
+    }
+    let history = HistoryTracker::read(rt.disk(), &log).await;
+    let quorum = quorum.with_committed(history.committed_end());
     let mut controller = Controller::new(meta.cluster.clone(), controller::Settings::of(settings));
     if let Some(error) = &inspection.bootstrap_error {
         return Err(BootError(format!(
@@ -124,10 +132,11 @@ pub async fn open<R: Runtime>(
     if let Some(image) = image {
         controller.load(image);
     }
+    replicas.history.publish(history.known(controller.committed(), log.end().0));
     let shelf = SnapshotPolicy::new(settings.snapshots, kept);
     let purge = inspection.timestamp_deltas_end.map(Purge::below);
     let space = space.clone();
-    Ok(RecoveredQuorum { name, log, quorum, controller, snapshots, shelf, purge, space, replicas })
+    Ok(RecoveredQuorum { name, log, quorum, controller, history, snapshots, shelf, purge, space, replicas })
 }
 
 impl<R: Runtime> RecoveredQuorum<R> {
@@ -141,8 +150,9 @@ impl<R: Runtime> RecoveredQuorum<R> {
         checkpoints: &Checkpoints,
         dir_failure: &LogDirFailure,
     ) -> (Handle, ControllerTasks) {
-        let RecoveredQuorum { name, log, quorum, controller, snapshots, shelf, purge, space, replicas } =
-            self;
+        let RecoveredQuorum {
+            name, log, quorum, controller, snapshots, shelf, purge, space, replicas, ..
+        } = self;
         let (requests, inbox) = mpsc::channel(INBOX_MAX);
         let (events, event_receiver) = mpsc::channel(EVENTS_MAX);
         let (alerts, alert_receiver) = mpsc::channel(ALERTS_MAX);
@@ -164,6 +174,7 @@ impl<R: Runtime> RecoveredQuorum<R> {
             log,
             quorum,
             controller,
+            history: self.history,
             snapshots,
             snapshot_policy: shelf,
             taking: None,

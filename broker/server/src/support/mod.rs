@@ -1,5 +1,6 @@
 //! Memory pools, counters, timers and other parts that depend on no other folder of this crate.
 
+pub(crate) mod capabilities;
 pub(crate) mod client_pools;
 pub(crate) mod deadline_timer;
 pub(crate) mod decompression;
@@ -9,6 +10,7 @@ pub(crate) mod file_records;
 pub(crate) mod frame_pool;
 pub(crate) mod idle_fetch_wait;
 pub(crate) mod incidents;
+pub(crate) mod known_history;
 mod login_failures;
 pub(crate) mod node_client;
 pub(crate) mod node_security;

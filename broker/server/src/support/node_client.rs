@@ -4,9 +4,11 @@
 //! A failed TLS handshake or login is [`Failure::Lost`], never [`Failure::Refused`]: the node's process is
 //! running.
 
+use super::capabilities::{Capability, NODE_SOFTWARE};
+use super::known_history::{KnownHistory, Mismatch};
 use super::node_security::NodeSecurity;
 use client::{CallError, ConnectError, Connection, Ending, OpenError, Pending, RawConnection, Security};
-use controller::{NodeEndpoint, features};
+use controller::NodeEndpoint;
 use model::Instant;
 use model::time::Duration;
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
@@ -16,6 +18,8 @@ use runtime::{Runtime, Stream};
 use std::io;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
+use sync::Snapshot;
 use tracing::{debug, warn};
 
 /// Version of the initial ApiVersions request. Every broker since Kafka 2.4 supports it.
@@ -25,6 +29,10 @@ const API_VERSIONS_VERSION: i16 = 3;
 pub struct NodeClient<R: Runtime> {
     connector: Connector<R>,
     open: Option<OpenConnection<R>>,
+    /// This node's history, and the least severe mismatch with it for which the controller is refused.
+    history: Option<(Arc<Snapshot<KnownHistory>>, Mismatch)>,
+    /// Why the last attempt to connect has refused the controller.
+    refusal: Option<Mismatch>,
 }
 
 /// Opens connections to one node.
@@ -97,7 +105,7 @@ impl<R: Runtime> NodeClient<R> {
             (node_security.for_broker(&to), node_security.clone());
         let connector =
             Connector { rt, to, client_id, node_security, security, missing_settings, receive_buffer: None };
-        NodeClient { connector, open: None }
+        NodeClient { connector, open: None, history: None, refusal: None }
     }
 
     /// Creates a client for a controller listener, without connecting.
@@ -117,13 +125,39 @@ impl<R: Runtime> NodeClient<R> {
             missing_settings: None,
             receive_buffer: None,
         };
-        NodeClient { connector, open: None }
+        NodeClient { connector, open: None, history: None, refusal: None }
     }
 
     /// Sets the size of the receive buffer of its connections, in bytes.
     pub fn with_receive_buffer(mut self, bytes: Option<u32>) -> NodeClient<R> {
         self.connector.receive_buffer = bytes;
         self
+    }
+
+    /// Sends no request to a controller whose history has this `mismatch` with `own`, or a worse one.
+    pub fn refusing(self, mismatch: Mismatch, own: &Arc<Snapshot<KnownHistory>>) -> NodeClient<R> {
+        NodeClient { history: Some((own.clone(), mismatch)), ..self }
+    }
+
+    /// Why the last attempt to connect has refused the controller, if it has.
+    pub fn refusal(&self) -> Option<Mismatch> {
+        self.refusal
+    }
+
+    async fn connect(&mut self, deadline: Instant) -> Result<OpenConnection<R>, Failure> {
+        // Read first, because more records may be committed after the controller has responded.
+        let own = self.history.as_ref().map(|(own, refused)| (KnownHistory::clone(&own.load()), *refused));
+        self.refusal = None;
+        let open = self.connector.connect(deadline).await?;
+        self.refusal =
+            own.and_then(|(own, refused)| own.mismatch(&open.api_versions).filter(|it| *it >= refused));
+        if self.refusal.is_some() { Err(Failure::Lost) } else { Ok(open) }
+    }
+
+    /// Whether the history that this node has learned since it connected is not the controller's.
+    fn is_foreign(&self, open: &OpenConnection<R>) -> bool {
+        let mismatch = self.history.as_ref().and_then(|(own, _)| own.load().mismatch(&open.api_versions));
+        mismatch == Some(Mismatch::Foreign)
     }
 
     /// Sends a request and waits for the response until `deadline`. `make` gets the highest version in
@@ -135,9 +169,9 @@ impl<R: Runtime> NodeClient<R> {
         deadline: Instant,
         make: impl FnOnce(i16) -> Option<Q>,
     ) -> Result<(i16, Q::Response), NodeClientError> {
-        let mut open = match self.open.take() {
+        let mut open = match self.open.take().filter(|open| !self.is_foreign(open)) {
             Some(open) => open,
-            None => self.connector.connect(deadline).await?,
+            None => self.connect(deadline).await?,
         };
         let request = open.version(Q::KEY, versions).and_then(|version| Some((version, make(version)?)));
         let Some((version, request)) = request else {
@@ -158,8 +192,8 @@ impl<R: Runtime> NodeClient<R> {
         request: &Q,
         deadline: Instant,
     ) -> Result<Q::Response, Failure> {
-        let mut open =
-            self.open.take().filter(|open| is_tidemark(&open.api_versions)).ok_or(Failure::Lost)?;
+        let serves = |open: &OpenConnection<R>| Capability::BrokerEnvelope.is_in(&open.api_versions);
+        let mut open = self.open.take().filter(serves).ok_or(Failure::Lost)?;
         let response =
             open.connection.call(version, request, deadline).await.map_err(|error| failure(&error))?;
         self.open = Some(open);
@@ -169,7 +203,7 @@ impl<R: Runtime> NodeClient<R> {
     /// Connects if necessary. If this fails, no request has reached the node.
     pub async fn ready(&mut self, deadline: Instant) -> Result<(), Failure> {
         if !self.open.as_ref().is_some_and(|open| open.connection.is_open()) {
-            self.open = Some(self.connector.connect(deadline).await?);
+            self.open = Some(self.connect(deadline).await?);
         }
         Ok(())
     }
@@ -197,9 +231,14 @@ impl<R: Runtime> NodeClient<R> {
         connector.connect_with(deadline, open).await
     }
 
-    /// Whether the link is connected to a Tidemark node. Any other node is treated as Apache Kafka.
-    pub fn is_to_tidemark(&self) -> bool {
-        self.open.as_ref().is_some_and(|open| is_tidemark(&open.api_versions))
+    /// Whether the link is connected to a node that has `capability`.
+    pub fn has(&self, capability: Capability) -> bool {
+        self.api_versions().is_some_and(|response| capability.is_in(response))
+    }
+
+    /// What the node reported when the link connected.
+    pub fn api_versions(&self) -> Option<&ApiVersionsResponse> {
+        self.open.as_ref().map(|open| &open.api_versions)
     }
 
     /// The finalized features and their levels, as the node reported them when the link connected.
@@ -337,7 +376,7 @@ impl<R: Runtime> Connector<R> {
         deadline: Instant,
     ) -> Result<OpenConnection<R>, ConnectFailure> {
         let request = ApiVersionsRequest {
-            client_software_name: "tidemark".to_owned(),
+            client_software_name: NODE_SOFTWARE.to_owned(),
             client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
             ..ApiVersionsRequest::default()
         };
@@ -374,15 +413,6 @@ fn ping_deadline(began: Instant, connected: Instant, deadline: Instant, uses_tls
     }
     let round_trips = if uses_tls { 2 } else { 1 };
     deadline.max(connected + (connected - began) * 2 * round_trips)
-}
-
-/// ApiVersions does not name the software. But Kafka supports every `metadata.version` back to 3.3, and
-/// Tidemark none before 4.0.
-fn is_tidemark(response: &ApiVersionsResponse) -> bool {
-    let mut supported = response.supported_features.iter();
-    supported.any(|feature| {
-        feature.name == features::METADATA_VERSION && feature.min_version >= features::METADATA_VERSION_MIN
-    })
 }
 
 fn failure(error: &CallError) -> Failure {

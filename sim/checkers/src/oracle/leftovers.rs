@@ -21,12 +21,13 @@ const ROOT_FILES: [&str; 13] = [
     "replication-offset-checkpoint",
 ];
 const JOURNAL_EXTENSIONS: [&str; 4] = ["journal", "journal-buffered", "journal-corrupt", "journal-manifest"];
-const LOG_FILES: [&str; 6] = [
+const LOG_FILES: [&str; 7] = [
     "leader-epoch-checkpoint",
     "partition.metadata",
     "quorum-state",
     "remote-prefix",
     "segment-list.deleted",
+    "tidemark-history",
     "validated-offset-checkpoint",
 ];
 

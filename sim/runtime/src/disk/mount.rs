@@ -53,6 +53,8 @@ impl NodeHandle {
 impl DiskControl {
     /// Sets whether the disk is absent. A process that opens an absent disk finds its mount point, which is
     /// an empty directory at first. The disk keeps its files, and this handle still shows them.
+    ///
+    /// A process without the first disk has another history than the machine's, so it is not observed.
     #[doc(hidden)]
     pub fn set_absent(&self, is_absent: bool) {
         let mut state = self.world.shared.lock();
@@ -64,7 +66,11 @@ impl DiskControl {
             state.disk_mut(self.id).mount.mount_point = Some(machine.disks.len());
             state.machine_mut(self.id.node).disks.push(directory);
         }
-        state.disk_mut(self.id).mount.is_absent = is_absent;
+        let was_absent = std::mem::replace(&mut state.disk_mut(self.id).mount.is_absent, is_absent);
+        if self.id.index == 0 && was_absent != is_absent {
+            let machine = state.machine_mut(self.id.node);
+            std::mem::swap(&mut machine.observer, &mut machine.idle_observer);
+        }
     }
 
     /// Whether the disk is absent.

@@ -181,7 +181,8 @@ impl Runtime for SimRuntime {
 
     fn report(&self, event: Event) {
         let mut state = self.inner.process.shared.lock();
-        if state.is_alive(self.inner.process.node, self.inner.process.incarnation) {
+        let is_observed = state.machine(self.inner.process.node).idle_observer.is_none();
+        if is_observed && state.is_alive(self.inner.process.node, self.inner.process.incarnation) {
             state.disk_observe_event(self.inner.process.node, &event);
             state.record(self.inner.process.node, RecordKind::Event(event));
         }

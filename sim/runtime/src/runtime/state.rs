@@ -48,6 +48,8 @@ pub(crate) struct Machine {
     /// Tasks waiting for the process to end.
     pub(crate) exit_waiters: Vec<Waker>,
     pub(crate) observer: Option<Box<dyn MachineObserver>>,
+    /// The observer while the first disk is absent.
+    pub(crate) idle_observer: Option<Box<dyn MachineObserver>>,
 }
 
 /// The state of a world.

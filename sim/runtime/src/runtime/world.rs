@@ -155,6 +155,7 @@ impl World {
             executor: None,
             exit_waiters: Vec::new(),
             observer: None,
+            idle_observer: None,
         };
         state.machines.push(machine);
         state.by_name.insert(name.to_owned(), id);

@@ -301,7 +301,8 @@ pub enum DiskFault {
     /// Every operation hangs.
     Hung,
     /// The machine loses power, and starts with an empty mount point in place of the disk. The disk with the
-    /// metadata log is never absent.
+    /// metadata log is absent only if the fault names it, and its target is the only controller and no
+    /// broker.
     Absent,
 }
 

@@ -86,12 +86,14 @@ fn api_tables_are_sorted_by_key() {
 
 fn compare_fields(ours: &Schema, theirs: &[schema::Field], path: &str) {
     let names = |names: Vec<String>| names.join(", ");
+    // Tidemark's own fields have the tags from 10000 on, which other software skips.
+    let shared = || ours.fields.iter().filter(|field| field.tagged.is_empty() || field.tag < 10_000);
     assert_eq!(
-        names(ours.fields.iter().map(|field| plain(field.name)).collect()),
+        names(shared().map(|field| plain(field.name)).collect()),
         names(theirs.iter().map(|field| plain(&field.name)).collect()),
         "fields of {path}"
     );
-    for (ours, theirs) in ours.fields.iter().zip(theirs) {
+    for (ours, theirs) in shared().zip(theirs) {
         compare_field(ours, theirs, &format!("{path}.{}", ours.name));
     }
 }

@@ -18,6 +18,7 @@ use super::{Lifecycle, RETRY_BACKOFF};
 use crate::cluster::controller_channel::ControllerTarget;
 use crate::cluster::lifecycle_error::{AttemptError, LifecycleError, from_link_error, no_controller};
 use crate::cluster::lost_replicas::{self, REQUEST_PARTITIONS_MAX};
+use crate::support::capabilities::Capability;
 use controller::{BrokerRegistration, ClusterImage};
 use log::{IncompleteReplicas, LastOnline, PartitionName, Registrations};
 use model::{BrokerEpoch, BrokerId, PartitionKey, Uuid};
@@ -171,7 +172,7 @@ impl<R: Runtime> Lifecycle<R> {
     async fn report(&mut self, keys: &[PartitionKey]) -> Result<(), AttemptError> {
         if let ControllerTarget::Remote(link) = self.channel.controller().ok_or_else(no_controller)? {
             link.ready(self.rt.now() + self.timeout).await.map_err(|it| from_link_error(it.into()))?;
-            if !link.is_to_tidemark() {
+            if !link.has(Capability::IncompleteReplicas) {
                 // It would not remove the mark when the replica has caught up.
                 warn!(
                     partitions = keys.len(),

@@ -6,10 +6,12 @@
 //! * From version 5 on, the client may send the cluster ID and node ID that it expects. A mismatch gets
 //!   REBOOTSTRAP_REQUIRED (KIP-1242). One ID without the other gets INVALID_REQUEST.
 //! * From version 3 on, the client's software name and version must consist of letters, digits, `-` and `.`.
+//! * Another Tidemark node also gets the capabilities and, from a controller, the metadata log's history.
 
 use crate::context::Context;
-use crate::handlers::ConnectionState;
 use crate::handlers::common::{RequestContext, ResponseResult, decode, encode};
+use crate::handlers::{ConnectionState, ListenerType};
+use crate::support::capabilities::{self, NODE_SOFTWARE};
 use bytes::Bytes;
 use controller::features;
 use protocol::messages::api_versions::{
@@ -61,12 +63,18 @@ pub(crate) fn respond(
     }
     let kraft = Some((features::KRAFT_VERSION, context.replicas.controllers.load().kraft_version()));
     let kraft = kraft.filter(|(_, level)| *level > 0 && image.is_bootstrapped());
-    let response = ApiVersionsResponse {
+    let mut response = ApiVersionsResponse {
         supported_features: supported.into_iter().map(supported_feature).collect(),
         finalized_features_epoch: image.finalized_features_epoch(),
         finalized_features: image.finalized_features().chain(kraft).map(finalized).collect(),
         ..ApiVersionsResponse::offering(supported_apis)
     };
+    if name == NODE_SOFTWARE {
+        response.capabilities = capabilities::OWN;
+        if matches!(request_ctx.listener_type, ListenerType::Controller) {
+            context.replicas.history.load().advertise(&mut response);
+        }
+    }
     encode(request_ctx, &response.for_version(request_ctx.version), Vec::new())
 }
 

@@ -25,6 +25,7 @@ use crate::remote_tier::MovedFetch;
 use crate::replication::suspect_leaders::ContactLostAt;
 use crate::shard::handle::Shards;
 use crate::shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
+use crate::support::capabilities::Capability;
 use crate::support::deadline_timer::DeadlineTimer;
 use crate::support::idle_fetch_wait::idle_fetch_wait;
 use crate::support::node_client::{NodeClient, NodeClientError};
@@ -234,7 +235,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
 
     /// Whether the connected leader is a Kafka broker, where a second fetch does not interrupt the first.
     fn is_sequential(&self) -> bool {
-        self.link.as_ref().is_some_and(|(_, link)| !link.is_to_tidemark())
+        self.link.as_ref().is_some_and(|(_, link)| !link.has(Capability::OverlappingFetches))
     }
 
     /// The earliest time for the next fetch.
@@ -269,7 +270,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
         let Some(fetch) = self.session_state.next_fetch() else { return };
         let (number, begins) = (fetch.number, fetch.epoch == 0);
         let mut wait = Duration::from_millis(self.cluster.settings.replication.fetch_wait_ms.into());
-        if !link.is_to_tidemark() {
+        if !link.has(Capability::OverlappingFetches) {
             // The response must arrive before a partition is due to be fetched again.
             let wanted_again = if self.session_state.is_processing() {
                 Some(sent_at)

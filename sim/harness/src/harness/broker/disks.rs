@@ -38,6 +38,11 @@ impl Broker {
     }
 
     pub(crate) fn set_faulty_disks(&self, disks: FaultyDisks) {
+        if self.disks[0].is_absent() && !disks.absent.contains(&0) && self.node.is_up() {
+            // The operator mounts the volume, and restarts the node.
+            self.down(Some(RESTART_MS), None);
+            self.node.kill();
+        }
         self.lock().faulty = disks;
     }
 
@@ -67,10 +72,13 @@ impl Broker {
 
     /// The disks that a fault affects if it begins now.
     pub(crate) fn choose_disks(&self, fault: &Fault) -> Vec<usize> {
-        if !self.has_several_disks() {
+        let is_absent = matches!(fault.action, Action::Disk { fault: DiskFault::Absent, .. });
+        if is_absent && fault.disk == DiskChoice::Metadata && self.is_only_controller() {
             return vec![0];
         }
-        let is_absent = matches!(fault.action, Action::Disk { fault: DiskFault::Absent, .. });
+        if !self.has_several_disks() {
+            return if is_absent { Vec::new() } else { vec![0] };
+        }
         let first = usize::from(is_absent || fault.disk == DiskChoice::Other);
         let chosen = match fault.disk {
             DiskChoice::All => return (first..self.disks.len()).collect(),
@@ -82,6 +90,14 @@ impl Broker {
         let mut stream = self.inner.world.stream(&format!("disk of fault/{}", fault.name));
         let any = first + stream.index(self.disks.len() - first);
         vec![chosen.filter(|disk| *disk >= first).unwrap_or(any)]
+    }
+
+    /// Whether this node is the only voter of a static quorum, and no broker. No client then writes to the
+    /// cluster that it begins on an empty directory.
+    fn is_only_controller(&self) -> bool {
+        let config = |key: &str| self.inner.spec.configs.get(key);
+        config("process.roles").is_some_and(|roles| roles == "controller")
+            && config("controller.quorum.voters").is_some_and(|voters| !voters.contains(','))
     }
 
     /// The source and the target of a move that is switching, or else of one that has copied a file.
@@ -147,17 +163,17 @@ impl Broker {
         }
     }
 
-    /// Decides which disks the next process finds. The operator mounts all of them before formatting one.
+    /// Decides which disks the next process finds. The operator mounts all others before formatting one.
     pub(super) fn mount_disks(&self, formats: bool) {
         let absent = self.lock().faulty.absent.clone();
-        for (index, disk) in self.disks.iter().enumerate().skip(1) {
-            disk.set_absent(absent.contains(&index) && !formats);
+        for (index, disk) in self.disks.iter().enumerate() {
+            disk.set_absent(absent.contains(&index) && (index == 0 || !formats));
         }
     }
 
     /// Tells the checkers which disks the new process lacks.
     pub(super) fn report_absent_disks(&self) {
-        for disk in (0..self.disks.len()).filter(|disk| self.disks[*disk].is_absent()) {
+        for disk in (1..self.disks.len()).filter(|disk| self.disks[*disk].is_absent()) {
             self.inner.recorder.log_dirs(Observed::Offline { broker: BrokerId(self.id), disk });
         }
     }

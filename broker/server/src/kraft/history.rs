@@ -1,0 +1,194 @@
+//! The identity of the metadata log, with which a node tells its cluster from one that began on an empty
+//! directory under the same cluster ID.
+//!
+//! ```text
+//! the first active controller draws it ─▶ in the log: advertised ─▶ committed: stored in a file, and required
+//! ```
+//!
+//! The identity is a config of the broker -1. Kafka and 0.3.0 keep that record in their snapshots and
+//! otherwise ignore it, and no client can list or change it. A node does not know after a start how much of
+//! its log is committed, so the file has the identity and a committed offset. The file is in the log's
+//! directory: a node whose log is discarded accepts any history.
+
+use super::driver::{DriverError, KraftDriver};
+use super::log_replay;
+use super::no_controller_warning::NoControllerWarning;
+use crate::support::known_history::KnownHistory;
+use bytes::Bytes;
+use controller::{ClusterImage, ConfigResource, Decision};
+use log::Log;
+use model::time::Duration;
+use model::{BrokerId, History, Instant, Offset, Uuid};
+use records::metadata::{ConfigRecord, MetadataRecord};
+use runtime::{Disk, DiskErrorKind, Runtime};
+use tracing::warn;
+
+const FILE_NAME: &str = "tidemark-history";
+const CONFIG_NAME: &str = "tidemark.history.id";
+/// Minimum interval at which an observer stores its committed offset, and between attempts on a full disk.
+const STORE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// What an operator can do about a controller that this node does not follow.
+pub(super) const NEXT_STEP: &str = "If it has started without its volume or from an old copy, restart it with \
+    the right one; this node changes nothing and then continues. If that metadata is lost, stop this node and \
+    accept the loss with `tidemark log salvage DIR/__cluster_metadata-0 --discard --execute`";
+
+/// The driver's state of the history.
+#[derive(Debug, Default)]
+pub(super) struct HistoryTracker {
+    /// The content of the file.
+    stored: Option<History>,
+    /// The earliest time of the next write of the file, except at a shutdown.
+    next_store: Instant,
+    /// The identity in a record that is not known to be committed, and the end of its batch.
+    proposed: Option<(Uuid, Offset)>,
+    /// The offset below which the log was searched for that record.
+    searched: Offset,
+    truncation_warning: NoControllerWarning,
+}
+
+impl HistoryTracker {
+    /// Reads the file. Without a usable one, the node learns the history again from the next commit.
+    pub(super) async fn read<D: Disk>(disk: &D, log: &Log<D>) -> HistoryTracker {
+        let stored = match log::read_text(disk, &log.dir().join(FILE_NAME)).await {
+            Ok(text) => text.as_deref().map(decode).transpose(),
+            Err(error) => Err(error.to_string()),
+        };
+        let stored = stored.inspect_err(|error| warn!(error, "ignoring the file {FILE_NAME}")).ok().flatten();
+        // Recovery or a salvage may have shortened the log.
+        let within_log = |history: History| at(history.id, end_of(history).min(log.end().0));
+        HistoryTracker { stored: stored.map(within_log), ..HistoryTracker::default() }
+    }
+
+    /// The offset below which the file says that the log is committed.
+    pub(super) fn committed_end(&self) -> Offset {
+        self.stored.map_or(Offset::ZERO, end_of)
+    }
+
+    /// The history of a log that ends at `end`, and whose replayed records give `committed`.
+    pub(super) fn known(&self, committed: &ClusterImage, end: Offset) -> KnownHistory {
+        let id = id_in(committed).or(self.stored.map(|history| history.id));
+        KnownHistory {
+            cluster: committed.cluster_id().clone(),
+            committed: id.map(|id| at(id, committed.end().max(self.committed_end()))),
+            logged: id.or(self.proposed.map(|(id, _)| id)).map(|id| at(id, end)),
+        }
+    }
+
+    /// Forgets the records from `to` on.
+    pub(super) fn truncated(&mut self, to: Offset) {
+        self.proposed = self.proposed.filter(|(_, end)| *end <= to);
+        self.searched = self.searched.min(to);
+    }
+}
+
+impl<R: Runtime> KraftDriver<R> {
+    /// The record that a new active controller writes if the log has no identity.
+    pub(super) fn name_history(&self) -> Option<Decision<()>> {
+        id_in(self.controller.speculative()).is_none().then(|| {
+            let history =
+                self.history.stored.unwrap_or_else(|| History::begin(self.rt.draw(), self.rt.draw()));
+            let ConfigResource { kind, name } = resource();
+            let record = ConfigRecord {
+                resource_type: kind.code(),
+                resource_name: name.to_string(),
+                name: CONFIG_NAME.to_owned(),
+                value: Some(history.id.to_string()),
+            };
+            Decision::atomic(vec![record.into()], ())
+        })
+    }
+
+    /// Publishes the history of the log as it is now. A voter may be elected before it knows that the
+    /// identity is committed, and the nodes that know it follow only a leader that names it.
+    pub(super) async fn publish_history(&mut self) -> Result<(), DriverError> {
+        let (committed, end, tracker) = (self.controller.committed(), self.log.end().0, &mut self.history);
+        if tracker.known(committed, end).committed.is_none() && self.settings.roles.controller {
+            let from = tracker.searched.max(committed.end()).max(self.log.start());
+            let searched = log_replay::replay(&self.log, from, end, |batch| {
+                let named = batch.records.iter().find_map(id_of).map(|id| (id, batch.end));
+                tracker.proposed = named.or(tracker.proposed);
+                Ok(())
+            });
+            searched.await.map_err(DriverError::Replay)?;
+            tracker.searched = end;
+        }
+        let known = tracker.known(committed, end);
+        if *self.members.history.load() != known {
+            self.members.history.publish(known);
+        }
+        Ok(())
+    }
+
+    /// Writes the file when the identity is committed, and the committed offset when the node stops. An
+    /// observer also stores that offset while it runs, because no election compares its log with the
+    /// leader's.
+    pub(super) async fn store_history(&mut self, is_stopping: bool) -> Result<(), DriverError> {
+        let (now, stored, config) = (self.rt.now(), self.history.stored, self.quorum.config());
+        let committed = self.members.history.load().committed;
+        let Some(history) = committed.filter(|history| Some(*history) != stored) else { return Ok(()) };
+        let is_due = match is_stopping {
+            _ if stored.is_none_or(|stored| stored.id != history.id) => now >= self.history.next_store,
+            true => !config.voters.is_only(config.me),
+            false => !config.is_voter() && now >= self.history.next_store,
+        };
+        if !is_due {
+            return Ok(());
+        }
+        self.check_dir()?;
+        self.history.next_store = now + STORE_INTERVAL;
+        match log::replace(self.rt.disk(), self.log.dir(), FILE_NAME, encode(history)).await {
+            Ok(()) => self.history.stored = Some(history),
+            Err(error) if error.kind == DiskErrorKind::NoSpace => {}
+            Err(error) => return Err(DriverError::Disk(error)),
+        }
+        Ok(())
+    }
+
+    /// Logs that the leader's log diverges from committed records of this node, while that lasts.
+    pub(super) fn warn_of_refused_truncation(&mut self) {
+        let from = self.quorum.refused_truncation();
+        // No fault of a checked simulation rolls a majority of the voters back, so there it is a bug.
+        assert!(
+            from.is_none() || !self.rt.checks_replay(),
+            "the leader lacks committed records from {from:?}"
+        );
+        if self.history.truncation_warning.check(from.is_none(), self.rt.now()).is_some() {
+            let from = from.map(|offset| offset.0);
+            warn!(from, "not following a controller that lacks committed metadata. {NEXT_STEP}");
+        }
+    }
+}
+
+/// The file has its line twice, because a changed digit would give another valid history.
+fn encode(history: History) -> Bytes {
+    format!("{history}\n{history}\n").into()
+}
+
+fn decode(text: &str) -> Result<History, String> {
+    let history = text.lines().next().and_then(|line| line.parse::<History>().ok());
+    history.filter(|history| encode(*history) == text.as_bytes()).ok_or_else(|| "it is corrupt".to_owned())
+}
+
+fn resource() -> ConfigResource {
+    ConfigResource::broker(BrokerId::NONE)
+}
+
+fn id_in(image: &ClusterImage) -> Option<Uuid> {
+    image.overrides(&resource()).get(CONFIG_NAME)?.parse().ok()
+}
+
+fn id_of(record: &MetadataRecord) -> Option<Uuid> {
+    let MetadataRecord::Config(config) = record else { return None };
+    let ConfigResource { kind, name } = resource();
+    let is_own = config.resource_type == kind.code() && config.resource_name == *name;
+    config.value.as_ref().filter(|_| is_own && config.name == CONFIG_NAME)?.parse().ok()
+}
+
+fn at(id: Uuid, end: Offset) -> History {
+    History { id, generation: u64::try_from(end.0).unwrap_or(0) }
+}
+
+fn end_of(history: History) -> Offset {
+    Offset(i64::try_from(history.generation).unwrap_or(i64::MAX))
+}

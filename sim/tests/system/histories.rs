@@ -1,0 +1,155 @@
+//! Tests controllers that start on an empty directory, on an old copy, or formatted as for a new cluster.
+
+use super::retention::{Fixture, LATEST, run};
+use super::*;
+use crate::runtime::{NodeHandle, World};
+use model::Uuid;
+use model::time::Duration;
+use server::{Formatting, InitialControllers};
+use std::collections::BTreeMap;
+use std::path::Path;
+
+const METADATA_DIR: &str = "__cluster_metadata-0";
+
+fn metadata_file(node: &NodeHandle, name: &str) -> Option<bytes::Bytes> {
+    node.disk().live().read(&Path::new(METADATA_DIR).join(name))
+}
+
+/// The identity that the node has stored.
+fn history(node: &NodeHandle) -> Option<Uuid> {
+    let text = metadata_file(node, "tidemark-history")?;
+    Some(str::from_utf8(&text).unwrap().lines().next().unwrap().parse::<model::History>().unwrap().id)
+}
+
+impl Fixture {
+    /// Replaces the controller's directory by `replace`, restarts one broker, and checks that both brokers
+    /// keep their directories and their metadata.
+    async fn assert_brokers_ignore(&self, settings: &[(&str, &str)], replace: impl FnOnce(&NodeHandle)) {
+        self.produce(5, 1).await;
+        self.seconds(10).await;
+        let state = |node: &NodeHandle| {
+            let dirs = Vec::from_iter(node.disk().live().dirs().map(Path::to_owned));
+            (dirs, metadata_file(node, "00000000000000000000.log").unwrap())
+        };
+        let before = Vec::from_iter(self.nodes[1..].iter().map(state));
+        self.nodes[0].kill();
+        self.nodes[2].kill();
+        let volume = self.nodes[0].disk().live();
+        replace(&self.nodes[0]);
+        // Each restart raises the epoch and lengthens the log, beyond those of the brokers.
+        self.boot(2);
+        for _ in 0..12 {
+            cluster::boot_broker(&self.nodes[0], cluster::settings(&self.nodes, 0, 1, settings));
+            self.seconds(5).await;
+            self.nodes[0].kill();
+        }
+        assert!(
+            Vec::from_iter(self.nodes[1..].iter().map(state)) == before,
+            "a broker has changed its files"
+        );
+
+        self.nodes[0].disk().load(&volume);
+        self.boot(0);
+        self.seconds(30).await;
+        self.in_sync(3).await;
+        self.produce(5, 1).await;
+        assert_eq!(self.offset(LATEST).await, 10);
+    }
+}
+
+#[test]
+fn brokers_wait_for_the_volume_of_an_empty_controller() {
+    run(1, &[], |fixture| async move {
+        fixture.assert_brokers_ignore(&[], |controller| controller.disk().wipe()).await;
+    });
+}
+
+#[test]
+fn brokers_wait_for_the_volume_of_a_controller_that_runs_on_an_old_copy() {
+    run(2, &[], |fixture| async move {
+        let copy = fixture.nodes[0].disk().live();
+        fixture.create("later", 3, &[]).await;
+        let listeners = format!("CONTROLLER://{}:{CONTROLLER_PORT}", fixture.nodes[0].ip());
+        let only_controller = [("process.roles", "controller"), ("listeners", &listeners)];
+        fixture.assert_brokers_ignore(&only_controller, |controller| controller.disk().load(&copy)).await;
+    });
+}
+
+/// Formats and starts a controller as a start script does. The first `voters` nodes are the initial voters of
+/// a dynamic quorum; with 0, the quorum is static.
+fn format_and_boot(nodes: &[NodeHandle], node: usize, voters: usize) {
+    let address = |node: usize| format!("{}:{CONTROLLER_PORT}", nodes[node].ip());
+    let voter = |node: usize| format!("{}@{}", node + 1, address(node));
+    let (key, list) = match voters {
+        0 => ("controller.quorum.voters", [0, 1, 2].map(voter)),
+        _ => ("controller.quorum.bootstrap.servers", [0, 1, 2].map(address)),
+    };
+    let pairs = [
+        ("node.id", (node + 1).to_string()),
+        ("process.roles", "controller".to_owned()),
+        ("tidemark.shards", "1".to_owned()),
+        ("tidemark.cluster.id", cluster::CLUSTER_ID.to_owned()),
+        ("controller.listener.names", "CONTROLLER".to_owned()),
+        ("listeners", format!("CONTROLLER://{}", address(node))),
+        (key, list.join(",")),
+    ];
+    let pairs = BTreeMap::from(pairs.map(|(key, value)| (key.to_owned(), value)));
+    let listed = |node: usize| format!("{}:{}", voter(node), Uuid([node as u8 + 1; 16])).parse().unwrap();
+    let initial = (voters > 0).then(|| match node < voters {
+        true => InitialControllers::Listed((0..voters).map(listed).collect()),
+        false => InitialControllers::None,
+    });
+    nodes[node].boot(move |runtime| async move {
+        let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
+        let formatting = Formatting { ignore_formatted: true, ..Formatting::default() };
+        server::format_with_quorum(&runtime, &settings, formatting, &[], initial.as_ref()).await.unwrap();
+        start_broker(runtime, settings, 1024).await.unwrap().stopped().await;
+    });
+}
+
+/// Runs three controllers until they have one history, and then stops and wipes the first.
+async fn lose_first_disk(world: &World, voters: usize) -> Vec<NodeHandle> {
+    let nodes = Vec::from_iter((1..=3).map(|id| world.node(&format!("c{id}"))));
+    (0..3).for_each(|node| format_and_boot(&nodes, node, voters));
+    world.sleep(Duration::from_secs(10)).await;
+    assert!(nodes.iter().all(|node| history(node).is_some() && history(node) == history(&nodes[0])));
+    nodes[0].kill();
+    nodes[0].disk().wipe();
+    nodes
+}
+
+#[test]
+fn a_voter_that_is_formatted_again_does_not_vote_until_it_has_caught_up() {
+    for voters in [0, 3] {
+        cluster::simulate(3, move |world| async move {
+            let nodes = lose_first_disk(&world, voters).await;
+            nodes[2].kill();
+            world.sleep(Duration::from_secs(10)).await;
+            format_and_boot(&nodes, 0, voters);
+            world.sleep(Duration::from_secs(20)).await;
+            assert_eq!(history(&nodes[0]), None, "it has elected a leader");
+            format_and_boot(&nodes, 2, voters);
+            world.sleep(Duration::from_secs(20)).await;
+            assert_eq!(history(&nodes[0]), history(&nodes[1]));
+            assert!(metadata_file(&nodes[0], "quorum-state").is_some());
+        });
+    }
+}
+
+#[test]
+fn the_first_voter_stops_if_it_is_formatted_again() {
+    for others_run in [true, false] {
+        cluster::simulate(4, move |world| async move {
+            let nodes = lose_first_disk(&world, 1).await;
+            let stopped = if others_run { 0..0 } else { 1..3 };
+            stopped.clone().for_each(|node| nodes[node].kill());
+            format_and_boot(&nodes, 0, 1);
+            world.sleep(Duration::from_secs(10)).await;
+            assert_eq!(nodes[0].is_up(), !others_run);
+            stopped.for_each(|node| format_and_boot(&nodes, node, 1));
+            world.sleep(Duration::from_secs(10)).await;
+            assert!(!nodes[0].is_up());
+            assert_ne!(history(&nodes[0]), history(&nodes[1]));
+        });
+    }
+}
