@@ -111,6 +111,7 @@ class Cluster:
             "controller.listener.names=CONTROLLER",
             "controller.quorum.voters=" + ",".join(f"{one.id}@{HOST}:{CONTROLLER_PORTS + one.id}" for one in self.nodes),
             f"listeners=PLAINTEXT://{HOST}:{node.port},CONTROLLER://{HOST}:{CONTROLLER_PORTS + node.id}",
+            "default.replication.factor=1",
             f"offsets.topic.replication.factor={count}",
             f"min.insync.replicas={count // 2 + 1}",
         ]

@@ -20,6 +20,8 @@ SETTINGS = [
     *SMALL_FILES,
     "controller.listener.names=CONTROLLER",
     "inter.broker.listener.name=PLAINTEXT",
+    "default.replication.factor=1",
+    "min.insync.replicas=1",
     "broker.heartbeat.interval.ms=500",
     "replica.high.watermark.checkpoint.interval.ms=500",
 ]

@@ -65,7 +65,8 @@ impl MixedCluster {
                 "process.roles=broker,controller\nnode.id={id}\nlog.dirs={}\n\
                  controller.quorum.bootstrap.servers={}\ncontroller.listener.names=CONTROLLER\n\
                  listeners={listeners}\nadvertised.listeners={listeners}\ninter.broker.listener.name=CLIENT\n\
-                 listener.security.protocol.map=CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT\n{}\n",
+                 listener.security.protocol.map=CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+                 default.replication.factor=1\nmin.insync.replicas=1\n{}\n",
                 self.data(id).display(),
                 servers.join(","),
                 self.settings.join("\n").replace("{voters}", &voters),

@@ -134,6 +134,9 @@ fn properties(ports: &[Ports], index: usize, home: &Path, settings: &[&str]) -> 
         voters.join(","),
         home.join("data").display()
     );
+    if ports.len() > 1 {
+        text += "default.replication.factor=1\nmin.insync.replicas=1\n";
+    }
     for setting in settings {
         text += &setting.replace("{id}", &id.to_string());
         text.push('\n');

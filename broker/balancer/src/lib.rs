@@ -13,6 +13,7 @@
 mod band;
 mod cluster;
 mod disks;
+mod factors;
 #[cfg(test)]
 #[path = "fixture_test.rs"]
 mod fixture;
@@ -22,6 +23,7 @@ mod maintenance;
 mod pace;
 mod plan;
 mod replace;
+mod resize;
 mod running;
 mod settings;
 mod spread;
@@ -33,9 +35,11 @@ pub use cluster::{
     Broker, Cluster, Directory, DirectoryState, DiskSize, Intent, Partition, Presence, Replica, Role,
     StoredLog, copy_headroom,
 };
+pub use factors::{DEFAULT_FACTOR_MAX, factor_settings, growing_topics, growth_settings};
 pub use maintenance::{MinIsrViolation, min_isr_violations};
 pub use pace::{Pace, next_moves};
 pub use plan::{Action, Blocked, Cause, Goal, Load, Move, Notice, Plan, Reason, Scope, plan};
+pub use resize::{Host, Resizer};
 pub use running::{RunningMove, obsolete_moves};
 pub use settings::{ENABLE, EXCLUDE, PREFIX, Settings, is_excluded};
 pub use state::{DECOMMISSIONED, MAINTENANCE, RUN_ONCE, RUNNING_MOVES, STATE_CONFIGS, State, broker_ids};

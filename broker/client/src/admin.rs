@@ -15,6 +15,7 @@ mod configs;
 mod dead_letters;
 mod directories;
 mod disks;
+mod factors;
 mod group_offsets;
 mod groups;
 mod lag;
@@ -53,6 +54,7 @@ pub use directories::{
 };
 #[doc(hidden)]
 pub use disks::{DiskState, RepairState, StorageStatus};
+pub use factors::{FactorTooHigh, ShortTopic, plan_replication_factor};
 pub use group_offsets::{OffsetChange, ResetTarget, TopicSelection};
 pub use groups::{
     ConsumerMember, GroupDescription, GroupEpochs, GroupList, GroupListing, GroupMember, PerGroup,

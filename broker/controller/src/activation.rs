@@ -5,8 +5,9 @@
 //! the aborted ones. Otherwise it writes nothing.
 //!
 //! The bootstrap records are a new cluster's feature levels and the cluster-wide `min.insync.replicas` from
-//! the first leader's config file. Eligible leader replicas depend on that value, so it must be the same on
-//! all brokers (KIP-966). They also hold the SCRAM credentials that the first leader was formatted with.
+//! the first leader's config file, or else the default (`topics::default_min_isr`). Eligible leader replicas
+//! depend on that value, so it must be the same on all brokers (KIP-966). They also hold the SCRAM
+//! credentials that the first leader was formatted with.
 
 use crate::alter_configs::MIN_INSYNC_REPLICAS;
 use crate::decision::Decision;
@@ -14,6 +15,7 @@ use crate::features;
 use crate::image::ClusterImage;
 use crate::image::configs::ResourceKind;
 use crate::settings::Settings;
+use crate::topics::default_min_isr::default_min_isr;
 use model::BrokerId;
 use model::config::ElectionConfig;
 use records::metadata::{
@@ -41,7 +43,10 @@ pub(crate) fn activate(
             let record = FeatureLevelRecord { name: (*name).to_owned(), feature_level: *level };
             records.push(MetadataRecord::FeatureLevel(record));
         }
-        records.push(min_insync_replicas(image, settings));
+        records.push(match settings.fixed.contains_key(MIN_INSYNC_REPLICAS) {
+            true => min_insync_replicas(image, settings),
+            false => cluster_min_isr(default_min_isr(1).to_owned()),
+        });
         records.extend(credentials.iter().cloned().map(MetadataRecord::from));
         records.push(MetadataRecord::EndTransaction(EndTransactionRecord {}));
     }
@@ -53,10 +58,14 @@ pub(crate) fn activate(
 pub(crate) fn min_insync_replicas(image: &ClusterImage, settings: &Settings) -> MetadataRecord {
     // A dynamic config for this broker alone must not apply to the others.
     let layers = image.layers_below(BrokerId::NONE, &settings.fixed);
+    cluster_min_isr(ElectionConfig::resolve(&layers).min_insync_replicas.to_string())
+}
+
+fn cluster_min_isr(value: String) -> MetadataRecord {
     MetadataRecord::Config(ConfigRecord {
         resource_type: ResourceKind::Broker.code(),
         resource_name: String::new(),
         name: MIN_INSYNC_REPLICAS.to_owned(),
-        value: Some(ElectionConfig::resolve(&layers).min_insync_replicas.to_string()),
+        value: Some(value),
     })
 }

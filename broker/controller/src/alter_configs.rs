@@ -377,7 +377,7 @@ fn differences(resource: &ConfigResource, before: &Overrides, after: &Overrides)
 }
 
 /// Adds the partition changes that the config records cause, ordered so that every prefix is safe.
-fn with_partition_changes(
+pub(crate) fn with_partition_changes(
     image: &ClusterImage,
     configs: Vec<MetadataRecord>,
     settings: &Settings,

@@ -39,7 +39,7 @@ use crate::topics::create_partitions::{CreatePartitions, PartitionsOutcome};
 use crate::topics::create_topics::{CreateTopics, TopicOutcome};
 use crate::topics::delete_topics::{DeletedTopic, TopicToDelete};
 use crate::topics::mutation_quota::Permits;
-use crate::topics::{create_partitions, create_topics, delete_topics};
+use crate::topics::{create_partitions, create_topics, default_factor, default_min_isr, delete_topics};
 use crate::update_features::{self, UpdateFeatures};
 use model::security::{AclBinding, DelegationToken};
 use model::{BrokerEpoch, BrokerId, ClusterId, Instant, LeaderEpoch, Offset, PartitionKey};
@@ -405,6 +405,16 @@ impl Controller {
     #[doc(hidden)]
     pub fn relieve_maintenance(&self) -> Result<Decision<usize>, ApiError> {
         Ok(round::relieve_maintenance(self.ready()?, &self.settings))
+    }
+
+    /// Adds replicas to those of `topics` that have fewer than three. The reply is the number of partitions.
+    pub fn grow_topics(&self, topics: &[&str]) -> Result<Decision<usize>, ApiError> {
+        Ok(default_factor::grow(self.ready()?, topics, &self.settings))
+    }
+
+    /// Stores the default of `min.insync.replicas` for the present brokers and replication factors.
+    pub fn update_default_min_isr(&self) -> Result<Decision<()>, ApiError> {
+        Ok(default_min_isr::update(self.ready()?, &self.settings))
     }
 
     /// The image to make decisions on, or NOT_CONTROLLER.

@@ -2,10 +2,10 @@
 
 use crate::brokers::registration;
 use crate::{
-    AlterPartition, AlterPartitions, ApiError, AssignDirectories, BrokerHeartbeat, BrokerRegistration,
-    ClusterImage, Controller, CreateTopics, Decision, ElectLeaders, ElectionOutcomes, HeartbeatReply,
-    LeaderRecovery, NewTopic, NodeEndpoint, Permits, Reason, ReplicaAssignment, Settings, TimedAction,
-    TopicDraws, TopicOutcome, features,
+    AlterConfigs, AlterPartition, AlterPartitions, AlteredConfig, AlteredResource, ApiError,
+    AssignDirectories, BrokerHeartbeat, BrokerRegistration, ClusterImage, Controller, CreateTopics, Decision,
+    ElectLeaders, ElectionOutcomes, HeartbeatReply, LeaderRecovery, NewTopic, NodeEndpoint, Permits, Reason,
+    ReplicaAssignment, ResourceKind, Settings, TimedAction, TopicDraws, TopicOutcome, features,
 };
 use model::config::Overrides;
 use model::time::Duration;
@@ -39,11 +39,17 @@ impl Fixture {
         fixture
     }
 
+    /// The settings with Kafka's defaults for replication.
     pub fn settings() -> Settings {
+        let fixed = [("min.insync.replicas".into(), "1".into())].into();
+        Settings { default_replication_factor: Some(1), fixed, ..Fixture::settings_without_defaults() }
+    }
+
+    pub fn settings_without_defaults() -> Settings {
         Settings {
             node: BrokerId(1),
             num_partitions: 2,
-            default_replication_factor: 1,
+            default_replication_factor: None,
             fixed: Overrides::new(),
             session_timeout: Duration::from_secs(9),
             delete_topics: true,
@@ -67,12 +73,36 @@ impl Fixture {
     /// An active controller with these brokers registered and unfenced.
     pub fn with_brokers(ids: &[i32]) -> Fixture {
         let mut fixture = Fixture::new();
-        for id in ids {
-            fixture.register(*id);
-            fixture.unfence(*id);
-        }
+        ids.iter().for_each(|id| fixture.join(*id));
         fixture.commit();
         fixture
+    }
+
+    /// Like `with_brokers`, with no setting for the replication factor or the minimum ISR.
+    pub fn without_defaults(ids: &[i32]) -> Fixture {
+        let controller = Controller::new(cluster_id(), Fixture::settings_without_defaults());
+        let mut fixture = Fixture { controller, ..Fixture::standby() };
+        fixture.lead();
+        ids.iter().for_each(|id| fixture.join(*id));
+        fixture
+    }
+
+    pub fn join(&mut self, id: i32) {
+        self.register(id);
+        self.unfence(id);
+    }
+
+    /// Sets or deletes a config of a topic, or with `None` of all brokers.
+    pub fn set_config(&mut self, topic: Option<&str>, name: &str, value: Option<&str>) {
+        let (operation, value) = (i8::from(value.is_none()), value.map(str::to_owned));
+        let resource = AlteredResource {
+            kind: if topic.is_some() { ResourceKind::Topic } else { ResourceKind::Broker }.code(),
+            name: topic.unwrap_or_default().to_owned(),
+            configs: vec![AlteredConfig { name: name.to_owned(), operation, value }],
+        };
+        let request = AlterConfigs { resources: vec![resource], replaces: false, validate_only: false };
+        let decision = self.controller.alter_configs(&request).unwrap();
+        self.append(decision).remove(0).unwrap();
     }
 
     /// Wins an election: skips the control record's offset, then appends the activation records.

@@ -76,6 +76,7 @@ pub use topics::create_partitions::{CreatePartitions, MorePartitions, Partitions
 pub use topics::create_topics::{
     CreateTopics, CreatedTopic, NewTopic, PARTITIONS_MAX, ReplicaAssignment, TopicDraws, TopicOutcome,
 };
+pub use topics::default_min_isr::{default_min_isr, min_isr_is_outdated, shown_default};
 pub use topics::delete_topics::{DeletedTopic, TopicToDelete};
 pub use topics::mutation_quota::Permits;
 pub use topics::topic_name::{INTERNAL_TOPICS, METADATA_TOPIC, REMOTE_LOG_METADATA_TOPIC, check_topic_name};

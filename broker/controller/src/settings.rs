@@ -12,8 +12,8 @@ pub struct Settings {
     pub node: BrokerId,
     /// `num.partitions`.
     pub num_partitions: u32,
-    /// `default.replication.factor`.
-    pub default_replication_factor: i16,
+    /// `default.replication.factor`, if it is set.
+    pub default_replication_factor: Option<i16>,
     /// The static configs (`BrokerSettings::given`) without passwords, which dynamic configs override.
     pub fixed: Overrides,
     /// `broker.session.timeout.ms`.
@@ -31,7 +31,10 @@ impl Settings {
         Settings {
             node: settings.node_id,
             num_partitions: settings.num_partitions,
-            default_replication_factor: settings.default_replication_factor as i16,
+            default_replication_factor: settings
+                .given
+                .contains_key("default.replication.factor")
+                .then_some(settings.default_replication_factor as i16),
             fixed: settings
                 .given
                 .iter()

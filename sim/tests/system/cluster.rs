@@ -20,8 +20,20 @@ pub fn simulate<T: Send + 'static, Fut: Future<Output = T>>(
         .value
 }
 
-/// The settings of the broker at index `at`. The first `controllers` nodes are also controllers.
+/// The settings of the broker at index `at`. The first `controllers` nodes are also controllers. The
+/// replication factor and the minimum ISR have Kafka's defaults.
 pub fn settings(
+    nodes: &[NodeHandle],
+    at: usize,
+    controllers: usize,
+    overrides: &[(&str, &str)],
+) -> BrokerSettings {
+    let kafka = [("default.replication.factor", "1"), ("min.insync.replicas", "1")];
+    settings_without_defaults(nodes, at, controllers, &[&kafka, overrides].concat())
+}
+
+/// Like [`settings`], with no setting for replication.
+pub fn settings_without_defaults(
     nodes: &[NodeHandle],
     at: usize,
     controllers: usize,

@@ -21,6 +21,9 @@ pub fn member(id: usize, voters: &str) -> Vec<String> {
         format!("node.id={id}"),
         format!("controller.quorum.voters={voters}"),
         "controller.listener.names=CONTROLLER".to_owned(),
+        // Kafka's defaults, so that a test has the same topics on both.
+        "default.replication.factor=1".to_owned(),
+        "min.insync.replicas=1".to_owned(),
     ]
 }
 

@@ -59,9 +59,9 @@ impl QuorumNodes {
         self.voters.iter().find(|voter| voter.id == id)
     }
 
-    /// Whether the voters can be changed.
+    /// Whether the voters can be changed. A node without settings for a quorum reports no address.
     pub fn is_dynamic(&self) -> bool {
-        self.voters.iter().all(|voter| voter.directory.is_some())
+        self.voters.iter().all(|voter| voter.directory.is_some() && voter.address.is_some())
     }
 
     /// Counts a follower as caught up only if it has sent a fetch in the last `elapsed_ms`. Returns whether

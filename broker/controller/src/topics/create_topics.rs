@@ -7,7 +7,8 @@
 use super::assignment::{check_assignment, is_active, partition_record};
 use super::mutation_quota::Permits;
 use super::topic_name::{METADATA_TOPIC, check_topic_name};
-use super::{placement, topic_name};
+use super::{default_min_isr, placement, topic_name};
+use crate::alter_configs::MIN_INSYNC_REPLICAS;
 use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::image::ClusterImage;
 use crate::image::configs::overrides_of_new_topic;
@@ -159,10 +160,13 @@ fn create_topic(
 ) -> Result<(CreatedTopic, Vec<MetadataRecord>), ApiError> {
     check_name(image, &topic.name, folded)?;
     let below = image.layers_below(settings.node, &settings.fixed);
-    let overrides = overrides_of_new_topic(&topic.configs, below)?;
+    let mut overrides = overrides_of_new_topic(&topic.configs, below)?;
     let replicas =
         if topic.assignments.is_empty() { placed(image, topic, settings)? } else { assigned(image, topic)? };
     permits.take(replicas.len())?;
+    if let Some(default) = default_min_isr::of_new_topic(image, replicas[0].len()) {
+        overrides.entry(MIN_INSYNC_REPLICAS.into()).or_insert_with(|| default.into());
+    }
     let id = topic_id(image, topic.draws.id);
     folded.extend(topic_name::folded(&topic.name));
     let created = CreatedTopic {
@@ -210,11 +214,14 @@ fn placed(
     }
     let count =
         if topic.partitions == -1 { settings.num_partitions as usize } else { topic.partitions as usize };
-    let factor = match topic.replication_factor {
-        -1 => settings.default_replication_factor,
-        given => given,
+    let given = Some(topic.replication_factor).filter(|it| *it != -1).or(settings.default_replication_factor);
+    let factor = given.unwrap_or_else(|| image.default_replication_factor() as i16);
+    let placed = match given {
+        Some(_) => placement::place(image, count, factor, topic.draws.start),
+        // The default counts a broker that is shutting down, so a restart must not fail the request.
+        None => placement::place_on(image.usable_brokers(), count, factor, topic.draws.start),
     };
-    placement::place(image, count, factor, topic.draws.start).map_err(|rejection| {
+    placed.map_err(|rejection| {
         let message = format!("Unable to replicate the partition {factor} time(s): {}", rejection.message);
         ApiError::new(rejection.reason, message)
     })

@@ -3,6 +3,8 @@
 pub(crate) mod assignment;
 pub(crate) mod create_partitions;
 pub(crate) mod create_topics;
+pub(crate) mod default_factor;
+pub(crate) mod default_min_isr;
 pub(crate) mod delete_topics;
 pub(crate) mod mutation_quota;
 pub(crate) mod placement;

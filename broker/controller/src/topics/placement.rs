@@ -22,6 +22,7 @@
 
 use crate::decision::{ApiError, Reason};
 use crate::image::ClusterImage;
+use crate::image::broker::Broker;
 use model::BrokerId;
 use std::collections::BTreeMap;
 
@@ -33,11 +34,20 @@ pub(crate) fn place(
     replication_factor: i16,
     start: u64,
 ) -> Result<Vec<Vec<BrokerId>>, ApiError> {
+    let usable = image.usable_brokers().filter(|broker| !broker.is_shutting_down());
+    place_on(usable, partitions, replication_factor, start)
+}
+
+/// Like [`place`], on these brokers. One that is shutting down counts as fenced.
+pub(super) fn place_on<'a>(
+    usable: impl Iterator<Item = &'a Broker>,
+    partitions: usize,
+    replication_factor: i16,
+    start: u64,
+) -> Result<Vec<Vec<BrokerId>>, ApiError> {
     assert!(replication_factor > 0, "the caller has checked the replication factor");
-    let usable = image.brokers().filter(|broker| broker.takes_replicas() && !broker.is_shutting_down());
-    let usable = usable.filter(|broker| !image.is_listed_in(balancer::DECOMMISSIONED, broker.id));
     let brokers: Vec<Candidate<'_>> = usable
-        .map(|broker| Candidate { id: broker.id, rack: broker.rack.as_deref(), fenced: broker.fenced })
+        .map(|broker| Candidate { id: broker.id, rack: broker.rack.as_deref(), fenced: !broker.is_active() })
         .collect();
     let reject = |why: String| Err(ApiError::new(Reason::InvalidReplicationFactor, why));
     if brokers.iter().all(|broker| broker.fenced) {

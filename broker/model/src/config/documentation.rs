@@ -81,7 +81,8 @@ const TOPIC: &[(&str, &str)] = &[
      (LogAppendTime)."),
     ("min.cleanable.dirty.ratio", "The fraction of a log that must be uncompacted before the log is compacted."),
     ("min.compaction.lag.ms", "The minimum time that a record stays uncompacted, in milliseconds."),
-    ("min.insync.replicas", "The minimum ISR size for a write with acks=all to be accepted."),
+    ("min.insync.replicas", "The minimum ISR size for a write with acks=all to be accepted. If unset, a new cluster \
+     uses 2 for a topic with three or more replicas, and otherwise 1."),
     ("preallocate", "Whether a new segment file is preallocated to its full size."),
     ("remote.copy.lag.bytes", "How many newer bytes a log has before tiered storage copies a segment."),
     ("remote.copy.lag.ms", "The age at which tiered storage copies a segment, in milliseconds."),
@@ -183,7 +184,8 @@ const BROKER: &[(&str, &str)] = &[
     ("controller.quota.window.num", "The number of windows over which a client's unused controller_mutation_rate quota accumulates."),
     ("controller.quota.window.size.seconds", "The length of a controller mutation quota window, in seconds."),
     ("cordoned.log.dirs", "The log directories that get no new replicas: entries of log.dirs, or * for all of them."),
-    ("default.replication.factor", "The default replication factor of new topics."),
+    ("default.replication.factor", "The default replication factor of new topics. If unset, it is the number of \
+     registered brokers, up to 3."),
     ("delegation.token.expiry.check.interval.ms", "How often the controller removes expired delegation tokens, in milliseconds."),
     ("delegation.token.expiry.time.ms", "The time after which a delegation token must be renewed, in milliseconds."),
     ("delegation.token.max.lifetime.ms", "The time after which a delegation token cannot be renewed, in milliseconds."),
@@ -317,7 +319,7 @@ const BROKER: &[(&str, &str)] = &[
     ("offsets.topic.compression.codec", "The compression codec of the offsets topic: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd."),
     ("offsets.topic.num.partitions", "The partition count with which the offsets topic is created."),
     ("offsets.topic.replication.factor", "The replication factor with which the offsets topic is created. If unset, it is 3, or the number \
-     of brokers if there are still fewer 30 seconds after startup."),
+     of brokers if there are still fewer 30 seconds after startup, and the topic then grows to 3 as brokers join."),
     ("offsets.topic.segment.bytes", "The segment size of the offsets topic, in bytes."),
     ("process.roles", "The roles of this process: broker, controller, or both."),
     (
@@ -363,7 +365,7 @@ const BROKER: &[(&str, &str)] = &[
     ("rlmm.config.remote.log.metadata.topic.num.partitions", "The number of partitions of a new \
      __remote_log_metadata."),
     ("rlmm.config.remote.log.metadata.topic.replication.factor", "The replication factor of a new __remote_log_metadata. \
-     By default 3, or the number of brokers if there are fewer."),
+     If unset, it is chosen and grows as for the offsets topic."),
     ("rsm.config.compression.enabled", "Whether Aiven's plugin has compressed the remote segments. A node with an object \
      store then does not start."),
     ("rsm.config.dir", "The directory of Kafka's LocalTieredStorage."),
@@ -524,7 +526,7 @@ const BROKER: &[(&str, &str)] = &[
      topic with fewer than three replicas."),
     ("transaction.state.log.num.partitions", "The partition count with which the transaction state topic is created."),
     ("transaction.state.log.replication.factor", "The replication factor with which the transaction state topic is created. If unset, it \
-     is chosen as for the offsets topic."),
+     is chosen and grows as for the offsets topic."),
     ("transaction.state.log.segment.bytes", "The segment size of the transaction state topic, in bytes."),
     ("transactional.id.expiration.ms", "How long an unused transactional id is kept, in milliseconds."),
 ];

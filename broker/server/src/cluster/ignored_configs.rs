@@ -4,7 +4,7 @@
 //! The broker checks the metadata image and not the requests. So it reports a config when a client sets it,
 //! at every start, and also when an Apache Kafka controller has accepted it.
 
-use controller::{ClusterImage, ConfigResource, ResourceKind};
+use controller::{ClusterImage, ConfigResource, ResourceKind, shown_default};
 use model::config::{BrokerSettings, Layers, Lookup, Overrides, Scope, is_ignored, lookup};
 use tracing::warn;
 
@@ -34,14 +34,23 @@ pub(crate) fn report(
 }
 
 /// The node's static settings for which a dynamic config gives another value. The first controller stores
-/// `min.insync.replicas` as one, so a later edit of the file changes nothing.
+/// `min.insync.replicas` as one, so a later edit of the file changes nothing. But a controller's setting
+/// replaces a stored default.
 fn overridden<'a>(settings: &'a BrokerSettings, image: &ClusterImage) -> Vec<&'a str> {
     let none = Overrides::new();
     let (fixed, all) =
         (Layers::fixed(&settings.given, &none), image.layers_below(settings.node_id, &settings.given));
     let names = settings.given.keys().map(|name| &**name);
     let is_known = |name: &&str| matches!(lookup(Scope::Broker, name), Lookup::Known(_));
-    names.filter(is_known).filter(|name| fixed.broker_value(name) != all.broker_value(name)).collect()
+    let is_replaced = |name: &&str| {
+        let stored = all.cluster.get(*name);
+        settings.roles.controller && stored.is_some_and(|text| shown_default(name, text).is_some())
+    };
+    names
+        .filter(is_known)
+        .filter(|name| !is_replaced(name))
+        .filter(|name| fixed.broker_value(name) != all.broker_value(name))
+        .collect()
 }
 
 fn newly_ignored(

@@ -85,7 +85,9 @@ impl QuorumMembers {
             found: BTreeMap::new(),
         };
         let known = controllers.endpoint(settings.node_id);
-        let own = match controllers.are_dynamic() && settings.roles.controller {
+        // A quorum of one with such settings becomes dynamic at its next election.
+        let is_dynamic = controllers.are_dynamic() || asks_for_dynamic_quorum(settings);
+        let own = match is_dynamic && settings.roles.controller {
             true => {
                 let listener = |own: Endpoint| at(&controllers.listener, &own);
                 let configured = settings.configured_controller_endpoint().map(listener);
@@ -295,6 +297,10 @@ impl Controllers {
     pub(super) fn stored_voter(&self, key: ReplicaKey) -> Option<&Voter> {
         self.stored.as_ref()?.voters.iter().find(|voter| voter_key(voter) == key)
     }
+}
+
+pub(super) fn asks_for_dynamic_quorum(settings: &BrokerSettings) -> bool {
+    settings.quorum_voters.is_empty() && !settings.quorum_bootstrap_servers.is_empty()
 }
 
 fn at(listener: &NodeEndpoint, endpoint: &Endpoint) -> NodeEndpoint {

@@ -8,6 +8,7 @@ use super::controller_writes::PendingCommits;
 use super::driver::{DriverError, KraftDriver};
 use super::error_codes;
 use super::handle::{Handle, Request};
+use super::members::asks_for_dynamic_quorum;
 use super::members::voter_addresses::{AddressCheck, FoundVoter};
 use crate::storage::disk_full::client_message;
 use client::admin::REGISTERED_LISTENERS;
@@ -170,15 +171,29 @@ impl<R: Runtime> KraftDriver<R> {
         }
     }
 
-    /// On the leader, writes the voter set of a formatted directory to the log.
+    /// On the leader, writes the first voter set to the log: that of a formatted directory, or this node if
+    /// it has always run alone and now has the settings of a dynamic quorum. The latter raises
+    /// `kraft.version`, so that others can join.
     pub(super) async fn store_initial_voters(&mut self) -> Result<(), DriverError> {
-        let latest = self.quorum.voter_history().latest().filter(|_| self.controller.active().is_some());
-        if let Some((offset, record)) = latest
-            && offset < Offset::ZERO
-            && let Some(unchanged) = record.voters.first().cloned()
-        {
+        let is_alone = || {
+            let mut registered = self.controller.speculative().controllers();
+            asks_for_dynamic_quorum(&self.settings) && registered.all(|node| node.id == self.settings.node_id)
+        };
+        let change = match self.quorum.voter_history().latest() {
+            _ if self.controller.active().is_none() => None,
+            Some((offset, record)) => {
+                record.voters.first().filter(|_| offset < Offset::ZERO).cloned().map(VoterChange::Update)
+            }
+            None if is_alone() => self.settings.controller_endpoint().map(|own| {
+                VoterChange::Store(vec![
+                    self.members.controllers.load().new_voter(self.members.local.me, &own),
+                ])
+            }),
+            None => None,
+        };
+        if let Some(change) = change {
             // After a rejection, the next iteration of the task tries again.
-            let _ = self.append_voters(VoterChange::Update(unchanged)).await?;
+            let _ = self.append_voters(change).await?;
         }
         Ok(())
     }

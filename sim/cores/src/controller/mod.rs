@@ -290,11 +290,11 @@ impl Machine for Node {
 
     fn setup() -> BoxedStrategy<Setup> {
         let settings = (1..3u32, 1..4i16, 3..40u64, 0..60u64).prop_map(
-            |(num_partitions, default_replication_factor, session_s, balance_s)| Settings {
+            |(num_partitions, factor, session_s, balance_s)| Settings {
                 node: BrokerId(1),
                 num_partitions,
-                default_replication_factor,
-                fixed: Default::default(),
+                default_replication_factor: Some(factor),
+                fixed: [("min.insync.replicas".into(), "1".into())].into(),
                 session_timeout: Duration::from_secs(session_s),
                 delete_topics: true,
                 leader_balance: (balance_s > 10).then(|| Duration::from_secs(balance_s)),

@@ -56,8 +56,8 @@ impl Cluster {
         let settings = Settings {
             node: BrokerId(1),
             num_partitions: 1,
-            default_replication_factor: 1,
-            fixed: Default::default(),
+            default_replication_factor: Some(1),
+            fixed: [("min.insync.replicas".into(), "1".into())].into(),
             session_timeout: Duration::from_secs(9),
             delete_topics: true,
             leader_balance: None,

@@ -102,6 +102,10 @@ final class Layout {
             // Tests rely on this value of Kafka's framework, and on the next default of Kafka.
             "log.cleaner.dedupe.buffer.size", 2 << 20,
             "group.initial.rebalance.delay.ms", 3000));
+        if (config.numBrokers() > 1) {
+            // Tidemark's defaults follow the number of brokers.
+            node.configure(Map.of("default.replication.factor", 1, "min.insync.replicas", 1));
+        }
         node.configure(quorumSettings());
         node.configure(config.serverProperties());
         // As in Kafka's framework, each node has its own directories even if the common settings name some.

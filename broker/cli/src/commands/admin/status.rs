@@ -9,7 +9,7 @@ use crate::commands::bootstrap::{self, Bootstrap, Target};
 use crate::exit::Exit;
 use clap::Args;
 use client::admin::{
-    AdminError, DirectoryMove, DiskState, LogDirDescription, PartitionDescription, StorageStatus,
+    AdminError, DirectoryMove, DiskState, LogDirDescription, PartitionDescription, ShortTopic, StorageStatus,
     TopicPartition, TotalLag,
 };
 use client::status::{BrokerStatus, ClusterStatus, GroupLags, GroupStatus, StatusDetails};
@@ -67,19 +67,43 @@ pub(super) async fn status(rt: TokioRuntime, target: Target, output: Output) -> 
         let StatusDetails { status, lags, directories, moving_partitions } = admin.status_details().await?;
         let storage = admin.storage_status(&status.topics, directories, FENCED_TIMEOUT).await;
         let requests = super::balancing::requests_or_warn(&mut admin).await;
-        Ok::<_, AdminError>((status, lags, storage, moving_partitions, requests))
+        // A user who may not describe the cluster's configs still gets the rest.
+        let short = admin.short_topics(&status).await.unwrap_or_default();
+        Ok::<_, AdminError>((status, lags, storage, moving_partitions, requests, short))
     };
-    let (status, lags, storage, moving, requests) =
+    let (status, lags, storage, moving, requests, short) =
         bootstrap::with_progress(&rt, waiting_for_brokers, collect).await?;
     bootstrap::print(&if output.is_json() {
         let mut document = to_json(&status, &lags, &storage, moving);
         document["brokers_in_maintenance"] = json!(requests.maintenance);
         document["decommissioned_brokers"] = json!(requests.decommissioned);
+        document["topics_below_default_replicas"] = short.iter().map(short_topic_json).collect();
         json_document(&document)
     } else {
-        render(&status, &lags, &storage, moving) + &request_lines(&requests)
+        render(&status, &lags, &storage, moving) + &short_topic_lines(&short) + &request_lines(&requests)
     })?;
     if status.is_healthy() && storage.is_healthy() { Ok(()) } else { Err(Exit::Unhealthy) }
+}
+
+fn short_topic_json(ShortTopic { name, replicas, default, grows }: &ShortTopic) -> Value {
+    json!({"topic": name, "replicas": replicas, "default_replicas": default, "grows": grows})
+}
+
+/// Such a topic does not make the cluster unhealthy, because its factor may be deliberate.
+fn short_topic_lines(topics: &[ShortTopic]) -> String {
+    let line = |ShortTopic { name, replicas, default, grows }: &ShortTopic| {
+        let remedy = match grows {
+            true => "the controller adds replicas on the available brokers".to_owned(),
+            false => format!("see `tidemark topics set-replicas {name} {default}`"),
+        };
+        format!("  {name} has {replicas} of {default}: {remedy}")
+    };
+    let heading = format!("\n{} with fewer replicas than the default:\n", count(topics.len(), "topic"));
+    let lines = topics.iter().take(LINES_MAX).map(line).chain(overflow_line(topics.len()));
+    match topics {
+        [] => String::new(),
+        _ => lines.fold(heading, |text, line| text + &escape(&line) + "\n"),
+    }
 }
 
 /// A forgotten maintenance stops all balancing, so each request gets a line with the command that ends it.

@@ -18,6 +18,9 @@ pub const STATIC_QUORUM: &str = "the voters of a static quorum cannot change: ma
     cluster set-feature kraft.version 1`, and replace controller.quorum.voters with \
     controller.quorum.bootstrap.servers on each node";
 
+const RUNS_ALONE: &str = "the only voter has no address for other nodes: restart it with \
+    controller.listener.names, that listener in listeners, and controller.quorum.bootstrap.servers";
+
 /// `leaving` are the nodes that the command is to stop or remove.
 pub async fn describe(admin: &mut Admin<TokioRuntime>, leaving: &[i32]) -> Result<QuorumNodes, Exit> {
     admin.confirmed_quorum_nodes(leaving).await.map_err(|error| match error.is_denied() {
@@ -62,6 +65,9 @@ pub async fn add(
     let report = |line: String, is_new: bool| Report::lines([line], json!({"voter": id, "added": is_new}));
     let (quorum, node) = loop {
         let quorum = describe(admin, &[id]).await?;
+        if matches!(&quorum.voters[..], [only] if only.directory.is_some() && only.address.is_none()) {
+            return Err(Exit::Client(RUNS_ALONE.to_owned()));
+        }
         if !quorum.is_dynamic() {
             return Err(Exit::Client(STATIC_QUORUM.to_owned()));
         }

@@ -13,6 +13,7 @@
 //! * Synonyms, if requested, list every layer that sets a config, in order of precedence; the first is the
 //!   value's source. As in Kafka, synonyms in hours and minutes are omitted if the one in milliseconds is not
 //!   set, and the derived value is reported as a default.
+//! * An unset `default.replication.factor` is the factor that a new topic gets now.
 //! * The value of a password is null, also in synonyms.
 //! * A duplicated resource gets one result, for its first entry.
 
@@ -21,7 +22,7 @@ use crate::context::Context;
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, denial, respond_lazily,
 };
-use controller::{ClusterImage, ConfigResource, ResourceKind, check_topic_name};
+use controller::{ClusterImage, ConfigResource, ResourceKind, check_topic_name, shown_default};
 use model::CollectByInsert;
 use model::config::{
     BrokerSettings, ConfigEntry, ConfigSynonym, Layers, Lookup, Scope, Source, documentation, lookup,
@@ -102,6 +103,7 @@ fn respond(
                     let own = describe_listener_configs::results(&described.layers, synonyms, documentation);
                     configs.extend(own.filter(|config| is_requested(&config.name)));
                 }
+                configs.iter_mut().for_each(|config| show_replication_default(image, config));
                 configs
             }),
         };
@@ -119,6 +121,18 @@ fn respond(
         });
     }
     DescribeConfigsResponse { results, ..DescribeConfigsResponse::default() }
+}
+
+/// Replaces the defaults that depend on the size of the cluster with their present numbers.
+fn show_replication_default(image: &ClusterImage, config: &mut DescribeConfigsResourceResult) {
+    let synonyms = config.synonyms.iter_mut().map(|synonym| (&mut synonym.value, synonym.source));
+    for (value, source) in synonyms.chain([(&mut config.value, config.config_source)]) {
+        if config.name == "default.replication.factor" && source == Source::Default.code() {
+            *value = Some(image.default_replication_factor().to_string());
+        } else if let Some(shown) = value.as_deref().and_then(|text| shown_default(&config.name, text)) {
+            *value = Some(shown.to_owned());
+        }
+    }
 }
 
 /// The configs of one resource, and the layers that they come from.

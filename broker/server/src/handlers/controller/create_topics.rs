@@ -93,7 +93,9 @@ fn new_topic(topic: CreatableTopic) -> NewTopic {
 fn created(name: String, topic: CreatedTopic) -> CreatableTopicResult {
     let config = |entry: model::config::ConfigEntry| CreatableTopicConfigs {
         name: entry.name.to_owned(),
-        value: entry.value,
+        value: entry
+            .value
+            .map(|text| controller::shown_default(entry.name, &text).unwrap_or(&text).to_owned()),
         read_only: entry.read_only,
         config_source: entry.source.code(),
         is_sensitive: entry.sensitive,

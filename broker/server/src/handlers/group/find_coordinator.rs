@@ -6,7 +6,7 @@
 //! * If `offsets.topic.replication.factor` is set, the result is COORDINATOR_NOT_AVAILABLE until there are
 //!   that many brokers, as in Kafka. Otherwise the factor is 3, or the number of brokers 30 seconds after
 //!   this one started if that is lower. So a single broker needs no settings, and it does not wait if no
-//!   other machine can join it.
+//!   other machine can join it. The controller adds the missing replicas when more brokers join.
 //! * If there is no leader that the client can reach, the result is COORDINATOR_NOT_AVAILABLE, which clients
 //!   retry.
 //! * The same holds for transactional ids, `__transaction_state` and `transaction.state.log.*`. While a
@@ -25,7 +25,8 @@ use crate::handlers::forward;
 use crate::remote_tier;
 use crate::share::SHARE_STATE_TOPIC;
 use crate::transactions::TRANSACTION_STATE_TOPIC;
-use controller::ClusterImage;
+use balancer::DEFAULT_FACTOR_MAX;
+use controller::{ClusterImage, default_min_isr};
 use coordinator::share_state::SharePartitionKey;
 use model::PartitionIndex;
 use model::config::BrokerSettings;
@@ -46,9 +47,6 @@ const SHARE_FROM: i16 = 6;
 const CREATE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long after its start this broker waits for other brokers to register.
 const BROKER_STARTUP_WAIT: Duration = Duration::from_secs(30);
-/// The replication factor of an internal topic if none is configured and there are enough brokers: Kafka's
-/// default.
-const DEFAULT_REPLICATION_FACTOR: usize = 3;
 
 pub(crate) async fn apply(
     context: &Arc<Context>,
@@ -147,7 +145,7 @@ fn error_result(key: &str, code: ErrorCode) -> Coordinator {
 }
 
 /// The replication factor for an internal topic if none is configured. Returns `None` while more brokers
-/// may be about to register, because the topic keeps the factor that it is created with.
+/// may be about to register, so that the first commits have enough copies too.
 fn replicas(settings: &BrokerSettings, registered: usize, uptime: Duration) -> Option<u16> {
     // If this node is both a voter and a broker, assume that the other voters are brokers too.
     let combined_nodes = if settings.roles.controller {
@@ -159,9 +157,9 @@ fn replicas(settings: &BrokerSettings, registered: usize, uptime: Duration) -> O
     // Without a controller listener, or with one on loopback only, no broker on another machine can join.
     let is_local_only = settings.controller_listeners.iter().all(|listener| listener.endpoint.is_loopback());
     ((settings.roles.controller && is_local_only)
-        || brokers >= DEFAULT_REPLICATION_FACTOR
+        || brokers >= DEFAULT_FACTOR_MAX
         || uptime >= BROKER_STARTUP_WAIT)
-        .then_some(brokers.min(DEFAULT_REPLICATION_FACTOR) as u16)
+        .then_some(brokers.min(DEFAULT_FACTOR_MAX) as u16)
 }
 
 /// The request entry that creates a coordinator's topic with Kafka's configs, or the schema registry's topic.
@@ -185,19 +183,18 @@ fn internal_topic(
     {
         let replicas = store.topic_replication_factor.or(default_replicas);
         let replicas = replicas.ok_or("rlmm.config.remote.log.metadata.topic.replication.factor")?;
-        configs = remote_metadata_configs(store.topic_min_isr.unwrap_or(if replicas >= 3 { 2 } else { 1 }));
+        configs = remote_metadata_configs(min_isr(store.topic_min_isr.map(u32::from), replicas));
         (store.topic_partitions.unsigned_abs(), replicas)
     } else if name == SHARE_STATE_TOPIC {
         let share = &settings.share;
         let replicas =
             share.topic_replication_factor.or(groups.topic_replication_factor).or(default_replicas);
         let replicas = replicas.ok_or("share.coordinator.state.topic.replication.factor")?;
-        let min_isr = share.topic_min_isr.unwrap_or(if replicas >= 3 { 2 } else { 1 });
         // The share coordinator deletes old records itself.
         configs = vec![("cleanup.policy", "delete".to_owned()), ("retention.ms", "-1".to_owned())];
         configs.push(("retention.bytes", "-1".to_owned()));
         configs.push(("compression.type", "producer".to_owned()));
-        configs.push(("min.insync.replicas", min_isr.to_string()));
+        configs.push(("min.insync.replicas", min_isr(share.topic_min_isr, replicas)));
         configs.push(("segment.bytes", share.topic_segment_bytes.to_string()));
         configs.push(("unclean.leader.election.enable", "false".to_owned()));
         (share.topic_partitions, replicas)
@@ -208,9 +205,8 @@ fn internal_topic(
     } else {
         let replicas = transactions.topic_replication_factor.or(default_replicas);
         let replicas = replicas.ok_or("transaction.state.log.replication.factor")?;
-        let min_isr = transactions.topic_min_isr.unwrap_or(if replicas >= 3 { 2 } else { 1 });
         configs.push(("compression.type", "uncompressed".to_owned()));
-        configs.push(("min.insync.replicas", min_isr.to_string()));
+        configs.push(("min.insync.replicas", min_isr(transactions.topic_min_isr, replicas)));
         configs.push(("segment.bytes", transactions.topic_segment_bytes.to_string()));
         configs.push(("unclean.leader.election.enable", "false".to_owned()));
         (transactions.topic_partitions, replicas)
@@ -226,8 +222,13 @@ fn internal_topic(
     })
 }
 
+/// The `min.insync.replicas` of a topic with its own setting. The controller keeps a default up to date.
+fn min_isr(given: Option<u32>, replicas: u16) -> String {
+    given.map_or_else(|| default_min_isr(replicas.into()).to_owned(), |given| given.to_string())
+}
+
 /// A lost record of `__remote_log_metadata` loses a segment, so no default of the brokers may apply.
-fn remote_metadata_configs(min_isr: u16) -> Vec<(&'static str, String)> {
+fn remote_metadata_configs(min_isr: String) -> Vec<(&'static str, String)> {
     let fixed = [
         ("cleanup.policy", "delete"),
         ("flush.messages", "1"),
@@ -236,7 +237,7 @@ fn remote_metadata_configs(min_isr: u16) -> Vec<(&'static str, String)> {
         ("unclean.leader.election.enable", "false"),
     ];
     let fixed = fixed.into_iter().map(|(name, value)| (name, value.to_owned()));
-    fixed.chain([("min.insync.replicas", min_isr.to_string())]).collect()
+    fixed.chain([("min.insync.replicas", min_isr)]).collect()
 }
 
 /// [`create`] for generic code. Without the box, each crate that instantiates such code would compile all

@@ -1,15 +1,19 @@
-//! The balancer's requests to brokers: DescribeLogDirs for the sizes, and AlterReplicaLogDirs for the
-//! directory of a replica. Both are Kafka's, so a Kafka broker in the cluster is balanced too.
+//! The balancer's requests to brokers: DescribeLogDirs for the sizes, AlterReplicaLogDirs for the
+//! directory of a replica, and DescribeConfigs for their settings. All are Kafka's, so a Kafka broker in the
+//! cluster is balanced too.
 
 use crate::support::node_client::NodeClient;
 use crate::support::node_security::NodeSecurity;
 use balancer::{Directory, DirectoryState, DiskSize};
-use controller::{ClusterImage, DirectoryReport, DirectoryRequest};
-use model::config::BrokerSettings;
+use controller::{ClusterImage, DirectoryReport, DirectoryRequest, ResourceKind};
+use model::config::{BrokerSettings, Overrides, Source};
 use model::time::Duration;
-use model::{BrokerId, Instant};
+use model::{BrokerId, CollectByInsert, Instant};
 use protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse,
+};
+use protocol::messages::describe_configs::{
+    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResponse,
 };
 use protocol::messages::describe_log_dirs::{
     DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirsResult,
@@ -90,6 +94,32 @@ impl<R: Runtime> LogDirClient<R> {
             }
         }
         are_accepted
+    }
+
+    /// Those of `balancer::growth_settings` that each broker has set. A broker that denies the request has
+    /// none, and one that does not respond is missing.
+    pub(super) async fn growth_settings(
+        &mut self,
+        image: &ClusterImage,
+        ids: Vec<BrokerId>,
+    ) -> BTreeMap<BrokerId, Overrides> {
+        let request = |id: BrokerId| {
+            let resource = DescribeConfigsResource {
+                resource_type: ResourceKind::Broker.code(),
+                resource_name: id.to_string(),
+                configuration_keys: Some(balancer::growth_settings().map(str::to_owned).collect()),
+            };
+            (id, DescribeConfigsRequest { resources: vec![resource], ..Default::default() })
+        };
+        let read = |response: DescribeConfigsResponse| {
+            let configs = response.results.into_iter().flat_map(|result| result.configs);
+            let given = configs.filter(|config| config.config_source == Source::Static.code());
+            let given: Overrides =
+                given.map(|it| (it.name.into(), it.value.unwrap_or_default().into())).collect_by_insert();
+            Ok(given)
+        };
+        let responses = self.call(image, 1..=4, ids.into_iter().map(request).collect(), read).await;
+        responses.into_iter().filter_map(|(id, given)| Some((id, given.ok()?))).collect_by_insert()
     }
 
     /// Each request has its own task, which also applies `read` to the response.

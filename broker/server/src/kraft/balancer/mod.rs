@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! a commit or a timer ─▶ move leaders for maintenance and after restarts
+//!                     ─▶ add replicas to the cluster's own topics, store the default minimum ISR
 //!                     ─▶ if a round is due: describe the log directories ─▶ plan ─▶ commit a few moves
 //! ```
 //!
@@ -11,6 +12,7 @@
 
 mod absences;
 mod log_dirs;
+mod replication_defaults;
 mod returning_leaders;
 
 use super::Handle;
@@ -25,6 +27,7 @@ use log_dirs::LogDirClient;
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerId, Instant, LeaderEpoch, PartitionKey};
+use replication_defaults::ReplicationDefaults;
 use returning_leaders::ReturningLeaders;
 use runtime::Runtime;
 use std::sync::Arc;
@@ -70,6 +73,7 @@ struct Term {
     epoch: LeaderEpoch,
     absences: Absences,
     returning: ReturningLeaders,
+    defaults: ReplicationDefaults,
     memory: BalancerMemory,
     /// What the last round has seen, and when the next is due without a change.
     last: Option<(Conditions, Instant)>,
@@ -134,9 +138,10 @@ impl<R: Runtime> Balancer<R> {
         let returns_leaders = settings.is_enabled || self.settings.leader_balance.is_some();
         term.returning.observe(&image, &state, returns_leaders.then_some(now + settings.join_delay), now);
         self.move_leaders(&mut term, &image, &state).await;
+        let retry = term.defaults.update(&self.rt, &self.metadata, &self.settings, &mut self.log_dirs).await;
 
         let conditions = term.conditions(&image, settings, state, now);
-        let mut deadlines = vec![term.returning.next_deadline(now)];
+        let mut deadlines = vec![term.returning.next_deadline(now), retry];
         if conditions.state.scope(conditions.settings.is_enabled) == Scope::Drains
             && conditions.state.decommissioned.is_empty()
             && conditions.state.running.is_empty()
@@ -231,8 +236,8 @@ impl<R: Runtime> Balancer<R> {
 
 impl Term {
     fn new(epoch: LeaderEpoch, now: Instant) -> Term {
-        let (absences, returning, memory) = Default::default();
-        Term { epoch, absences, returning, memory, last: None, not_before: now }
+        let (absences, returning, defaults, memory) = Default::default();
+        Term { epoch, absences, returning, defaults, memory, last: None, not_before: now }
     }
 
     fn conditions(&self, image: &ClusterImage, settings: Settings, state: State, now: Instant) -> Conditions {

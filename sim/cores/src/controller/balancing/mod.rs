@@ -122,7 +122,7 @@ impl Machine for BalancedCluster {
         let settings = Settings {
             node: BrokerId(1),
             num_partitions: 1,
-            default_replication_factor: 1,
+            default_replication_factor: Some(1),
             fixed: fixed.into_iter().map(|(name, value)| (name.into(), value.into())).collect(),
             session_timeout: Duration::from_secs(9),
             delete_topics: true,

@@ -113,7 +113,7 @@ pub struct Start {
     pace: Pace,
 }
 
-/// The options that `start` and `move` share.
+/// The options that `start`, `move` and `topics set-replicas` share.
 #[derive(Debug, Args)]
 pub struct Pace {
     /// Limit the copying of each broker to this many bytes per second, such as 50MB.
@@ -144,7 +144,9 @@ pub fn run(arguments: &Arguments, options: &Reassign) -> Result<(), Exit> {
             Command::Plan { goal, topic } => {
                 return bootstrap::print(&file::format(&generate(admin, goal, topic).await?.into()));
             }
-            Command::Start(options) => start(&rt, admin, options, plan.unwrap_or_default()).await?,
+            Command::Start(Start { rollback_file, pace, .. }) => {
+                start(&rt, admin, rollback_file.as_deref(), pace, plan.unwrap_or_default()).await?
+            }
             Command::Move(options) => directory_moves::run(&rt, admin, options).await?,
             Command::Wait { .. } => wait(&rt, admin, plan).await?,
             Command::Throttle { rate } => change_throttle(admin, *rate).await?,
@@ -240,7 +242,7 @@ async fn generate(
 }
 
 /// The replicas that each partition has once the reassignments in progress are complete.
-async fn settled_assignment(admin: &mut Admin<TokioRuntime>) -> Result<Assignment, Exit> {
+pub(super) async fn settled_assignment(admin: &mut Admin<TokioRuntime>) -> Result<Assignment, Exit> {
     // In this order, a reassignment that completes between the two requests has the same result.
     let reassignments = admin.reassignments().await?;
     let mut assignment = assignment_of(&admin.topics().await?);
@@ -275,10 +277,11 @@ fn lacks_space(why: &str) -> Exit {
     Exit::Client(format!("{why}; no reassignment was started. Free space, or add --force"))
 }
 
-async fn start(
+pub(super) async fn start(
     rt: &TokioRuntime,
     admin: &mut Admin<TokioRuntime>,
-    Start { rollback_file, pace, .. }: &Start,
+    rollback_file: Option<&Path>,
+    pace: &Pace,
     Plan { replicas: mut plan, mut directories }: Plan,
 ) -> Result<Report, Exit> {
     let reassignments = admin.reassignments().await?;

@@ -1,8 +1,10 @@
 //! `tidemark topics`: the operations of kafka-topics. `batch` creates and deletes topics, and `partitions`
-//! has the operations on offsets and records. `tiers` has the options and the output for tiered topics.
+//! has the operations on offsets and records. `replicas` changes a replication factor, and `tiers` has the
+//! options and the output for tiered topics.
 
 mod batch;
 mod partitions;
+mod replicas;
 mod tiers;
 
 pub(super) use tiers::store_failure_lines;
@@ -18,6 +20,7 @@ use client::admin::{Admin, Moves, TierReport, TopicDescription, enables_tiering,
 use model::CollectByInsert;
 use model::text::escape;
 use partitions::{DeleteRecords, Offsets};
+use replicas::SetReplicas;
 use runtime_tokio::TokioRuntime;
 use serde_json::{Value, json};
 
@@ -58,6 +61,8 @@ pub enum Command {
         #[arg(long, value_name = "N", value_parser = value_parser!(i32).range(1..))]
         total: i32,
     },
+    /// Preview a change of a topic's replication factor, or make it with --execute.
+    SetReplicas(SetReplicas),
     /// Show the start offset, the last stable offset and the end offset of each partition.
     Offsets(Offsets),
     /// Preview the deletion of a topic's oldest records, or delete them with --execute.
@@ -82,6 +87,10 @@ async fn topics(
 ) -> Result<(), Exit> {
     let admin = &mut target.connect(&rt).await?;
     let command = options.command.as_ref().unwrap_or(&Command::List);
+    // It shows the progress of its reassignments itself.
+    if let Command::SetReplicas(replicas) = command {
+        return options.output.print(replicas::set(&rt, admin, replicas).await?);
+    }
     let waiting = match command {
         Command::Create(_) | Command::AddPartitions { .. } | Command::Delete(_) => {
             bootstrap::waiting_for_controller
@@ -101,6 +110,7 @@ async fn topics(
                 let line = format!("topic {topic} now has {total} partitions");
                 Ok(Report::lines([line], json!({"topic": topic, "partitions": total})))
             }
+            Command::SetReplicas(_) => unreachable!("handled above"),
             Command::Offsets(offsets) => partitions::offsets(admin, offsets).await,
             Command::DeleteRecords(records) => partitions::delete_records(admin, records).await,
             Command::Delete(delete) => batch::delete(admin, delete).await,
