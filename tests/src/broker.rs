@@ -37,6 +37,18 @@ impl Broker {
         broker
     }
 
+    /// A broker that has not started yet, and has no data directory.
+    pub fn stopped(settings: Vec<String>) -> Broker {
+        Broker { process: None, port: free_port(), settings, directory: directory() }
+    }
+
+    /// Runs `tidemark format` with the broker's settings and these options.
+    pub fn format(&self, options: &[&str]) {
+        let mut command = Command::new(binary());
+        self.configure(command.arg("format").args(options), &[]);
+        crate::run(&mut command, b"").expect("format");
+    }
+
     /// Starts the binary on an existing data directory.
     pub(crate) fn start_on(directory: TempDir, port: u16, settings: Vec<String>) -> Broker {
         let mut broker = Broker { process: None, port, settings, directory };
@@ -82,6 +94,11 @@ impl Broker {
     pub fn restart(&mut self) {
         self.spawn();
         self.wait_until_serving();
+    }
+
+    /// Adds settings from the next start on.
+    pub fn add_settings(&mut self, settings: Vec<String>) {
+        self.settings.extend(settings);
     }
 
     /// Leaves a setting out from the next start on.
@@ -168,13 +185,17 @@ impl Broker {
         self.directory.path().join("printed")
     }
 
-    fn launch(&self, settings: &[&str]) -> Process {
-        let mut command = Command::new(binary());
+    fn configure(&self, command: &mut Command, settings: &[&str]) {
         command.args(["--set", &format!("listeners=PLAINTEXT://127.0.0.1:{}", self.port)]);
         command.args(["--set", &format!("log.dirs={}", self.data().display())]);
         for setting in self.settings.iter().map(String::as_str).chain(settings.iter().copied()) {
             command.args(["--set", &setting.replace("{port}", &self.port.to_string())]);
         }
+    }
+
+    fn launch(&self, settings: &[&str]) -> Process {
+        let mut command = Command::new(binary());
+        self.configure(&mut command, settings);
         Process::spawn("the broker", command.current_dir(self.directory.path()), &self.log())
             .expect("starting")
     }

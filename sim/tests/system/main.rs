@@ -22,6 +22,7 @@ mod failovers;
 mod fetchers;
 mod following;
 mod group_versions;
+mod growth;
 mod handovers;
 mod histories;
 mod isolation;

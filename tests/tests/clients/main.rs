@@ -21,6 +21,7 @@ mod file_systems;
 mod format;
 mod full_disk;
 mod groups;
+mod growth;
 mod guides;
 mod http;
 mod idempotence;

@@ -11,7 +11,7 @@ use sim_checkers::history::Note;
 use sim_checkers::oracle::data_dir;
 use sim_runtime::disk::DiskControl;
 use sim_runtime::runtime::NodeHandle;
-use sim_scenario::scenario::{ClientKind, Scenario};
+use sim_scenario::scenario::{ClientKind, Scenario, TopicSpec};
 use std::sync::Arc;
 
 /// Interval between resource usage samples. It grows with each `USAGES` brokers, because a sample walks their
@@ -30,7 +30,7 @@ const IDLE_DURATION: Duration = Duration::from_secs(20);
 pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
     match phase {
         Phase::Start => {
-            run.start_brokers();
+            run.brokers[..run.first_nodes()].iter().for_each(Broker::start);
             run.watch_usage();
         }
         Phase::Prepare => run.create_topics().await?,
@@ -53,17 +53,21 @@ pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
 }
 
 impl Run {
-    async fn create_topics(&self) -> PhaseResult {
-        self.world.note("creating topics");
+    pub(super) fn initial_topics(&self) -> Vec<TopicSpec> {
         let scenario = &self.scenario;
-        let topics = [
+        [
             scenario.topology.topics.clone(),
             scenario.auditor_topics(),
             scenario.transactional_topics(),
             scenario.secured_topics(),
             self.extension.topics.clone(),
         ]
-        .concat();
+        .concat()
+    }
+
+    async fn create_topics(&self) -> PhaseResult {
+        self.world.note("creating topics");
+        let topics = self.initial_topics();
         let created = self.as_client("admin", |mut client| async move {
             let mut left = topics.iter();
             let mut topic = left.next();

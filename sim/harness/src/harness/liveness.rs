@@ -116,6 +116,7 @@ impl Run {
         let stops = |fault: &Fault| matches!(fault.action, Action::Stop { .. });
         let stop_ms = if self.scenario.faults.iter().any(stops) { STOP_MS } else { 0 };
         let configured = self.scenario.brokers.configs.get("min.insync.replicas");
+        let unset = if self.scenario.settings.grows { 2 } else { 1 };
         let (shortest, longest) =
             (settings.groups.session_timeout_ms_min, settings.groups.session_timeout_ms_max);
         let failover = Duration::from_millis(lag_ms.saturating_add(failover_ms + stop_ms));
@@ -126,7 +127,7 @@ impl Run {
                 && self.scenario.has_sound_disks()
                 && self.scenario.faults.iter().all(|fault| matches!(fault.action, Action::Kill { .. })),
             limit: self.limit_or(self.limit() + failover),
-            default_min_insync: configured.and_then(|min| min.parse().ok()).unwrap_or(1),
+            default_min_insync: configured.and_then(|min| min.parse().ok()).unwrap_or(unset),
             session_timeout_ms: shortest.max(6_000).min(longest),
         };
         (demands, failover)

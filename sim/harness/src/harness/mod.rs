@@ -12,6 +12,7 @@ pub mod extension;
 pub mod external;
 mod extremes;
 mod groups;
+mod growth;
 mod heartbeat_groups;
 mod leftovers;
 mod liveness;

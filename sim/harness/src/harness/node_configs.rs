@@ -40,6 +40,11 @@ pub(super) fn spec(scenario: &Scenario, nodes: &[NodeHandle], id: i32, ip: IpAdd
         // The default of 300 s is within the long limit, where an election would end a stall and hide it.
         configs.insert("leader.imbalance.check.interval.seconds".into(), "3600".into());
     }
+    if !scenario.settings.grows && nodes.len() > 1 {
+        // A scenario states its replication. Where it does not, it has Kafka's defaults.
+        configs
+            .extend(["default.replication.factor", "min.insync.replicas"].map(|it| (it.into(), "1".into())));
+    }
     configs.extend(params.configs.clone());
     let advertised = format!("{}://{ip}:{FORWARDED_PORT}", listener_name(&configs));
     let mut set = |key: &str, value: &str| configs.insert(key.into(), value.into());

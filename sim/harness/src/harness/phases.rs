@@ -69,6 +69,8 @@ const FEATURES: &[Hook] = &[
     |run, phase| Box::pin(balancing::hook(run, phase)),
     |run, phase| Box::pin(administrators::hook(run, phase)),
     |run, phase| Box::pin(log_dirs::hook(run, phase)),
+    // No broker is decommissioned any more.
+    |run, phase| Box::pin(growth::hook(run, phase)),
     |run, phase| Box::pin(security::hook(run, phase)),
     |run, phase| Box::pin(registry::hook(run, phase)),
     |run, phase| Box::pin(heartbeat_groups::hook(run, phase)),

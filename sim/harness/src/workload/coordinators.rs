@@ -31,7 +31,7 @@ const NAMES_TO: i16 = 9;
 
 /// Finds a group's coordinator through any broker and opens a session with it. Returns `None` if there is
 /// none or it is unreachable.
-pub(super) async fn session(client: &mut Client, group: &str) -> Option<Session> {
+pub(crate) async fn session(client: &mut Client, group: &str) -> Option<Session> {
     find(client, group, GROUP).await
 }
 

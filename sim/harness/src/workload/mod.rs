@@ -42,6 +42,7 @@ pub(crate) use auditors::{
 };
 pub use batches::Batches;
 pub(crate) use config_admin::describe_configs;
+pub(crate) use coordinators::session as coordinator_session;
 pub(crate) use group_consumer::{MemberProgress, cluster, config, consumer_config, durable, group_name};
 pub(crate) use lister::topics;
 pub(crate) use offset_monitor::fetch_all_committed;

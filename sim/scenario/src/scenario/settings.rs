@@ -140,6 +140,8 @@ pub struct RunSettings {
     pub quiet_for_ms: u64,
     pub share_auto_offset_reset: OffsetReset,
     pub share_dead_letters: DeadLetters,
+    /// Whether the brokers that are not voters join later, and the settings for replication stay unset.
+    pub grows: bool,
     /// Whether the harness unregisters a stopped broker and starts it again.
     pub unregister_broker: bool,
     /// Whether the operators of a dynamic quorum unregister controllers.
