@@ -40,11 +40,33 @@ impl Checker<'_> {
             found.nest(&format!("items/{index}"), None, inner);
         }
         self.compare_rest(&REST, reader, writer, found);
+        self.compare_contains(reader, writer, found);
         compare_bounds(BOUNDS, reader, writer, found);
         let is_unique = |node: &Node| node.assertions.get("uniqueItems") == Some(&Value::Bool(true));
         if is_unique(reader) && !is_unique(writer) {
             found.report("uniqueItems", "UNIQUE_ITEMS_ADDED", "must have unique items only for the reader");
         }
+    }
+
+    fn compare_contains(&mut self, reader: &Node, writer: &Node, found: &mut Findings) {
+        let Some(read) = reader.child("contains") else { return };
+        let Some(written) = writer.child("contains") else {
+            return found.report("contains", "CONTAINS_ADDED", "must contain an item only for the reader");
+        };
+        // A wider subschema counts more items.
+        if reader.has("maxContains") && !self.is_same(read, written) {
+            found.report(
+                "contains",
+                "CONTAINS_CHANGED",
+                "counts other items for the reader than for the writer",
+            );
+        }
+        if !reader.has("minContains")
+            && writer.assertions.get("minContains").and_then(Value::as_f64) == Some(0.0)
+        {
+            found.report("minContains", "MIN_CONTAINS_INCREASED", "must contain an item only for the reader");
+        }
+        found.nest("contains", None, self.compare_nodes(read, written));
     }
 
     fn added_item(&mut self, id: NodeId, writer: &Node) -> Findings {

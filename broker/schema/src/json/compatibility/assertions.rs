@@ -46,6 +46,9 @@ pub(super) fn compare_strings(reader: &Node, writer: &Node, found: &mut Findings
     compare_keyword("pattern", "PATTERN_ADDED", reader, writer, found, |read, written| {
         (read != written).then_some("PATTERN_CHANGED")
     });
+    compare_keyword("format", "FORMAT_ADDED", reader, writer, found, |read, written| {
+        (read != written).then_some("FORMAT_CHANGED")
+    });
 }
 
 pub(super) fn compare_constants(reader: &Node, writer: &Node, found: &mut Findings) {

@@ -1,12 +1,15 @@
 //! Whether a reader's JSON Schema accepts what a writer's does, by the rules of Confluent's registry.
 //!
-//! The rules compare keywords, so they reject some safe changes, and they do not look at `if`, `contains`,
-//! `propertyNames` or `format`. A rule is named for the change from the writer's schema to the reader's.
+//! The rules compare keywords, so they reject some safe changes. Unlike Confluent's, they leave out no
+//! keyword: a change that they cannot compare is rejected. A rule is named for the change from the writer's
+//! schema to the reader's.
 
 mod arrays;
 mod assertions;
 mod combinations;
+mod exclusion;
 mod objects;
+mod sameness;
 mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +17,7 @@ use std::rc::Rc;
 
 use jsonschema::Validator;
 
-use super::graph::{Graph, NodeId};
+use super::graph::{Graph, Node, NodeId};
 use crate::Incompatibility;
 use crate::budget::Budget;
 use crate::error::shorten;
@@ -44,6 +47,7 @@ pub(super) fn check(reader: &Graph, writer: &Graph, policy: Policy) -> Vec<Incom
         depth: 0,
         compared: BTreeMap::new(),
         assumed: BTreeSet::new(),
+        same: BTreeSet::new(),
         matchers: BTreeMap::new(),
     };
     // A pair that is reached again while it is being compared is assumed to be compatible. If that was wrong,
@@ -133,6 +137,8 @@ struct Checker<'a> {
     compared: BTreeMap<Pair, Findings>,
     /// The pairs that were found in `compared` without findings.
     assumed: BTreeSet<Pair>,
+    /// The nodes that are known to have the same keywords, and whether the two graphs were swapped.
+    same: BTreeSet<(NodeId, NodeId, bool)>,
     /// The compiled keys of `patternProperties`.
     matchers: BTreeMap<&'a str, Option<(Validator, bool)>>,
 }
@@ -165,7 +171,10 @@ impl Checker<'_> {
             .charge(STEPS_PER_PAIR + self.reader.node(reader).weight + self.writer.node(writer).weight);
         self.compared.insert(pair, Findings::default());
         self.depth += 1;
-        let found = self.compare_kinds(reader, writer);
+        let mut found = self.compare_kinds(reader, writer);
+        if found.0.is_empty() && self.policy == Policy::Strict && writer.kind != Kind::Nothing {
+            self.compare_strictly(reader, writer, &mut found);
+        }
         self.depth -= 1;
         self.budget.charge(found.steps());
         self.compared.insert(pair, found.clone());
@@ -196,6 +205,7 @@ impl Checker<'_> {
             (Kind::Const, Kind::Const) => assertions::compare_constants(read, written, &mut found),
             (Kind::Object, Kind::Object) => self.compare_objects(read, written, &mut found),
             (Kind::Array, Kind::Array) => self.compare_arrays(read, written, &mut found),
+            (Kind::Conditional, Kind::Conditional) => self.compare_conditions(read, written, &mut found),
             (Kind::Unresolved, Kind::Unresolved)
                 if read.unresolved_reference() != written.unresolved_reference() =>
             {
@@ -213,6 +223,41 @@ impl Checker<'_> {
             }
         }
         found
+    }
+
+    /// Finds the values that the writer's schema allows without declaring them, and that the reader rejects.
+    fn compare_strictly(&mut self, reader: View, writer: View, found: &mut Findings) {
+        if reader.kind == Kind::OneOf {
+            return self.compare_exclusion(reader, writer, found);
+        }
+        if self.reader.names_type(reader) && writer.kind.is_type() && !self.writer.names_type(writer) {
+            found.report("type", "TYPE_ADDED", "has a type only for the reader");
+        }
+        match (reader.kind, writer.kind) {
+            (Kind::Object, Kind::Object) => {
+                self.compare_unevaluated(reader, writer, "unevaluatedProperties", found)
+            }
+            (Kind::Array, Kind::Array) => self.compare_unevaluated(reader, writer, "unevaluatedItems", found),
+            _ => {}
+        }
+    }
+
+    /// Compares a keyword whose subschema accepts every value if it is absent.
+    fn compare_child(
+        &mut self,
+        keyword: &str,
+        added: &'static str,
+        reader: &Node,
+        writer: &Node,
+        found: &mut Findings,
+    ) {
+        match (reader.child(keyword), writer.child(keyword)) {
+            (Some(read), Some(written)) => found.nest(keyword, None, self.compare_nodes(read, written)),
+            (Some(read), None) if self.reader.whole(read).kind != Kind::Anything => {
+                found.report(keyword, added, &format!("has a schema for {keyword} only for the reader"));
+            }
+            _ => {}
+        }
     }
 
     fn compare_negations(&mut self, reader: NodeId, writer: NodeId, found: &mut Findings) {

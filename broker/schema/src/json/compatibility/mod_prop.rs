@@ -6,23 +6,44 @@ use serde_json::{Value, json};
 use crate::incompatibilities;
 use crate::json::fixture_test::{accepts, parse};
 
-/// Builds a schema from the keywords for which Confluent's rules are sound. Schemas from similar choices are
-/// similar, so that many pairs are compatible.
+/// Builds a schema without defaults. Schemas from similar choices are similar, so that many pairs are
+/// compatible.
 fn schema(choices: &mut impl Iterator<Item = u8>, depth: usize) -> Value {
     let mut choose = |count: u8| choices.next().unwrap_or(0) % count;
-    match (choose(if depth == 0 { 4 } else { 7 }), choose(3)) {
-        (0, bound) => json!({"type": "integer", "maximum": bound}),
-        (1, bound) => json!({"type": "number", "maximum": bound}),
-        (2, bound) => json!({"type": "string", "minLength": bound}),
-        (3, last) => json!({"enum": (0..=last).collect::<Vec<_>>()}),
-        (4, bound) => json!({"type": "array", "maxItems": bound, "items": schema(choices, depth - 1)}),
-        (5, _) => json!({"anyOf": [schema(choices, depth - 1), schema(choices, depth - 1)]}),
-        (_, model) => {
-            let properties = json!({"a": schema(choices, depth - 1)});
-            let required = if model == 0 { json!(["a"]) } else { json!([]) };
-            json!({"type": "object", "properties": properties, "required": required, "additionalProperties": model == 2})
+    let (kind, variant) = (choose(if depth == 0 { 6 } else { 15 }), choose(4));
+    let mut inner = || schema(choices, depth - 1);
+    let pick = |names: [&'static str; 4]| names[usize::from(variant)];
+    match kind {
+        0 => json!({"type": "integer", "maximum": variant}),
+        1 => json!({"type": "number", "maximum": variant}),
+        2 => json!({"type": "string", "minLength": variant}),
+        3 => json!({"enum": (0..=variant).collect::<Vec<_>>()}),
+        4 => json!({pick(["minLength", "maximum", "maxItems", "maxProperties"]): 1}),
+        5 => json!({"type": "object", "required": [pick(["a", "a", "b", "c"])]}),
+        6 => json!({"type": "array", "maxItems": variant, "items": inner()}),
+        7 => json!({pick(["anyOf", "oneOf", "oneOf", "allOf"]): [inner(), inner()]}),
+        8 => json!({"type": "array", pick(["contains", "contains", "items", "unevaluatedItems"]): inner()}),
+        9 => json!({"if": inner(), pick(["then", "then", "else", "not"]): inner()}),
+        10 => {
+            json!({"type": "object", pick(["propertyNames", "additionalProperties", "unevaluatedProperties", "not"]): inner()})
+        }
+        11 => {
+            json!({"type": "object", "patternProperties": {pick(["a", "a", "b", "."]): inner()}, "additionalProperties": variant > 0})
+        }
+        12 => {
+            json!({"allOf": [inner()], pick(["unevaluatedProperties", "unevaluatedItems", "items", "not"]): false})
+        }
+        _ => {
+            let required = if variant == 0 { json!(["a"]) } else { json!([]) };
+            json!({"type": "object", "properties": {"a": inner()}, "required": required, "additionalProperties": variant >= 2})
         }
     }
+}
+
+fn document(choices: [u8; 14]) -> crate::Schema {
+    let mut root = schema(&mut choices.into_iter(), 2);
+    root["$schema"] = json!("https://json-schema.org/draft/2020-12/schema");
+    parse(&root)
 }
 
 fn values(depth: usize) -> Vec<Value> {
@@ -34,13 +55,13 @@ fn values(depth: usize) -> Vec<Value> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(128))]
+    #![proptest_config(ProptestConfig::with_cases(512))]
 
     #[test]
-    fn a_compatible_reader_accepts_the_writers_values(mut choices: [u8; 14], index in 0..6usize, change: u8) {
-        let writer = parse(&schema(&mut choices.into_iter(), 2));
+    fn a_compatible_reader_accepts_the_writers_values(mut choices: [u8; 14], index in 0..10usize, change: u8) {
+        let writer = document(choices);
         choices[index] = change;
-        let reader = parse(&schema(&mut choices.into_iter(), 2));
+        let reader = document(choices);
         prop_assert_eq!(incompatibilities(&reader, &reader), []);
         if incompatibilities(&reader, &writer).is_empty() {
             for value in values(2).iter().filter(|value| accepts(&writer, value)) {

@@ -28,11 +28,11 @@ fn a_reader_may_be_wider_but_not_narrower() {
         (json!({"not": {"type": "number"}}), json!({"not": integer}), "NOT_TYPE_EXTENDED"),
         (json!({"oneOf": [string]}), json!({"oneOf": [integer, string]}), "SUM_TYPE_NARROWED"),
         (json!({"allOf": [string, {"minLength": 1}]}), json!({"allOf": [string]}), "PRODUCT_TYPE_EXTENDED"),
-        (json!({"items": string}), json!({"type": "array"}), "SCHEMA_ADDED"),
+        (json!({"type": "array", "items": string}), json!({"type": "array"}), "SCHEMA_ADDED"),
         (json!({"items": [string, string]}), json!({"items": [string]}), "ITEM_ADDED_TO_OPEN_CONTENT_MODEL"),
-        (json!({"uniqueItems": true}), json!({"type": "array"}), "UNIQUE_ITEMS_ADDED"),
+        (json!({"type": "array", "uniqueItems": true}), json!({"type": "array"}), "UNIQUE_ITEMS_ADDED"),
         (
-            json!({"properties": {"a": string}}),
+            json!({"type": "object", "properties": {"a": string}}),
             json!({"type": "object"}),
             "OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
         ),
@@ -52,6 +52,43 @@ fn a_reader_may_be_wider_but_not_narrower() {
         assert_eq!(rules(&narrow, &wide), [rule], "{narrow} reads {wide}");
         assert_eq!(rules(&wide, &narrow), [""; 0], "{wide} reads {narrow}");
     }
+}
+
+#[test]
+fn no_keyword_is_left_out() {
+    let (string, integer) = (json!({"type": "string"}), json!({"type": "integer"}));
+    let (array, object) = (json!({"minItems": 0}), json!({"minProperties": 0}));
+    let unevaluated = |properties: Value| {
+        let draft = "https://json-schema.org/draft/2020-12/schema";
+        json!({"$schema": draft, "allOf": [{"properties": properties}], "unevaluatedProperties": false})
+    };
+    for (reader, writer, rule) in [
+        (json!({"type": "string", "format": "email"}), string.clone(), "FORMAT_ADDED"),
+        (json!({"format": "email"}), json!({"format": "date"}), "FORMAT_CHANGED"),
+        (json!({"contains": string}), array, "CONTAINS_ADDED"),
+        (json!({"contains": string}), json!({"contains": integer}), "TYPE_CHANGED"),
+        (json!({"required": ["a"]}), object.clone(), "REQUIRED_ATTRIBUTE_ADDED"),
+        (json!({"propertyNames": {"maxLength": 1}}), object.clone(), "PROPERTY_NAMES_ADDED"),
+        (json!({"patternProperties": {"^a": string}}), object, "PATTERN_PROPERTY_ADDED"),
+        (json!({"if": string, "then": false}), json!({"if": integer, "then": false}), "CONDITION_CHANGED"),
+        (json!({"if": string, "else": false}), json!({"if": string}), "CONDITION_CHANGED"),
+        (json!({"type": "string", "maxLength": 1}), json!({"maxLength": 1}), "TYPE_ADDED"),
+        (json!({"oneOf": [integer, {"type": "number"}]}), integer.clone(), "ONE_OF_MEMBERS_OVERLAP"),
+        (unevaluated(json!({})), unevaluated(json!({"a": string})), "UNEVALUATED_SCOPE_CHANGED"),
+    ] {
+        assert!(rules(&reader, &writer).contains(&rule), "{reader} reads {writer}");
+        assert_eq!(rules(&reader, &reader), [""; 0], "{reader}");
+    }
+}
+
+#[test]
+fn one_of_takes_a_member_that_a_required_property_tells_apart() {
+    let event =
+        |kind: &str| json!({"type": "object", "properties": {"kind": {"const": kind}}, "required": ["kind"]});
+    let writer = json!({"oneOf": [event("a"), event("b")]});
+    assert_eq!(rules(&json!({"oneOf": [event("c"), event("a"), event("b")]}), &writer), [""; 0]);
+    let overlapping = json!({"oneOf": [event("a"), event("b"), {"type": "object"}]});
+    assert_eq!(rules(&overlapping, &writer), ["ONE_OF_MEMBERS_OVERLAP"]);
 }
 
 #[test]

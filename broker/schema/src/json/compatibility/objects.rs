@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::assertions::{Bound, compare_bounds, texts};
+use super::sameness::delegates;
 use super::view::{Kind, Views};
 use super::{Checker, Findings, Policy};
 use crate::json::graph::{Node, NodeId};
@@ -37,7 +38,14 @@ pub(super) enum Model {
 
 impl Model {
     fn of_keyword(views: &Views<'_>, node: &Node, keyword: &str) -> Model {
-        match node.child(keyword).map(|id| (id, views.graph.nodes[id].literal)) {
+        // `compare_unevaluated` handles a keyword that depends on other subschemas.
+        let applies = match keyword {
+            "unevaluatedProperties" => !node.has("additionalProperties") && !delegates(node),
+            "unevaluatedItems" => !node.has("additionalItems") && !node.has("items") && !delegates(node),
+            "additionalItems" => node.has("prefixItems"),
+            _ => true,
+        };
+        match node.child(keyword).filter(|_| applies).map(|id| (id, views.graph.nodes[id].literal)) {
             None | Some((_, Some(true))) => Model::Open,
             Some((_, Some(false))) => Model::Closed,
             Some((id, None)) => Model::PartiallyOpen(id),
@@ -77,6 +85,12 @@ impl<'a> Checker<'a> {
         for (name, &id) in written.iter().filter(|(name, _)| !read.contains_key(*name)) {
             found.nest("properties", Some(name), self.removed_property(name, id, reader));
         }
+        for name in required.difference(&was_required).filter(|name| !read.contains_key(**name)) {
+            let problem = "is required for the reader, and optional for the writer";
+            found.nest("required", Some(name), Findings::of("REQUIRED_ATTRIBUTE_ADDED", problem));
+        }
+        self.compare_patterns(reader, writer, found);
+        self.compare_child("propertyNames", "PROPERTY_NAMES_ADDED", reader, writer, found);
         self.compare_dependencies(reader, writer, found);
         self.compare_rest(&REST, reader, writer, found);
         compare_bounds(BOUNDS, reader, writer, found);
@@ -92,10 +106,8 @@ impl<'a> Checker<'a> {
     ) {
         let may_narrow = self.policy == Policy::Lenient && *keywords == REST;
         for &(keyword, forbidden, restricted) in keywords {
-            match (
-                Model::of_keyword(self.reader, reader, keyword),
-                Model::of_keyword(self.writer, writer, keyword),
-            ) {
+            match (Model::of_keyword(self.reader, reader, keyword), Model::of(self.writer, writer, keywords))
+            {
                 (Model::Open, _) | (_, Model::Closed) => {}
                 (Model::Closed, _) | (_, Model::Open) if may_narrow => {}
                 (Model::Closed, _) => {
@@ -126,7 +138,7 @@ impl<'a> Checker<'a> {
     fn added_property(&mut self, name: &str, id: NodeId, is_required: bool, writer: &'a Node) -> Findings {
         let needs_value = is_required && !self.has_default(id);
         let mut found = match self.model_for(name, self.writer, writer) {
-            Model::Open if self.reader.whole(id).kind == Kind::Anything => return Findings::default(),
+            Model::Open if self.reader.whole(id).kind == Kind::Anything => Findings::default(),
             Model::Open if self.policy == Policy::Lenient && !needs_value => return Findings::default(),
             Model::Open => {
                 let rule = match (is_required, needs_value) {
@@ -143,7 +155,7 @@ impl<'a> Checker<'a> {
                 self.compare_with_rest(id, rest, "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL")
             }
         };
-        if needs_value {
+        if needs_value && !writer.strings("required").any(|required| required == name) {
             let problem = "is required without a default for the reader, and the writer does not declare it";
             found.report("", "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL", problem);
         }
@@ -185,16 +197,56 @@ impl<'a> Checker<'a> {
         found
     }
 
-    /// Confluent treats a schema with `patternProperties` as closed to the names that match no pattern.
-    fn model_for(&mut self, name: &str, views: &Views<'_>, node: &'a Node) -> Model {
+    fn compare_patterns(&mut self, reader: &'a Node, writer: &'a Node, found: &mut Findings) {
+        let (read, written) = (reader.map("patternProperties"), writer.map("patternProperties"));
+        self.budget.charge(read.len() + written.len());
+        for (pattern, &id) in read {
+            let inner = match written.get(pattern) {
+                Some(&old) => self.compare_nodes(id, old),
+                None if self.accepts_matching(pattern, id, writer) => continue,
+                None => {
+                    Findings::of("PATTERN_PROPERTY_ADDED", "is restricted by a pattern only for the reader")
+                }
+            };
+            found.nest("patternProperties", Some(pattern), inner);
+        }
+        for (pattern, &old) in written.iter().filter(|(pattern, _)| !read.contains_key(*pattern)) {
+            let inner = match Model::of(self.reader, reader, &REST) {
+                Model::Closed if self.policy == Policy::Strict => {
+                    Findings::of("PATTERN_PROPERTY_REMOVED", "is allowed by a pattern only for the writer")
+                }
+                Model::Open | Model::Closed => continue,
+                Model::PartiallyOpen(rest) => self.compare_nodes(rest, old),
+            };
+            found.nest("patternProperties", Some(pattern), inner);
+        }
+    }
+
+    /// Whether the subschema of the reader's new pattern accepts each property whose name may match it. Any
+    /// two patterns may match one name.
+    fn accepts_matching(&mut self, pattern: &'a str, id: NodeId, writer: &'a Node) -> bool {
+        let mut written = Vec::from_iter(writer.map("patternProperties").values().copied());
+        match Model::of(self.writer, writer, &REST) {
+            Model::Open if self.policy == Policy::Strict => {
+                return self.reader.whole(id).kind == Kind::Anything;
+            }
+            Model::Open | Model::Closed => {}
+            Model::PartiallyOpen(rest) => written.push(rest),
+        }
+        let declared = writer.map("properties").iter();
+        written.extend(
+            declared.filter(|(name, _)| self.matches(pattern, name, self.reader)).map(|(_, old)| *old),
+        );
+        written.into_iter().all(|old| self.compare_nodes(id, old).0.is_empty())
+    }
+
+    /// What a schema says about a property that it does not declare.
+    pub(super) fn model_for(&mut self, name: &str, views: &Views<'_>, node: &'a Node) -> Model {
         let patterns = node.map("patternProperties");
         if let Some((_, &id)) = patterns.iter().find(|(pattern, _)| self.matches(pattern, name, views)) {
             return Model::PartiallyOpen(id);
         }
-        match Model::of(views, node, &REST) {
-            Model::Open if !patterns.is_empty() => Model::Closed,
-            model => model,
-        }
+        Model::of(views, node, &REST)
     }
 
     fn matches(&mut self, pattern: &'a str, name: &str, views: &Views<'_>) -> bool {

@@ -60,6 +60,10 @@ impl Kind {
         }
     }
 
+    pub(super) fn is_type(self) -> bool {
+        (Kind::Null..=Kind::Object).contains(&self)
+    }
+
     /// `allOf`, `anyOf` or `oneOf`, if the view combines others.
     pub(super) fn combinator(self) -> Option<&'static str> {
         match self {
@@ -124,6 +128,11 @@ impl<'a> Views<'a> {
 
     pub(super) fn node(&self, view: View) -> &'a Node {
         &self.graph.nodes[view.node]
+    }
+
+    /// Whether the view is of a type that `type` names. Keywords that only imply a type accept all others.
+    pub(super) fn names_type(&self, view: View) -> bool {
+        self.node(view).strings("type").any(|name| Kind::of_type(name) == view.kind)
     }
 
     /// The views that a combining view combines.
