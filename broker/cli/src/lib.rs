@@ -10,7 +10,6 @@ mod arguments;
 mod cgroup;
 mod commands;
 mod console_url;
-mod encoding;
 mod exit;
 mod format_string;
 mod logging;

@@ -21,8 +21,9 @@ pub(crate) type Headers = Vec<(String, Option<Bytes>)>;
 pub(crate) type FieldError = (Option<String>, Cause);
 
 /// A key or a value as the file has it.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) enum Part {
+    #[default]
     Null,
     /// Compact JSON.
     Json(String),
@@ -37,8 +38,12 @@ impl Part {
 }
 
 /// A record before its conversion.
+#[derive(Default)]
 pub(crate) struct Draft {
     pub(crate) line: u64,
+    /// The text of the partition and of the timestamp, if the file has them.
+    pub(crate) partition: Option<String>,
+    pub(crate) timestamp: Option<String>,
     pub(crate) key: Part,
     pub(crate) value: Part,
     pub(crate) headers: Headers,
@@ -48,6 +53,9 @@ pub(crate) struct Converter {
     key: Option<Encoder>,
     value: Option<Encoder>,
     key_field: Option<String>,
+    ignores_partitions: bool,
+    ignores_timestamps: bool,
+    partition_count: Option<usize>,
 }
 
 impl Converter {
@@ -60,13 +68,24 @@ impl Converter {
             key: encoder(&options.read.key_schema, "key"),
             value: encoder(&options.read.value_schema, "value"),
             key_field: options.read.key_field.clone(),
+            ignores_partitions: options.ignores_partitions,
+            ignores_timestamps: options.ignores_timestamps,
+            partition_count: options.partition_count,
         }
     }
 
     pub(crate) fn record(
         &self,
-        Draft { line, key, value, mut headers }: Draft,
+        Draft { line, partition, timestamp, key, value, mut headers }: Draft,
     ) -> Result<Record, FieldError> {
+        let partition: Option<i32> = metadata(partition.filter(|_| !self.ignores_partitions), "a partition")?;
+        let timestamp =
+            metadata(timestamp.filter(|_| !self.ignores_timestamps), "a timestamp in milliseconds")?;
+        if let Some((partition, count)) = partition.zip(self.partition_count)
+            && partition as usize >= count
+        {
+            return Err((None, Cause::NoPartition { partition, count }));
+        }
         let key = match &self.key_field {
             None => self.key(key).map_err(|cause| (None, cause))?,
             Some(name) => self.key_from_field(name, &value).map_err(|cause| (Some(name.clone()), cause))?,
@@ -85,7 +104,14 @@ impl Converter {
             VALUE_SCHEMA_HEADER => self.value.is_none(),
             _ => true,
         });
-        Ok(Record { line, key: key.map(Bytes::from), value: value.map(Bytes::from), headers })
+        Ok(Record {
+            line,
+            partition,
+            timestamp,
+            key: key.map(Bytes::from),
+            value: value.map(Bytes::from),
+            headers,
+        })
     }
 
     fn key_from_field(&self, name: &str, value: &Part) -> Result<Option<Vec<u8>>, Cause> {
@@ -124,6 +150,15 @@ impl Converter {
             },
         }))
     }
+}
+
+/// Parses a partition or a timestamp. Kafka writes -1 for a record without one.
+fn metadata<T: TryFrom<u64>>(text: Option<String>, expected: &'static str) -> Result<Option<T>, FieldError> {
+    let parse = |text: String| {
+        let number = text.parse::<u64>().ok().and_then(|number| number.try_into().ok());
+        number.ok_or_else(|| (None, Cause::wrong_type(&text, expected)))
+    };
+    text.filter(|text| !matches!(text.as_str(), "-1" | "null")).map(parse).transpose()
 }
 
 struct Encoder {

@@ -47,6 +47,8 @@ pub enum Cause {
         "found a NUL character, as in binary data or UTF-16 without a byte order mark: save the file as UTF-8"
     )]
     Nul,
+    #[error("the input ends inside this line, and may be truncated")]
+    UnendedLine,
     #[error("the record is longer than {bytes_max} bytes")]
     TooLarge { bytes_max: usize },
     #[error("the row has more than {0} cells")]
@@ -94,8 +96,8 @@ pub enum Cause {
     WrongType { text: String, expected: &'static str },
     #[error("{0:?} is ambiguous: its separator may be a decimal separator or a thousands separator")]
     AmbiguousNumber(String),
-    #[error("{0:?} is ambiguous: it may be a number with a decimal comma, or text")]
-    CommaInNumber(String),
+    #[error("{0:?} is ambiguous: it may be a number, a list or a code")]
+    NumberOrList(String),
     #[error("{0:?} has a different decimal separator than the numbers before it")]
     MixedDecimals(String),
     #[error("{0:?} has leading zeros, which the schema's number would lose")]
@@ -115,6 +117,8 @@ pub enum Cause {
     DuplicateKey(String),
     #[error("{0}")]
     Envelope(&'static str),
+    #[error("the record is from partition {partition}, but the topic has {count} partitions")]
+    NoPartition { partition: i32, count: usize },
     #[error("the key field is missing or null")]
     MissingKey,
     #[error("the {part} does not fit schema {id}: {message}")]
@@ -127,7 +131,7 @@ impl Cause {
     pub fn option(&self) -> Option<&'static str> {
         match self {
             Cause::AmbiguousDelimiter(..) => Some("delimiter"),
-            Cause::AmbiguousNumber(_) | Cause::CommaInNumber(_) | Cause::MixedDecimals(_) => Some("decimal"),
+            Cause::AmbiguousNumber(_) | Cause::NumberOrList(_) | Cause::MixedDecimals(_) => Some("decimal"),
             Cause::DelimiterNotInHeader { .. }
             | Cause::NumberInHeader(_)
             | Cause::NoKnownColumn(_)

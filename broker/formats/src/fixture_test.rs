@@ -148,8 +148,9 @@ pub(crate) fn export(
     String::from_utf8(out).unwrap()
 }
 
+/// The records without their places in the file and in the topic.
 pub(crate) fn without_lines(records: Vec<Record>) -> Vec<Record> {
-    records.into_iter().map(|record| Record { line: 0, ..record }).collect()
+    records.into_iter().map(|record| Record { line: 0, partition: None, timestamp: None, ..record }).collect()
 }
 
 pub(crate) fn utf16(text: &str, unit: fn(u16) -> [u8; 2]) -> Vec<u8> {

@@ -81,7 +81,7 @@ impl Importer {
             Format::Csv => Source::Csv(Box::new(CsvReader::new(&options))),
             Format::Json | Format::JsonLines => Source::Json(JsonReader::new(format, &options.read)),
         };
-        let (text, converter) = (Text::new(format, options.encoding), Converter::new(format, &options));
+        let (text, converter) = (Text::new(format, &options), Converter::new(format, &options));
         Importer { format, options, text, source, converter, state: State::First, has_record: false }
     }
 
@@ -103,7 +103,7 @@ impl Importer {
             Source::Csv(csv) => csv.rewind(&self.options),
             Source::Json(json) => *json = JsonReader::new(self.format, &self.options.read),
         }
-        (self.text, self.state) = (Text::new(self.format, self.options.encoding), State::Again);
+        (self.text, self.state) = (Text::new(self.format, &self.options), State::Again);
     }
 
     /// The next step. After an error, every call returns that error.
@@ -159,18 +159,16 @@ impl Importer {
         self.list_notices(&spell, false)
     }
 
-    /// The notices, with one that gives the header even if it is certain.
+    /// The notices, with one that gives the header even if no title was skipped.
     pub fn notices_with_header(&self, spell: impl Fn(&str, &str) -> String) -> Vec<String> {
         self.list_notices(&spell, true)
     }
 
     fn list_notices(&self, spell: Spell<'_>, names_header: bool) -> Vec<String> {
-        let encoding = "the text is not UTF-8, and is read as Windows-1252";
-        let mut notices = Vec::from_iter(self.text.is_guessed().then(|| encoding.to_owned()));
-        if let Source::Csv(csv) = &self.source {
-            notices.extend(csv.notices(spell, names_header));
+        match &self.source {
+            Source::Csv(csv) => csv.notices(spell, names_header),
+            Source::Json(_) => Vec::new(),
         }
-        notices
     }
 
     /// Marks an error in a first line that starts a JSON document.

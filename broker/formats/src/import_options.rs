@@ -16,7 +16,7 @@ const HEADER_OVERHEAD_BYTES: usize = 10;
 #[doc(hidden)]
 pub struct ImportOptions {
     pub read: ReadOptions,
-    /// The encoding of a file without a byte order mark. By default it is UTF-8, or for CSV Windows-1252.
+    /// The encoding of a file without a byte order mark. By default it is UTF-8.
     pub encoding: Option<Encoding>,
     /// CSV only: the order of day, month and year. By default each column's cells decide.
     pub date_order: Option<DateOrder>,
@@ -37,6 +37,14 @@ pub struct ImportOptions {
     pub rejects_repeated_names: bool,
     /// Whether the input is complete and can be read again, as a regular file can and a pipe cannot.
     pub can_restart: bool,
+    /// Whether input that ends inside a line is an error, because it may be truncated.
+    pub needs_line_end: bool,
+    /// Whether the partitions of exported records are left out.
+    pub ignores_partitions: bool,
+    /// Whether the timestamps of exported records are left out.
+    pub ignores_timestamps: bool,
+    /// The number of the topic's partitions, if it is known. A record of another partition is an error.
+    pub partition_count: Option<usize>,
 }
 
 impl ImportOptions {
@@ -50,6 +58,18 @@ impl ImportOptions {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct Encoding(pub(crate) &'static encoding_rs::Encoding);
+
+impl Encoding {
+    /// The name of the encoding whose byte order mark starts `bytes`, and the length of that mark.
+    pub fn marked(bytes: &[u8]) -> Option<(&'static str, usize)> {
+        encoding_rs::Encoding::for_bom(bytes).map(|(encoding, length)| (encoding.name(), length))
+    }
+
+    /// Whether this is UTF-8.
+    pub fn is_utf8(self) -> bool {
+        self.0 == encoding_rs::UTF_8
+    }
+}
 
 impl FromStr for Encoding {
     type Err = &'static str;

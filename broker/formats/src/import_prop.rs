@@ -56,14 +56,13 @@ proptest! {
             return Ok(());
         };
         for ((value, units), cell) in values.iter().zip(&units).zip(&cells) {
-            // Four groups alone are an IP address.
             let expected = spell(*units, places, Decimal::Point, false).parse().ok();
-            prop_assert!(value.as_f64() == expected || (value == cell && cell.matches('.').count() == 3));
+            prop_assert!(value.as_f64() == expected || (value == cell && !has_schema && (!is_declared || cell.matches('.').count() == 3)));
         }
     }
 
     #[test]
-    fn other_columns_change_no_number_without_a_notice(
+    fn other_columns_change_no_number(
         rows in vec((
             select(vec!["1.125", "1.250", "1,125", "1,250", "2", "750", "2500", "0.5", "0,5"]),
             select(vec!["1.100.204", "1,100,204", "1.2", "2,50", "7", "x"]),
@@ -73,13 +72,13 @@ proptest! {
         let read = |has_others: bool| {
             let row = |(a, b): &(&str, &str)| format!("\"{a}\"{delimiter}\"{}\"\n", if has_others { b } else { "" });
             let file = format!("a{delimiter}b\n{}", rows.iter().map(row).collect::<String>());
-            let (values, notices) = explained(&stored(ReadOptions::default()), file).ok()?;
+            let values = explained(&stored(ReadOptions::default()), file).ok()?.0;
             let field = |value: &String| serde_json::from_str::<Value>(value).unwrap()["a"].take();
-            Some((values.iter().map(field).collect::<Vec<_>>(), notices))
+            Some(values.iter().map(field).collect::<Vec<_>>())
         };
-        if let Some((values, notices)) = read(true) {
-            let is_reported = notices.iter().any(|notice| notice.contains("\"a\"") && notice.contains("--decimal"));
-            prop_assert!(is_reported || read(false).map(|(alone, _)| alone) == Some(values));
+        if let Some(values) = read(true) {
+            let is_text = values.iter().zip(&rows).all(|(value, (cell, _))| value == cell);
+            prop_assert!(is_text || read(false) == Some(values));
         }
     }
 

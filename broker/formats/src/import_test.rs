@@ -61,37 +61,33 @@ fn a_column_without_a_schema_has_one_type() {
 fn a_column_decides_its_own_separators() {
     let (int, double) = (typed("\"int\""), typed("\"double\""));
     for (options, delimiter, cells, expected) in [
-        (&int, '\t', "1.000 | 25.000 | 750", "1000 25000 750"),
-        (&int, ',', "1,234 | 01 | -0 | 12.0", "1234 1 0 12"),
-        (&int, ',', "1,000", "1000"),
-        (&int, ';', "1.234", "1234"),
+        (&int, '\t', "1.000 | 2.500.000 | 750", "1000 2500000 750"),
+        (&int, ',', "1,234,567 | 01 | -0 | 12.0", "1234567 1 0 12"),
         (&double, ',', "1.234", "1.234"),
         (&double, ';', "1.234 | 0,5", "1234.0 0.5"),
         (&double, '\t', "1.234 | 0.125", "1.234 0.125"),
+        (&double, '\t', "1,2 | 3", "1.2 3.0"),
     ] {
         assert_eq!(column(options, delimiter, cells).as_deref(), Ok(expected), "{cells}");
     }
     for (options, delimiter, cells) in [
         (&int, '\t', "1.000 | 25.000"),
-        (&int, '\t', "1.000 | 0"),
-        (&int, ',', "1.234 | 5"),
+        (&int, '\t', "1.125 | 120"),
+        (&int, ',', "1,234"),
         (&int, ';', "1.000 | 2500"),
         (&double, '\t', "1.000 | 750"),
+        (&double, ',', "1,234"),
         (&double, ';', "1.234 | 1,234"),
         (&double, ';', "1.5 | 2,5"),
     ] {
         assert_message(column(options, delimiter, cells), "(use --decimal point or --decimal comma)");
     }
-    assert_message(
-        read(&plain(), "lat;price\n52.520;1,50\n"),
-        "line 2, column 1 (\"lat\"): \"52.520\" is ambiguous",
-    );
+    assert_message(column(&int, ',', "1.234 | 5"), "is not an integer");
+    assert_message(column(&typed(r#"["string","double"]"#), ',', "1,2"), "a number, a list or a code");
     assert_eq!(
         read(&plain(), "lat;price\n52.520;1,50\n9.75;2\n").unwrap()[0],
         r#"{"lat":52.520,"price":1.50}"#
     );
-    assert_eq!(read(&plain(), "n;price\n1.200;2,50\n750;3\n").unwrap()[0], r#"{"n":1200,"price":2.50}"#);
-    assert_eq!(read(&plain(), "n,price\n\"1,234\",1.50\n").unwrap(), [r#"{"n":1234,"price":1.50}"#]);
 }
 
 #[test]
@@ -322,16 +318,12 @@ fn the_rows_choose_between_two_delimiters_in_the_header() {
 }
 
 #[test]
-fn windows_1252_is_recognized_and_other_encodings_need_an_option() {
-    let file = b"a\nK\xe4se 5 \x80 \x84gro\xdf\x93 caf\xe9";
-    assert_eq!(read(&plain(), file).unwrap(), [r#"{"a":"Käse 5 € „groß“ café"}"#]);
-    assert_eq!(
-        import(Csv, &plain(), file, 9).1.notices(spell)[0],
-        "the text is not UTF-8, and is read as Windows-1252"
-    );
+fn text_that_is_not_utf_8_needs_a_byte_order_mark_or_an_option() {
     for (label, file, text) in [
         ("windows-1251", &b"a\n\xcc\xee\xf1\xea\xe2\xe0\n"[..], "Москва"),
         ("windows-1250", b"a\nWroc\xb3aw\n", "Wrocław"),
+        ("windows-1250", b"a\n\xc8ech\n", "Čech"),
+        ("windows-1252", b"a\nK\xe4se 5 \x80", "Käse 5 €"),
         ("macintosh", b"a\nCaf\x8e\n", "Café"),
         ("utf-16le", b"a\0\n\0x\0", "x"),
     ] {
@@ -339,8 +331,44 @@ fn windows_1252_is_recognized_and_other_encodings_need_an_option() {
         let options = ImportOptions { encoding: label.parse().ok(), ..plain() };
         assert_eq!(read(&options, file).unwrap(), [format!(r#"{{"a":"{text}"}}"#)]);
     }
-    for mixed in [&b"a\n\xe9\n\xc3\xa9\n"[..], b"a\n\xc3\xa9\n\xe9\n"] {
-        assert_message(read(&plain(), mixed), "line 3, column 1");
+    assert_message(read(&plain(), b"a\n\xc3\xa9\n\xe9\n"), "line 3, column 1");
+    let declared = ImportOptions { encoding: "windows-1250".parse().ok(), ..plain() };
+    assert_eq!(read(&declared, "\u{feff}a\né\n").unwrap(), [r#"{"a":"é"}"#]);
+    assert_eq!(crate::decode("\u{feff}a\n\u{feff}é".as_bytes()).unwrap(), "a\né");
+    assert_eq!(crate::decode(b"a\nb\0").unwrap_err().cause, Cause::Nul);
+}
+
+#[test]
+fn a_last_line_without_its_end_is_no_record_if_the_input_may_be_truncated() {
+    let options = ImportOptions { needs_line_end: true, ..ImportOptions::default() };
+    for (format, file) in [(Csv, "id,n\n1,100\n2,12"), (JsonLines, "1\n2\n12"), (Json, "1\n2\n12")] {
+        let error = import(format, &options, file.as_bytes(), 99).0.unwrap_err();
+        assert_eq!((error.position.line, error.problem), (3, Cause::UnendedLine.into()), "{file}");
+    }
+    for (format, file, count) in [(Csv, "id\r1\r", 1), (Csv, "", 0), (Json, "[1,2]", 2)] {
+        assert_eq!(import(format, &options, file.as_bytes(), 1).0.unwrap().len(), count, "{file}");
+    }
+}
+
+#[test]
+fn an_exported_record_keeps_its_partition_and_timestamp() {
+    let options = stored(ReadOptions { envelope: true, ..ReadOptions::default() });
+    for (format, file) in [
+        (JsonLines, r#"{"partition":2,"offset":9,"timestamp":5,"value":1}"#),
+        (Csv, "kafka.partition,kafka.offset,kafka.timestamp,a\n2,9,5,1\n"),
+    ] {
+        let place = |options: &ImportOptions, file: &str| {
+            let records =
+                import(format, options, file.as_bytes(), 99).0.map_err(|error| error.explain(spell))?;
+            Ok((records[0].partition, records[0].timestamp))
+        };
+        assert_eq!(place(&options, file), Ok((Some(2), Some(5))));
+        assert_eq!(place(&options, &file.replace('5', "-1")), Ok((Some(2), None)));
+        assert_message(place(&options, &file.replace('2', "-2")), "\"-2\" is not a partition");
+        let small = ImportOptions { partition_count: Some(2), ..options.clone() };
+        assert_message(place(&small, file), "the topic has 2 partitions (use --ignore-partitions)");
+        let ignoring = ImportOptions { ignores_partitions: true, ignores_timestamps: true, ..small };
+        assert_eq!(place(&ignoring, file), Ok((None, None)));
     }
 }
 

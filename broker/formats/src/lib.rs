@@ -14,7 +14,6 @@
 mod content;
 mod convert;
 mod csv;
-mod encoding;
 mod error;
 #[cfg(test)]
 #[path = "fixture_test.rs"]
@@ -37,4 +36,5 @@ pub use options::{Decimal, Format, Metadata, ReadOptions, Registered, WriteOptio
 #[doc(hidden)]
 pub use problem::{ImportError, Problem};
 pub use reader::{Reader, Record};
+pub use text::decode;
 pub use writer::{Exported, Field, Writer, schema_id};

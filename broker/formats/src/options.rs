@@ -41,12 +41,13 @@ pub struct ReadOptions {
     pub key_schema: Option<Registered>,
     /// The top-level field or column that is also the record's key.
     pub key_field: Option<String>,
-    /// JSON only: each element is an object with `value` and optionally `key` and `headers`, as a writer with
+    /// JSON only: each element is an object with `value` and optionally its metadata, as a writer with
     /// [`Metadata`] writes it.
     pub envelope: bool,
     /// CSV only: the delimiter, an ASCII character. By default the reader takes it from the header.
     pub delimiter: Option<u8>,
-    /// CSV only: the decimal separator. By default a number that has two readings, like `1,234`, is an error.
+    /// CSV only: the decimal separator. By default a number that has two readings, like `1,234`, is text or
+    /// an error.
     pub decimal: Option<Decimal>,
     /// CSV only: the line of the header, from 1. The reader skips the lines above it.
     pub header_line: Option<u64>,

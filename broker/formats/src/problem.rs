@@ -24,6 +24,8 @@ pub enum Problem {
     NotJsonLines(Cause),
     #[error("the first row must name the columns, but it has values like the rows below it, such as {0:?}")]
     RecordAsHeader(String),
+    #[error("the first row may be a record: nothing shows that {0:?} is the name of a column")]
+    UnprovenHeader(String),
     #[error("{0:?} is ambiguous: the day or the month may come first")]
     AmbiguousDate(String),
     #[error("{0:?} has day and month in another order than the dates before it")]
@@ -38,6 +40,8 @@ pub enum Problem {
     NumericDate(String),
     #[error("{0:?} changes the type of this column, but earlier records were already read")]
     ChangedType(String),
+    #[error("{0:?} changes what the separators of numbers mean, but earlier records were already read")]
+    ChangedSeparator(String),
     #[error("the record needs {bytes} bytes, but max.message.bytes is {bytes_max}")]
     ExceedsTopicLimit { bytes: usize, bytes_max: usize },
     #[error("a record of a compacted topic needs a key")]
@@ -54,12 +58,18 @@ impl Problem {
             }
             Problem::ShortYear(_) => &[("date-order", "dmy"), ("date-order", "mdy"), ("date-order", "ymd")],
             Problem::MissingZone(_) => &[("time-zone", "UTC"), ("time-zone", "+HH:MM")],
-            Problem::RecordAsHeader(_) => &[("columns", "A,B"), ("header-line", "N")],
+            Problem::RecordAsHeader(_) | Problem::UnprovenHeader(_) => {
+                &[("columns", "A,B"), ("header-line", "N")]
+            }
             Problem::NumericDate(_) => &[("numeric-dates", "")],
             Problem::ChangedType(_) => &[("text-column", "COLUMN")],
             Problem::Basic(Cause::Encoding(_) | Cause::Nul) => &[("encoding", "NAME")],
             Problem::Basic(Cause::AmbiguousDelimiter(..)) => &[("delimiter", "CHARACTER")],
-            Problem::Basic(Cause::CommaInNumber(_)) => &[("decimal", "comma"), ("text-column", "COLUMN")],
+            Problem::Basic(Cause::UnendedLine) => &[("allow-unended-line", "")],
+            Problem::Basic(Cause::NoPartition { .. }) => &[("ignore-partitions", "")],
+            Problem::Basic(Cause::NumberOrList(_)) | Problem::ChangedSeparator(_) => {
+                &[("decimal", "point"), ("decimal", "comma"), ("text-column", "COLUMN")]
+            }
             Problem::Basic(Cause::AmbiguousNumber(_) | Cause::MixedDecimals(_)) => {
                 &[("decimal", "point"), ("decimal", "comma")]
             }
@@ -76,13 +86,14 @@ impl Problem {
 
     /// Whether the cells of other rows can resolve the problem.
     pub fn depends_on_other_rows(&self) -> bool {
-        use Cause::{AmbiguousNumber, CommaInNumber, MixedDecimals};
+        use Cause::{AmbiguousNumber, MixedDecimals, NumberOrList};
         matches!(
             self,
             Problem::AmbiguousDate(_)
                 | Problem::MixedDateOrders(_)
                 | Problem::ChangedType(_)
-                | Problem::Basic(AmbiguousNumber(_) | CommaInNumber(_) | MixedDecimals(_))
+                | Problem::ChangedSeparator(_)
+                | Problem::Basic(AmbiguousNumber(_) | NumberOrList(_) | MixedDecimals(_))
         )
     }
 

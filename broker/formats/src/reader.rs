@@ -8,10 +8,14 @@ use crate::problem::{ImportError, Problem};
 use bytes::Bytes;
 
 /// A record that was read from a file.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Record {
     /// The line on which the record starts.
     pub line: u64,
+    /// The partition of an exported record.
+    pub partition: Option<i32>,
+    /// The timestamp of an exported record, in milliseconds since the epoch.
+    pub timestamp: Option<i64>,
     /// The key.
     pub key: Option<Bytes>,
     /// The value. `None` is a tombstone.
@@ -85,7 +89,8 @@ fn released(ImportError { position, field, problem }: ImportError) -> ReadError 
         Problem::AmbiguousDate(text) | Problem::MixedDateOrders(text) | Problem::ShortYear(text) => {
             Cause::WrongType { text, expected: "a date with one meaning, such as 2024-01-31" }
         }
-        Problem::RecordAsHeader(text) => Cause::NumberInHeader(text),
+        Problem::RecordAsHeader(text) | Problem::UnprovenHeader(text) => Cause::NumberInHeader(text),
+        Problem::ChangedSeparator(text) => Cause::MixedDecimals(text),
         Problem::MissingZone(text) => Cause::WrongType { text, expected: "a timestamp with a zone" },
         Problem::NumericDate(text) => Cause::SerialDate(text),
         Problem::ChangedType(text)

@@ -61,7 +61,6 @@ proptest! {
 
     #[test]
     fn pieces_and_encodings_give_the_same_records(text in text(), format in format(), options in options(), size in 1..8_usize) {
-        prop_assume!(!text.starts_with('\0'), "in UTF-16 this is the byte order mark of UTF-32");
         let whole = Reader::read_all(format, options.clone(), text.as_bytes());
         for file in [text.clone().into_bytes(), utf16(&text, u16::to_le_bytes), utf16(&text, u16::to_be_bytes)] {
             prop_assert_eq!(&Reader::read_all(format, options.clone(), &file), &whole);
@@ -76,7 +75,7 @@ proptest! {
                 // Only later rows can resolve an error. They show a title, or an option can resolve it too.
                 Err(error) => prop_assert!(
                     whole.is_err()
-                        || importer.notices(spell).iter().any(|notice| !notice.contains("--columns") || notice.contains("skipped"))
+                        || importer.notices(spell).iter().any(|notice| notice.contains("skipped"))
                         || !error.problem.options().is_empty(),
                     "{}", error
                 ),

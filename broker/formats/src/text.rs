@@ -1,75 +1,75 @@
 //! Decodes the bytes of a file as they arrive, and counts lines and columns.
 
-use crate::encoding::{self, WesternCheck};
-use crate::error::{Cause, Position};
-use crate::import_options;
+use crate::error::{Cause, Position, ReadError};
+use crate::import_options::ImportOptions;
 use crate::options::Format;
-use encoding_rs::{Decoder, Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{Decoder, DecoderResult, UTF_8};
 
-/// The first bytes of a file and what they mean. UTF-32LE comes before UTF-16LE, whose mark it starts with.
-static SIGNATURES: [(&[u8], Result<&Encoding, Cause>); 8] = [
-    (b"\xef\xbb\xbf", Ok(UTF_8)),
-    (b"\xff\xfe\0\0", Err(Cause::Encoding("UTF-8 or UTF-16"))),
-    (b"\xff\xfe", Ok(UTF_16LE)),
-    (b"\xfe\xff", Ok(UTF_16BE)),
-    (b"PK\x03\x04", Err(Cause::NotText("a workbook or a ZIP archive"))),
-    (b"\xd0\xcf\x11\xe0", Err(Cause::NotText("an Excel 97 workbook"))),
-    (b"\x1f\x8b", Err(Cause::NotText("compressed with gzip"))),
-    (b"Obj\x01", Err(Cause::NotText("an Avro container"))),
+/// The first bytes of the files that are not text, and what those files are.
+const SIGNATURES: [(&[u8], &str); 4] = [
+    (b"PK\x03\x04", "a workbook or a ZIP archive"),
+    (b"\xd0\xcf\x11\xe0", "an Excel 97 workbook"),
+    (b"\x1f\x8b", "compressed with gzip"),
+    (b"Obj\x01", "an Avro container"),
 ];
 
-enum Decoding {
-    /// The signature is not complete yet.
-    Unknown,
-    /// UTF-8 or Windows-1252, of which only ASCII has appeared. The byte is the last one.
-    Ascii(u8),
-    Utf8,
-    Guessed(Decoder, WesternCheck),
-    Known(Decoder),
+/// The text of a whole file, which has a byte order mark or is UTF-8.
+pub fn decode(bytes: &[u8]) -> Result<String, ReadError> {
+    let mut text = Text::new(Format::Json, &ImportOptions::default());
+    text.push(bytes);
+    text.finish();
+    let (valid, end) = match text.rest().split_once('\0') {
+        Some((before, _)) => (before, Err(Cause::Nul)),
+        None => (text.rest(), text.has_ended()),
+    };
+    end.map_err(|cause| cause.at(Cursor::START.after(valid.as_bytes()).position))?;
+    // Concatenated files have a byte order mark at the start of a later line.
+    Ok(valid.split_inclusive(['\n', '\r']).map(|line| line.trim_start_matches('\u{feff}')).collect())
 }
 
 /// The decoded text that a reader has not consumed yet.
 pub(crate) struct Text {
-    /// The encoding of a file without a byte order mark, or `None` if the bytes decide.
-    declared: Option<&'static Encoding>,
-    decoding: Decoding,
-    /// An incomplete signature or character, or the bytes from the first invalid one.
-    undecoded: Vec<u8>,
+    /// A byte order mark replaces its encoding.
+    decoder: Decoder,
+    /// The first bytes, while they may be the start of a signature.
+    start: Option<Vec<u8>>,
     decoded: String,
     consumed: usize,
+    /// The characters with which the input may end. `None` allows all.
+    endings: Option<&'static [char]>,
+    last: Option<char>,
     /// Why no more text follows `decoded`: the input has ended, or is invalid.
     end: Option<Result<(), Cause>>,
 }
 
 impl Text {
-    pub(crate) fn new(format: Format, declared: Option<import_options::Encoding>) -> Text {
+    pub(crate) fn new(format: Format, options: &ImportOptions) -> Text {
+        // A JSON document shows its own end.
+        let endings: &[char] = if format == Format::Json { &['\n', '\r', ']', '}'] } else { &['\n', '\r'] };
         Text {
-            // RFC 8259 requires UTF-8 for JSON.
-            declared: declared.map(|declared| declared.0).or((format != Format::Csv).then_some(UTF_8)),
-            decoding: Decoding::Unknown,
-            undecoded: Vec::new(),
+            decoder: options.encoding.map_or(UTF_8, |declared| declared.0).new_decoder(),
+            start: Some(Vec::new()),
             decoded: String::new(),
             consumed: 0,
+            endings: options.needs_line_end.then_some(endings),
+            last: None,
             end: None,
         }
-    }
-
-    /// Whether the text is read as Windows-1252 because it is not UTF-8.
-    pub(crate) fn is_guessed(&self) -> bool {
-        matches!(self.decoding, Decoding::Guessed(..)) && !matches!(self.end, Some(Err(_)))
     }
 
     pub(crate) fn push(&mut self, bytes: &[u8]) {
         if self.end.is_none() {
             self.decoded.drain(..std::mem::take(&mut self.consumed));
-            self.undecoded.extend_from_slice(bytes);
-            self.end = self.decode(false).err().map(Err);
+            self.end = self.decode(bytes, false).err().map(Err);
         }
     }
 
     pub(crate) fn finish(&mut self) {
         if self.end.is_none() {
-            self.end = Some(self.decode(true));
+            self.end = Some(self.decode(&[], true).and_then(|()| match self.endings.zip(self.last) {
+                Some((endings, last)) if !endings.contains(&last) => Err(Cause::UnendedLine),
+                _ => Ok(()),
+            }));
         }
     }
 
@@ -81,58 +81,32 @@ impl Text {
         self.consumed += bytes;
     }
 
-    /// Whether the input ends after [`Text::rest`]. An error means that invalid bytes follow it.
+    /// Whether the input ends after [`Text::rest`]. An error means that the text stops there too early.
     pub(crate) fn has_ended(&self) -> Result<bool, Cause> {
         self.end.clone().transpose().map(|end| end.is_some())
     }
 
-    fn decode(&mut self, is_last: bool) -> Result<(), Cause> {
-        if matches!(self.decoding, Decoding::Unknown) {
-            let start = self.undecoded.as_slice();
-            if !is_last
-                && SIGNATURES.iter().any(|(bytes, _)| bytes.len() > start.len() && bytes.starts_with(start))
-            {
-                return Ok(());
+    fn decode(&mut self, bytes: &[u8], is_last: bool) -> Result<(), Cause> {
+        if let Some(mut start) = self.start.take() {
+            start.extend_from_slice(bytes);
+            if let Some((_, kind)) = SIGNATURES.iter().find(|(signature, _)| start.starts_with(signature)) {
+                return Err(Cause::NotText(kind));
             }
-            let found = SIGNATURES.iter().find(|(bytes, _)| start.starts_with(bytes));
-            let marked = found.map(|(_, encoding)| encoding.clone()).transpose()?;
-            self.decoding = match marked.or(self.declared) {
-                None => Decoding::Ascii(0),
-                Some(encoding) if encoding == UTF_8 => Decoding::Utf8,
-                Some(encoding) => Decoding::Known(encoding.new_decoder_without_bom_handling()),
-            };
-            self.undecoded.drain(..found.map_or(0, |(mark, _)| mark.len()));
+            if is_last || !SIGNATURES.iter().any(|(signature, _)| signature.starts_with(&start)) {
+                return self.decode(&start, is_last);
+            }
+            self.start = Some(start);
+            return Ok(());
         }
-        let (bytes, out) = (self.undecoded.as_slice(), &mut self.decoded);
-        let (name, (used, is_invalid)) = match &mut self.decoding {
-            Decoding::Known(decoder) => {
-                let name = decoder.encoding().name();
-                let name = if name.starts_with("UTF-16") { "UTF-16" } else { name };
-                (name, encoding::decode(decoder, bytes, is_last, out))
-            }
-            Decoding::Guessed(decoder, check) => {
-                let accepted = check.accept(bytes);
-                let (used, _) = encoding::decode(decoder, &bytes[..accepted], false, out);
-                ("UTF-8 or Windows-1252", (used, used < bytes.len()))
-            }
-            _ => ("UTF-8", encoding::utf8(bytes, out)),
-        };
-        if let Decoding::Ascii(last) = self.decoding {
-            let valid = &bytes[..used];
-            self.decoding = match valid.is_ascii() {
-                true => Decoding::Ascii(valid.last().copied().unwrap_or(last)),
-                false => Decoding::Utf8,
-            };
-        }
-        self.undecoded.drain(..used);
-        match (is_invalid || (is_last && !self.undecoded.is_empty()), &self.decoding) {
-            (false, _) => Ok(()),
-            (true, &Decoding::Ascii(last)) => {
-                let decoder = WINDOWS_1252.new_decoder_without_bom_handling();
-                self.decoding = Decoding::Guessed(decoder, WesternCheck::after(last));
-                self.decode(is_last)
-            }
-            (true, _) => Err(Cause::Encoding(name)),
+        let length = self.decoder.max_utf8_buffer_length_without_replacement(bytes.len());
+        self.decoded
+            .reserve(length.expect("the bytes are in memory, so their text's length does not overflow"));
+        let (result, _) =
+            self.decoder.decode_to_string_without_replacement(bytes, &mut self.decoded, is_last);
+        self.last = self.decoded.chars().next_back().or(self.last);
+        match result {
+            DecoderResult::InputEmpty => Ok(()),
+            _ => Err(Cause::Encoding(self.decoder.encoding().name())),
         }
     }
 }

@@ -50,7 +50,10 @@ fn read_values(options: &ReadOptions, values: &[Value]) -> Vec<Record> {
 fn reimported(options: &ReadOptions, metadata: Metadata, records: &[Record]) -> [Vec<Record>; 3] {
     [Format::Csv, Format::Json, Format::JsonLines].map(|format| {
         let file = export(format, options, metadata, records);
-        let options = ReadOptions { envelope: metadata != Metadata::default(), ..options.clone() };
+        // Without metadata and a schema, any text may be a name or a value.
+        let envelope = metadata != Metadata::default();
+        let header_line = (!envelope && options.value_schema.is_none()).then_some(1);
+        let options = ReadOptions { envelope, header_line, ..options.clone() };
         let read = Reader::read_all(format, options, file.as_bytes());
         without_lines(read.unwrap_or_else(|error| panic!("{error} in {file:?}")))
     })
@@ -109,7 +112,7 @@ proptest! {
         let compact = |value: Bytes| {
             str::from_utf8(&value).ok().and_then(|text| syntax::compact(text).ok()).map_or(value.clone(), Bytes::from)
         };
-        let record = |(key, value, headers): (_, Option<Bytes>, _)| Record { line: 0, key, value: value.map(compact), headers };
+        let record = |(key, value, headers): (_, Option<Bytes>, _)| Record { key, value: value.map(compact), headers, ..Record::default() };
         let records: Vec<Record> = parts.into_iter().map(record).collect();
         for again in reimported(&ReadOptions::default(), Metadata::ALL, &records) {
             prop_assert_eq!(&again, &records);

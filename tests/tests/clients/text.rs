@@ -57,7 +57,7 @@ fn utf16_file_without_byte_order_mark_is_rejected() {
     let file: Vec<u8> = "log.dirs=data\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
     std::fs::write(dir.path().join("server.properties"), file).unwrap();
     let output = format(dir.path(), &["-c", "server.properties"], &[]);
-    assert!(!output.success && output.stderr.contains("UTF-16LE"), "{output:?}");
+    assert!(!output.success && output.stderr.contains("UTF-16 without a byte order mark"), "{output:?}");
 }
 
 #[test]

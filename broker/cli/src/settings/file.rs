@@ -1,6 +1,6 @@
 //! Reading a properties file or a secret from disk, and escaping a value for such a file.
 
-use crate::encoding;
+use formats::Cause;
 use model::config::properties;
 use std::fs::File;
 use std::io::Read;
@@ -72,5 +72,17 @@ pub fn text_of(file: impl Read) -> Result<String, String> {
     if read.map_err(|error| error.to_string())? > properties::BYTES_MAX {
         return Err(properties::PropertiesError::TooLong.to_string());
     }
-    encoding::decode(&bytes)
+    // Kafka reads properties as ISO 8859-1, so its files may have lines that are not UTF-8.
+    let line = |line: &[u8]| {
+        String::from_utf8(line.to_vec()).unwrap_or_else(|_| line.iter().copied().map(char::from).collect())
+    };
+    let text = formats::decode(&bytes).or_else(|error| match error.cause {
+        Cause::Encoding("UTF-8") => {
+            let unmarked = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
+            let lines = unmarked.split_inclusive(|byte| matches!(byte, b'\n' | b'\r'));
+            formats::decode(lines.map(line).collect::<String>().as_bytes())
+        }
+        _ => Err(error),
+    });
+    text.map_err(|error| error.to_string())
 }

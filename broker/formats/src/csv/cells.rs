@@ -135,13 +135,9 @@ impl CellReader<'_> {
         scratch: &'a mut String,
     ) -> Result<FieldValue<'a>, Problem> {
         let number = Number::parse(text, decimal).ok_or_else(|| self.not_a_number(text))?;
-        // Where commas separate cells, "1,2" is as likely a list.
-        let may_be_list = self.readings.delimiter == b','
-            && self.readings.declared_decimal.is_none()
-            && decimal == Decimal::Comma
-            && !number.is_grouped;
+        let may_be_list = self.readings.may_be_lists(self.readings.evidence[self.index].seen);
         match self.column.cell_type.kind {
-            FieldType::Any if may_be_list => return Err(Cause::CommaInNumber(shorten(text)).into()),
+            FieldType::Any if may_be_list => return Err(Cause::NumberOrList(shorten(text)).into()),
             FieldType::Integer => number.write_integer(scratch).map_err(|why| match why {
                 NotInteger::Fraction => self.not_a_number(text),
                 NotInteger::Rounded => Cause::RoundedInteger(shorten(text)).into(),

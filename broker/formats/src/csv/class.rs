@@ -37,10 +37,11 @@ impl Class {
     pub(super) const AMBIGUOUS_POINT: Class = Class(1 << 10);
     /// `1,234`.
     pub(super) const AMBIGUOUS_COMMA: Class = Class(1 << 11);
-    /// An integer column does not give its numbers three decimal places: `750` or `1.234`, but not `1.000`.
-    pub(super) const NO_FIXED_PLACES: Class = Class(1 << 12);
-    /// An integer of four or more digits without a thousands separator.
-    pub(super) const UNGROUPED: Class = Class(1 << 13);
+    /// A [`Class::POINT`] or [`Class::COMMA`] number that may be a list or a version: `1,2`, `100,200,300` or
+    /// `1.100.204`.
+    pub(super) const LIST: Class = Class(1 << 12);
+    /// Any other [`Class::POINT`] or [`Class::COMMA`] number.
+    pub(super) const PROOF: Class = Class(1 << 13);
 
     pub(super) const DAY_FIRST: Class = Class(1 << 14);
     pub(super) const MONTH_FIRST: Class = Class(1 << 15);
@@ -53,19 +54,10 @@ impl Class {
     pub(super) const NOT_FROM_0: Class = Class(1 << 18);
     pub(super) const NOT_FROM_1: Class = Class(1 << 19);
 
-    /// An integer other than 0 without a separator.
-    pub(super) const WHOLE: Class = Class(1 << 20);
     /// A [`Class::NUMBER_OR_CODE`] that is not in JSON's notation, as `1E5` is.
-    pub(super) const SPELLED: Class = Class(1 << 21);
-
-    /// A [`Class::WHOLE`] number of three digits, which is much closer to 1200 than to 1.2.
-    pub(super) const HUNDREDS: Class = Class(1 << 22);
-    /// `1.200` or `1,200`. A program that writes `2` without decimal places would write 1.2 without zeros.
-    pub(super) const TRAILING_ZERO: Class = Class(1 << 23);
+    pub(super) const SPELLED: Class = Class(1 << 20);
     /// A [`Class::COMMA`] number that has the comma: `2,50`, but not `1.100.204`, which may be a code.
-    pub(super) const COMMA_FRACTION: Class = Class(1 << 24);
-    /// A [`Class::POINT`] number that may be a list of three-digit numbers: `100,200,300`.
-    pub(super) const LIST: Class = Class(1 << 25);
+    pub(super) const COMMA_FRACTION: Class = Class(1 << 21);
 
     pub(super) const NUMERIC: Class = Class(Class::NUMBER.0 | Class::NUMBER_OR_CODE.0 | Class::CODE.0);
     pub(super) const AMBIGUOUS: Class = Class(Class::AMBIGUOUS_POINT.0 | Class::AMBIGUOUS_COMMA.0);
@@ -119,26 +111,16 @@ pub(super) fn of_plain_number(bytes: &[u8]) -> Option<Class> {
     let (integer, rest) = unsigned.split_at(unsigned.iter().take_while(|byte| byte.is_ascii_digit()).count());
     let format = match (integer, rest) {
         ([] | [b'0', _, ..], _) => return None,
-        (_, []) => {
-            (Class::NO_FIXED_PLACES | Class::WHOLE).when(integer != b"0")
-                | Class::HUNDREDS.when(integer.len() == 3)
-                | Class::UNGROUPED.when(integer.len() > 3)
-        }
+        (_, []) => Class::NONE,
         (_, [b'.', fraction @ ..]) if !fraction.is_empty() && fraction.iter().all(u8::is_ascii_digit) => {
             match fraction.len() == 3 && integer.len() <= 3 && integer != b"0" {
-                true => Class::AMBIGUOUS_POINT | of_last_digits(fraction),
-                false => Class::POINT,
+                true => Class::AMBIGUOUS_POINT,
+                false => Class::POINT | Class::PROOF,
             }
         }
         _ => return None,
     };
     Some(Class::NUMBER | Class::JSON | format)
-}
-
-/// What the end of an ambiguous number shows.
-#[inline]
-fn of_last_digits(digits: &[u8]) -> Class {
-    Class::NO_FIXED_PLACES.when(!digits.ends_with(b"000")) | Class::TRAILING_ZERO.when(digits.ends_with(b"0"))
 }
 
 fn of_other(text: &str, declared: Option<Decimal>) -> Class {
@@ -158,18 +140,13 @@ fn of_number(text: &str, declared: Option<Decimal>) -> Option<Class> {
     let parse = |decimal| declared.is_none_or(|it| it == decimal).then(|| Number::parse(text, decimal))?;
     let (point, comma) = (parse(Decimal::Point), parse(Decimal::Comma));
     let number = point.or(comma)?;
+    let proof = if is_list(text) { Class::LIST } else { Class::PROOF };
     let format = match (point, comma) {
-        _ if !text.contains(['.', ',']) => {
-            (Class::NO_FIXED_PLACES | Class::WHOLE).when(number.integer != "0")
-                | Class::HUNDREDS.when(number.integer.len() == 3 && !number.has_leading_zeros())
-                | Class::UNGROUPED.when(!number.is_grouped && number.integer.len() > 3)
-        }
-        (Some(_), Some(_)) => {
-            let separator = if text.contains('.') { Class::AMBIGUOUS_POINT } else { Class::AMBIGUOUS_COMMA };
-            separator | of_last_digits(text.as_bytes())
-        }
-        (Some(_), None) => Class::POINT | Class::LIST.when(is_list(text)),
-        (None, _) => Class::COMMA | Class::COMMA_FRACTION.when(!number.fraction.is_empty()),
+        _ if !text.contains(['.', ',']) => Class::NONE,
+        (Some(_), Some(_)) if text.contains('.') => Class::AMBIGUOUS_POINT,
+        (Some(_), Some(_)) => Class::AMBIGUOUS_COMMA,
+        (Some(_), None) => Class::POINT | proof,
+        (None, _) => Class::COMMA | proof | Class::COMMA_FRACTION.when(!number.fraction.is_empty()),
     };
     let is_whole = number.fraction.is_empty();
     let is_phone = number.has_plus && is_whole && number.integer.len() >= PHONE_DIGITS_MIN;
@@ -185,9 +162,17 @@ fn of_number(text: &str, declared: Option<Decimal>) -> Option<Class> {
     Some(kind | format)
 }
 
+/// Whether the parts of a number may be integers of their own. `1.5` and `1,234,567` are always numbers.
 fn is_list(text: &str) -> bool {
-    text.contains(',')
-        && text.split(',').all(|part| part.len() == 3 && part.bytes().all(|it| it.is_ascii_digit()))
+    let is_integer = |part: &str| match part.as_bytes() {
+        [] | [b'0', _, ..] => false,
+        digits => digits.iter().all(u8::is_ascii_digit),
+    };
+    match (text.matches('.').count(), text.matches(',').count()) {
+        (2.., 0) => text.split('.').all(is_integer),
+        (0, commas) => (commas == 1 || text.find(',') == Some(3)) && text.split(',').all(is_integer),
+        _ => false,
+    }
 }
 
 #[cfg(test)]

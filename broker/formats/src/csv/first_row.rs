@@ -1,7 +1,7 @@
 //! Decides whether a row names the columns or is a record, by comparing its cells with those below them.
 //!
-//! A word above numbers is a name. A date above dates is a value. Years and other ascending numbers are
-//! usual names of columns with numbers, and text above text shows nothing.
+//! A word above numbers is a name. A date above dates is a value. Text above text shows nothing, unless it
+//! is a usual name of a column or is spelled as an identifier. A row that shows nothing is not a header.
 
 use super::class::is_missing_word;
 use super::date;
@@ -14,13 +14,20 @@ use std::ops::Range;
 const YEARS: Range<i64> = 1800..2200;
 /// Text with fewer digits, such as `Q1`, is not a code.
 const CODE_DIGITS_MIN: usize = 3;
-/// In a file of only text, this many cells of a record have to occur again below it.
-const RECURRING_CELLS_MIN: usize = 3;
+const WORD_SEPARATORS: [char; 3] = [' ', '_', '-'];
+/// The words of usual column names, in English, German, French and Spanish.
+const NAME_WORDS: &str = "account action address amount answer author body brand category city class code color \
+    colour column comment company content country currency customer date department description email event \
+    field first full gender group host id item key kind label language last level link location mail message \
+    method name note number order owner path phone price product question reason region role sku source state \
+    status street subject summary surname tag tags target task team text time title topic type unit url user \
+    username value version word zip adresse artikel beschreibung bezeichnung datum kunde land nachname ort \
+    stadt vorname nom pays prénom ville apellido ciudad nombre país";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum FirstRow {
     Header,
-    /// The cell at this index is like those below it, and no cell is plainly a name.
+    /// The cell at this index is like those below it.
     Record(usize),
     Unknown,
 }
@@ -62,20 +69,55 @@ pub(super) fn classify(first: &[Name], rows: &[Vec<Name>]) -> FirstRow {
         let is_label = has_labels && matches!(column.shape, Shape::Integer);
         !is_label && column.has_value()
     };
-    if columns.iter().any(Column::has_name) {
-        // A record may have a word such as `unknown` in place of a number.
-        return if columns.iter().any(is_value) { FirstRow::Unknown } else { FirstRow::Header };
-    }
-    let recurring = || columns.iter().enumerate().filter(|(_, column)| column.recurs());
-    let count = recurring().count();
     // Concatenated files have an error of their own.
     let repeats_header =
         rows.iter().any(|row| row.iter().map(|it| &it.text).eq(first.iter().map(|it| &it.text)));
-    let has_categories = count >= RECURRING_CELLS_MIN && count * 2 >= columns.len() && !repeats_header;
-    let value = columns.iter().position(is_value).filter(|_| !repeats_header);
-    let category = || recurring().next().filter(|_| has_categories).map(|(index, _)| index);
+    let has_name = columns.iter().any(Column::has_name);
+    let value = columns.iter().position(|column| is_value(column) || (!has_name && column.recurs()));
     let lone_date = (rows.is_empty() && columns[0].shape == Shape::Date).then_some(0);
-    value.or_else(category).or(lone_date).map_or(FirstRow::Unknown, FirstRow::Record)
+    match value.or(lone_date) {
+        _ if repeats_header && first.len() > 1 => FirstRow::Header,
+        Some(index) => FirstRow::Record(index),
+        None if has_name || looks_like_names(&columns) => FirstRow::Header,
+        None => FirstRow::Unknown,
+    }
+}
+
+/// Whether the spelling of the first cells shows a header, where their types do not.
+fn looks_like_names(columns: &[Column<'_>]) -> bool {
+    let named = || columns.iter().filter(|column| !column.first.text.is_empty());
+    let is_identifier = |text: &str| {
+        text.starts_with(char::is_lowercase) && text.chars().all(|c| c.is_alphanumeric() || c == '_')
+    };
+    let is_letter = |text: &str| text.len() == 1 && is_identifier(text);
+    let is_period = |text: &str| date::is_date(text) || is_year(text);
+    let numbers_columns =
+        columns.len() > 1 && (1..columns.len()).all(|at| columns[at].first.text == (at - 1).to_string());
+    // One usual word, such as `user`, may be a value.
+    named().filter(|column| column.only_first(is_usual_name)).count() >= named().count().min(2)
+        || named().any(|column| column.only_first(ends_with_name_or_id))
+        || named().all(|column| is_letter(&column.first.text))
+        || (named().all(|column| is_identifier(&column.first.text))
+            && named().any(|column| !column.below.is_empty() && column.only_first(is_identifier)))
+        || named().filter(|column| !column.below.is_empty() && column.only_first(is_period)).count() > 1
+        || (columns[0].first.text.is_empty() && numbers_columns)
+}
+
+/// Whether `text` is like `City` or `order_date`.
+fn is_usual_name(text: &str) -> bool {
+    let is_usual = |word: &str| NAME_WORDS.split(' ').any(|usual| usual == word);
+    text.to_lowercase().split(WORD_SEPARATORS).all(is_usual)
+}
+
+/// Whether `text` is like `id`, `Supplier ID` or `teamName`.
+fn ends_with_name_or_id(text: &str) -> bool {
+    let last = text.rsplit(WORD_SEPARATORS).next().unwrap_or_default();
+    // `ID` alone is also a country and a state.
+    ["Name", "Id"].iter().any(|end| last.ends_with(end) || (last.eq_ignore_ascii_case(end) && text != "ID"))
+}
+
+fn is_year(text: &str) -> bool {
+    text.parse().is_ok_and(|number: i64| YEARS.contains(&number))
 }
 
 /// Whether the integers of `first` ascend evenly, or ascend while those of most rows do not.
@@ -110,15 +152,22 @@ impl<'a> Column<'a> {
 
     /// Whether the first cell is a number, a date or the like, as the cells below it are.
     fn has_value(&self) -> bool {
-        let is_year = |cell: &Name| cell.text.parse().is_ok_and(|number: i64| YEARS.contains(&number));
         let is_alike =
             |(cell, shape): &(&Name, Shape)| *shape == self.shape && cell.is_quoted == self.first.is_quoted;
-        self.shape != Shape::Text
-            && self.below.iter().any(is_alike)
-            && self
-                .below
-                .iter()
-                .all(|(cell, shape)| *shape != Shape::Text && (is_year(cell) || !is_year(self.first)))
+        if self.shape == Shape::Text {
+            // An address or a quantity, such as `12 High Street`.
+            let is_counted = |cell: &Name| cell.text.starts_with(|c: char| c.is_ascii_digit());
+            return is_counted(self.first) && self.below.iter().any(|it| is_alike(it) && is_counted(it.0));
+        }
+        self.below.iter().any(is_alike)
+            && self.below.iter().all(|(cell, shape)| {
+                *shape != Shape::Text && (is_year(&cell.text) || !is_year(&self.first.text))
+            })
+    }
+
+    /// Whether the first cell passes `test`, and no cell below it does.
+    fn only_first(&self, test: impl Fn(&str) -> bool) -> bool {
+        test(self.first.text.trim()) && !self.below.iter().any(|(cell, _)| test(&cell.text))
     }
 
     fn recurs(&self) -> bool {

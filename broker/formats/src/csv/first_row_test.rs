@@ -29,6 +29,8 @@ fn first_row_that_is_like_the_others_is_an_error_that_names_the_options() {
         ("Ann,ann@example.com\nBob,bob@example.com\n", "ann@example.com"),
         ("ORD-1001,tea\nORD-1002,rice\n", "ORD-1001"),
         ("low,high,small,ok\nlow,high,big,ok\n", "low"),
+        ("2024-01-31,unknown\n2024-02-01,7\n", "2024-01-31"),
+        ("Ada Berg,\"12 High Street, Leeds\"\nBo Lind,\"7 Mill Lane, York\"\n", "12 High Street, Leeds"),
         ("People\n\nalice,30,Oslo\nbob,25,Lima\n", "30"),
     ] {
         let message = explained(&plain(), file).expect_err(file);
@@ -57,25 +59,34 @@ fn options_say_whether_the_first_row_is_a_record() {
 }
 
 #[test]
-fn header_that_the_rows_do_not_prove_has_a_notice() {
+fn first_row_is_the_header_only_if_its_cells_look_like_names() {
     for file in [
-        "name,city\nAnn,Oslo\n",
-        "country,2019,2020\nNorway,5,6\n",
-        "country,2024,2020\nNorway,2000,6\nPeru,3,4\n",
-        "2024-01-31,unknown\n2024-02-01,7\n",
+        "name,city\nann,oslo\n",
+        "First Name,Shoe\nAnn,Boot\n",
+        "City,Country\nOslo,Norway\n",
+        "species,habitat\nRed fox,forest\n",
+        "Realm,2019,2020\nNorway,5,6\n",
         "name,1,2,3\nAnn,4,5,6\n",
-        "host,200,404,500\na,10,2,0\nb,7,0,1\n",
         "region,2024-01-31,2024-02-29\nNorth,5,6\n",
-        "region,0-14,15-64\nNorth,5,6\n",
         "\"name\",\"10\"\n\"Ann\",5\n",
         ",0\n0,5\n1,7\n",
     ] {
-        let (values, notices) = explained(&plain(), file).expect(file);
-        assert_eq!(values.len(), file.lines().count() - 1);
-        assert!(notices[0].starts_with("the header is line 1: "), "{file}: {notices:?}");
+        assert_eq!(explained(&plain(), file).expect(file).0.len(), file.lines().count() - 1);
     }
-    let notice = r#"the header is line 2: "Ann", "Oslo" (if that line is a record, use --columns A,B)"#;
-    assert_eq!(explained(&plain(), "\nAnn,Oslo\nBob,Lima\n").unwrap().1, [notice]);
+    for file in [
+        "Ann,Oslo\nBob,Lima\n",
+        "Ann,Oslo\n",
+        "Ada Berg,\"High Street, Leeds\"\nBo Lind,\"Mill Lane, York\"\n",
+        "tea,green\nrice,white\n",
+        "ann,user\nbob,admin\n",
+        "Boise,ID\nSalem,OR\n",
+        "name,Ann\nteam name,Reds\n",
+        "alice,1,2\nbob,5,3\n",
+        "apple\npear\n",
+    ] {
+        let message = explained(&plain(), file).expect_err(file);
+        assert!(message.ends_with("name of a column (use --columns A,B or --header-line N)"), "{message}");
+    }
 }
 
 #[test]

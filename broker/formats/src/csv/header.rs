@@ -17,12 +17,14 @@ const LISTED_FIELDS_MAX: usize = 20;
 pub(super) enum Role {
     /// A column without a name, for which the schema has no field. The first one may hold row numbers.
     Unnamed,
-    /// A skipped column, or the partition, offset or timestamp of an exported record.
+    /// A skipped column, or the offset of an exported record.
     Ignored,
     Field,
     Key(Form),
     Value(Form),
     Headers,
+    Partition,
+    Timestamp,
 }
 
 /// How a cell holds a whole key or value.
@@ -223,7 +225,9 @@ fn name(cell: &Name) -> Option<&str> {
 fn role(name: &str, options: &ReadOptions) -> Role {
     let form = |has_schema: bool| if has_schema { Form::Typed } else { Form::Text };
     match name {
-        reserved::PARTITION | reserved::OFFSET | reserved::TIMESTAMP => Role::Ignored,
+        reserved::PARTITION => Role::Partition,
+        reserved::TIMESTAMP => Role::Timestamp,
+        reserved::OFFSET => Role::Ignored,
         reserved::HEADERS => Role::Headers,
         reserved::KEY => Role::Key(form(options.key_schema.is_some())),
         reserved::KEY_BASE64 => Role::Key(Form::Base64),

@@ -39,20 +39,10 @@ impl Name {
     }
 }
 
-/// Why the names are taken for those of the columns.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Naming {
-    /// An option gives them, and the file has no header.
-    Given,
-    /// An option, the schema or the rows below show that their row is the header.
-    Proven,
-    /// Their row may as well be a record.
-    Assumed,
-}
-
 pub(super) struct Layout {
     pub(super) names: Vec<Name>,
-    pub(super) naming: Naming,
+    /// Whether the names come from the file, and not from an option.
+    pub(super) is_in_file: bool,
     /// The line of the header.
     pub(super) line: u64,
     /// `None` if the header has one column and no delimiter was declared.
@@ -120,19 +110,19 @@ impl Search {
         if options.can_restart && !below.is_complete {
             return Ok(None);
         }
-        let naming = match first_row::classify(&layout.names, &below.rows) {
-            _ if options.column_names.is_some() => Naming::Given,
-            _ if self.is_known_header(&layout, options) => Naming::Proven,
-            FirstRow::Header => Naming::Proven,
-            FirstRow::Unknown => Naming::Assumed,
-            FirstRow::Record(index) => {
-                return Err(
-                    Problem::RecordAsHeader(shorten(&layout.names[index].text)).at(layout.position(index))
-                );
+        let is_in_file = options.column_names.is_none();
+        if is_in_file && !self.is_known_header(&layout, options) {
+            let rejected = |problem: fn(String) -> Problem, index: usize| {
+                Err(problem(shorten(&layout.names[index].text)).at(layout.position(index)))
+            };
+            match first_row::classify(&layout.names, &below.rows) {
+                FirstRow::Header => {}
+                FirstRow::Record(index) => return rejected(Problem::RecordAsHeader, index),
+                FirstRow::Unknown => return rejected(Problem::UnprovenHeader, 0),
             }
-        };
+        }
         let quotes_text = layout.quotes_all_names() && !below.has_unquoted_text;
-        Ok(Some(Layout { naming, quotes_text, ..layout }))
+        Ok(Some(Layout { is_in_file, quotes_text, ..layout }))
     }
 
     /// Whether an option or an export's column identifies the header, or a schema will check its names.
@@ -308,8 +298,8 @@ fn row(text: &Text, mut place: Splitter, declared: Option<u8>) -> Result<Option<
     place.delimiter = delimiter.unwrap_or(b',');
     let (mut cells, line) = (Cells::default(), place.line);
     Ok(place.next(text, &mut cells)?.map(|_| {
-        let (names, naming) = (Name::of_all(&cells, text), Naming::Assumed);
-        Layout { names, naming, line, delimiter, title_line: None, quotes_text: false, body: place }
+        let names = Name::of_all(&cells, text);
+        Layout { names, is_in_file: true, line, delimiter, title_line: None, quotes_text: false, body: place }
     }))
 }
 

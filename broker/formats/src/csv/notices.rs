@@ -1,16 +1,13 @@
-//! Lists the decisions that the file does not prove, each with the option that makes it explicit.
+//! Lists the decisions that the user may not expect, each with the option that changes it.
 
 use super::class::Class;
 use super::header::{Column, Role};
-use super::layout::Naming;
-use super::readings::{Basis, Kind, Readings, has_values};
+use super::readings::{Kind, Reading};
 use super::report;
 use super::table::Table;
 use crate::error::shorten;
 use crate::import::HeaderReport;
 use crate::import_options::DateOrder;
-use crate::options::Decimal;
-use schema::FieldType;
 
 /// The most names of the header that its notice lists.
 const LISTED_NAMES_MAX: usize = 8;
@@ -20,30 +17,13 @@ const TEXT_NOTICES_MAX: usize = 10;
 /// Writes an option's name and its value.
 pub(crate) type Spell<'a> = &'a dyn Fn(&str, &str) -> String;
 
-/// A format that a column's cells do not prove.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Assumption {
-    /// The reading of `1.234`, or else of `1,234`.
-    Separator {
-        is_point: bool,
-        decimal: Decimal,
-        basis: Basis,
-    },
-    /// `1.100.204` is a number.
-    DottedNumbers,
-    /// `100,200,300` is a number.
-    ListAsNumber,
-    DayFirst,
-}
-
-/// With `names_header`, the first notice gives the header even if it is certain.
+/// With `names_header`, the first notice gives the header even if no title was skipped.
 pub(super) fn notices(table: &Table, spell: Spell<'_>, names_header: bool) -> Vec<String> {
-    let is_certain = table.layout.naming == Naming::Proven && table.layout.title_line.is_none();
-    let header = header(table, spell).filter(|_| names_header || !is_certain);
+    let header = header(table).filter(|_| names_header || table.layout.title_line.is_some());
     header.into_iter().chain(repeated_names(table)).chain(types(table)).chain(formats(table, spell)).collect()
 }
 
-fn header(table: &Table, spell: Spell<'_>) -> Option<String> {
+fn header(table: &Table) -> Option<String> {
     let HeaderReport { line, names } = report::header(table)?;
     let listed = names.iter().take(LISTED_NAMES_MAX).map(|name| format!("{name:?}"));
     let more = (names.len() > LISTED_NAMES_MAX).then(|| "...".to_owned());
@@ -51,9 +31,6 @@ fn header(table: &Table, spell: Spell<'_>) -> Option<String> {
         format!("the header is line {line}: {}", listed.chain(more).collect::<Vec<_>>().join(", "));
     if table.layout.title_line.is_some() {
         notice += "; the lines above it are skipped";
-    }
-    if table.layout.naming == Naming::Assumed {
-        notice += &format!(" (if that line is a record, use {})", spell("columns", "A,B"));
     }
     Some(notice)
 }
@@ -88,86 +65,33 @@ fn types(table: &Table) -> Vec<String> {
     notices
 }
 
-/// One notice for each assumption, with all its columns.
+/// One notice for the columns whose numbers stay text, and one for those with dates like `01.02.2024`.
 fn formats(table: &Table, spell: Spell<'_>) -> Vec<String> {
-    let mut groups: Vec<(Assumption, Vec<String>)> = Vec::new();
-    for (index, column) in table.header.columns.iter().enumerate() {
-        let Some(assumption) = Assumption::of(&table.readings, index, column) else { continue };
-        let name = format!("{:?}", shorten(&column.name));
-        match groups.iter_mut().find(|(other, _)| *other == assumption) {
-            Some((_, names)) => names.push(name),
-            None => groups.push((assumption, vec![name])),
-        }
-    }
-    let notice = |(assumption, names): (Assumption, Vec<String>)| {
+    let notice = |applies: &dyn Fn(Reading, Class) -> bool, text: String| {
+        let Table { header, readings, .. } = table;
+        let indexes = (0..header.columns.len())
+            .filter(|at| applies(readings.current[*at], readings.evidence[*at].seen));
+        let names: Vec<String> =
+            indexes.map(|at| format!("{:?}", shorten(&header.columns[at].name))).collect();
         let noun = if names.len() == 1 { "column" } else { "columns" };
-        format!("in {noun} {}, {}", names.join(", "), assumption.describe(spell))
+        (!names.is_empty()).then(|| format!("in {noun} {}, {text}", names.join(", ")))
     };
-    groups.into_iter().map(notice).collect()
-}
-
-impl Assumption {
-    fn of(readings: &Readings, index: usize, column: &Column) -> Option<Assumption> {
-        let (reading, seen) = (readings.current[index], readings.evidence[index].seen);
-        if reading.kind == Kind::Text || !has_values(column) {
-            return None;
-        }
-        if readings.declared_order.is_none()
+    let text = format!(
+        "the cells stay text, because their points or commas have several meanings (for numbers, use {} or {})",
+        spell("decimal", "point"),
+        spell("decimal", "comma")
+    );
+    let day_first = format!(
+        "a date like 01.02.2024 is read with the day first (otherwise use {})",
+        spell("date-order", "mdy")
+    );
+    let has_dotted_dates = |reading: Reading, seen: Class| {
+        table.readings.declared_order.is_none()
             && reading.order == Some(DateOrder::DayFirst)
             && !seen.has(Class::DAY_FIRST)
-        {
-            return Some(Assumption::DayFirst);
-        }
-        match readings.decimal(column, seen).filter(|_| readings.declared_decimal.is_none())? {
-            (Decimal::Comma, Basis::Cells)
-                if column.cell_type.kind == FieldType::Any && !seen.has(Class::COMMA_FRACTION) =>
-            {
-                Some(Assumption::DottedNumbers)
-            }
-            (Decimal::Point, Basis::Cells)
-                if column.cell_type.kind == FieldType::Any && seen.has(Class::LIST) =>
-            {
-                Some(Assumption::ListAsNumber)
-            }
-            (_, Basis::Cells) => None,
-            (decimal, basis) => {
-                Some(Assumption::Separator { is_point: seen.has(Class::AMBIGUOUS_POINT), decimal, basis })
-            }
-        }
-    }
-
-    fn describe(self, spell: Spell<'_>) -> String {
-        match self {
-            Assumption::Separator { is_point, decimal, basis } => {
-                let (example, separator) = if is_point { ("1.234", "point") } else { ("1,234", "comma") };
-                let is_fraction = is_point == (decimal == Decimal::Point);
-                let meaning = if is_fraction { "decimal" } else { "thousands" };
-                let cause = match basis {
-                    Basis::Cells => "other cells",
-                    Basis::IntegerField => "the schema's integer type",
-                    Basis::OtherColumns => "the numbers in other columns",
-                    Basis::Delimiter => "the delimiter",
-                };
-                let other = spell("decimal", if decimal == Decimal::Point { "comma" } else { "point" });
-                format!(
-                    "the {separator} of a number like {example} is read as a {meaning} separator, because of \
-                     {cause} (otherwise use {other})"
-                )
-            }
-            Assumption::DottedNumbers => format!(
-                "a cell like 1.234.567 is read as the number 1234567 (for a code, use {})",
-                spell("text-column", "NAME")
-            ),
-            Assumption::ListAsNumber => format!(
-                "a cell like 100,200,300 is read as the number 100200300 (for a list, use {})",
-                spell("text-column", "NAME")
-            ),
-            Assumption::DayFirst => format!(
-                "a date like 01.02.2024 is read with the day first (otherwise use {})",
-                spell("date-order", "mdy")
-            ),
-        }
-    }
+    };
+    let notices = [notice(&|reading, _| reading.is_unproven, text), notice(&has_dotted_dates, day_first)];
+    notices.into_iter().flatten().collect()
 }
 
 #[cfg(test)]

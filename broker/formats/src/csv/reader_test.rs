@@ -71,12 +71,9 @@ fn malformed_files_are_rejected_with_line_column_and_cause() {
         (b"a,b\r\n\r\n1,2,3\r\n", "line 3, column 3: the cell has a value, but the header on line 1"),
         (b"a,b,c\n1,2\n", "line 2, column 3 (\"c\"): the row ends after 2 of the 3 columns"),
         (b"name\nDoe, J\nRoe, R\n", "line 2, column 2: the cell has a value"),
-        (b"Report\na;b\n", "line 2, column 1 (\"Report\"): the row contains ';'"),
+        (b"Title\na;b\n", "line 2, column 1 (\"Title\"): the row contains ';'"),
         (b"1,Ada\n2,Bob\n", "line 1, column 1: the first row must name the columns"),
         (b"a,b\n1,2\n\xef\xbb\xbfa,b\n", "line 3, column 1 (\"a\"): the row repeats the header"),
-        (b"a;b\nx;1,234\n", "line 2, column 2 (\"b\"): \"1,234\" is ambiguous"),
-        (b"a;b\nx;1.234\n", "line 2, column 2 (\"b\"): \"1.234\" is ambiguous"),
-        (b"a,b\nx,\"1,2\"\n", "line 2, column 2 (\"b\"): \"1,2\" is ambiguous"),
     ] {
         assert_rejected(Csv, &plain(), file, start);
     }

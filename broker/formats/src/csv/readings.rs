@@ -1,8 +1,8 @@
 //! Decides the type, the number format and the date format of each column, from its cells and its field.
 //!
 //! A decision depends only on the set of [classes](Class) of the cells, and so not on their order. Other
-//! columns can confirm or question the separator in `1.234`, but cannot alone make it a thousands separator.
-//! `notices` has a notice for each decision that the column's cells do not prove.
+//! columns never decide what a separator means. If a column's cells do not prove it, the column stays text,
+//! or is an error where a schema requires numbers.
 
 use super::class::{self, Class};
 use super::date;
@@ -38,18 +38,10 @@ pub(super) struct Reading {
     pub(super) kind: Kind,
     /// The decimal separator of ambiguous numbers, or `None` if they are errors.
     pub(super) decimal: Option<Decimal>,
+    /// Whether the column is text only because its cells do not prove what their separators mean.
+    pub(super) is_unproven: bool,
     /// The order of ambiguous dates, or `None` if they are errors.
     pub(super) order: Option<DateOrder>,
-}
-
-/// What has decided a column's decimal separator.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Basis {
-    /// A cell of the column has only one reading.
-    Cells,
-    IntegerField,
-    OtherColumns,
-    Delimiter,
 }
 
 /// What the cells of one column have shown.
@@ -67,11 +59,9 @@ pub(super) struct Evidence {
 pub(super) struct Readings {
     pub(super) evidence: Vec<Evidence>,
     pub(super) current: Vec<Reading>,
-    /// The decimal separators that the numeric columns show.
-    separators: Class,
-    pub(super) declared_decimal: Option<Decimal>,
+    declared_decimal: Option<Decimal>,
     pub(super) declared_order: Option<DateOrder>,
-    pub(super) delimiter: u8,
+    delimiter: u8,
 }
 
 impl Readings {
@@ -87,7 +77,6 @@ impl Readings {
         let mut readings = Readings {
             evidence,
             current: Vec::new(),
-            separators: Class::NONE,
             declared_decimal: options.read.decimal,
             declared_order: options.date_order,
             delimiter,
@@ -139,7 +128,10 @@ impl Readings {
         for (index, (old, new)) in self.current.iter().zip(&decided).enumerate() {
             let returned = self.evidence[index].returned;
             let problem: Conflict = if old.kind != new.kind && returned != Class::NONE {
-                |text| Problem::ChangedType(shorten(text))
+                match old.is_unproven || new.is_unproven {
+                    true => |text| Problem::ChangedSeparator(shorten(text)),
+                    false => |text| Problem::ChangedType(shorten(text)),
+                }
             } else if old.decimal != new.decimal && new.kind != Kind::Text && returned.has(Class::AMBIGUOUS) {
                 |text| Cause::MixedDecimals(shorten(text)).into()
             } else if old.order != new.order && returned.has(Class::AMBIGUOUS_DATE | Class::DOTTED_DATE) {
@@ -158,72 +150,41 @@ impl Readings {
         self.evidence.iter_mut().for_each(|evidence| evidence.returned = evidence.seen);
     }
 
-    fn decide_all(&mut self, header: &Header) -> Vec<Reading> {
-        let columns = || header.columns.iter().zip(&self.evidence).map(|(column, it)| (column, it.seen));
-        let kinds: Vec<Kind> =
-            columns().map(|(column, seen)| kind(column, seen, header.has_metadata)).collect();
-        let numeric = columns().zip(&kinds).filter(|(_, kind)| **kind != Kind::Text);
-        self.separators = numeric.fold(Class::NONE, |all, ((_, seen), _)| all | seen);
-        let decide = |((column, seen), kind): ((&Column, Class), Kind)| Reading {
-            kind,
-            decimal: self.declared_decimal.or_else(|| Some(self.decimal(column, seen)?.0)),
-            order: self.declared_order.or_else(|| order(seen)),
+    fn decide_all(&self, header: &Header) -> Vec<Reading> {
+        let columns = || {
+            let seen = self.evidence.iter().map(|evidence| evidence.seen);
+            header
+                .columns
+                .iter()
+                .zip(seen)
+                .map(|(column, seen)| (kind(column, seen, header.has_metadata), seen))
         };
-        columns().zip(kinds).map(decide).collect()
-    }
-
-    /// The decimal separator of a column with these classes, if no option gives it.
-    pub(super) fn decimal(&self, column: &Column, seen: Class) -> Option<(Decimal, Basis)> {
-        if seen.has(Class::POINT | Class::COMMA) {
-            return Some((only_separator(seen)?, Basis::Cells));
-        }
-        // The reading in which the separator of the ambiguous numbers is a decimal one, and the other one.
-        let (fraction, thousands) = match (seen.has(Class::AMBIGUOUS_POINT), seen.has(Class::AMBIGUOUS_COMMA))
-        {
-            (true, false) => (Decimal::Point, Decimal::Comma),
-            (false, true) => (Decimal::Comma, Decimal::Point),
-            _ => return None,
+        // Programs that separate cells with commas write a decimal point, so `1.125` stays as it is written.
+        let expects_point = self.delimiter == b','
+            && !columns().any(|(kind, seen)| kind != Kind::Text && seen.has(Class::COMMA));
+        let decide = |(kind, seen): (Kind, Class)| {
+            let decimal = self.declared_decimal.or(match seen.has(Class::POINT | Class::COMMA) {
+                true => only_separator(seen),
+                false => (expects_point && !seen.has(Class::AMBIGUOUS_COMMA)).then_some(Decimal::Point),
+            });
+            let is_ambiguous = seen.has(Class::AMBIGUOUS) && !seen.has(Class::PROOF) && decimal.is_none();
+            let is_unproven = kind == Kind::Number && (is_ambiguous || self.may_be_lists(seen));
+            let kind = if is_unproven { Kind::Text } else { kind };
+            Reading { kind, decimal, is_unproven, order: self.declared_order.or_else(|| order(seen)) }
         };
-        let others = only_separator(self.separators);
-        if column.cell_type.kind == FieldType::Integer {
-            let is_grouped = seen.has(Class::NO_FIXED_PLACES) && !seen.has(Class::UNGROUPED);
-            let is_usual = if self.expects_point() { thousands == Decimal::Point } else { is_grouped };
-            return (is_usual && others != Some(fraction)).then_some((thousands, Basis::IntegerField));
-        }
-        match fraction {
-            _ if others == Some(fraction) => Some((fraction, Basis::OtherColumns)),
-            Decimal::Point if self.expects_point() => Some((fraction, Basis::Delimiter)),
-            _ => (others == Some(thousands) && self.has_thousands(seen, thousands))
-                .then_some((thousands, Basis::OtherColumns)),
-        }
+        columns().map(decide).collect()
     }
 
-    /// Programs that separate cells with commas write a decimal point.
-    fn expects_point(&self) -> bool {
-        self.delimiter == b',' && !self.separators.has(Class::COMMA)
-    }
-
-    /// Whether a column's cells show thousands separators, where the other columns have this `decimal`.
-    /// `1.125` beside `2` shows none. The weaker the evidence of the other columns, the more the cells need.
-    fn has_thousands(&self, seen: Class, decimal: Decimal) -> bool {
-        let has_hundreds = seen.has(Class::HUNDREDS);
-        let has_zeros = seen.has(Class::WHOLE) && seen.has(Class::TRAILING_ZERO);
-        match (decimal, self.delimiter) {
-            _ if seen.has(Class::UNGROUPED) => false,
-            // Such a file has a comma in a number only between thousands, and quotes the cell for it.
-            (Decimal::Point, b',') => true,
-            // The `1.2` of another column may be a version.
-            (Decimal::Point, b';') => has_hundreds,
-            (Decimal::Point, _) => has_hundreds || has_zeros,
-            (Decimal::Comma, _) if self.separators.has(Class::COMMA_FRACTION) => has_hundreds || has_zeros,
-            // The `1.100.204` of another column may be a code.
-            (Decimal::Comma, delimiter) => has_hundreds && delimiter != b',',
-        }
+    /// Whether cells of these classes may be lists or versions, if no schema says that they are numbers.
+    /// Programs separate cells with semicolons because their numbers have a decimal comma.
+    pub(super) fn may_be_lists(&self, seen: Class) -> bool {
+        let has_proof = seen.has(Class::PROOF) || (self.delimiter == b';' && seen.has(Class::COMMA_FRACTION));
+        seen.has(Class::LIST) && !has_proof && self.declared_decimal.is_none()
     }
 }
 
 /// Whether the cells become values by their type, and not as raw text or not at all.
-pub(super) fn has_values(column: &Column) -> bool {
+fn has_values(column: &Column) -> bool {
     matches!(column.role, Role::Field | Role::Key(Form::Typed) | Role::Value(Form::Typed))
 }
 

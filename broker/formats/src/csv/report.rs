@@ -2,7 +2,6 @@
 
 use super::class::Class;
 use super::header::{Column, Role};
-use super::layout::Naming;
 use super::readings::{Kind, Reading};
 use super::table::Table;
 use crate::error::shorten;
@@ -13,8 +12,7 @@ use schema::{FieldType, Temporal};
 
 pub(super) fn header(table: &Table) -> Option<HeaderReport> {
     let names = table.layout.names.iter().take(table.header.columns.len()).map(|name| shorten(&name.text));
-    (table.layout.naming != Naming::Given)
-        .then(|| HeaderReport { line: table.layout.line, names: names.collect() })
+    table.layout.is_in_file.then(|| HeaderReport { line: table.layout.line, names: names.collect() })
 }
 
 pub(super) fn columns(table: &Table) -> Vec<ColumnReport> {
@@ -36,6 +34,8 @@ fn describe(column: &Column, reading: Reading, seen: Class) -> String {
         (Role::Key(_), ..) => "the key",
         (Role::Value(_), ..) => "the whole value",
         (Role::Headers, ..) => "the headers",
+        (Role::Partition, ..) => "the partition",
+        (Role::Timestamp, ..) => "the record's timestamp",
         (_, Kind::RowNumbers, ..) => "row numbers, skipped",
         (.., Some(Temporal::Date)) => "date",
         (.., Some(Temporal::Time)) => "time",

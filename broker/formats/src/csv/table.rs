@@ -113,9 +113,9 @@ impl Table {
             && let Some(value) = self.direct_value(row, options, buffers)?
             && let Some(key) = self.direct_key(row, options, converter, buffers)?
         {
-            return Ok(Record { line, key, value: Some(value), headers: Vec::new() });
+            return Ok(Record { line, key, value: Some(value), ..Record::default() });
         }
-        let mut draft = Draft { line, key: Part::Null, value: Part::Null, headers: Vec::new() };
+        let mut draft = Draft { line, ..Draft::default() };
         // A row with metadata and no other cell is an exported tombstone.
         if !self.header.has_metadata || self.members.iter().any(|(index, _)| !row.cells[*index].is_empty()) {
             self.write_object(row, options, buffers)?;
@@ -201,7 +201,7 @@ impl Table {
         Ok(())
     }
 
-    /// Reads the columns with the key, the headers and a value without fields.
+    /// Reads the columns with metadata, and with a value without fields.
     fn add_metadata(
         &self,
         row: Row<'_>,
@@ -215,6 +215,14 @@ impl Table {
             let (part, form) = match column.role {
                 _ if cell.is_empty() => continue,
                 Role::Field | Role::Unnamed | Role::Ignored => continue,
+                Role::Partition => {
+                    draft.partition = Some(cell.to_owned());
+                    continue;
+                }
+                Role::Timestamp => {
+                    draft.timestamp = Some(cell.to_owned());
+                    continue;
+                }
                 Role::Headers => {
                     let json = syntax::compact(cell).map_err(|(_, cause)| at_cell(cause))?;
                     draft.headers = envelope::parse_headers(&json).map_err(at_cell)?;

@@ -6,13 +6,14 @@ use crate::error::Cause;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
-/// Parses compact JSON. The topic, partition, offset and timestamp are the original record's and are ignored.
+/// Parses compact JSON. The topic and the offset are the original record's and are ignored.
 pub(crate) fn parse(line: u64, json: &str) -> Result<Draft, Cause> {
     let shape = Cause::Envelope(
         "expected an object with \"value\", and optionally \"key\", \"headers\", \"encoding\", \"partition\", \
          \"offset\" and \"timestamp\"",
     );
     let (mut key, mut value, mut encoding, mut headers) = (Part::Null, None, None, Vec::new());
+    let (mut partition, mut timestamp) = (None, None);
     for member in syntax::each_member(json) {
         match member.name.as_str() {
             "key" => {
@@ -21,7 +22,9 @@ pub(crate) fn parse(line: u64, json: &str) -> Result<Draft, Cause> {
             "value" => value = Some(member.json),
             "encoding" => encoding = Some(member.json),
             "headers" => headers = parse_headers(member.json)?,
-            "topic" | "partition" | "offset" | "timestamp" => {}
+            "partition" => partition = Some(member.json.to_owned()),
+            "timestamp" => timestamp = Some(member.json.to_owned()),
+            "topic" | "offset" => {}
             _ => return Err(shape),
         }
     }
@@ -32,7 +35,7 @@ pub(crate) fn parse(line: u64, json: &str) -> Result<Draft, Cause> {
         Some(_) => None,
     };
     let invalid = "\"encoding\" must be \"text\" for a string, or \"base64\" for {\"base64\": ...}";
-    Ok(Draft { line, key, value: value.ok_or(Cause::Envelope(invalid))?, headers })
+    Ok(Draft { line, partition, timestamp, key, value: value.ok_or(Cause::Envelope(invalid))?, headers })
 }
 
 /// Parses compact JSON such as `[{"key":"source","value":"import"}]`.

@@ -123,7 +123,7 @@ impl JsonReader {
         let line = self.cursor.position.line;
         let draft = match self.envelope {
             true => envelope::parse(line, &json).map_err(|cause| cause.at(self.cursor.position))?,
-            false => Draft { line, key: Part::Null, value: Part::from_json(json), headers: Vec::new() },
+            false => Draft { line, value: Part::from_json(json), ..Draft::default() },
         };
         converter.record(draft).map_err(|(field, cause)| {
             let path = self.envelope.then_some("value").into_iter().chain(field.as_deref());

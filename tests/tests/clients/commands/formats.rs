@@ -105,16 +105,15 @@ fn a_regular_file_is_decided_and_checked_as_a_whole() {
         );
     }
     let file = [&rows[..], b"A7,K\xf6ln\n"].concat();
-    let (code, report) = produce(&file, &["--dry-run", "--skip-records", "3000"]);
+    let (code, report) = produce(&file, &[]);
+    assert!(code == 8 && report.contains("(use --encoding NAME); no records were written"), "{report}");
+    let (code, report) = produce(&file, &["--encoding", "latin1", "--dry-run", "--skip-records", "3000"]);
     assert!(
         code == 0 && report.contains("code    code   text") && report.contains("1 record is valid"),
         "{report}"
     );
-    let (code, report) = produce(&file, &[]);
-    assert!(
-        code == 0 && report.contains("Windows-1252") && report.contains("because of line 3002"),
-        "{report}"
-    );
+    let (code, report) = produce(&file, &["--encoding", "latin1"]);
+    assert!(code == 0 && report.contains("because of line 3002"), "{report}");
     let expected =
         "{\"code\":\"12\",\"city\":\"Bonn\"}\n".repeat(3_000) + "{\"code\":\"A7\",\"city\":\"Köln\"}\n";
     assert!(consume(address, "rows", &[]) == expected);
@@ -127,10 +126,10 @@ fn an_import_reports_its_header_and_each_assumption() {
     let Some(broker) = start() else { return };
     let address = &broker.address();
     let produce = ["produce", "rows", "--format", "csv"];
-    let short = "id,seconds,id\n1,1.125,70\n2\n";
+    let short = "id;seconds;id\n1;1.125;70\n2\n";
     for (file, option) in [
         ("2024-01-31,tea,12\n2024-02-01,rice,7\n", "(use --columns A,B or"),
-        ("build,seconds\n1.100.204,1.125\n1.101.310,2\n", "(use --decimal point or"),
+        ("Ann,Oslo\nBob,Lima\n", "(use --columns A,B or"),
         (short, "(use --allow-short-rows if"),
     ] {
         let output = run(tidemark(address, &produce).arg("--dry-run"), file.as_bytes());
@@ -142,7 +141,7 @@ fn an_import_reports_its_header_and_each_assumption() {
     {
         assert_eq!(report.matches(notice).count(), 1, "{report}");
     }
-    assert_eq!(consume(address, "rows", &[]), "{\"id\":1,\"seconds\":1.125,\"id_2\":70}\n{\"id\":2}\n");
+    assert_eq!(consume(address, "rows", &[]), "{\"id\":1,\"seconds\":\"1.125\",\"id_2\":70}\n{\"id\":2}\n");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 //! Values are written as JSON only if the registry responds that the topic has no schema, or with
 //! `--no-schema`. If the lookup fails, nothing is written.
 
+use super::Produce;
 use super::file_input::FileInput;
 use crate::commands::bootstrap::Target;
 use crate::exit::Exit;
@@ -54,17 +55,25 @@ pub struct FileOptions {
     #[arg(long, value_name = "NAME", requires = "format")]
     pub key_field: Option<String>,
 
-    /// Read JSON objects with "key", "value" and "headers", as `consume --format json --print-key` prints
-    /// them.
+    /// Read JSON objects with "value", and optionally "key", "headers", "partition" and "timestamp", as
+    /// `consume --output json` prints them.
     #[arg(long, requires = "format")]
     pub envelope: bool,
+
+    /// Let the key select the partition of an exported record. By default the record keeps its partition.
+    #[arg(long, requires = "format")]
+    pub ignore_partitions: bool,
+
+    /// Give an exported record the time of sending. By default the record keeps its timestamp.
+    #[arg(long, requires = "format")]
+    pub ignore_timestamps: bool,
 
     /// The CSV delimiter, such as ';' or '\t'. By default it is taken from the header.
     #[arg(long, value_name = "CHARACTER", value_parser = parse_delimiter, requires = "format")]
     pub delimiter: Option<u8>,
 
-    /// The decimal separator of numbers in CSV. By default a number with two readings gets an error or a
-    /// notice.
+    /// The decimal separator of numbers in CSV. By default a number with two readings stays text, or is an
+    /// error if a schema requires a number.
     #[arg(long, value_enum, value_name = "SEPARATOR", requires = "format")]
     pub decimal: Option<DecimalSeparator>,
 
@@ -82,7 +91,7 @@ pub struct FileOptions {
     pub numeric_dates: bool,
 
     /// The encoding of input without a byte order mark, such as windows-1250 or shift_jis. By default it is
-    /// UTF-8, or Windows-1252 for CSV that is not UTF-8.
+    /// UTF-8.
     #[arg(long, value_name = "NAME", requires = "format")]
     pub encoding: Option<Encoding>,
 
@@ -145,8 +154,9 @@ pub struct File {
 }
 
 impl File {
-    /// Standard input, for a topic that may accept records of `bytes_max` bytes.
-    pub fn open(mut self, bytes_max: usize) -> FileInput {
+    /// Standard input, for a topic that may accept records of `bytes_max` bytes and has this many partitions.
+    pub fn open(mut self, bytes_max: usize, partition_count: Option<usize>) -> FileInput {
+        self.options.partition_count = partition_count;
         self.options.read.record_bytes_max = bytes_max.max(TEXT_BYTES_MIN);
         FileInput::new(self.format, self.options, self.skip_records)
     }
@@ -187,8 +197,7 @@ impl FileOptions {
         &self,
         rt: &TokioRuntime,
         target: &Target,
-        topic: &str,
-        null_marker: Option<&str>,
+        produce: &Produce,
     ) -> Result<Option<File>, Exit> {
         let format = match self.format {
             None => return Ok(None),
@@ -216,11 +225,15 @@ impl FileOptions {
             numeric_dates: self.numeric_dates,
             column_names: self.columns.clone(),
             skipped_columns: self.skip_column.clone(),
-            null_marker: null_marker.map(str::to_owned),
+            null_marker: produce.record.null_marker.clone(),
             allows_short_rows: self.allow_short_rows,
+            needs_line_end: produce.needs_line_end(),
+            ignores_partitions: self.ignore_partitions || produce.partition.is_some(),
+            ignores_timestamps: self.ignore_timestamps || produce.record.timestamp.is_some(),
             ..ImportOptions::default()
         };
         if !self.no_schema {
+            let topic = &produce.topic;
             let mut registry = Registry::new(rt, target, self.schema_registry.as_deref()).await?;
             let subject = self.subject.clone().unwrap_or_else(|| format!("{topic}-value"));
             options.read.value_schema = latest(&mut registry, &subject, "values").await?;

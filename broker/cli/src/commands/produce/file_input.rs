@@ -252,6 +252,11 @@ fn spell(name: &str, value: &str) -> String {
     }
 }
 
+/// Whether standard input is a regular file, which is complete.
+pub fn is_regular_file() -> bool {
+    regular_file().is_some()
+}
+
 fn regular_file() -> Option<Source> {
     let mut file = File::from(io::stdin().as_fd().try_clone_to_owned().ok()?);
     let start = file.metadata().ok().filter(|it| it.is_file()).and_then(|_| file.stream_position().ok())?;

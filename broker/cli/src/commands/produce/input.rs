@@ -66,10 +66,13 @@ impl<'a> Input<'a> {
                         Err(why) => return Some(Item::Invalid(why)),
                     };
                 }
-                let formats::Record { line, key, value, headers } = group.next().expect("no group is empty");
+                let formats::Record { line, partition, timestamp, key, value, headers } =
+                    group.next().expect("no group is empty");
                 self.line = line;
                 let mut record = Record { value, ..record::blank(self.options) };
                 record.key = key.or(record.key);
+                record.partition = record.partition.or(partition);
+                record.timestamp_ms = record.timestamp_ms.or(timestamp);
                 record.headers.extend(headers);
                 return Some(Item::Record(record, reservation.take_if(|_| group.len() == 0)));
             }

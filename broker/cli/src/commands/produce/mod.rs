@@ -135,6 +135,11 @@ pub struct Produce {
     #[arg(long, value_name = "N", requires = "transactional_id", value_parser = clap::value_parser!(u64).range(1..))]
     pub transaction_records: Option<u64>,
 
+    /// Commit although a pipe ends inside a line. By default that aborts the transaction, because the program
+    /// before the pipe may have failed.
+    #[arg(long, requires = "transactional_id")]
+    pub allow_unended_line: bool,
+
     /// Time after which the coordinator aborts an open transaction (transaction.timeout.ms).
     #[arg(long, value_name = "MS", default_value_t = 60_000, requires = "transactional_id")]
     pub transaction_timeout_ms: u64,
@@ -219,11 +224,11 @@ pub fn run(arguments: &Arguments, options: &Produce) -> Result<(), Exit> {
 
 async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<(), Exit> {
     let mut admin = target.connect(&rt).await?;
-    let null_marker = options.record.null_marker.as_deref();
-    let mut file = options.file.prepare(&rt, &target, &options.topic, null_marker).await?;
+    let mut file = options.file.prepare(&rt, &target, options).await?;
     if let Some(file) = file.take_if(|_| options.file.dry_run) {
         let limits = topic_limits(&mut admin, options).await;
-        return file.open(line_bytes_max(&mut admin, options).await).dry_run(limits).await;
+        let partitions = admin.topic(&options.topic).await.ok().map(|topic| topic.partitions.len());
+        return file.open(line_bytes_max(&mut admin, options).await, partitions).dry_run(limits).await;
     }
     let topic = admin.topic_or_created(&options.topic, TOPIC_CREATION_TIMEOUT);
     let topic = bootstrap::with_progress(&rt, || bootstrap::waiting_for(&options.topic), topic).await;
@@ -232,12 +237,13 @@ async fn produce(rt: TokioRuntime, target: Target, options: &Produce) -> Result<
     let format = stdin_lines::Format {
         keep_bytes: options.keep_bytes,
         bytes_max: line_bytes_max(&mut admin, options).await,
+        needs_line_end: options.needs_line_end(),
     };
     let limits =
         if file.is_some() { topic_limits(&mut admin, options).await } else { TopicLimits::default() };
     drop(admin);
     let file = match file {
-        Some(file) => Some(file.open(format.bytes_max).checked(limits).await?),
+        Some(file) => Some(file.open(format.bytes_max, Some(topic.partitions.len())).checked(limits).await?),
         None => None,
     };
     if std::io::stdin().is_terminal() && file.is_none() && !options.record.one_record {
@@ -419,6 +425,11 @@ impl ProduceLoop {
 }
 
 impl Produce {
+    /// Whether input that ends inside a line is an error.
+    fn needs_line_end(&self) -> bool {
+        self.transactional_id.is_some() && !self.allow_unended_line && !file_input::is_regular_file()
+    }
+
     fn transactions(&self) -> Option<TransactionConfig> {
         let timeout = Duration::from_millis(self.transaction_timeout_ms);
         Some(TransactionConfig { timeout, ..TransactionConfig::new(self.transactional_id.as_ref()?) })

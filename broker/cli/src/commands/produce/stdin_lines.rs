@@ -4,7 +4,7 @@
 //! delivery result is bounded. At the limit the reader stops, which blocks the process that writes to the
 //! pipe.
 
-use crate::encoding::{UTF8_BOM, Wide};
+use formats::Encoding;
 use std::io::{self, BufRead, Read};
 use std::sync::{Arc, Condvar, Mutex};
 use tokio::sync::mpsc;
@@ -20,11 +20,13 @@ pub const LINE_OVERHEAD: usize = 512;
 #[derive(Clone, Copy, Debug)]
 pub struct Format {
     /// Only LF ends a line, and every other byte is kept. Otherwise LF, CRLF and CR each end a line, as in
-    /// Kafka's console producer, and the input is text: a UTF-8 byte order mark is dropped and UTF-16 is an
-    /// error.
+    /// Kafka's console producer, and the input is text: the byte order mark of UTF-8 is dropped, and that of
+    /// UTF-16 is an error.
     pub keep_bytes: bool,
     /// The longest line that is kept, in bytes.
     pub bytes_max: usize,
+    /// Whether input that ends inside a line is an error, because it may be truncated.
+    pub needs_line_end: bool,
 }
 
 /// A line, without its line end.
@@ -112,7 +114,7 @@ impl<R: BufRead> Reader<R> {
 
     /// The next line, as [`Line::bytes`] has it. `None` at the end of the input.
     fn next(&mut self) -> io::Result<Option<Result<Vec<u8>, usize>>> {
-        let Format { keep_bytes, bytes_max } = self.format;
+        let Format { keep_bytes, bytes_max, needs_line_end } = self.format;
         let (mut line, mut length) = (Vec::new(), 0);
         let has_end = loop {
             let buffer = match self.input.fill_buf() {
@@ -137,22 +139,26 @@ impl<R: BufRead> Reader<R> {
             }
         };
         if std::mem::take(&mut self.at_start) && !keep_bytes {
-            check_encoding(&line)?;
-            if line.starts_with(UTF8_BOM) {
-                line.drain(..UTF8_BOM.len());
-                length -= UTF8_BOM.len();
-            }
+            let mark = utf8_mark_length(&line)?;
+            line.drain(..mark);
+            length -= mark;
+        }
+        if needs_line_end && !has_end && length > 0 {
+            return Err(io::Error::other(
+                "it ends inside this line, and may be truncated (use --allow-unended-line)",
+            ));
         }
         let line = if length > line.len() { Err(length) } else { Ok(line) };
         Ok((has_end || length > 0).then_some(line))
     }
 }
 
-/// Rejects UTF-16 and UTF-32, whose line ends and separators are not single bytes.
-fn check_encoding(first_line: &[u8]) -> io::Result<()> {
-    match Wide::declared(first_line).or_else(|| Wide::guessed(first_line)) {
-        None => Ok(()),
-        Some(Wide { name, .. }) => Err(io::Error::other(format!(
+/// The length of the byte order mark. Rejects UTF-16, whose line ends and separators are not single bytes.
+fn utf8_mark_length(first_line: &[u8]) -> io::Result<usize> {
+    match Encoding::marked(first_line) {
+        None => Ok(0),
+        Some(("UTF-8", length)) => Ok(length),
+        Some((name, _)) => Err(io::Error::other(format!(
             "the text is {name}: convert it with `iconv -f {name} -t UTF-8`, or pass --keep-bytes for binary data"
         ))),
     }

@@ -5,8 +5,10 @@ use std::time::Duration;
 
 /// The lines of `input`, read in pieces of `piece` bytes. A line over 8 bytes is shown by its length.
 fn split(input: &[u8], keep_bytes: bool, piece: usize) -> io::Result<Vec<String>> {
-    let mut reader =
-        Reader::new(io::BufReader::with_capacity(piece, input), Format { keep_bytes, bytes_max: 8 });
+    let mut reader = Reader::new(
+        io::BufReader::with_capacity(piece, input),
+        Format { keep_bytes, bytes_max: 8, needs_line_end: false },
+    );
     let shown = |line: Result<Vec<u8>, usize>| match line {
         Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
         Err(length) => format!("{length} bytes"),
@@ -47,7 +49,7 @@ fn keep_bytes_ends_lines_at_lf_and_changes_nothing() {
 
 #[test]
 fn utf16_input_is_rejected_by_name() {
-    for (input, name) in [(&b"\xff\xfek\0\n\0"[..], "UTF-16LE"), (b"\0k\0,\0v\0\n", "UTF-16BE")] {
+    for (input, name) in [(&b"\xff\xfek\0\n\0"[..], "UTF-16LE"), (b"\xfe\xff\0k\0,\0v\0\n", "UTF-16BE")] {
         assert!(split(input, false, 64).unwrap_err().to_string().contains(name), "{name}");
     }
 }

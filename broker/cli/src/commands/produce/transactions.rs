@@ -1,8 +1,8 @@
 //! `tidemark produce --transactional-id`: writes the lines of standard input in transactions.
 //!
-//! Only the end of the input or `--transaction-records` commits a transaction. An invalid line, an
-//! undelivered record or a signal aborts the open one and ends the command. The last message says which lines
-//! are committed, so that the user can continue after them.
+//! Only the end of the input or `--transaction-records` commits a transaction. An invalid line, a pipe that
+//! ends inside a line, an undelivered record or a signal aborts the open one and ends the command. The last
+//! message says which lines are committed, so that the user can continue after them.
 
 use super::Produce;
 use super::input::{Input, Item};

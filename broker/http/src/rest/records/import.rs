@@ -55,6 +55,7 @@ pub(super) async fn import(
     })?;
     let partition = parameters.parsed::<i32>("partition", "a number")?;
     let mut options = import_options(format, parameters)?;
+    options.ignores_partitions |= partition.is_some();
     options.read.delimiter = options.read.delimiter.or(is_tsv.then_some(b'\t'));
     let (text, _lease) = decompressed(&headers, &body, limits.bytes_max, &memory)?;
     if options.encoding.is_none() {
@@ -70,7 +71,20 @@ pub(super) async fn import(
     let (records, lines) = convert(&mut importer, &text, &mut memory, &topic, partition).await?;
     let (header, notices) = (importer.header(), importer.notices(spell));
     drop(importer);
-    let target = producers.target(&session, &topic, partition.as_slice()).await?;
+    let highest = partition.or_else(|| records.iter().filter_map(|record| record.partition).max());
+    let target =
+        producers.target(&session, &topic, highest.as_slice()).await.map_err(|why| match highest {
+            Some(index)
+                if partition.is_none() && why.error_code == error::partition_not_found().error_code =>
+            {
+                let remedy = spell("ignore-partitions", "");
+                ApiError::coded(
+                    42206,
+                    format!("The topic has no partition {index} (use {remedy}). Nothing was written."),
+                )
+            }
+            _ => why,
+        })?;
     if let Some(configs) = target.topic.configs {
         let message_bytes_max = Some(configs.message_bytes_max);
         let limits = TopicLimits { message_bytes_max, needs_key: configs.is_compacted };
@@ -94,6 +108,8 @@ fn import_options(format: Format, mut parameters: Parameters) -> Result<ImportOp
         read: ReadOptions { key_field, record_bytes_max: CONVERTED_TEXT_BYTES_MAX, ..ReadOptions::default() },
         encoding: parameters.parsed("encoding", "an encoding such as utf-8 or windows-1250")?,
         numeric_dates: parameters.flag("numeric-dates")?,
+        ignores_partitions: parameters.flag("ignore-partitions")?,
+        ignores_timestamps: parameters.flag("ignore-timestamps")?,
         can_restart: true,
         ..ImportOptions::default()
     };
@@ -130,15 +146,19 @@ fn import_options(format: Format, mut parameters: Parameters) -> Result<ImportOp
     parameters.finish().map(|()| options)
 }
 
-/// The encoding that `Content-Type` declares. Some clients declare ASCII or ISO-8859-1 for any text. Text in
-/// another encoding is almost never valid UTF-8, unless it is ASCII.
+/// The encoding that `Content-Type` declares. Some clients declare ISO-8859-1 for any text, so a body that
+/// is also valid UTF-8 has two readings, unless it is ASCII or has a byte order mark.
 fn charset(headers: &HeaderMap, text: &[u8]) -> Result<Option<Encoding>, ApiError> {
     let is_vague =
         |label: &str| ["us-ascii", "binary", "unknown-8bit"].iter().any(|it| label.eq_ignore_ascii_case(it));
-    let is_utf8 = || !text.is_ascii() && str::from_utf8(text).is_ok();
-    let label = media::charset(headers).filter(|label| !is_vague(label) && !is_utf8());
-    let unknown = |label, why| ApiError::coded(415, format!("charset={}: {why}", error::excerpt(label)));
-    label.map(|label| label.parse::<Encoding>().map_err(|why| unknown(label, why))).transpose()
+    let label = media::charset(headers).filter(|label| !is_vague(label) && Encoding::marked(text).is_none());
+    let Some(label) = label else { return Ok(None) };
+    let rejected = |why| ApiError::coded(415, format!("charset={}: {why}", error::excerpt(label)));
+    let encoding: Encoding = label.parse().map_err(rejected)?;
+    match !encoding.is_utf8() && !text.is_ascii() && str::from_utf8(text).is_ok() {
+        true => Err(rejected("the body may also be UTF-8 (use ?encoding=NAME). Nothing was written.")),
+        false => Ok(Some(encoding)),
+    }
 }
 
 /// The body without its `Content-Encoding`, and the lease for the decompressed bytes.
@@ -193,9 +213,9 @@ async fn convert(
     let mut pieces = body.chunks(runtime::YIELD_BYTES);
     loop {
         match importer.step().map_err(|error| unreadable(&error))? {
-            Step::Record(formats::Record { line, key, value, headers }) => {
-                let record =
-                    Record { topic: topic.to_owned(), partition, key, value, headers, timestamp_ms: None };
+            Step::Record(formats::Record { line, partition: own, timestamp, key, value, headers }) => {
+                let (topic, partition) = (topic.to_owned(), partition.or(own));
+                let record = Record { topic, partition, key, value, headers, timestamp_ms: timestamp };
                 yielder.processed(producers::record_bytes(&record)).await;
                 converted.push(record)?;
                 lines.push(line);

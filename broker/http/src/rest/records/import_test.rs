@@ -10,10 +10,11 @@ async fn invalid_request_names_its_cause_and_reaches_no_broker() {
     let cases = [
         ("?format=jsonl", "1\n2\n{\n", 422, "line "),
         ("?format=csv", "a,b\n1,2\n1,2,3\n", 422, "line 3"),
-        ("?format=csv", "a;b\nx;1.234\n", 422, "(use ?decimal=point or ?decimal=comma)"),
+        ("?format=csv", "a;b\nx;1.5\ny;2,5\n", 422, "(use ?decimal=point or ?decimal=comma)"),
         ("?format=csv", "a,b\n1,2\n3\n", 422, "(use ?allow-short-rows=true if"),
         ("?format=csv&allow-short-rows=true", "a,b\n1\n1,2,3\n", 422, "line 3"),
         ("?format=csv", "ann,30\nbob,25\n", 422, "(use ?columns=A,B or ?header-line=N)"),
+        ("?format=csv", "Ann,Oslo\nBob,Lima\n", 422, "(use ?columns=A,B or ?header-line=N)"),
         ("?format=csv&time-zone=Paris", "", 400, "expected UTC or an offset"),
         ("?format=jsonl", "[\n1\n]", 422, "(use ?format=json)"),
         ("?format=xml", "", 400, "expected json, jsonl or csv"),
@@ -41,14 +42,17 @@ async fn unknown_charset_or_compression_is_rejected() {
 }
 
 #[test]
-fn charset_does_not_apply_to_valid_utf_8() {
+fn charset_applies_unless_the_body_has_two_readings() {
     let declared = |label: &str, text: &[u8]| {
         let media = format!("text/csv; charset={label}").parse().unwrap();
-        charset(&HeaderMap::from_iter([(axum::http::header::CONTENT_TYPE, media)]), text).unwrap().is_some()
+        charset(&HeaderMap::from_iter([(axum::http::header::CONTENT_TYPE, media)]), text)
+            .ok()
+            .map(|it| it.is_some())
     };
-    assert!(declared("ISO-8859-1", b"M\xfcller"));
-    assert!(!declared("ISO-8859-1", "Müller".as_bytes()));
-    assert!(!declared("binary", b"Miller"));
+    assert_eq!(declared("ISO-8859-1", b"M\xfcller"), Some(true));
+    assert_eq!(declared("ISO-8859-1", "Müller".as_bytes()), None);
+    assert_eq!(declared("UTF-8", "Müller".as_bytes()), Some(true));
+    assert_eq!(declared("binary", b"Miller"), Some(false));
 }
 
 #[test]

@@ -1,6 +1,5 @@
 //! Reads and writes reassignment plans in the JSON format of `kafka-reassign-partitions`.
 
-use crate::encoding;
 use crate::exit::Exit;
 use client::admin::{Assignment, DirectoryAssignment, TopicPartition};
 use serde::Deserialize;
@@ -49,7 +48,8 @@ struct Entry {
 
 /// Reads the plan in a file, or on standard input for `-`.
 pub fn read(path: &Path) -> Result<Plan, Exit> {
-    let plan = read_bytes(path).and_then(|bytes| encoding::decode(&bytes)).and_then(|text| parse(&text));
+    let plan =
+        read_bytes(path).and_then(|bytes| parse(&formats::decode(&bytes).map_err(|why| why.to_string())?));
     plan.map_err(|why| Exit::Usage(format!("plan {}: {why}", path.display())))
 }
 

@@ -1,6 +1,5 @@
 //! Reads a schema from a file, and finds its format.
 
-use crate::encoding::{self, Wide};
 use formats::{ReadOptions, Reader};
 use schema::Format;
 use schema::limits::MAX_SCHEMA_BYTES;
@@ -55,17 +54,8 @@ fn parse(bytes: &[u8], format: Option<Format>) -> Result<(Format, String), Strin
 
 /// The text with LF line ends, so that every copy of a file gives the same schema.
 fn decode(bytes: &[u8]) -> Result<String, String> {
-    let unify = |text: &str| text.replace("\r\n", "\n").replace('\r', "\n");
-    // `encoding::decode` would read it as Latin-1, and the registry would keep wrong characters.
-    if let (None, Err(error)) = (Wide::declared(bytes), str::from_utf8(bytes)) {
-        let before = unify(&String::from_utf8_lossy(&bytes[..error.valid_up_to()]));
-        let (line, column) =
-            (before.split('\n').count(), before.chars().rev().take_while(|c| *c != '\n').count() + 1);
-        return Err(format!(
-            "line {line}, column {column}: the text is not valid UTF-8: save the file as UTF-8"
-        ));
-    }
-    encoding::decode(bytes).map(|text| unify(&text))
+    let text = formats::decode(bytes).map_err(|error| error.to_string())?;
+    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
 /// The format, if `json` can be a schema in only one.
