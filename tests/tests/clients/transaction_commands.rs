@@ -85,6 +85,36 @@ fn all_input_is_one_transaction_that_ends_with_the_input() {
 }
 
 #[test]
+fn consume_omits_open_and_aborted_transactions_by_default() {
+    let topic = Topic::create("default-isolation", &[]);
+    topic.produce_plain("before\n");
+    let mut producer = topic.producer(&["-K", ":"], "k:open\n");
+    wait_until("the record is written", || topic.consume("read_uncommitted") == "before\nopen\n");
+    let read =
+        |end: &[&str]| run(topic.command(&["consume", "--from-beginning"]).args(end), b"").expect("consume");
+    for end in [&["--exit-at-end"][..], &["--timeout-ms", "3000"]] {
+        let output = read(end);
+        assert_eq!(output.text(), "before\n");
+        assert_eq!(output.stderr.matches("an open transaction holds back").count(), 1, "{output:?}");
+    }
+    producer.stdin.as_mut().unwrap().write_all(b"no separator\n").unwrap();
+    expect_failure(producer, &["was aborted"]);
+    topic.produce_plain("after\n");
+    wait_until("the abort is complete", || read(&["--exit-at-end"]).text() == "before\nafter\n");
+}
+
+#[test]
+fn pipe_that_ends_inside_a_line_aborts() {
+    let topic = Topic::create("truncated", &[]);
+    let csv = ["--format", "csv", "--no-schema", "--transaction-records", "2"];
+    for (options, input) in [(&csv[3..], "100\n12"), (&csv[..], "id,n\n1,100\n2,12")] {
+        expect_failure(topic.producer(options, input), &["--allow-unended-line", "committed no records"]);
+    }
+    assert_eq!(finish(topic.producer(&["--allow-unended-line"], "a")).0, 0);
+    topic.expect_committed("a\n");
+}
+
+#[test]
 fn transactions_of_n_records_span_partitions() {
     let topic = Topic::create("many-transactions", &["--partitions", "3"]);
     let input: String = (0..25).map(|n| format!("{n}:{n}\n")).collect();

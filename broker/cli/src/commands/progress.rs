@@ -32,6 +32,11 @@ impl<W: Copy + Ord> Waits<W> {
         }
         due
     }
+
+    /// Returns those of `waits` that were not reported yet, however short they are.
+    pub fn unreported(&mut self, waits: &BTreeSet<W>) -> Vec<W> {
+        waits.iter().copied().filter(|wait| self.reported.insert(*wait)).collect()
+    }
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use super::schemas::{ORDER, register};
 use super::{consume, run_ok, tidemark};
+use std::io::Read;
 use std::process::Stdio;
 use tidemark_tests::{Broker, kcat, run, wait_until};
 
@@ -148,6 +149,55 @@ fn group_exits_at_the_end_and_resumes_there() {
     text(address, "produce resume-b", "3\n");
     assert_eq!(read(), "1 2 3");
     assert_eq!(read(), "");
+}
+
+#[test]
+fn group_that_has_begun_a_topic_skips_no_stored_record() {
+    let broker = start();
+    let address = &broker.address();
+    text(address, "produce gap", "0\n");
+    assert_eq!(text(address, "consume gap -g gap --from-beginning -e", ""), "0\n");
+    text(address, "topics add-partitions gap --total 2", "");
+    wait_until("the partition exists", || {
+        text(address, "topics describe gap", "").contains("PartitionCount: 2")
+    });
+    text(address, "produce gap -f %p:%s", "0:1\n0:2\n0:3\n1:4\n");
+    text(address, "topics delete-records gap:0 --before-offset 3 --execute", "");
+    let output = run_ok(address, &["consume", "gap", "-g", "gap", "-e"], "");
+    assert!(output.stderr.contains("gap-0: offsets 1 to 2 were deleted"), "{output:?}");
+    assert_eq!(sorted(output.text()), "3 4");
+    assert_eq!(text(address, "consume gap -g gap -e", ""), "");
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "only Linux reports the unread bytes to the writer of a pipe")]
+fn group_commits_only_the_records_that_have_left_the_pipe() {
+    let broker = start();
+    let address = &broker.address();
+    text(address, "produce piped", "1\n2\n3\n4\n");
+    let mut member = tidemark(address, &["consume", "piped", "-g", "piped", "--from-beginning", "-e"]);
+    let mut member = member.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("the binary");
+    member.stdout.take().expect("piped above").read_exact(&mut [0; 5]).expect("two records and a half");
+    assert!(member.wait().expect("waiting for the member").success());
+    assert_eq!(text(address, "consume piped -g piped -e", ""), "3\n4\n");
+}
+
+#[test]
+fn copy_of_an_export_keeps_partitions_and_timestamps() {
+    let broker = start();
+    let address = &broker.address();
+    let places = |topic: &str| sorted(consume(address, topic, &["-f", "%p@%T\\n"]));
+    text(address, "topics create placed placed-copy --partitions 3", "");
+    text(address, "produce placed -k k -f %p:%T:%s", "0:5:a\n1:6:b\n2:7:c\n");
+    let export = consume(address, "placed", &["--output", "json", "--no-schema"]);
+    text(address, "produce placed-copy --format jsonl --envelope --no-schema", &export);
+    assert_eq!(places("placed-copy"), "0@5 1@6 2@7");
+    let small = ["produce", "placed-small", "--format", "jsonl", "--envelope", "--no-schema"];
+    text(address, "topics create placed-small --partitions 1", "");
+    let output = run(tidemark(address, &small).arg("--dry-run"), export.as_bytes());
+    assert!(!output.success && output.stderr.contains("(use --ignore-partitions)"), "{output:?}");
+    run_ok(address, &[&small[..], &["--ignore-partitions"]].concat(), &export);
+    assert_eq!(places("placed-small"), "0@5 0@6 0@7");
 }
 
 #[test]

@@ -1,7 +1,6 @@
 //! Tests which offsets are committed for partitions with and without records.
 
 use super::*;
-use client::consumer::Progress;
 
 fn offsets(entries: &[(i32, i64)]) -> Offsets {
     let at = |(partition, offset): &(i32, i64)| {
@@ -24,4 +23,18 @@ fn printed_offset_overrides_the_start_position() {
     let (written, starts) = (offsets(&[(0, 6)]), offsets(&[(0, 5), (1, 7)]));
     assert_eq!(due(&written, &starts, &offsets(&[])), offsets(&[(0, 6), (1, 7)]));
     assert_eq!(due(&written, &starts, &starts), written);
+}
+
+#[test]
+fn position_is_read_once_all_its_bytes_have_left_the_pipe() {
+    let mut unread = Unread::default();
+    for (partition, offset, bytes) in [(0, 1, 4), (1, 1, 4), (0, 2, 4), (0, 3, 0)] {
+        unread.push(("tide".to_owned(), partition), Progress { offset, leader_epoch: 0 }, bytes);
+    }
+    // The pipe may also hold the bytes of another writer.
+    assert_eq!(unread.take_read(20), offsets(&[]));
+    assert_eq!(unread.take_read(9), offsets(&[]));
+    assert_eq!(unread.take_read(1), offsets(&[(0, 1), (1, 1)]));
+    assert_eq!(unread.take_read(0), offsets(&[(0, 3)]));
+    assert!(unread.is_empty());
 }

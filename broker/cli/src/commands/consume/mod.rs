@@ -3,6 +3,7 @@
 mod group;
 mod last;
 pub(crate) mod output;
+mod pipe;
 mod reader;
 
 use super::admin::selection::{matching_topics, whole_names};
@@ -54,7 +55,7 @@ pub struct Consume {
     pub bootstrap: Bootstrap,
 
     /// Join this consumer group: share the partitions with its other members, resume from its committed
-    /// offsets, and commit the offsets of printed records.
+    /// offsets, and commit the offsets of printed records. A record in a pipe counts once it has been read.
     #[arg(short, long, value_name = "GROUP", value_parser = clap::builder::NonEmptyStringValueParser::new(), conflicts_with_all = ["offset", "partition", "last"])]
     pub group: Option<String>,
 
@@ -87,7 +88,7 @@ pub struct Consume {
     pub partition: Vec<i32>,
 
     /// Whether to print the records of open and aborted transactions (isolation.level).
-    #[arg(long, value_enum, value_name = "LEVEL", default_value = "read_uncommitted")]
+    #[arg(long, value_enum, value_name = "LEVEL", default_value = "read_committed")]
     pub isolation_level: Isolation,
 
     /// Exit after this many records.
@@ -181,7 +182,7 @@ async fn consume(rt: TokioRuntime, mut target: Target, options: &Consume) -> Res
     let mut reader = Reader::new(rt.clone(), target.clone(), options, partitions);
     let mut signals = Signals::listen();
     let result = match &options.group {
-        Some(group) => group::read(rt, options, target, group, reader, signals, &mut printer).await,
+        Some(group) => group::read(rt, options, &target, group, reader, signals, &mut printer).await,
         None => tokio::select! { biased;
             () = signals.next() => options.interrupted(),
             result = read(&mut reader, options, &mut printer) => result,

@@ -165,6 +165,8 @@ pub struct Printer<'a> {
     writer: Option<Writer>,
     has_warned: bool,
     printed: u64,
+    /// The length of the text of each record that the last call has printed.
+    pub lengths: Vec<usize>,
 }
 
 /// A record with the schemas of its key and value.
@@ -193,12 +195,14 @@ impl<'a> Printer<'a> {
             writer: None,
             has_warned: false,
             printed: 0,
+            lengths: Vec::new(),
         })
     }
 
     /// Prints records up to the first that fails, and returns how many are printed and flushed. If the future
     /// is dropped, it has printed nothing.
     pub async fn print(&mut self, records: &[Consumed]) -> (usize, Result<(), ConsumeFailure>) {
+        self.lengths.clear();
         let (count, result) = self.print_buffered(records).await;
         match (result, self.out.flush()) {
             (Err(ConsumeFailure::Output(why)), _) | (_, Err(why)) => (0, Err(ConsumeFailure::Output(why))),
@@ -248,6 +252,7 @@ impl<'a> Printer<'a> {
             if let Err(why) = self.write(&text) {
                 return (count, Err(ConsumeFailure::Output(why)));
             }
+            self.lengths.push(text.len());
             text.clear();
             count += 1;
         }

@@ -1,6 +1,6 @@
 //! Reads partitions for `tidemark consume`, each from a start to an optional end, and reports long waits.
 
-use super::{Consume, ConsumeFailure, POLL_TIMEOUT};
+use super::{Consume, ConsumeFailure, Isolation, POLL_TIMEOUT};
 use crate::commands::bootstrap::{self, Target};
 use crate::commands::progress::Waits;
 use crate::output::eprintln_escaped;
@@ -14,6 +14,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The time without a record after which the reader reports the partitions that have not reached their ends.
 const STALLED_AFTER: Duration = Duration::from_secs(10);
+/// How long the reader waits for the transactions that were open at its ends. The coordinator writes the
+/// markers of a transaction only after it has acknowledged the commit.
+const MARKERS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// An offset for each partition.
 pub type Positions = BTreeMap<TopicPartition, i64>;
@@ -26,6 +29,8 @@ enum Wait {
     Leader(usize, i32),
     /// The partition has not reached its end, and no record has arrived for [`STALLED_AFTER`].
     Records(usize, i32),
+    /// The partition is at its last stable offset, and has later records.
+    Transaction(usize, i32),
     NewRecords,
 }
 
@@ -62,14 +67,9 @@ impl<'a> Reader<'a> {
         options: &'a Consume,
         partitions: Vec<TopicPartition>,
     ) -> Reader<'a> {
-        let reset = match (&options.group, options.from_beginning || options.from_time.is_some()) {
-            (None, _) => Reset::Error,
-            (Some(_), true) => Reset::Earliest,
-            (Some(_), false) => Reset::Latest,
-        };
         let topics: BTreeSet<&String> = partitions.iter().map(|(topic, _)| topic).collect_by_insert();
         Reader {
-            consumer: consumer(&rt, &target, options, reset),
+            consumer: consumer(&rt, &target, options.isolation_level),
             topics: topics.into_iter().cloned().collect(),
             partitions,
             reading: BTreeSet::new(),
@@ -88,27 +88,60 @@ impl<'a> Reader<'a> {
     /// Lists the offsets of `start` from the partitions' leaders. The high watermark in a fetch response is
     /// not used, because it can be stale right after an election.
     pub async fn locate(&mut self, start: Start) -> Result<Positions, ConsumeFailure> {
-        let mut locator = consumer(&self.rt, &self.target, self.options, Reset::Error);
-        for (topic, partition) in &self.partitions {
+        self.locate_in(&self.partitions.clone(), start, self.options.isolation_level).await
+    }
+
+    /// Like [`Reader::locate`], for these partitions and this isolation level.
+    pub async fn locate_in(
+        &mut self,
+        partitions: &[TopicPartition],
+        start: Start,
+        isolation: Isolation,
+    ) -> Result<Positions, ConsumeFailure> {
+        let mut locator = consumer(&self.rt, &self.target, isolation);
+        for (topic, partition) in partitions {
             locator.locate(topic, *partition, start);
         }
         while !locator.located(self.rt.now() + POLL_TIMEOUT).await.map_err(ConsumeFailure::Consumer)? {
-            let waits = self.waits_of(&locator, self.partitions.iter());
+            let waits = self.waits_of(&locator, partitions.iter());
             self.report(&waits);
             self.check_idle_timeout()?;
         }
         let located = |key: &TopicPartition| (key.clone(), locator.position(&key.0, key.1).expect("located"));
-        Ok(self.partitions.iter().map(located).collect_by_insert())
+        Ok(partitions.iter().map(located).collect_by_insert())
     }
 
     /// Lists the partitions' ends if they are due: at once with `--exit-at-end` or `--last`, and otherwise
     /// when `--to-time` has passed.
     pub async fn locate_ends(&mut self) -> Result<(), ConsumeFailure> {
         if self.options.has_end_by(self.rt.wall_ms()) && !self.has_ends {
-            self.ends = self.locate(self.options.to_time.map_or(Start::Latest, Start::Time)).await?;
+            let end = self.options.to_time.map_or(Start::Latest, Start::Time);
+            self.ends = self.locate_in(&self.partitions.clone(), end, Isolation::ReadUncommitted).await?;
+            if self.options.isolation_level == Isolation::ReadCommitted {
+                self.end_before_open_transactions().await?;
+            }
             self.has_ends = true;
         }
         Ok(())
+    }
+
+    /// Lowers each end to the last stable offset, and reports where that leaves out records.
+    async fn end_before_open_transactions(&mut self) -> Result<(), ConsumeFailure> {
+        let (mut partitions, deadline) = (self.partitions.clone(), self.rt.now() + MARKERS_TIMEOUT);
+        loop {
+            let mut stable = self.locate_in(&partitions, Start::Latest, Isolation::ReadCommitted).await?;
+            stable.retain(|key, offset| *offset < self.ends[key]);
+            if stable.is_empty() || self.rt.now() >= deadline {
+                for (key, offset) in stable {
+                    eprintln_escaped!("{}", held_back_message(&key.0, key.1, offset));
+                    self.ends.insert(key, offset);
+                }
+                return Ok(());
+            }
+            partitions = stable.into_keys().collect();
+            self.rt.sleep_until(self.rt.now() + POLL_TIMEOUT).await;
+            self.last_record_at = self.rt.now();
+        }
     }
 
     /// Starts to read a partition.
@@ -137,7 +170,7 @@ impl<'a> Reader<'a> {
         self.has_ends
     }
 
-    /// The offsets that were listed for partitions whose start was not an offset, or was out of range.
+    /// The offsets that were listed for partitions whose start was not an offset.
     pub fn resolved_starts(&self) -> Offsets {
         let start = |key: &TopicPartition| Some((key.clone(), self.consumer.resolved_start(&key.0, key.1)?));
         self.reading.iter().filter_map(start).collect_by_insert()
@@ -195,9 +228,13 @@ impl<'a> Reader<'a> {
     }
 
     /// Fails if no record has arrived for `--timeout-ms`.
-    pub fn check_idle_timeout(&self) -> Result<(), ConsumeFailure> {
+    pub fn check_idle_timeout(&mut self) -> Result<(), ConsumeFailure> {
         match self.options.timeout_ms.map(Duration::from_millis) {
             Some(timeout) if self.rt.now() - self.last_record_at >= timeout => {
+                let mut waits = self.waits_of(&self.consumer, self.reading.iter());
+                waits.retain(|wait| matches!(wait, Wait::Transaction(..)));
+                let unreported = self.waits.unreported(&waits);
+                self.print_waits(unreported);
                 let has_end = self.options.has_end_by(self.rt.wall_ms());
                 Err(if has_end {
                     ConsumeFailure::Incomplete("--timeout-ms expired")
@@ -223,7 +260,12 @@ impl<'a> Reader<'a> {
                 Some(known) if metadata.unknown_for(topic).is_none() => {
                     let is_led = known.partitions.get(partition).is_some_and(|leader| leader.node.is_some());
                     let stall = is_stalled.then_some(Wait::Records(index, *partition));
-                    if is_led { stall } else { Some(Wait::Leader(index, *partition)) }
+                    let is_held = consumer.last_stable_offset(topic, *partition).is_some_and(|stable| {
+                        consumer.position(topic, *partition) >= Some(stable)
+                            && consumer.high_watermark(topic, *partition) > Some(stable)
+                    });
+                    let held = is_held.then_some(Wait::Transaction(index, *partition));
+                    if is_led { held.or(stall) } else { Some(Wait::Leader(index, *partition)) }
                 }
                 _ => Some(Wait::Topic(index)),
             }
@@ -237,7 +279,12 @@ impl<'a> Reader<'a> {
 
     /// Prints progress messages for long waits.
     fn report(&mut self, waits: &BTreeSet<Wait>) {
-        for wait in self.waits.update(waits, self.rt.now()) {
+        let due = self.waits.update(waits, self.rt.now());
+        self.print_waits(due);
+    }
+
+    fn print_waits(&self, waits: Vec<Wait>) {
+        for wait in waits {
             let message = match wait {
                 Wait::Broker => {
                     format!("waiting for a broker to respond at {}", bootstrap::brokers(&self.target.cluster))
@@ -254,6 +301,10 @@ impl<'a> Reader<'a> {
                      whether a broker cannot read them",
                     self.topics[topic]
                 ),
+                Wait::Transaction(topic, index) => {
+                    let offset = self.consumer.last_stable_offset(&self.topics[topic], index);
+                    held_back_message(&self.topics[topic], index, offset.expect("the wait is current"))
+                }
                 Wait::NewRecords => {
                     "waiting for new records: use --from-beginning to read the existing records too"
                         .to_owned()
@@ -264,8 +315,16 @@ impl<'a> Reader<'a> {
     }
 }
 
-fn consumer(rt: &TokioRuntime, target: &Target, options: &Consume, reset: Reset) -> Consumer<TokioRuntime> {
-    let config = ConsumerConfig { reset, ..ConsumerConfig::default() };
+fn held_back_message(topic: &str, partition: i32, offset: i64) -> String {
+    format!(
+        "an open transaction holds back the records of partition {partition} of topic {topic} from offset \
+         {offset}: --isolation-level read_uncommitted prints them"
+    )
+}
+
+/// A consumer that never resets a position by itself, because that would skip records without a message.
+fn consumer(rt: &TokioRuntime, target: &Target, isolation: Isolation) -> Consumer<TokioRuntime> {
+    let config = ConsumerConfig { reset: Reset::Error, ..ConsumerConfig::default() };
     let (cluster, security) = (target.cluster.clone(), target.security.clone());
-    Consumer::secured(rt.clone(), cluster, security, config, options.isolation_level.into())
+    Consumer::secured(rt.clone(), cluster, security, config, isolation.into())
 }
