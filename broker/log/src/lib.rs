@@ -26,6 +26,7 @@ mod join_all;
 mod journal;
 mod log;
 mod log_start;
+pub mod lost_offsets;
 mod names;
 #[doc(hidden)]
 pub mod offline;
@@ -117,6 +118,7 @@ pub use swap::{Replacement, Swap, Swapped};
 #[doc(hidden)]
 pub use sync::group_commit_descriptors;
 pub use sync::{SyncDone, SyncTicket, group_commit};
+pub use temp_segment::empty_batch;
 #[doc(hidden)]
 pub use tiered::RemoteEnd;
 pub use truncate::TruncateError;

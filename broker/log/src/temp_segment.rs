@@ -122,11 +122,7 @@ pub(crate) async fn discard<D: Disk>(view: &LogView<D>, base: Offset) -> Result<
 }
 
 /// A batch without records, like those that compaction leaves.
-pub(crate) fn empty_batch(
-    offsets: Range<Offset>,
-    leader_epoch: LeaderEpoch,
-    max_timestamp: Timestamp,
-) -> Vec<u8> {
+pub fn empty_batch(offsets: Range<Offset>, leader_epoch: LeaderEpoch, max_timestamp: Timestamp) -> Vec<u8> {
     let header = BatchHeader {
         base_offset: offsets.start,
         length: 0,

@@ -20,6 +20,7 @@ use crate::{Action, AppendError, Log};
 use bytes::Bytes;
 use model::{EpochStart, LogEnd, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
+use std::ops::Range;
 use std::path::Path;
 
 /// An empty file in the directory of a log that may have a remote prefix. The offline tools need it, and so
@@ -105,6 +106,21 @@ impl<D: Disk> Log<D> {
             self.producer_state.snapshots.insert(at);
         }
         Ok(())
+    }
+
+    /// The arguments with which [`Log::offload`] passes some of the `lost` offsets.
+    pub fn ends_of_lost(&self, lost: &[Range<Offset>]) -> Vec<Offset> {
+        let bases = Vec::from_iter(self.segment_bases());
+        let has_lost = |it: &&[Offset]| lost.iter().any(|lost| lost.start < it[1] && it[0] < lost.end);
+        let is_usable = |end: &Offset| {
+            self.start < *end && *end <= self.recovery_point() && self.producer_state.snapshots.contains(end)
+        };
+        bases.windows(2).filter(has_lost).map(|it| it[1]).filter(is_usable).collect()
+    }
+
+    /// The offset from which a start would find local segments. Offloaded ones stay until their removal.
+    pub fn files_start(&self) -> Offset {
+        self.first_base()
     }
 
     /// For each segment with damaged batches, the lowest argument with which [`Log::offload`] passes it.

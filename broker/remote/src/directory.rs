@@ -110,7 +110,7 @@ impl<R: Runtime> DirectoryStore<R> {
 
     async fn write(self, key: ObjectKey, bytes: Bytes) -> Result<(), DiskError> {
         let staged = self.stage(key).await?;
-        let mut result = staged.file.write_at(0, vec![bytes]).await;
+        let mut result = if bytes.is_empty() { Ok(()) } else { staged.file.write_at(0, vec![bytes]).await };
         if result.is_ok() {
             result = staged.publish().await;
         }

@@ -98,6 +98,11 @@ impl<R: Runtime> RemoteStore<R> {
         Ok(RemoteStore { requests, cluster, settings, cache, readers: Readers::new(), is_bucket })
     }
 
+    /// The URL, for messages.
+    pub fn url(&self) -> &str {
+        &self.requests.url
+    }
+
     /// Whether any cluster has claimed the store.
     pub async fn has_owner(&self) -> Result<bool, RemoteError> {
         owner::exists(&self.requests).await

@@ -1,16 +1,44 @@
-//! The object that says which cluster a store belongs to. The first cluster to use the store writes it.
+//! The objects that say which cluster ID a store belongs to, and which of the clusters with that ID. The
+//! first cluster to use the store writes its ID.
 
 use crate::requests::{Requests, reread};
-use crate::{RemoteError, valid_key};
+use crate::{RemoteError, RemoteStore, valid_key};
 use bytes::Bytes;
 use model::ClusterId;
 use model::text::escape;
 use runtime::Runtime;
-use runtime::store::StoreErrorKind;
+use runtime::store::{StoreErrorKind, StoreFuture};
+use tiering::{OWNER_DIRECTORY, OwnerEntries, OwnerEntry};
 
 /// No topic's directory has this name, because each ends with a topic ID.
 const KEY: &str = "tidemark-owner.properties";
 const BYTES_MAX: u64 = 4096;
+
+impl<R: Runtime> RemoteStore<R> {
+    /// Lists the generations and the claims. Their names have all of their content.
+    pub async fn owner_entries(&self) -> Result<OwnerEntries, RemoteError> {
+        let directory = valid_key(OWNER_DIRECTORY);
+        let list = || -> StoreFuture<'static, _> {
+            let (requests, directory) = (self.requests.clone(), directory.clone());
+            Box::pin(async move {
+                let mut entries = Vec::new();
+                requests
+                    .list(&directory, |object| entries.extend(OwnerEntry::parse(object.key.as_str())))
+                    .await?;
+                Ok(OwnerEntries(entries))
+            })
+        };
+        Ok(self.requests.retry(("list", &directory), list).await?)
+    }
+
+    pub async fn put_owner_entry(&self, entry: OwnerEntry) -> Result<(), RemoteError> {
+        Ok(self.requests.put(&valid_key(&entry.key()), Bytes::new()).await?)
+    }
+
+    pub async fn delete_owner_entry(&self, entry: OwnerEntry) -> Result<(), RemoteError> {
+        Ok(self.requests.delete(&valid_key(&entry.key())).await?)
+    }
+}
 
 pub(crate) async fn exists<R: Runtime>(requests: &Requests<R>) -> Result<bool, RemoteError> {
     match requests.get(&valid_key(KEY), 0..BYTES_MAX).await {

@@ -37,7 +37,13 @@ impl TopicPartition {
         self.update(id, None, SegmentState::DeleteFinished, by)
     }
 
-    fn update(&self, id: Uuid, custom: Option<&[u8]>, state: SegmentState, by: Author) -> RemoteLogRecord {
+    pub(crate) fn update(
+        &self,
+        id: Uuid,
+        custom: Option<&[u8]>,
+        state: SegmentState,
+        by: Author,
+    ) -> RemoteLogRecord {
         RemoteLogRecord::Update(RemoteLogSegmentMetadataUpdateRecord {
             remote_log_segment_id: RemoteLogSegmentIdEntry { topic_id_partition: self.entry(), id },
             broker_id: by.broker.0,

@@ -5,7 +5,7 @@
 //! election, that can be a part of the segment or none of it.
 
 use crate::replay::RemoteSegments;
-use crate::segment::{RemoteSegment, epoch_ranges};
+use crate::segment::{RemoteSegment, SegmentState, epoch_ranges};
 use model::{EpochStart, Offset, Uuid};
 
 /// The offsets and the epochs of a replica's log.
@@ -120,6 +120,15 @@ impl<'a> Tiers<'a> {
         found.reverse();
         found.dedup_by_key(|it: &mut EpochStart| it.epoch);
         found
+    }
+
+    /// The segment after which a leader continues whose log has no record from `intact_end` on: the last one
+    /// of the latest history. There is none if the log reaches as far, or if its own history is later.
+    pub fn continuation(self, intact_end: Offset) -> Option<&'a RemoteSegment> {
+        let finished = self.remote.iter().filter(|it| it.state == SegmentState::CopyFinished);
+        let last = finished.max_by_key(|it| (it.last_epoch().epoch, it.end))?;
+        let own = self.local.epochs.iter().rfind(|it| it.start < intact_end);
+        (intact_end < last.end && own.is_none_or(|own| own.epoch <= last.last_epoch().epoch)).then_some(last)
     }
 
     /// The copies that have this log's records of `segment`, without the `lost` ones. They belong to the log

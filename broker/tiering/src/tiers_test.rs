@@ -155,3 +155,19 @@ fn lost_epochs_come_from_the_segments_that_lead_to_the_known_ones() {
     assert_eq!(tiers(&logs, [20, 20, 40], &known).earlier_epochs(), []);
     assert_eq!(tiers(&logs, [0, 35, 40], &epochs(&[(4, 35)])).earlier_epochs(), []);
 }
+
+#[test]
+fn short_log_continues_after_the_last_segment_of_the_latest_history() {
+    let logs = finished(&[
+        segment(1, 0..10, &[(0, 0)]),
+        segment(2, 10..40, &[(0, 10)]),
+        segment(3, 10..20, &[(2, 10)]),
+    ]);
+    let continued = |end, starts: &[(i32, i64)]| {
+        tiers(&logs, [0, 0, end], &epochs(starts)).continuation(Offset(end)).map(|it| it.end.0)
+    };
+    assert_eq!(continued(0, &[]), Some(20));
+    assert_eq!(continued(15, &[(0, 0), (2, 10), (3, 15)]), Some(20));
+    assert_eq!(continued(20, &[(0, 0), (2, 10)]), None);
+    assert_eq!(continued(15, &[(0, 0), (3, 10)]), None);
+}

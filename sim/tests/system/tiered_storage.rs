@@ -8,7 +8,9 @@ mod full_disk;
 mod limits;
 mod lost_copies;
 mod metadata_topic;
+mod owner;
 mod reads;
+mod resume;
 mod rolls;
 mod settings;
 

@@ -126,14 +126,17 @@ fn lost_objects_are_named_in_the_log_and_a_stalled_consume_says_so() {
 }
 
 #[test]
-fn salvage_of_a_lost_log_says_that_it_gives_up_the_remote_segments() {
+fn salvage_of_a_lost_log_says_that_the_remote_records_stay() {
     let Some(mut broker) = Broker::start_own(&[SHORT_INTERVAL]) else { return };
     create_with_remote_records(&broker, "t");
     broker.stop();
     std::fs::remove_dir_all(broker.data().join("t-0")).unwrap();
     let output = Command::new(binary()).args(["log", "salvage"]).arg(broker.data()).output().unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    assert!(text.contains("if the topic is tiered, consumers no longer get its remote segments"), "{text}");
+    assert!(
+        text.contains("if the topic is tiered, the broker serves the lost records that its store has"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -12,22 +12,24 @@ use super::data_dir::{Checkpoint, DataDir};
 use super::files::{self, KEPT};
 use super::metadata::{METADATA_TOPIC, Replicas};
 use super::transactions::{MarkerRepair, Outcome};
-use super::walk::{Batch, Item, Walk};
+use super::walk::{Batch, Item, Surroundings, Walk};
 use crate::checkpoint::{write_checked_offsets, write_offsets};
 use crate::dir::{boot_id, clean_shutdown, incomplete};
-use crate::epochs::LeaderEpochCache;
+use crate::epochs::{self, LeaderEpochCache};
 use crate::names::{self, FileName, segment_file};
 use crate::segment::remove_files;
 use crate::temp_segment::empty_batch;
 use crate::{JournalReplay, Log, LogConfig, OpenError, PartitionName, Recovery, RenameReason};
-use crate::{partition_metadata, swap};
+use crate::{lost_offsets, partition_metadata, segment_list, swap, tiered};
 use bytes::Bytes;
-use model::{LeaderEpoch, Offset, Timestamp, Uuid};
+use model::{LeaderEpoch, Offset, PartitionIndex, Timestamp, Uuid};
 use records::batch::BatchHeader;
 use records::control::TransactionMarker;
 use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+
+const REMOTE_LOG_METADATA_TOPIC: &str = "__remote_log_metadata";
 
 /// A salvage has failed. It can be repeated.
 #[derive(Debug, thiserror::Error)]
@@ -75,6 +77,11 @@ impl<D: Disk> DataDir<D> {
         {
             partition_metadata::write(&disk, &dir, id).await?;
         }
+        if self.may_be_tiered(name, replicas).await? && !check.plan.lost.is_empty() {
+            lost_offsets::add(&disk, &dir, &check.plan.lost).await?;
+            keep_log_start(&disk, check).await?;
+            split_missing_segments(&disk, check).await?;
+        }
         if let Some(start) = check.plan.log_start {
             self.change_checkpoint(Checkpoint::LogStarts, name, |_| Some(start)).await?;
         }
@@ -92,6 +99,19 @@ impl<D: Disk> DataDir<D> {
         }
         self.reopen(name).await?;
         Ok(kept)
+    }
+
+    /// The offline tools read no topic configs. Only a cluster that has had tiered topics lists remote
+    /// segments.
+    pub async fn may_be_tiered(&self, name: &PartitionName, replicas: &Replicas) -> Result<bool, DiskError> {
+        let list = PartitionName::new(REMOTE_LOG_METADATA_TOPIC, PartitionIndex(0));
+        if replicas.others(&list).is_some() {
+            return Ok(!name.topic.starts_with("__"));
+        }
+        match self.disk.open(&name.dir().join(tiered::MARKER), OpenMode::Read).await {
+            Err(error) if error.kind == DiskErrorKind::NotFound => Ok(false),
+            opened => opened.map(|_| true),
+        }
     }
 
     /// Rebuilds the indexes and the producer state, and removes the corruption marker and the journal tokens.
@@ -169,6 +189,49 @@ impl<D: Disk> DataDir<D> {
             _ => write_offsets(&self.disk, checkpoint.file(), offsets).await,
         }
     }
+}
+
+/// Plans empty batches for the lost first segments, because a higher log start offset would delete their
+/// remote copies.
+async fn keep_log_start<D: Disk>(disk: &D, check: &mut LogCheck) -> Result<(), DiskError> {
+    if let Some(end) = check.plan.log_start.take() {
+        let epochs = epochs::load(disk, &check.dir).await?.unwrap_or_default();
+        let (base, around) = (check.plan.lost[0].start, Surroundings { epochs, ..Surroundings::default() });
+        check
+            .plan
+            .rewrites
+            .insert(0, Rewrite { base, end, exists: false, size: 0, around, from_journal: vec![] });
+    }
+    Ok(())
+}
+
+/// Plans a segment for each missing one of which a file is left. The broker can then replace those that the
+/// store has, and keep the others.
+async fn split_missing_segments<D: Disk>(disk: &D, check: &mut LogCheck) -> Result<(), DiskError> {
+    let listed = segment_list::load(disk, &check.dir).await?.unwrap_or_default();
+    let mut bases = BTreeSet::from_iter(listed.entries.iter().map(|entry| entry.end));
+    for entry in disk.list(&check.dir).await? {
+        if let FileName::OffsetIndex(base) = FileName::parse(&entry.name) {
+            bases.insert(base);
+        }
+    }
+    for mut rest in std::mem::take(&mut check.plan.rewrites) {
+        let is_missing = !rest.exists && rest.from_journal.is_empty();
+        let (first, last) = (rest.base, rest.end);
+        for end in bases.iter().copied().filter(|base| is_missing && first < *base && *base < last) {
+            let (base, around) = (std::mem::replace(&mut rest.base, end), rest.around.clone());
+            check.plan.rewrites.push(Rewrite {
+                base,
+                end,
+                exists: false,
+                size: 0,
+                around,
+                from_journal: vec![],
+            });
+        }
+        check.plan.rewrites.push(rest);
+    }
+    Ok(())
 }
 
 /// An unused name for keeping the file at `path`.

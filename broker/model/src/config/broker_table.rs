@@ -338,6 +338,7 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("tidemark.proxy.https", Kind::Text, "").unset().obeyed(),
     Entry::broker("tidemark.recovery.point.bytes", Kind::Long, "67108864").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("tidemark.remote.cache.bytes", Kind::Long, "134217728").check(Check::AtLeast(16 << 20)).obeyed(),
+    Entry::broker("tidemark.remote.storage.accept.history", Kind::Text, "").unset().change(Change::ClusterWide).obeyed(),
     Entry::broker("tidemark.remote.storage.access.key.id", Kind::Password, "").unset().obeyed(),
     Entry::broker("tidemark.remote.storage.endpoint", Kind::Text, "").unset().obeyed(),
     Entry::broker("tidemark.remote.storage.on.demand", Kind::Bool, "false").obeyed().internal(),

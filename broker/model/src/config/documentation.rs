@@ -489,6 +489,8 @@ const BROKER: &[(&str, &str)] = &[
          roughly bounds the data per shard to recover at startup, besides that in the journal.",
     ),
     ("tidemark.remote.cache.bytes", "Memory for the chunks and indexes that were last read from the object store."),
+    ("tidemark.remote.storage.accept.history", "Makes a restored or moved cluster the owner of its object store, if the \
+     store is at this ID:GENERATION. `tidemark status` prints the value."),
     ("tidemark.remote.storage.access.key.id", "The ID of the S3 access key. Without it, the credentials come from the \
      environment or the platform."),
     ("tidemark.remote.storage.endpoint", "The URL of the object store's server, if it is not the provider's own."),

@@ -41,6 +41,11 @@ pub struct StoreSettings {
     pub topic_min_isr: Option<u16>,
 }
 
+impl StoreSettings {
+    /// The broker config with which an operator confirms a restore.
+    pub const ACCEPT_HISTORY: &str = "tidemark.remote.storage.accept.history";
+}
+
 /// The limits of one dimension of a tiered topic: its size in bytes, or its age in milliseconds. `None` is no
 /// limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -70,7 +70,7 @@ impl<R: Runtime> Manager<R> {
     }
 
     async fn upload(&self, log: &TieredLog, local: LocalSegment) -> Result<(), JobError> {
-        let (store, partition) = (self.store()?, &log.view.partition);
+        let (store, partition) = (self.owned_store()?, &log.view.partition);
         let exported = log.files.export(local.base).await?;
         // The name may have been another log's by the time that the file was opened.
         if log.open.strong_count() == 0 {
@@ -96,7 +96,7 @@ impl<R: Runtime> Manager<R> {
         if self.tier.with_tiers(&log.view, |tiers| tiers.remote.state_of(&segment))
             != Some(SegmentState::CopyFinished)
         {
-            return Ok(store.delete(partition, &segment).await?);
+            return Ok(self.owned_store()?.delete(partition, &segment).await?);
         }
         self.tier.stats.copied_bytes.add(segment.bytes.into());
         self.tier.stats.copied_segments.add(1);

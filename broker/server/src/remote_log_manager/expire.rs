@@ -66,14 +66,15 @@ impl<R: Runtime> Manager<R> {
         partition: &TopicPartition,
         segments: &[RemoteSegment],
     ) -> Result<(), JobError> {
-        let (store, by) = (self.store()?, self.author());
+        self.owned_store()?;
+        let by = self.author();
         let new = segments.iter().filter(|it| it.state != SegmentState::DeleteStarted);
         let started = Vec::from_iter(new.map(|it| it.changed(partition, SegmentState::DeleteStarted, by)));
         if !started.is_empty() {
             self.commit(partition.key, started).await?;
         }
         for segment in segments {
-            store.delete(partition, segment).await?;
+            self.owned_store()?.delete(partition, segment).await?;
         }
         let finished =
             Vec::from_iter(segments.iter().map(|it| it.changed(partition, SegmentState::DeleteFinished, by)));

@@ -120,7 +120,16 @@ impl<R: Runtime> Manager<R> {
         key: PartitionKey,
         records: impl IntoIterator<Item = RemoteLogRecord>,
     ) -> Result<(), JobError> {
-        let (partition, mut batch) = (self.partition_for(key)?, BatchBuilder::produced());
+        self.commit_to(self.partition_for(key)?, records).await
+    }
+
+    /// As [`Manager::commit`], for a partition of the metadata topic.
+    pub(super) async fn commit_to(
+        &self,
+        partition: PartitionKey,
+        records: impl IntoIterator<Item = RemoteLogRecord>,
+    ) -> Result<(), JobError> {
+        let mut batch = BatchBuilder::produced();
         for record in records {
             batch.push(self.author().now, None, Some(&record.encode().expect("a topic's name is short")));
         }

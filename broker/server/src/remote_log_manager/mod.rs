@@ -12,7 +12,9 @@ mod lost_copies;
 mod metadata_topic;
 mod offload;
 mod open_store;
+mod ownership;
 mod purge;
+mod resume;
 mod schedule;
 mod skip;
 mod sweep;
@@ -63,6 +65,7 @@ struct Manager<R: Runtime> {
     readers: metadata_topic::Readers,
     turns: [Semaphore; Job::ALL.len()],
     copy_pace: Pace,
+    lease: Locked<ownership::Lease>,
 }
 
 /// What the jobs of one partition remember. None of it is needed after a restart.
@@ -99,7 +102,15 @@ enum JobError {
         "{0} has no tidemark-owner.properties and none of the cluster's newest segments: check that it is \
          mounted, and that the bucket and the prefix are right"
     )]
-    OtherStore(StoreUrl),
+    OtherStore(String),
+    #[error(transparent)]
+    NotOwner(ownership::NotOwner),
+    /// The last check of the ownership has failed with this message.
+    #[error("{0}")]
+    NoOwnership(String),
+    /// This is normal after a start, and is no failure.
+    #[error("the broker is checking that its cluster owns the object store")]
+    AwaitsOwnership,
 }
 
 /// The reason not to start with these settings, if there is one. It sends no request to the store.
@@ -141,6 +152,7 @@ pub(crate) fn start<R: Runtime>(
         readers: metadata_topic::Readers::default(),
         turns: Job::ALL.map(|_| Semaphore::new(RUNNING_MAX)),
         copy_pace: Pace::default(),
+        lease: Locked::new(ownership::Lease::default()),
     });
     manager.spawn("remote-log-manager", manager.clone().run());
 }
@@ -185,8 +197,16 @@ impl<R: Runtime> Manager<R> {
                     let led = Vec::from_iter(led.map(|(index, _)| topic.key(*index)));
                     self.start_due_jobs(self.list_logs(&tiered).await, led);
                 }
-                None if tiered.is_empty() => {}
-                None => self.create_topic(!std::mem::replace(&mut is_creating, true)).await,
+                None if tiered.is_empty() && !is_creating => {}
+                None => {
+                    // No partition has remote segments, so none has to wait for the topic before it leads.
+                    let mut logs = self.list_logs(&tiered).await;
+                    logs.retain(|_, log| log.elected_in.is_some());
+                    self.start_due_jobs(logs, Vec::new());
+                    if !tiered.is_empty() {
+                        self.create_topic(!std::mem::replace(&mut is_creating, true)).await;
+                    }
+                }
             }
             let now = self.rt.now();
             tokio::select! { biased;
@@ -239,10 +259,13 @@ impl<R: Runtime> Manager<R> {
                 Job::Offload => Box::pin(self.offload(key, since)).await,
                 Job::Expire => Box::pin(self.expire(key, since)).await,
                 Job::Skip => Box::pin(self.skip(key)).await,
+                Job::Resume => Box::pin(self.resume(key, since)).await,
                 Job::Purge => Box::pin(self.purge(key, since)).await,
             };
-            if !matches!(result, Ok(Next::Now)) {
-                break result;
+            match result {
+                Ok(Next::Now) => {}
+                Err(JobError::AwaitsOwnership) => break Ok(Next::Soon),
+                result => break result,
             }
         };
         let next = result.as_ref().ok().copied();

@@ -6,6 +6,7 @@ use crate::remote_tier::ReplicaView;
 use crate::shard::tiered::{TierChange, TieredLog};
 use model::{Instant, Offset, PartitionKey};
 use runtime::Runtime;
+use std::ops::Range;
 use tiering::Retention;
 
 /// The segments that one run gives up.
@@ -21,11 +22,14 @@ impl<R: Runtime> Manager<R> {
             self.change(&log, TierChange::RestoreEpochs(earlier)).await;
             return Ok(Next::Soon);
         }
+        self.clear_lost(&log).await?;
         let mut limits = retention(&config, |limits| limits.local);
         let active = *log.segments.last().expect("a log has an active segment");
         // Otherwise the last records of an idle partition would never be copied.
-        let is_expired =
-            config.copies && active.bytes > 0 && limits.is_too_old(active.max_timestamp, log.now);
+        let is_expired = config.copies
+            && log.summary.elected_in.is_none()
+            && active.bytes > 0
+            && limits.is_too_old(active.max_timestamp, log.now);
         // A producer of old timestamps would get a segment for each run.
         if is_expired && self.with_memo(key, |memo| since >= memo.next_roll) {
             self.with_memo(key, |memo| memo.next_roll = since + self.interval());
@@ -41,6 +45,23 @@ impl<R: Runtime> Manager<R> {
         }
         let is_waiting = to > log.view.local_start || (config.copies && copied_end < active.base);
         Ok(if is_waiting { Next::Soon } else { Next::Later })
+    }
+
+    /// Removes the mark of an in-sync replica whose files lack no record that the store has.
+    async fn clear_lost(&self, log: &TieredLog) -> Result<(), JobError> {
+        let Some(lost) = log.lost.as_ref().filter(|_| log.summary.elected_in.is_none()) else {
+            return Ok(());
+        };
+        let (image, me) = (self.context.image(), self.context.settings.node_id);
+        let state = image.partition(log.view.partition.key);
+        let is_in_sync = state.is_some_and(|it| it.leader.is_some_and(|it| it != me) && it.isr.contains(&me));
+        let copied_end = self.tier.with_tiers(&log.view, |tiers| tiers.copied_end());
+        let hides_copy = |it: &Range<Offset>| it.start.max(log.files_start) < it.end.min(copied_end);
+        if (is_in_sync || log.summary.led_in.is_some()) && !lost.iter().any(hides_copy) {
+            log.files.clear_lost().await?;
+            self.change(log, TierChange::ClearLost).await;
+        }
+        Ok(())
     }
 
     /// Rebuilds the producer snapshot at `at` if it is missing, so that the next run can offload up to there.

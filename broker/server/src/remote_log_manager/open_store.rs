@@ -12,7 +12,7 @@ use runtime::Runtime;
 use runtime::store::StoreUrl;
 use std::cmp::Reverse;
 use std::sync::Arc;
-use tiering::{Layout, SegmentState};
+use tiering::{Layout, RemoteSegment, SegmentState, TopicPartition};
 use tracing::{error, info};
 
 /// The longest backoff after the store could not be opened.
@@ -36,7 +36,11 @@ impl<R: Runtime> Manager<R> {
                 Ok(store) => {
                     info!(%url, "opened the object store");
                     failures.clear(Operation::Open);
-                    return drop(self.tier.store.set(store));
+                    drop(self.tier.store.set(store.clone()));
+                    if !self.tier.settings.is_on_demand {
+                        self.keep_ownership(&store).await;
+                    }
+                    return;
                 }
                 Err(JobError::Cluster(_)) if self.rt.now() < quiet_until => QUIET_BACKOFF,
                 Err(error) => {
@@ -56,17 +60,45 @@ impl<R: Runtime> Manager<R> {
         let settings = ReadSettings { foreign_layout, cache_bytes, prefetch_chunks: PREFETCH_CHUNKS };
         let cluster = self.context.image().cluster_id().clone();
         let store = RemoteStore::unclaimed(&self.rt, (url, options), cluster, settings).await?;
-        if !store.has_owner().await? && !self.may_claim(&store).await? {
-            return Err(JobError::OtherStore(url.clone()));
+        self.claim_store(&store).await.map(|()| store)
+    }
+
+    /// Checks the store's cluster ID, or writes it.
+    pub(super) async fn claim_store(&self, store: &RemoteStore<R>) -> Result<(), JobError> {
+        if !store.has_owner().await? && !self.may_claim(store).await? {
+            return Err(JobError::OtherStore(store.url().to_owned()));
         }
-        store.claim().await?;
-        Ok(store)
+        Ok(store.claim().await?)
+    }
+
+    /// Whether another cluster has continued one of the partitions with the newest remote segments. Only this
+    /// shows a copy of a cluster whose release has written no generations.
+    pub(super) async fn has_unknown_segments(&self) -> Result<bool, JobError> {
+        for (partition, _) in self.newest_segments().await? {
+            if !self.strays(&partition).await?.unknown.is_empty() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Whether the tiered topics have no remote segment, or the store has one of their newest.
     async fn may_claim(&self, store: &RemoteStore<R>) -> Result<bool, JobError> {
+        let newest = self.newest_segments().await?;
+        for (partition, segment) in &newest {
+            match store.confirm(partition, segment).await {
+                Ok(()) | Err(RemoteError::Transformed { .. }) => return Ok(true),
+                Err(error) if error.is_loss() => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(newest.is_empty())
+    }
+
+    /// The last segments of a few tiered partitions.
+    async fn newest_segments(&self) -> Result<Vec<(TopicPartition, RemoteSegment)>, JobError> {
         let (image, now) = (self.context.image(), self.rt.now());
-        let Some(topic) = image.topic_named(METADATA_TOPIC) else { return Ok(true) };
+        let Some(topic) = image.topic_named(METADATA_TOPIC) else { return Ok(Vec::new()) };
         self.tier.catalog.with(|catalog| catalog.set_topic(topic.id, topic.partitions.len()));
         for partition in Vec::from_iter(topic.partitions.keys().map(|index| topic.key(*index))) {
             self.refresh_partition(partition, now).await?;
@@ -84,13 +116,6 @@ impl<R: Runtime> Manager<R> {
         newest.retain(|(partition, _)| self.config(partition.key).is_some());
         newest.sort_by_key(|(_, segment)| Reverse(segment.max_timestamp));
         newest.truncate(SOUGHT_MAX);
-        for (partition, segment) in &newest {
-            match store.confirm(partition, segment).await {
-                Ok(()) | Err(RemoteError::Transformed { .. }) => return Ok(true),
-                Err(error) if error.is_loss() => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
-        Ok(newest.is_empty())
+        Ok(newest)
     }
 }

@@ -20,6 +20,8 @@ pub(super) enum Job {
     Expire,
     /// A follower continues after the remote segments.
     Skip,
+    /// An elected replica that has lost records does the same.
+    Resume,
     /// The leader of a partition of the metadata topic deletes the segments of former tiered topics.
     Purge,
 }
@@ -36,7 +38,8 @@ pub(super) enum Next {
 }
 
 impl Job {
-    pub(super) const ALL: [Job; 5] = [Job::Copy, Job::Offload, Job::Expire, Job::Skip, Job::Purge];
+    pub(super) const ALL: [Job; 6] =
+        [Job::Copy, Job::Offload, Job::Expire, Job::Skip, Job::Resume, Job::Purge];
 
     pub(super) fn purpose(self) -> &'static str {
         match self {
@@ -44,6 +47,7 @@ impl Job {
             Job::Offload => "delete local segments that the object store has",
             Job::Expire => "apply retention to remote segments",
             Job::Skip => "continue a follower's log after its remote segments",
+            Job::Resume => "continue a leader's log after its remote segments",
             Job::Purge => "delete the remote segments of former tiered topics",
         }
     }
@@ -90,6 +94,7 @@ impl Schedule {
         for (key, log) in logs {
             let jobs: &[Job] = match log.led_in {
                 Some(_) => &[Job::Copy, Job::Offload, Job::Expire],
+                None if log.elected_in.is_some() => &[Job::Resume],
                 None if skipping.contains(key) => &[Job::Skip],
                 None => &[Job::Offload],
             };

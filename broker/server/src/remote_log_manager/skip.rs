@@ -14,10 +14,12 @@ use crate::shard::messages::Message;
 use crate::shard::replica::messages::{
     ContinuationSender, ReplicatedData, ReplicatedPart, ReplicatedPayload,
 };
+use bytes::Bytes;
 use log::RemoteEnd;
-use model::{EpochEnd, Offset, PartitionKey};
+use model::{EpochEnd, EpochStart, Offset, PartitionKey};
 use remote::SegmentEnd;
 use runtime::Runtime;
+use std::ops::Range;
 use tiering::{Gap, RemoteSegment};
 
 /// The copies that are looked for in the store at a time.
@@ -53,25 +55,37 @@ impl<R: Runtime> Manager<R> {
         } else {
             epochs = after.epochs;
         }
-        let remote = RemoteEnd::new(segment.end, &epochs, producers).ok_or_else(|| {
+        let found = Self::remote_end(&segment, &epochs, producers)?;
+        self.deliver(key, MovedFetch { leader, epoch, from }, log_start..segment.end, found).await;
+        Ok(Next::Soon)
+    }
+
+    /// The response to a fetch that makes a log continue after `segment`.
+    pub(super) fn remote_end(
+        segment: &RemoteSegment,
+        epochs: &[EpochStart],
+        producers: Bytes,
+    ) -> Result<ReplicatedPayload, JobError> {
+        let remote = RemoteEnd::new(segment.end, epochs, producers).ok_or_else(|| {
             JobError::Cluster(format!(
                 "remote segment {} has an invalid producer snapshot or no epochs",
                 segment.id
             ))
         })?;
-        let found = ReplicatedPayload::Tiered(Box::new(remote));
-        let part = ReplicatedPart {
-            partition: key,
-            leader,
-            epoch,
-            from,
-            high_watermark: segment.end,
-            log_start,
-            found,
-        };
+        Ok(ReplicatedPayload::Tiered(Box::new(remote)))
+    }
+
+    /// Passes the shard a response to a fetch, with the log start offset and the high watermark.
+    pub(super) async fn deliver(
+        &self,
+        key: PartitionKey,
+        MovedFetch { leader, epoch, from }: MovedFetch,
+        Range { start: log_start, end: high_watermark }: Range<Offset>,
+        found: ReplicatedPayload,
+    ) {
+        let part = ReplicatedPart { partition: key, leader, epoch, from, high_watermark, log_start, found };
         let reply = ContinuationSender(Box::new(drop));
         self.send(key, Message::ReplicatedData(ReplicatedData { parts: vec![part], reply })).await;
-        Ok(Next::Soon)
     }
 
     /// Checks that the store has the remote prefix from `from` on. The error has the first offset in doubt.

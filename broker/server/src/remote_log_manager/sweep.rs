@@ -6,9 +6,19 @@
 use super::{JobError, Manager};
 use model::{PartitionKey, Uuid};
 use runtime::Runtime;
+use runtime::store::ObjectKey;
 use std::collections::BTreeSet;
 use tiering::TopicPartition;
 use tracing::{error, info};
+
+/// The objects of a partition that belong to none of its segments.
+#[derive(Default)]
+pub(super) struct Strays {
+    /// No record has started their segments.
+    pub(super) unknown: Vec<ObjectKey>,
+    /// Their segments are deleted.
+    deleted: Vec<ObjectKey>,
+}
 
 impl<R: Runtime> Manager<R> {
     /// The segments that the catalog has, in any state.
@@ -18,24 +28,31 @@ impl<R: Runtime> Manager<R> {
     }
 
     pub(super) async fn sweep(&self, partition: &TopicPartition) -> Result<(), JobError> {
+        let Strays { unknown, deleted } = self.strays(partition).await?;
+        if let Some(object) = unknown.first() {
+            error!(%object, objects = unknown.len(), "keeping objects of segments that this cluster has never copied; if it runs from a copy of its data directories, stop it");
+        }
+        for object in deleted {
+            self.owned_store()?.delete_unreferenced(&object).await?;
+            info!(%object, "deleted an object that no remote segment refers to");
+        }
+        Ok(())
+    }
+
+    pub(super) async fn strays(&self, partition: &TopicPartition) -> Result<Strays, JobError> {
         let mut found = self.store()?.unreferenced(partition, &self.segment_ids(partition.key).await).await?;
+        let mut strays = Strays::default();
         if found.is_empty() {
-            return Ok(());
+            return Ok(strays);
         }
         // An object is written only after its segment's record is committed.
         self.barrier(partition).await?;
         let known = self.segment_ids(partition.key).await;
         found.retain(|(id, _)| !known.contains(id));
         let unrecorded = self.never_started(partition.key, found.iter().map(|(id, _)| *id).collect()).await?;
-        let (kept, deleted): (Vec<_>, Vec<_>) =
-            found.into_iter().partition(|(id, _)| unrecorded.contains(id));
-        if let Some((_, object)) = kept.first() {
-            error!(%object, objects = kept.len(), "keeping objects of segments that this cluster has never copied; if it runs from a copy of its data directories, stop it");
+        for (id, object) in found {
+            if unrecorded.contains(&id) { &mut strays.unknown } else { &mut strays.deleted }.push(object);
         }
-        for (_, object) in deleted {
-            self.store()?.delete_unreferenced(&object).await?;
-            info!(%object, "deleted an object that no remote segment refers to");
-        }
-        Ok(())
+        Ok(strays)
     }
 }

@@ -6,7 +6,7 @@ use model::{Offset, PartitionIndex, PartitionKey, TopicId, Uuid};
 use records::batch::{BatchError, BatchHeader, Record, check_crc, records, split};
 use records::remote_log::RemoteLogRecord;
 use std::collections::{BTreeMap, BTreeSet};
-use tiering::{InvalidRecord, RemoteLogs, SegmentState, partitioning_key};
+use tiering::{InvalidRecord, Lineage, RemoteLogs, SegmentState, partitioning_key};
 use tracing::{debug, warn};
 
 /// The topic that lists the remote segments of all partitions.
@@ -22,6 +22,8 @@ pub struct Catalog {
     /// The partitions that have been read to their end at least once.
     loaded: BTreeSet<PartitionIndex>,
     pub logs: RemoteLogs,
+    /// The tokens in the topic's first partition.
+    pub lineage: Lineage,
 }
 
 impl Catalog {
@@ -41,7 +43,12 @@ impl Catalog {
 
     /// Whether the segments of `key` are known, although perhaps not the latest ones.
     pub fn knows(&self, key: PartitionKey) -> bool {
-        self.partition_for(key).is_some_and(|it| self.loaded.contains(&it.index))
+        self.partition_for(key).is_some_and(|it| self.is_loaded(it))
+    }
+
+    /// Whether a partition of the topic has been read to its end at least once.
+    pub fn is_loaded(&self, partition: PartitionKey) -> bool {
+        self.loaded.contains(&partition.index)
     }
 
     /// `None` for a partition of a former topic.
@@ -62,6 +69,7 @@ impl Catalog {
     pub fn replay(&mut self, partition: PartitionKey, fetched: &Decoded, end: Offset) -> bool {
         let Some(mut position) = self.position(partition) else { return false };
         for (offset, record) in fetched.records.iter().filter(|(offset, _)| *offset >= position) {
+            record.iter().for_each(|it| self.lineage.replay(it));
             match record.as_ref().map_or(Err(InvalidRecord::Malformed), |it| self.logs.replay(it)) {
                 Ok(()) => {}
                 Err(InvalidRecord::Malformed) => {

@@ -19,6 +19,8 @@ const MESSAGE_BYTES_MAX: usize = 2_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Operation {
     Open,
+    /// The cluster does not own the store.
+    Own,
     /// A kind of the manager's jobs, and its partition.
     Job(u8, PartitionKey),
     Read,

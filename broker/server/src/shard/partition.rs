@@ -21,7 +21,7 @@ use model::time::Duration;
 use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, Offset, PartitionEpoch, PartitionKey};
 use protocol::ErrorCode;
 use records::batch::BatchHeader;
-use replica::{Acks, Advance, Ends, Follower, Leader, LeaderConfig, Step};
+use replica::{Acks, Advance, Ends, Follower, Leader, LeaderConfig, Leadership, Step};
 use runtime::Disk;
 use runtime::internal::Event;
 use std::sync::{Arc, Weak};
@@ -66,6 +66,10 @@ pub struct Partition<D: Disk> {
     pub config: TopicConfig,
     /// Whether its topic was tiered when the log was opened, or at the last listing of the tiered logs.
     pub(super) is_tiered: bool,
+    /// The content of the log's `lost_offsets`, if it has that mark.
+    pub(super) lost: Option<Vec<std::ops::Range<Offset>>>,
+    /// A leadership that waits until the log has been compared with its remote segments.
+    pub(super) elected: Option<Leadership>,
     /// Its topic's counters.
     pub traffic: Arc<TopicStats>,
     /// Token that is dropped when the log is closed or truncated. After that, other records may have the same
@@ -118,7 +122,7 @@ impl<D: Disk> Partition<D> {
         now: Instant,
     ) -> Partition<D> {
         let PendingReplica { topic, role, config, traffic, .. } = pending;
-        let OpenedLog { mut log, high_watermark, lost_start: missing_prefix, .. } = opened;
+        let OpenedLog { mut log, high_watermark, lost_start: missing_prefix, lost, .. } = opened;
         // The config may have changed while the log was being opened.
         log.set_config(log_config(config));
         log.use_journal(host.has_journal && config.durability() == Durability::Durable);
@@ -145,11 +149,14 @@ impl<D: Disk> Partition<D> {
             follower_reads: FollowerReads::default(),
             config: config.clone(),
             is_tiered: pending.is_tiered,
+            lost,
+            elected: None,
             traffic: traffic.clone(),
             open,
             copy: Weak::new(),
         };
-        let _initial = partition.set_role(role.clone(), now);
+        let role = partition.role_until_resumed(role.clone());
+        let _initial = partition.set_role(role, now);
         partition
     }
 
@@ -262,7 +269,7 @@ impl<D: Disk> Partition<D> {
             last: self.log.latest_epoch().unwrap_or(LeaderEpoch::UNKNOWN),
             start: self.log.log_start(),
         };
-        Some((follower.leader()?, position))
+        Some((follower.leader().filter(|_| self.elected.is_none())?, position))
     }
 
     /// Whether this broker leads the partition and time alone may change its ISR or high watermark.

@@ -277,6 +277,12 @@ impl Broker {
         stopped
     }
 
+    /// Runs the same program on another machine, without a supervisor.
+    pub(super) fn boot_copy(&self, node: &NodeHandle, spec: BrokerSpec) {
+        let (main, stop) = (self.inner.main.clone(), Stop(watch::channel(false).1));
+        node.boot(move |runtime| async move { drop(main(runtime, spec, stop).await) });
+    }
+
     /// The cluster metadata on its disk.
     pub(super) fn metadata(&self) -> Metadata {
         replay(&files(&self.disks[0], is_metadata)).metadata

@@ -183,6 +183,9 @@ impl Run {
         self.world.spawn(async move {
             loop {
                 world.sleep(every).await;
+                if super::copied_cluster::is_running(&world) {
+                    continue;
+                }
                 // Global figures take a full walk, so compute them once for all brokers.
                 let tasks = madsim::runtime::Handle::current().metrics().num_tasks_by_node();
                 let (memory_bytes, connections) = (crate::memory::in_use(), world.net().connections());

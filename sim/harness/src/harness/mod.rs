@@ -6,6 +6,7 @@ mod balancing;
 mod broker;
 mod chaos;
 mod cluster;
+mod copied_cluster;
 mod damage;
 mod degraded;
 pub mod extension;

@@ -77,6 +77,7 @@ const FEATURES: &[Hook] = &[
     |run, phase| Box::pin(share_groups::hook(run, phase)),
     // Its commit must be the last request before the power loss.
     |run, phase| Box::pin(transactions::hook(run, phase)),
+    |run, phase| Box::pin(copied_cluster::hook(run, phase)),
     |run, phase| Box::pin(tiering::hook(run, phase)),
     |run, phase| Box::pin(audit::hook(run, phase)),
     |run, phase| Box::pin(leftovers::hook(run, phase)),

@@ -4,6 +4,7 @@ use super::Recorder;
 use sim_checkers::checkers::Audited;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::tiers::Observed;
+use sim_checkers::checkers::tiers::remote_objects::ONE_OWNER;
 use sim_checkers::checkers::tiers::remote_work::State;
 use sim_checkers::oracle::bucket::ObjectName;
 use sim_runtime::bucket::BucketControl;
@@ -21,8 +22,11 @@ impl Recorder {
                 Some(content) => (Observed::Stored(name, content), EventKind::Uploaded),
                 None => (Observed::Deleted(name), EventKind::ObjectDeleted),
             };
-            let broker = recorder.lock().brokers[&sender];
             let verb = if kind == EventKind::Uploaded { "stored" } else { "deleted" };
+            let Some(broker) = recorder.lock().brokers.get(&sender).copied() else {
+                let violation = format!("a copy of the cluster has {verb} {path}");
+                return recorder.tiers(Observed::Compared(ONE_OWNER, Some(violation)));
+            };
             recorder.remark(format!("the bucket has {verb} {path} for b{broker}"));
             recorder.tiers(observed);
             recorder.unreported_step(broker, kind);

@@ -164,6 +164,8 @@ pub struct RunSettings {
     pub bucket_outage_ms: u64,
     /// Whether the administrator `tier` also disables tiering, which deletes the remote segments.
     pub disable_tiering: bool,
+    /// Whether a copy of the cluster's disks starts in the idle phase, with the same bucket.
+    pub copied_cluster: bool,
     /// The state of the degraded phase. Full disks need `disk_mib`.
     pub degraded: Degraded,
     /// What the damage phase does. It needs a partition with several replicas.

@@ -144,6 +144,7 @@ fn cluster_with_older_disks_keeps_the_newer_objects() {
         (0..3).for_each(|node| tiered.cluster.boot(node));
         tiered.all_in_sync().await;
         assert_eq!(offset(&tiered, -1).await, 13);
+        super::owner::accept(&tiered).await;
         // Its own copies cover the offsets of the newer objects.
         tiered.use_new_producer();
         tiered.write(25).await;

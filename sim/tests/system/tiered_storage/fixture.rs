@@ -83,6 +83,19 @@ impl Tiered {
         }
     }
 
+    /// A stopped cluster on other machines with the disks as they are now. It reaches only the bucket.
+    pub fn copy(&self, settings: &[(&'static str, &'static str)]) -> Tiered {
+        let Fixture { world, nodes: originals, client, .. } = &self.cluster;
+        let nodes = Vec::from_iter(originals.iter().map(|it| world.node(&format!("copy-{}", it.name()))));
+        originals.iter().zip(&nodes).for_each(|(from, to)| to.disk().load(&from.disk().live()));
+        let [left, right] = [originals, &nodes].map(|side| Vec::from_iter(side.iter().map(|it| it.id())));
+        world.net().partition(&left, &right);
+        let settings = [self.cluster.settings, settings].concat().leak();
+        let cluster = Fixture { world: world.clone(), nodes, client: client.clone(), settings };
+        let (bucket, committed, open) = (self.bucket.clone(), self.committed.clone(), self.open.clone());
+        Tiered { cluster, bucket, committed, open, ..*self }
+    }
+
     /// The old producer's sequence has a gap after an unclean election.
     pub fn use_new_producer(&mut self) {
         self.producer = (self.producer.0 + 1_000_000, 0);

@@ -7,7 +7,6 @@ use super::selection::{Selection, Survey};
 use super::target::{Part, Target};
 use super::verify::{NAME_ALL, finding_json, finding_line, offsets};
 use crate::arguments::Arguments;
-use crate::commands::REMOTE_LOG_METADATA_TOPIC;
 use crate::commands::admin::report::{Output, Report, comma_list, count, format_size};
 use crate::exit::Exit;
 use clap::Args;
@@ -16,7 +15,7 @@ use log::offline::{
     DataDir, LogCheck, METADATA_TOPIC, MarkerRepair, Outcome, Replicas, SalvageError, Severity,
     future_partition,
 };
-use model::{PartitionIndex, Uuid};
+use model::Uuid;
 use runtime::{Disk, DiskErrorKind, Runtime};
 use serde_json::{Value, json};
 use std::os::unix::fs::MetadataExt;
@@ -212,7 +211,8 @@ impl<D: Disk> Run<'_, D> {
             return Ok(());
         }
         let refusal = check.refusal.clone().or_else(|| self.other_replicas(name));
-        self.describe(name, &check, refusal.is_none());
+        let may_be_tiered = self.may_be_tiered(name).await?;
+        self.describe(name, &check, refusal.is_none(), may_be_tiered);
         if let Some(why) = refusal {
             self.totals.failures.push(format!("{name} is not salvaged: {why}"));
             return Ok(());
@@ -255,13 +255,11 @@ impl<D: Disk> Run<'_, D> {
         ))
     }
 
-    /// The offline tools read no topic configs. Only a cluster that has had tiered topics has this topic.
-    fn may_be_tiered(&self, name: &PartitionName) -> bool {
-        let list = PartitionName { topic: REMOTE_LOG_METADATA_TOPIC.to_owned(), index: PartitionIndex(0) };
-        !name.topic.starts_with("__") && self.replicas.others(&list).is_some()
+    async fn may_be_tiered(&self, name: &PartitionName) -> Result<bool, Exit> {
+        self.data.may_be_tiered(name, &self.replicas).await.map_err(|error| self.target.failed(error))
     }
 
-    fn describe(&mut self, name: &PartitionName, check: &LogCheck, is_allowed: bool) {
+    fn describe(&mut self, name: &PartitionName, check: &LogCheck, is_allowed: bool, may_be_tiered: bool) {
         let corrupt = || check.findings.iter().filter(|finding| finding.severity == Severity::Corrupt);
         let lost: i64 = check.lost().iter().map(|lost| lost.end.0 - lost.start.0).sum();
         let mut lines: Vec<String> = corrupt().map(|finding| finding_line(self.target, finding)).collect();
@@ -277,9 +275,9 @@ impl<D: Disk> Run<'_, D> {
             ),
         };
         lines.extend(check.markers.iter().map(|repair| marker_line(name, repair)));
-        if check.records == 0 && lost > 0 && self.may_be_tiered(name) {
+        if lost > 0 && may_be_tiered {
             lines.push(
-                "if the topic is tiered, consumers no longer get its remote segments either".to_owned(),
+                "if the topic is tiered, the broker serves the lost records that its store has".to_owned(),
             );
         }
         if !self.options.execute && check.space_needed() > 0 {
@@ -316,6 +314,10 @@ impl<D: Disk> Run<'_, D> {
         let consequence = match &others {
             None if is_metadata => "discard it only if this node is not a controller".to_owned(),
             None => "the metadata here does not show whether another node has a replica".to_owned(),
+            Some(others) if others.is_empty() && self.may_be_tiered(name).await? => {
+                "no other node has a replica, so its offsets start again at 0, or after its remote segments"
+                    .to_owned()
+            }
             Some(others) if others.is_empty() => {
                 "no other node has a replica, so its offsets start again at 0".to_owned()
             }

@@ -8,7 +8,7 @@ use crate::storage::dir_rename;
 use crate::storage::dir_rename::{DirOwner, RenameTo};
 use log::{
     CheckpointError, Corrections, Damage, Expectations, Log, LogConfig, OpenError, PartitionName, Recovered,
-    Recovery, Replayed, RestoreError, ValidPrefix, partition_metadata,
+    Recovery, Replayed, RestoreError, ValidPrefix, lost_offsets, partition_metadata,
 };
 use model::config::TopicConfig;
 use model::{Instant, Offset, PartitionKey};
@@ -25,6 +25,8 @@ pub struct OpenedLog<D: Disk> {
     pub high_watermark: Offset,
     /// Set if the log was not closed cleanly and begins after its checkpointed start offset.
     pub lost_start: Option<MissingPrefix>,
+    /// The content of a tiered log's [`lost_offsets`], if it has that mark.
+    pub lost: Option<Vec<std::ops::Range<Offset>>>,
 }
 
 /// Why a log could not be opened. The attempt can safely be repeated.
@@ -98,6 +100,10 @@ pub async fn open<D: Disk>(
     (corrupt, usable_bytes, now): (&CorruptLog, u64, Instant),
 ) -> Result<OpenedLog<D>, OpenLogError> {
     let name = PartitionName::new(topic, key.index);
+    // A log that begins again at offset 0 needs no mark.
+    if is_tiered && matches!(&corrupt.stage, Stage::Repairing(prefix) if prefix.end() > Offset::ZERO) {
+        lost_offsets::add(&disk, &name.dir(), &[]).await?;
+    }
     let attempt = match corrupt.stage {
         Stage::Repairing(ref prefix) if prefix.copied_bytes() > usable_bytes => {
             return Err(OpenLogError::NoSpaceForRepair(prefix.copied_bytes()));
@@ -108,6 +114,9 @@ pub async fn open<D: Disk>(
         _ => try_open(&disk, checkpoints, key, &name, (config, is_tiered), corrupt).await,
     };
     let (evidence, mut damage) = match attempt {
+        Ok(opened) if is_tiered => {
+            return Ok(OpenedLog { lost: lost_offsets::read(&disk, &name.dir()).await?, ..opened });
+        }
         Ok(opened) => return Ok(opened),
         Err(Failure::Corrupt(evidence, damage)) => (evidence, damage),
         Err(Failure::Other(OpenLogError::Unreadable(error)))
@@ -192,7 +201,7 @@ async fn try_open<D: Disk>(
         partition_metadata::write(disk, log.dir(), key.topic).await?;
     }
     let lost_start = MissingPrefix::suspect(recovery.log_start, log.log_start()).filter(|_| !recovery.clean);
-    Ok(OpenedLog { log, recovered, high_watermark, lost_start })
+    Ok(OpenedLog { log, recovered, high_watermark, lost_start, lost: None })
 }
 
 fn report_corrections(

@@ -76,6 +76,12 @@ impl<R: Runtime> Shard<R> {
     /// checkpointed with its first record.
     fn set_role(&mut self, key: PartitionKey, role: Role) {
         let partition = self.partitions.get_mut(&key).expect("the log is open");
+        let (is_new, role) = (role.epoch() > partition.epoch(), partition.role_until_resumed(role));
+        self.take_role(key, role, is_new);
+    }
+
+    pub(in crate::shard) fn take_role(&mut self, key: PartitionKey, role: Role, is_new: bool) {
+        let partition = self.partitions.get_mut(&key).expect("the log is open");
         let (led, before) = (partition.leader().is_ok() || partition.is_resigning, partition.epoch());
         let step = partition.set_role(role.clone(), self.rt.now());
         if led && partition.leader().is_err() {
@@ -85,7 +91,7 @@ impl<R: Runtime> Shard<R> {
                 self.rt.report(Event::Resigned { partition: key, epoch: before });
             }
         }
-        if role.epoch() > before {
+        if is_new {
             self.observe_role(key, &role);
         }
         self.update_fetcher(key);
@@ -95,6 +101,7 @@ impl<R: Runtime> Shard<R> {
     /// Reports a new role as events.
     fn observe_role(&mut self, key: PartitionKey, role: &Role) {
         match role {
+            _ if self.partitions[&key].elected.is_some() => {}
             Role::Leader(leadership) => {
                 self.rt.report(Event::BecameLeader { partition: key, epoch: leadership.epoch });
                 self.observe_isr(key);

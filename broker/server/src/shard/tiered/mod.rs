@@ -2,6 +2,7 @@
 //! that follow. All I/O runs in other tasks.
 
 mod reads;
+mod resume;
 
 use super::Shard;
 use super::corruption::{CorruptionReporter, suspected_segment};
@@ -41,6 +42,8 @@ pub type MeasuredLog = (ReplicaView, Vec<(std::ops::Range<Offset>, u64)>);
 pub struct LogSummary {
     /// The epoch in which this broker leads.
     pub led_in: Option<LeaderEpoch>,
+    /// The epoch in which it leads after [`TierChange::Lead`].
+    pub elected_in: Option<LeaderEpoch>,
     pub start: Offset,
     pub active_base: Offset,
     /// Whether the log's disk is nearly full.
@@ -57,8 +60,13 @@ pub struct TieredLog {
     pub segments: Vec<LocalSegment>,
     /// The records below this offset are fsynced, and their transactions have ended.
     pub stable: Offset,
-    /// For each segment with damaged batches, in order, the local start offset that leaves it behind.
+    pub high_watermark: Offset,
+    /// For each segment with damaged or lost batches, in order, the local start offset that leaves it behind.
     pub damage_ends: Vec<Offset>,
+    /// The content of the log's `lost_offsets`, if it has that mark.
+    pub lost: Option<Vec<std::ops::Range<Offset>>>,
+    /// The base offset of the first segment file.
+    pub files_start: Offset,
     /// The base offsets of the segments that need a producer snapshot to become the first.
     pub missing_snapshots: Vec<Offset>,
     /// The time for retention.
@@ -79,6 +87,10 @@ pub enum TierChange {
     RestoreProducers(Offset, Bytes),
     /// Roll the active segment, if it has this base offset.
     Roll(Offset),
+    /// Begin to lead, if the replica is still elected in this epoch.
+    Lead(LeaderEpoch),
+    /// The mark `lost_offsets` has been removed.
+    ClearLost,
 }
 
 type FileRead<'a, T> = Pin<Box<dyn Future<Output = Result<T, ReadError>> + Send + 'a>>;
@@ -88,6 +100,8 @@ pub trait SegmentFiles: Send + Sync {
     fn latest(&self, base: Offset) -> FileRead<'_, Timestamp>;
     fn export(&self, base: Offset) -> FileRead<'_, ExportedSegment<Box<ReadAt>>>;
     fn rebuild_producer_snapshot(&self, at: Offset) -> FileRead<'_, Option<Bytes>>;
+    /// Removes the mark `lost_offsets`.
+    fn clear_lost(&self) -> FileRead<'_, ()>;
     /// Asks for an inspection of a segment.
     fn report_corruption(&self, base: Offset);
 }
@@ -95,6 +109,7 @@ pub trait SegmentFiles: Send + Sync {
 struct Files<D: Disk> {
     key: PartitionKey,
     disk: D,
+    dir: std::path::PathBuf,
     segments: SealedSegments<D>,
     corruption: CorruptionReporter,
 }
@@ -130,6 +145,10 @@ impl<D: Disk> SegmentFiles for Files<D> {
         Box::pin(self.run(Box::pin(self.segments.rebuild_producer_snapshot(at))))
     }
 
+    fn clear_lost(&self) -> FileRead<'_, ()> {
+        Box::pin(async { Ok(log::lost_offsets::remove(&self.disk, &self.dir).await?) })
+    }
+
     fn report_corruption(&self, base: Offset) {
         self.corruption.report_at(self.key, base);
     }
@@ -157,7 +176,8 @@ impl<R: Runtime> Shard<R> {
         match request {
             TierRequest::List(topics, reply) => {
                 self.partitions.values_mut().for_each(|it| it.is_tiered = topics.contains(&it.key.topic));
-                let listed = self.partitions.values().filter(|it| it.may_have_remote_prefix());
+                let listed =
+                    self.partitions.values().filter(|it| it.may_have_remote_prefix() || it.elected.is_some());
                 let _ = reply.send(listed.map(|it| (it.key, self.summary(it))).collect());
             }
             TierRequest::Measure(topics, reply) => {
@@ -176,6 +196,7 @@ impl<R: Runtime> Shard<R> {
     fn summary(&self, partition: &Partition<R::Disk>) -> LogSummary {
         LogSummary {
             led_in: partition.leader().ok().map(|leader| leader.epoch()),
+            elected_in: partition.elected.as_ref().map(|it| it.epoch),
             start: partition.log.log_start(),
             active_base: partition.log.active_base(),
             lacks_space: self.dir.space.must_free_space(),
@@ -192,16 +213,22 @@ impl<R: Runtime> Shard<R> {
             LocalSegment { base: offsets.start, end: offsets.end, bytes, max_timestamp: known.unwrap_or(now) }
         };
         let (disk, corruption) = (self.dir.disk.clone(), self.others.corruption.clone());
+        let lost_ends = partition.lost.iter().flat_map(|lost| log.ends_of_lost(lost));
+        let damage_ends = Vec::from_iter(BTreeSet::from_iter(log.damage_ends().chain(lost_ends)));
+        let dir = partition.name.dir();
         Some(TieredLog {
             view: partition.replica_view(),
             summary: self.summary(partition),
             segments: log.segment_extents().into_iter().map(segment).collect(),
             stable: partition.last_stable_offset().min(log.recovery_point()),
-            damage_ends: log.damage_ends().collect(),
+            high_watermark: partition.high_watermark(),
+            damage_ends,
+            lost: partition.lost.clone(),
+            files_start: log.files_start(),
             missing_snapshots: log.missing_producer_snapshots(),
             now,
             open: partition.read_token(),
-            files: Box::new(Files { key, disk, segments: log.sealed_segments(), corruption }),
+            files: Box::new(Files { key, disk, dir, segments: log.sealed_segments(), corruption }),
         })
     }
 
@@ -228,6 +255,8 @@ impl<R: Runtime> Shard<R> {
                 self.operations.push(key, Operation::SealAll);
             }
             TierChange::Roll(_) => {}
+            TierChange::Lead(epoch) => self.lead_resumed(key, epoch),
+            TierChange::ClearLost => partition.lost = None,
             TierChange::RestoreProducers(at, content) => {
                 self.operations.push(key, Operation::RestoreProducers(at, content, partition.read_token()));
             }

@@ -38,6 +38,10 @@ pub const ALL_PARTITIONS: Rule = Rule::new(
     "Without faults, one fetch returns the remote records of several partitions.",
 );
 
+/// The harness evaluates this rule.
+pub const ONE_OWNER: Rule =
+    Rule::new("one_owner", "A copy of a running cluster neither stores nor deletes a segment.");
+
 /// The state of the `remote_objects` checker.
 #[derive(Default)]
 pub(crate) struct RemoteObjects {
@@ -53,7 +57,7 @@ impl Checker for RemoteObjects {
     identify!(
         "remote_objects",
         "I131",
-        [VALID, SAME_RECORDS, LAST_COPY, LAST_TIERED, FETCHES, ALL_PARTITIONS]
+        [VALID, SAME_RECORDS, LAST_COPY, LAST_TIERED, FETCHES, ALL_PARTITIONS, ONE_OWNER]
     );
 
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
