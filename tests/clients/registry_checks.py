@@ -13,6 +13,7 @@ import urllib.error
 import urllib.request
 import uuid
 from concurrent.futures import ThreadPoolExecutor
+from http.client import HTTPConnection
 from typing import Any
 
 from checks import DEADLINE_S, check, equal, main, topic, until
@@ -24,7 +25,7 @@ from confluent_kafka import (
     TopicPartition,
 )
 from confluent_kafka import admin as rd
-from confluent_kafka.cimpl import NewTopic
+from confluent_kafka.cimpl import NewPartitions, NewTopic
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 Record = tuple[bytes | None, bytes | None, list[tuple[str, bytes]]]
@@ -158,8 +159,30 @@ def records_of_clients_are_applied_and_their_ids_are_not_reused(address: str) ->
             equal(record["id"], highest + 1, "an id, given all records before it")
         highest = max(highest, record["id"])
     equal(http(address, "GET", "/schemas/ids/7")[1]["schema"], avro("Theirs"), "the client's schema")
+    equal(http(address, "DELETE", "/subjects/theirs")[0], 200, "a soft delete")
+    equal(http(address, "GET", "/schemas/ids/7")[0], 200, "the soft-deleted schema")
     produce(address, "_schemas", [(schema_record("theirs", 7, "Theirs")[0], None, [])])
     until(lambda: http(address, "GET", "/schemas/ids/7")[0] == 404 or None, "the cache notices the tombstone")
+
+
+@check
+def no_client_deletes_or_replaces_a_schema(address: str) -> None:
+    equal(register(address, "a", "A"), 1, "the first id")
+    admin = rd.AdminClient({"bootstrap.servers": address})
+    resource = rd.ConfigResource("topic", "_schemas", {"cleanup.policy": "delete"})
+    for change in (
+        admin.delete_topics(["_schemas"])["_schemas"],
+        admin.create_partitions([NewPartitions("_schemas", 2)])["_schemas"],
+        admin.alter_configs([resource])[resource],
+    ):
+        assert "tidemark.schema.registry.enable=false" in str(change.exception(DEADLINE_S)), change
+    replacement = schema_record("a", 1, "Other")
+    for codec in CODECS:
+        records = [schema_record("b", 2, "B"), replacement, (replacement[0], None, [])]
+        code, errors = produce(address, "_schemas", records, codec)
+        equal((code, sorted(errors)), (INVALID_RECORD, [1, 2]), str(errors))
+    equal(http(address, "GET", "/subjects"), (200, ["a"]), "subjects")
+    equal(http(address, "GET", "/schemas/ids/1")[1]["schema"], avro("A"), "the schema")
 
 
 @check
@@ -171,6 +194,24 @@ def unsuitable_topic_is_reported(address: str) -> None:
         equal((status, wanted in body["message"]), (500, True), str(body))
         admin.delete_topics(["_schemas"])["_schemas"].result(DEADLINE_S)
     equal(register(address, "a", "A"), 1, "the first id")
+
+
+@check
+def console_reports_a_registry_that_does_not_work(address: str) -> None:
+    create(address, "_schemas", {"cleanup.policy": "compact"}, 2)
+    produce(address, create(address, "orders", {}), values(framed(1)))
+    export = "/console/topics/orders/export?format=jsonl"
+    for path, status, wanted in [
+        ("/console", 200, "2 partitions"),
+        (f"{export}&text=count", 503, "2 partitions"),
+        (export, 503, "2 partitions"),
+        (f"{export}&stored=on", 200, base64.b64encode(framed(1)).decode()),
+    ]:
+        connection = HTTPConnection(address, timeout=DEADLINE_S)
+        connection.request("GET", path)
+        response = connection.getresponse()
+        equal((response.status, wanted in response.read().decode()), (status, True), path)
+        connection.close()
 
 
 @check

@@ -18,6 +18,7 @@ use crate::image::configs::{ConfigResource, ResourceKind, check_sizes};
 use crate::partitions::election;
 use crate::partitions::election::Event;
 use crate::settings::Settings;
+use crate::topics::protection::{self, Change};
 use crate::topics::topic_name::check_topic_name;
 use model::config::{
     self, BrokerSettings, CleanerSettings, ConfigError, ConnectionLimits, Kind, Layers, Lookup, Overrides,
@@ -253,7 +254,7 @@ fn check_topic(
         let message = format!("The topic '{name}' does not exist.");
         return Err(ApiError::new(Reason::UnknownTopicOrPartition, message));
     }
-    Ok(())
+    protection::check(image, name, Change::Configure(configs), settings)
 }
 
 /// The broker that a resource names, or `None` for the default of all brokers.

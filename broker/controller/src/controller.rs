@@ -244,7 +244,7 @@ impl Controller {
         request: &CreatePartitions,
         permits: &mut Permits,
     ) -> Result<Decision<Vec<PartitionsOutcome>>, ApiError> {
-        create_partitions::create_partitions(self.ready()?, request, permits)
+        create_partitions::create_partitions(self.ready()?, request, &self.settings, permits)
     }
 
     /// Handles an IncrementalAlterConfigs or AlterConfigs request.

@@ -13,6 +13,7 @@
 //! Only [`Check::run`] and [`Resolved::parse`] parse schemas.
 
 mod access;
+mod admission;
 mod candidate;
 mod check;
 mod compatibility;
@@ -40,6 +41,7 @@ mod state;
 pub mod subject;
 
 pub use access::{Action, Authorize, Resource};
+pub use admission::Conflict;
 pub use check::{Check, Checked};
 pub use config::{Config, ConfigUpdate, Level, Mode};
 pub use content::Guid;

@@ -242,7 +242,7 @@ impl Registry {
     }
 }
 
-fn parse_key(bytes: &[u8]) -> Result<Key, Skipped> {
+pub(crate) fn parse_key(bytes: &[u8]) -> Result<Key, Skipped> {
     serde_json::from_slice(bytes).or_else(|error| match serde_json::from_slice(bytes) {
         // In a key of an unknown type, the known fields may have other types.
         Ok(TypeOfKey { keytype: KeyType::Unknown }) => Ok(Key::default()),

@@ -17,7 +17,9 @@ fn run_checks(settings: &[&str], names: &[&str]) {
 fn topic_is_created_adopted_and_checked() {
     run_checks(&[], &["only_a_valid_write_creates_the_topic", "client_cannot_send_the_requests_of_brokers"]);
     run_checks(&[], &["records_of_clients_are_applied_and_their_ids_are_not_reused"]);
+    run_checks(&[], &["no_client_deletes_or_replaces_a_schema"]);
     run_checks(&[], &["unsuitable_topic_is_reported"]);
+    run_checks(&[], &["console_reports_a_registry_that_does_not_work"]);
 }
 
 #[test]

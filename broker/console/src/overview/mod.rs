@@ -5,8 +5,8 @@ mod health;
 use crate::diagnosis::warn_of_silent;
 use crate::partial;
 use crate::prelude::*;
-use client::admin::{AdminError, StorageStatus};
-use futures_util::future::join3;
+use client::admin::{AdminError, StorageStatus, TopicDescription};
+use futures_util::future::{join, join3};
 use health::Health;
 use http::inspection::{History, HistoryPoint};
 
@@ -38,21 +38,22 @@ async fn overview(cx: Context) -> Result<Page> {
     let with_storage = async {
         let (mut topics, moves) = admin.topics_and_moves().await?;
         let moving = moves.exclude_adding(&mut topics);
-        let directories = partial::optional(&cx, admin.describe_log_dirs(None)).await;
+        let (directories, registry) =
+            join(partial::optional(&cx, admin.describe_log_dirs(None)), registry_failure(&cx, &topics)).await;
         let storage = match directories {
             Some(live) => admin.storage_status(&topics, live, partial::FENCED_TIMEOUT).await,
             None => StorageStatus::default(),
         };
-        Ok::<_, AdminError>((topics, moving, storage))
+        Ok::<_, AdminError>((topics, moving, storage, registry))
     };
     let (described, quorum, history) =
         join3(with_storage, partial::in_time(&cx, for_quorum.quorum()), history).await;
-    let (topics, moving, storage) = described?;
+    let (topics, moving, storage, registry) = described?;
     // A principal without Describe on the cluster sees neither the quorum nor the history.
     let is_denied = history.is_err();
     let controller = quorum.and_then(|quorum| quorum.ok()?.leader);
     let health = Health::of(&brokers, &topics, &storage, controller.is_some() || is_denied);
-    let (state, tone) = health.summary();
+    let (state, tone) = if registry.is_some() { ("Unhealthy", "bad") } else { health.summary() };
     let own = cluster.brokers.iter().find(|broker| broker.node_id == node.id());
     let overview = Overview {
         health,
@@ -63,12 +64,23 @@ async fn overview(cx: Context) -> Result<Page> {
     };
     let page = Page::new("Overview", &overview).badge(state, tone).live();
     let page = page.subtitle(format!("Cluster {}", cluster.cluster_id.unwrap_or_default()));
+    let page = registry.into_iter().fold(page, Page::warning);
     Ok(match history {
         Ok((history, congested)) => {
             warn_of_silent(warn_of_congestion(page, &congested), &history.silent, "throughput and lag")
         }
         Err(_) => page.warning("The charts and the active controller need Describe on the cluster."),
     })
+}
+
+/// Why the schema registry cannot use its topic, if that is so.
+async fn registry_failure(cx: &Context, topics: &[TopicDescription]) -> Option<String> {
+    topics.iter().find(|topic| topic.name == registry::TOPIC)?;
+    let request = registry::Request::GetMode { subject: None, default_to_global: true };
+    match partial::in_time(cx, cx.session.registry(request)).await? {
+        Err(registry::Error::Store(why)) => Some(format!("The schema registry does not work. {why}")),
+        _ => None,
+    }
 }
 
 fn warn_of_congestion(page: Page, brokers: &[i32]) -> Page {

@@ -1,7 +1,7 @@
 //! The list of topics. It asks the brokers only about the topics on the page.
 
 use super::usage::Usage;
-use super::{badge, name_of, replication_factor, tiers};
+use super::{badge, is_internal, name_of, replication_factor, tiers};
 use crate::partial;
 use crate::prelude::*;
 use client::admin::{TIERED_CONFIG, enables_tiering};
@@ -63,10 +63,6 @@ pub(super) async fn list(cx: Context, paging: Paging) -> Result<Page> {
     };
     let rows = topics.iter().zip(names).map(row).collect();
     Ok(Page::new("Topics", &List { rows, pager, has_topics }).action("Create topic", "/console/create-topic"))
-}
-
-fn is_internal(topic: &MetadataResponseTopic) -> bool {
-    topic.is_internal || [registry::TOPIC, tiers::METADATA_TOPIC].contains(&name_of(topic))
 }
 
 fn retention(configs: &BTreeMap<String, String>) -> Option<String> {

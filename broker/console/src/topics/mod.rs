@@ -51,7 +51,7 @@ pub(crate) fn topic_page(
         page = page.badge(text, color);
     }
     // Only brokers write to an internal topic.
-    page = match topic.is_internal {
+    page = match is_internal(topic) {
         true => page.badge("Internal", "info"),
         false => page.action("Produce", format!("{path}/produce")).danger("Delete", format!("{path}/delete")),
     };
@@ -118,6 +118,11 @@ fn own_replicas(topic: &str, partition: &MetadataResponsePartition, moves: &Move
 
 fn replication_factor(topic: &MetadataResponseTopic, moves: &Moves) -> usize {
     topic.partitions.iter().map(|at| own_replicas(name_of(topic), at, moves)).min().unwrap_or(0)
+}
+
+/// Whether the cluster keeps its own state in the topic. Metadata marks only the coordinators' topics.
+fn is_internal(topic: &MetadataResponseTopic) -> bool {
+    topic.is_internal || [registry::TOPIC, tiers::METADATA_TOPIC].contains(&name_of(topic))
 }
 
 fn name_of(topic: &MetadataResponseTopic) -> &str {

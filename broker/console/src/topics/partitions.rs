@@ -2,7 +2,7 @@
 
 use super::tiers::{self, TierRow};
 use super::usage::Usage;
-use super::{Health, Tab, health, topic_page};
+use super::{Health, Tab, health, is_internal, topic_page};
 use crate::partial;
 use crate::prelude::*;
 use protocol::messages::metadata::MetadataResponsePartition;
@@ -68,7 +68,7 @@ pub(super) async fn partitions(cx: Context, Path(name): Path<String>, paging: Pa
     });
     let content = Partitions {
         topic: &name,
-        is_internal: topic.is_internal,
+        is_internal: is_internal(&topic),
         rows: shown.into_iter().map(row).collect(),
         pager,
         offsets,

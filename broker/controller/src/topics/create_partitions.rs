@@ -7,11 +7,11 @@ use super::assignment::{check_assignment, is_active, partition_record};
 use super::create_topics::PARTITIONS_MAX;
 use super::mutation_quota::Permits;
 use super::placement;
-use super::remote_metadata::dependent_topic;
-use super::topic_name::INTERNAL_TOPICS;
+use super::protection::{self, Change};
 use crate::decision::{ApiError, Decision, Reason};
 use crate::image::ClusterImage;
 use crate::image::topic::Topic;
+use crate::settings::Settings;
 use model::BrokerId;
 use records::metadata::MetadataRecord;
 use std::collections::BTreeMap;
@@ -49,6 +49,7 @@ pub type PartitionsOutcome = (String, Result<(), ApiError>);
 pub(crate) fn create_partitions(
     image: &ClusterImage,
     request: &CreatePartitions,
+    settings: &Settings,
     permits: &mut Permits,
 ) -> Result<Decision<Vec<PartitionsOutcome>>, ApiError> {
     let mut occurrences: BTreeMap<&str, usize> = BTreeMap::new();
@@ -71,8 +72,9 @@ pub(crate) fn create_partitions(
     }
     let mut records = Vec::new();
     for topic in topics {
-        let outcome =
-            more_partitions(image, topic, permits).map(|topic_records| records.extend(topic_records));
+        let outcome = protection::check(image, &topic.name, Change::AddPartitions, settings)
+            .and_then(|()| more_partitions(image, topic, permits))
+            .map(|topic_records| records.extend(topic_records));
         outcomes.push((topic.name.clone(), outcome));
     }
     if request.validate_only {
@@ -90,22 +92,6 @@ fn more_partitions(
         let message = "This server does not host this topic-partition.";
         return Err(ApiError::new(Reason::UnknownTopicOrPartition, message));
     };
-    if INTERNAL_TOPICS.contains(&request.name.as_str()) {
-        // Apache Kafka allows this, and then maps groups to different partitions after its next restart.
-        let message = format!(
-            "Cannot add partitions to {}: groups are mapped to partitions by the partition count.",
-            request.name
-        );
-        return Err(ApiError::new(Reason::InvalidPartitions, message));
-    }
-    if let Some(tiered) = dependent_topic(image, &request.name) {
-        let message = format!(
-            "Cannot add partitions to {}: the brokers find the remote segments of the tiered topic {tiered} by \
-             the partition count.",
-            request.name
-        );
-        return Err(ApiError::new(Reason::InvalidPartitions, message));
-    }
     let first = topic.partitions.len() as i32;
     if request.count <= first {
         let message = if request.count == first {

@@ -5,7 +5,7 @@
 //! request may be a mistake.
 
 use super::mutation_quota::Permits;
-use super::remote_metadata::dependent_topic;
+use super::protection::{self, Change};
 use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::image::ClusterImage;
 use crate::settings::Settings;
@@ -102,15 +102,8 @@ pub(crate) fn delete_topics(
     let mut records = Vec::with_capacity(resolved.len());
     for (id, name) in resolved {
         let partitions = image.topic(id).map_or(0, |topic| topic.partitions.len());
-        let outcome = match dependent_topic(image, name) {
-            Some(tiered) => {
-                let message = format!(
-                    "Cannot delete {name}: it lists the remote segments of the tiered topic {tiered}."
-                );
-                Err(ApiError::new(Reason::InvalidRequest, message))
-            }
-            None => permits.take(partitions),
-        };
+        let outcome =
+            protection::check(image, name, Change::Delete, settings).and_then(|()| permits.take(partitions));
         if outcome.is_ok() {
             records.push(MetadataRecord::from(RemoveTopicRecord { topic_id: id.0 }));
         }

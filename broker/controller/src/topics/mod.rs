@@ -8,5 +8,5 @@ pub(crate) mod default_min_isr;
 pub(crate) mod delete_topics;
 pub(crate) mod mutation_quota;
 pub(crate) mod placement;
-mod remote_metadata;
+pub mod protection;
 pub(crate) mod topic_name;

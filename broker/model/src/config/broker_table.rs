@@ -319,6 +319,7 @@ pub(super) static BROKER: &[Entry] = &[
     Entry::broker("tidemark.cluster.id", Kind::Text, "").unset().obeyed(),
     Entry::broker("tidemark.default.truststore.location", Kind::Text, "").unset().obeyed(),
     Entry::broker("tidemark.default.truststore.password", Kind::Password, "").unset().obeyed(),
+    Entry::broker("tidemark.delete.internal.topics.enable", Kind::Bool, "false").obeyed(),
     Entry::broker("tidemark.disk.reserve.bytes", Kind::Long, "-1").check(Check::AtLeast(-1)).obeyed(),
     Entry::broker("tidemark.fetch.session.memory.bytes", Kind::Long, "134217728").check(Check::AtLeast(1)).obeyed(),
     Entry::broker("tidemark.group.metadata.max.bytes", Kind::Long, "268435456").check(Check::AtLeast(1)).obeyed(),

@@ -456,6 +456,8 @@ const BROKER: &[(&str, &str)] = &[
     ("tidemark.default.truststore.location", "The truststore for listeners and OAuth endpoints that have none, in place of the \
      system's certificate authorities. Defaults to javax.net.ssl.trustStore in KAFKA_OPTS."),
     ("tidemark.default.truststore.password", "The password of tidemark.default.truststore.location."),
+    ("tidemark.delete.internal.topics.enable", "Whether this controller lets a client delete a topic that the cluster depends on, \
+     such as __consumer_offsets or _schemas, as Apache Kafka does."),
     ("tidemark.disk.reserve.bytes", "Disk space that records may not use, so that offset commits, deletion and a restart work on a \
      full disk. -1 is a sixteenth of the disk, from 8 to 512 MiB, and at most an eighth. 0 turns the reserve off."),
     ("tidemark.fetch.session.memory.bytes", "Memory for consumers' fetch sessions. Followers have a separate budget of the same size."),

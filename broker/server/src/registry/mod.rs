@@ -2,7 +2,8 @@
 //! cache. `handlers::registry` routes requests between them.
 //!
 //! The `registry` crate is the state machine, and `coordinator_runtime` runs it on the leader of the topic's
-//! only partition. A node starts no task and reads no record before the first request.
+//! only partition. A node starts no task and reads no record before the first request, or a client's
+//! first batch for the topic.
 
 mod acls;
 mod cache;
@@ -26,7 +27,7 @@ use protocol::ErrorCode;
 use runtime::Runtime;
 use std::sync::Arc;
 use sync::{Counter, Locked};
-use tokio::sync::{OnceCell, Semaphore, oneshot};
+use tokio::sync::{OnceCell, Semaphore, SemaphorePermit, oneshot};
 
 /// A kind of CPU-bound work. Each kind has its own slots, so it never waits for another kind.
 #[derive(Clone, Copy)]
@@ -69,6 +70,7 @@ pub struct SchemaRegistry {
     pub cache: Locked<Cache>,
     /// Has one permit, for the request that asks the leader whether the cache is still valid.
     pub cache_refresh: Semaphore,
+    write_turn: Semaphore,
     router: Arc<Router<Command, Reply>>,
     host: Box<dyn Host>,
     started: OnceCell<()>,
@@ -83,6 +85,7 @@ impl SchemaRegistry {
             stats: RegistryStats::default(),
             cache: Locked::new(Cache::default()),
             cache_refresh: Semaphore::new(1),
+            write_turn: Semaphore::new(1),
             router: Arc::new(Router::new(::registry::TOPIC)),
             host: Box::new(RuntimeHost::new(rt.clone(), settings, handles)),
             started: OnceCell::new(),
@@ -94,7 +97,17 @@ impl SchemaRegistry {
     /// it becomes its leader.
     pub async fn send(&self, command: Command) -> Result<Reply, ErrorCode> {
         self.started.get_or_init(|| async { self.host.start_coordinators(self.router.clone()) }).await;
-        self.router.send(|_| 0, command).await.response().await
+        let writes = matches!(command, Command::Write(..) | Command::Finish(_));
+        let turn = if writes { Some(self.write_turn().await) } else { None };
+        let pending = self.router.send(|_| 0, command).await;
+        drop(turn);
+        pending.response().await
+    }
+
+    /// Waits for the exclusive right to write to the topic. A snapshot that the holder takes shows all
+    /// earlier writes, and stays current until it drops the permit.
+    pub async fn write_turn(&self) -> SemaphorePermit<'_> {
+        self.write_turn.acquire().await.expect("the semaphore is never closed")
     }
 
     /// The size of the registry, if this node has loaded it.

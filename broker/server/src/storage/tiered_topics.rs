@@ -3,8 +3,8 @@
 //! A node must not start with such a topic unless it has an object store. It could serve none of the remote
 //! records, and would give them up as if tiering were disabled.
 
-use controller::{ClusterImage, ConfigResource, REMOTE_LOG_METADATA_TOPIC, ResourceKind};
-use model::config::{BrokerSettings, Cleanup, TieredTopic, TopicConfig};
+use controller::{ClusterImage, ConfigResource, REMOTE_LOG_METADATA_TOPIC, ResourceKind, protection};
+use model::config::{BrokerSettings, TieredTopic, TopicConfig};
 
 /// The most topics that the error names.
 const NAMED_MAX: usize = 20;
@@ -23,18 +23,11 @@ pub fn is_tiered(image: &ClusterImage, topic: &str) -> bool {
         && image.overrides(&ConfigResource::topic(topic)).get(CONFIG).is_some_and(|value| is_enabled(value))
 }
 
-/// Whether a tiered topic needs the records of this topic.
-pub fn depend_on(image: &ClusterImage, topic: &str) -> bool {
-    topic == REMOTE_LOG_METADATA_TOPIC && image.topics().any(|it| is_tiered(image, &it.name))
-}
-
-/// The configs that a topic's logs obey. Whatever the layers say, the list of the remote segments keeps all
-/// its records, and a tiered topic is not compacted.
+/// The configs that a topic's logs obey. Whatever the layers say, the cluster's own topics keep their
+/// records, and a tiered topic is not compacted.
 pub fn log_config(image: &ClusterImage, topic: &str, settings: &BrokerSettings) -> TopicConfig {
     let mut config = image.topic_config(topic, settings.node_id, &settings.given);
-    if topic == REMOTE_LOG_METADATA_TOPIC {
-        config.cleanup = Cleanup { compact: false, delete: false };
-    }
+    protection::keep_records(topic, &settings.given, &mut config);
     config.cleanup.compact = config.cleanup.compact && !is_tiered(image, topic);
     config
 }

@@ -332,8 +332,12 @@ pub(super) fn delete(node: &mut Node, name: &str) -> Checked {
     let topic = TopicToDelete { name: Some(name.to_owned()), id: TopicId::default() };
     let existed = node.image().topic_named(name).is_some();
     let decision = node.controller.delete_topics(&[topic], &mut Permits::unlimited()).required()?;
-    ensure_eq!(decision.records.len(), usize::from(existed));
-    ensure_eq!(node.append(decision)?[0].outcome.is_ok(), existed);
+    let is_protected = existed && name.starts_with("__");
+    ensure_eq!(decision.records.len(), usize::from(existed && !is_protected));
+    ensure_eq!(node.append(decision)?[0].outcome.is_ok(), existed && !is_protected);
+    if is_protected {
+        return Ok(());
+    }
     ensure!(node.image().topic_named(name).is_none());
     ensure!(node.image().overrides(&ConfigResource::topic(name)).is_empty());
     Ok(())

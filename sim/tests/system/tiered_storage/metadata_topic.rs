@@ -82,7 +82,9 @@ fn no_config_deletes_or_rejects_the_records_of_the_metadata_topic() {
         let configs =
             [("cleanup.policy", "compact,delete"), ("retention.ms", "1000"), ("segment.ms", "1000")];
         let response = tiered.cluster.call(0, 1, &admin_requests::set_configs((2, NAME), &configs)).await;
-        assert_eq!(response.responses[0].error_code, 0);
+        assert_eq!(response.responses[0].error_code, ErrorCode::InvalidConfig as i16);
+        let request = admin_requests::set_configs((2, NAME), &configs[2..]);
+        assert_eq!(tiered.cluster.call(0, 1, &request).await.responses[0].error_code, 0);
         tiered.write(10).await;
         tiered.copied(4).await;
         tiered.cluster.seconds(60).await;

@@ -106,6 +106,8 @@ final class Layout {
             // Tidemark's defaults follow the number of brokers.
             node.configure(Map.of("default.replication.factor", 1, "min.insync.replicas", 1));
         }
+        // Tests delete __consumer_offsets.
+        node.configure(Map.of("tidemark.delete.internal.topics.enable", true));
         node.configure(quorumSettings());
         node.configure(config.serverProperties());
         // As in Kafka's framework, each node has its own directories even if the common settings name some.

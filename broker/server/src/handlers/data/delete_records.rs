@@ -5,9 +5,8 @@
 //! * The response has the lowest log start offset of the live replicas. It is sent when all of them have
 //!   reached the requested offset, or with REQUEST_TIMED_OUT; the records are deleted in either case. The
 //!   timeout is at least one second.
-//! * A topic that is only compacted keeps the last record of every key, and gets POLICY_VIOLATION. Internal
-//!   topics belong to their coordinators, and get INVALID_TOPIC_EXCEPTION. So does `__remote_log_metadata`
-//!   while a tiered topic exists.
+//! * A topic that is only compacted keeps the last record of every key, and gets POLICY_VIOLATION. A topic
+//!   that the cluster depends on gets INVALID_TOPIC_EXCEPTION, as the coordinators' topics do in Kafka.
 //! * If a request names a partition twice, the last offset counts, as in Kafka.
 
 use crate::context::Context;
@@ -18,9 +17,8 @@ use crate::handlers::connection_state::ConnectionState;
 use crate::security::audit::Quoted;
 use crate::shard::cleanup::messages::{DeletePart, DeleteRecords, Deleted};
 use crate::shard::messages::Message;
-use crate::storage::tiered_topics;
 use bytes::Bytes;
-use controller::INTERNAL_TOPICS;
+use controller::protection;
 use model::security::{AclOperation, ResourceType};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionIndex, PartitionKey, Uuid};
@@ -70,13 +68,14 @@ async fn apply(
     for (name, offsets) in last_offsets(request) {
         let known = find_topic(&image, &name, Uuid::ZERO);
         let is_allowed = access.authorize(AclOperation::Delete, ResourceType::Topic, &name);
-        let is_needed = tiered_topics::depend_on(&image, &name);
+        let is_needed =
+            protection::dependency(&image, &name, context.settings.node_id, &context.settings.given)
+                .is_some();
         let mut partitions = Vec::with_capacity(offsets.len());
         for (index, offset) in offsets {
             let error = match known.filter(|topic| topic.partitions.contains_key(&index)) {
                 _ if !is_allowed => ErrorCode::TopicAuthorizationFailed,
                 None => ErrorCode::UnknownTopicOrPartition,
-                Some(_) if INTERNAL_TOPICS.contains(&&*name) => ErrorCode::InvalidTopicException,
                 Some(_) if is_needed => ErrorCode::InvalidTopicException,
                 Some(topic) => {
                     let key = PartitionKey { topic: topic.id, index };

@@ -21,6 +21,7 @@
 //!   version 8 on, the response identifies the invalid records (KIP-467). `validation` checks compressed
 //!   batches, and the shard checks the others.
 //! * If the topic has schema validation, a record that breaks it gets INVALID_RECORD too; see `schemas`.
+//!   So does a record that would replace a schema in `_schemas`; see `registry_topic`.
 //! * `timeout_ms` limits the wait for followers, not the leader's own fsync.
 //! * From version 13 on, topics are identified by ID (KIP-516).
 //! * The request waits for a topic that this broker has fetched but is still opening: the client may have
@@ -29,6 +30,7 @@
 mod admission;
 mod appends;
 mod own_writes;
+mod registry_topic;
 mod response;
 mod schema_scan;
 mod schemas;

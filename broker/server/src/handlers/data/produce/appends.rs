@@ -3,7 +3,7 @@
 use super::admission::Admission;
 use super::schema_scan::SchemaFault;
 use super::unknown_topics::{RequestedPartition, UnknownTopics};
-use super::validation::Validator;
+use super::validation::{Held, Validator};
 use crate::context::Context;
 use crate::handlers::common::find_topic;
 use crate::shard::messages::{
@@ -78,11 +78,11 @@ impl<'a> Appends<'a> {
                 Ok((topic, partition)) => {
                     let mut part = admission.part(self.slots.len(), partition, batch);
                     let held = match part.transaction {
-                        TransactionCheck::Failed(_) => None,
+                        TransactionCheck::Failed(_) => Held::default(),
                         _ => validator.validate(topic, &mut part).await,
                     };
                     self.by_shard[self.context.shards.shard_of(partition)].push(part);
-                    if held.is_some() {
+                    if held.iter().any(Option::is_some) {
                         self.flush().await;
                     }
                     // The shard's result replaces this error, unless the shard has stopped.

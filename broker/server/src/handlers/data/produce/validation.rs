@@ -4,6 +4,7 @@
 //! shard, unless its topic has schema validation. A rejection also travels to the shard, which first checks
 //! that it is the leader, as Kafka does.
 
+use super::registry_topic;
 use super::schema_scan::{SchemaFault, SchemaScan};
 use super::schemas::{SchemaBatch, SchemaCheck};
 use crate::context::Context;
@@ -55,6 +56,20 @@ struct TopicRules {
     batch: ProduceRules,
     /// `max.decompressed.message.bytes`. As in Kafka, it applies only to compressed batches.
     record_bytes_max: usize,
+}
+
+/// What a request holds until a batch is appended: the slot that pays for the memory of a rewritten batch,
+/// and the schema registry's write turn.
+pub(super) type Held<'a> = [Option<SemaphorePermit<'a>>; 2];
+
+/// What the records of a batch are compared with.
+#[derive(Clone, Copy)]
+enum Contents<'a> {
+    Unchecked,
+    /// The schemas of this topic.
+    Schemas(&'a str, SchemaValidation),
+    /// The state of the registry, whose topic gets the batch.
+    Registry,
 }
 
 /// Why a scan of a batch's records failed.
@@ -112,33 +127,39 @@ impl<'a> Validator<'a> {
 
     /// Sets `part.validated`, and replaces `part.batch` if it has to be rewritten.
     ///
-    /// A returned slot pays for the memory of the rewritten batch. The caller must have the batch appended
-    /// and drop the slot before it validates another part.
-    pub(super) async fn validate(
-        &mut self,
-        topic: &Topic,
-        part: &mut ProducePart,
-    ) -> Option<SemaphorePermit<'a>> {
+    /// If the result holds anything, the caller must have the batch appended and drop the result before it
+    /// validates another part.
+    pub(super) async fn validate(&mut self, topic: &Topic, part: &mut ProducePart) -> Held<'a> {
         // The shard rejects a malformed header.
-        let sent = BatchHeader::parse(&part.batch).ok()?.compression();
+        let Ok(sent) = BatchHeader::parse(&part.batch).map(|header| header.compression()) else {
+            return Held::default();
+        };
         let (settings, overrides) = (self.context.request_settings(), self.image.overrides_of(topic));
         let requested = settings.compression(overrides);
         let to = codec(requested).unwrap_or(sent);
-        let schemas = SchemaValidation::of(overrides).map(|validation| (&*topic.name, validation));
-        if sent == Compression::None && to == Compression::None && schemas.is_none() {
-            return None;
+        let contents = if &*topic.name == ::registry::TOPIC
+            && self.context.registry.is_enabled
+            && part.partition.index.0 == 0
+        {
+            Contents::Registry
+        } else {
+            SchemaValidation::of(overrides)
+                .map_or(Contents::Unchecked, |it| Contents::Schemas(&topic.name, it))
+        };
+        if sent == Compression::None && to == Compression::None && matches!(contents, Contents::Unchecked) {
+            return Held::default();
         }
         let level = settings.compression_level(overrides, requested);
         let mut rules = self.rules(topic);
         (rules.batch.now, rules.batch.zstd) = (self.context.wall(), part.zstd);
         // Boxed, to keep the future of an uncompressed request small.
-        let checked = Box::pin(self.check(part, &rules, to, level, schemas)).await;
-        let (header, slot) = match checked {
-            Ok((header, slot)) => (Ok(header), slot),
-            Err(rejected) => (Err(rejected), None),
+        let checked = Box::pin(self.check(part, &rules, to, level, contents)).await;
+        let (header, held) = match checked {
+            Ok((header, held)) => (Ok(header), held),
+            Err(rejected) => (Err(rejected), Held::default()),
         };
         part.validated = Some(header);
-        slot
+        held
     }
 
     /// The error for data that is not exactly one batch in a format that the request's version allows. Kafka
@@ -184,8 +205,8 @@ impl<'a> Validator<'a> {
         rules: &TopicRules,
         to: Compression,
         level: Option<i32>,
-        schemas: Option<(&str, SchemaValidation)>,
-    ) -> Result<(BatchHeader, Option<SemaphorePermit<'a>>), AppendRejection> {
+        contents: Contents<'_>,
+    ) -> Result<(BatchHeader, Held<'a>), AppendRejection> {
         if self.processed >= REQUEST_BYTES_MAX {
             let too_large = CompressionError::TooLarge { cap_bytes: REQUEST_BYTES_MAX };
             return Err(error_codes::rejected(BatchError::Compression(too_large).into()));
@@ -201,7 +222,12 @@ impl<'a> Validator<'a> {
         self.processed += part.batch.len();
         let produced = check_envelope(&part.batch, &rules.batch).map_err(error_codes::produce)?;
         let (validated, class) = self.scan(&produced, rules, part.faults_max).await?;
-        if let Some((topic, validation)) = schemas {
+        let mut turn = None;
+        if let Contents::Registry = contents {
+            self.move_to_slow();
+            let (batch, faults) = (produced.batch.clone(), &mut self.schemas.faults);
+            turn = Some(registry_topic::check(self.context, batch, class, part.faults_max, faults).await?);
+        } else if let Contents::Schemas(topic, validation) = contents {
             let scan = SchemaScan { batch: produced.batch.clone(), cap_bytes: class.bytes_max(), validation };
             let rights = self.access.clone().into();
             let batch = SchemaBatch { topic, rights, scan, class, faults_max: part.faults_max };
@@ -209,7 +235,7 @@ impl<'a> Validator<'a> {
         }
         let Some(rewrite) = validated.rewrite(to, level).map_err(error_codes::rejected)? else {
             part.batch = produced.batch;
-            return Ok((validated.header, None));
+            return Ok((validated.header, [None, turn]));
         };
         // A small batch is rewritten even if the pool is full: ordinary load gets back-pressure, not errors.
         self.move_to_slow();
@@ -220,7 +246,7 @@ impl<'a> Validator<'a> {
         let allowance = self.allowance.checked_sub(batch.len());
         self.allowance = allowance.unwrap_or(self.allowance);
         (part.keeps_alive, part.batch) = (batch.len(), batch);
-        Ok((header, allowance.is_none().then_some(slot)))
+        Ok((header, [allowance.is_none().then_some(slot), turn]))
     }
 
     fn move_to_slow(&mut self) -> bool {
