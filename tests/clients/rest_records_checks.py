@@ -31,6 +31,30 @@ def csv_is_converted_to_the_schema_and_back(addresses: str) -> None:
 
 
 @check
+def id_is_looked_up_with_the_subject_of_the_topic(addresses: str) -> None:
+    node = nodes(addresses)[0]
+    name = node.create("contexts")
+    node.call("POST", f"/subjects/{name}-other/versions", {"schema": '"string"'}).json()
+    for side, context, schema in [("key", ".keys", '"long"'), ("value", ".values", ORDER)]:
+        registered = node.call("POST", f"/subjects/:{context}:{name}-{side}/versions", {"schema": schema}).json()
+        equal(registered["id"], 1, "the first id of a context")
+    order = {"id": 7, "item": "tea"}
+    node.call("POST", f"/topics/{name}/records?key=id", order).json()
+    for path in (f"/topics/{name}/records", f"/console/topics/{name}/export?format=json"):
+        equal([(one["key"], one["value"]) for one in node.get(path)], [(7, order)], path)
+
+
+@check
+def console_exports_the_columns_of_all_partitions(addresses: str) -> None:
+    node = nodes(addresses)[0]
+    name = node.create("columns", 2)
+    for partition, value in enumerate([{"a": 1}, {"a": 2, "b": 3}]):
+        node.call("POST", f"/topics/{name}/records?partition={partition}", value).json()
+    lines = node.call("GET", f"/console/topics/{name}/export?format=csv").text.splitlines()
+    equal([line.split(",")[-2:] for line in lines], [["a", "b"], ["1", ""], ["2", "3"]], str(lines))
+
+
+@check
 def exported_csv_keeps_its_keys_with_a_key_schema(addresses: str) -> None:
     node = nodes(addresses)[0]
     name = node.create("keyed")

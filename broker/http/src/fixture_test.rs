@@ -188,10 +188,11 @@ impl RegistryService for UnusedRegistry {
         panic!("the test has no registry")
     }
 
-    fn schema_by_id<'a>(
+    fn schema_by_key<'a>(
         &'a self,
         _: &'a Identity,
-        _: i32,
+        _: schema::wire::SchemaKey,
+        _: Option<&'a str>,
     ) -> BoxFuture<'a, Result<Schema, ::registry::Error>> {
         panic!("the test has no registry")
     }

@@ -3,6 +3,7 @@
 use crate::node::{BoxFuture, Identity};
 use ::registry::{Error, Request, Response};
 use schema::Schema;
+use schema::wire::SchemaKey;
 
 /// One version of a subject, parsed.
 #[derive(Clone)]
@@ -24,8 +25,13 @@ pub trait RegistryService: Send + Sync {
         request: Request,
     ) -> BoxFuture<'a, Result<Response, Error>>;
 
-    /// The parsed schema with this ID, from a cache if possible.
-    fn schema_by_id<'a>(&'a self, identity: &'a Identity, id: i32) -> BoxFuture<'a, Result<Schema, Error>>;
+    /// The parsed schema with this ID or GUID, from a cache if possible. An ID is sought in `subject` first.
+    fn schema_by_key<'a>(
+        &'a self,
+        identity: &'a Identity,
+        key: SchemaKey,
+        subject: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<Schema, Error>>;
 
     /// The latest version of a subject, from a cache if possible. It is `None` if the subject has no version,
     /// or if the registry is disabled or has never been used.

@@ -10,6 +10,7 @@ use axum::http::HeaderValue;
 use axum::http::request::Parts;
 use client::ClusterConfig;
 use schema::Schema;
+use schema::wire::SchemaKey;
 use std::sync::Arc;
 
 /// A client's access to the cluster. A handler takes it as an argument. It is cheap to clone, holds no
@@ -92,17 +93,18 @@ impl Session {
         self.registry_service()?.request(&self.identity, request).await
     }
 
-    /// The parsed schema with this ID.
-    pub async fn schema_by_id(&self, id: i32) -> Result<Schema, ::registry::Error> {
-        self.registry_service()?.schema_by_id(&self.identity, id).await
-    }
-
-    /// The parsed schema that a record names, or `None` if no registry assigns such an ID.
+    /// The parsed schema that a record names. Each context has its own IDs, so a reader or writer must give
+    /// the subject of the record if it knows one.
     pub async fn schema_by_key(
         &self,
-        key: schema::wire::SchemaKey,
-    ) -> Result<Option<Schema>, ::registry::Error> {
-        crate::rest::schema_by_key(self, key).await
+        key: SchemaKey,
+        subject: Option<&str>,
+    ) -> Result<Schema, ::registry::Error> {
+        // Big-endian numbers often begin with five zero bytes, and no registry assigns such an ID.
+        if let SchemaKey::Id(id @ ..=0) = key {
+            return Err(::registry::Error::SchemaNotFound(Some(id.to_string())));
+        }
+        self.registry_service()?.schema_by_key(&self.identity, key, subject).await
     }
 
     /// The latest version of a subject, or `None` if it has none.

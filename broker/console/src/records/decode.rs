@@ -13,6 +13,10 @@ const SCHEMAS_MAX: usize = 256;
 /// after these, only the schemas that are already loaded are used.
 const FAILED_LOOKUPS_MAX: usize = 256;
 
+/// The schema that a key or a value names. The two have different subjects, whose contexts may give one id to
+/// different schemas.
+pub(super) type Named = (Side, SchemaKey);
+
 /// Why a record's schema cannot be used.
 #[derive(Debug)]
 pub(super) enum Unavailable {
@@ -33,26 +37,31 @@ pub(super) struct Decoded<'a> {
 /// The schemas of the records in one request.
 #[derive(Default)]
 pub(super) struct Schemas {
-    loaded: BTreeMap<SchemaKey, Schema>,
-    failed: BTreeSet<SchemaKey>,
+    loaded: BTreeMap<Named, Schema>,
+    failed: BTreeSet<Named>,
+    /// Whether to forget the failed lookups at their limit, and go on.
+    pub looks_up_all: bool,
     /// Why records may not have been decoded.
     pub problem: Option<String>,
 }
 
 impl Schemas {
-    pub fn insert(&mut self, key: SchemaKey, result: Result<Schema, Unavailable>) {
+    pub fn insert(&mut self, named: Named, result: Result<Schema, Unavailable>) {
         match result {
             Ok(schema) => {
                 if self.loaded.len() >= SCHEMAS_MAX {
                     self.loaded.clear();
                 }
-                self.loaded.insert(key, schema);
+                self.loaded.insert(named, schema);
             }
             Err(cause) => {
-                self.failed.insert(key);
+                if self.looks_up_all && self.failed.len() + 1 >= FAILED_LOOKUPS_MAX {
+                    self.failed.clear();
+                }
+                self.failed.insert(named);
                 if let Unavailable::Failed(why) = cause {
                     self.problem =
-                        Some(format!("The records of the schema with {key} are not decoded: {why}"));
+                        Some(format!("The records of the schema with {} are not decoded: {why}", named.1));
                 } else if self.failed.len() >= FAILED_LOOKUPS_MAX {
                     let text = "Many records name schemas that are not registered. No more were looked up.";
                     self.problem.get_or_insert_with(|| text.to_owned());
@@ -62,27 +71,27 @@ impl Schemas {
     }
 
     /// The schema that a key or value names. The error is a schema to [insert](Schemas::insert) first.
-    pub fn of(&self, record: &Record, side: Side) -> Result<Option<&Schema>, SchemaKey> {
-        unframe(record, side).map_or(Ok(None), |(key, _)| self.get(key))
+    pub fn of(&self, record: &Record, side: Side) -> Result<Option<&Schema>, Named> {
+        unframe(record, side).map_or(Ok(None), |(key, _)| self.get((side, key)))
     }
 
     /// Like [`Schemas::of`], with the content.
-    pub fn decode(&self, record: &Record, side: Side) -> Result<Option<Decoded<'_>>, SchemaKey> {
+    pub fn decode(&self, record: &Record, side: Side) -> Result<Option<Decoded<'_>>, Named> {
         let Some((key, payload)) = unframe(record, side) else { return Ok(None) };
-        Ok(self.get(key)?.map(|schema| Decoded {
+        Ok(self.get((side, key))?.map(|schema| Decoded {
             key,
             schema,
             json: schema.decode(&payload, JsonForm::Plain).map_err(|why| why.to_string()),
         }))
     }
 
-    fn get(&self, key: SchemaKey) -> Result<Option<&Schema>, SchemaKey> {
-        match (self.loaded.get(&key), key) {
+    fn get(&self, named: Named) -> Result<Option<&Schema>, Named> {
+        match (self.loaded.get(&named), named.1) {
             (Some(schema), _) => Ok(Some(schema)),
             // Big-endian numbers often begin with five zero bytes, and no registry assigns such an id.
             (None, SchemaKey::Id(..=0)) => Ok(None),
-            (None, _) if self.failed.contains(&key) || self.failed.len() >= FAILED_LOOKUPS_MAX => Ok(None),
-            (None, _) => Err(key),
+            (None, _) if self.failed.contains(&named) || self.failed.len() >= FAILED_LOOKUPS_MAX => Ok(None),
+            (None, _) => Err(named),
         }
     }
 }

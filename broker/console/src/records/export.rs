@@ -1,12 +1,14 @@
 //! Downloads all matches of a search as a file, one partition after another and oldest first.
 //!
-//! An error in the first step gets an error page. A later one fails the transfer, so the browser reports the
-//! download as failed.
+//! A CSV file takes two passes, of which the first finds the columns.
+//!
+//! An error before the first part of the file is ready gets an error page. A later one ends the file with a
+//! line that has the cause, and fails the transfer, so the browser reports the download as failed.
 
 use super::decode::{Side, bytes_of};
 use super::leaders::{Leaders, describe_failures};
 use super::query::Parameters;
-use super::search::{Budget, Direction, Hit, Search, Span};
+use super::search::{Budget, Direction, Hit, Search, Source, Span};
 use crate::prelude::*;
 use axum::Extension;
 use axum::http::HeaderValue;
@@ -21,16 +23,22 @@ use std::collections::BTreeMap;
 const STEP: Budget = Budget { hits: 5_000, time: Duration::from_secs(1), bytes: 1 << 30 };
 /// The size at which a part of the file is sent.
 const CHUNK_BYTES: usize = 256 << 10;
+/// The most time for which the response waits for the first part of the file.
+const FIRST_CHUNK_TIME: Duration = Duration::from_secs(10);
 /// The number of records after which the task lets others run.
 const YIELD_RECORDS: usize = 16;
 
 struct Export {
     leaders: Leaders,
     search: Search,
+    /// The offsets whose matches have not been added to the header of a CSV file yet.
+    unseen: BTreeMap<i32, Span>,
     remaining: BTreeMap<i32, Span>,
     /// The matches that have not been written yet.
     hits: std::vec::IntoIter<Hit>,
     format: Format,
+    /// Whether a schema that cannot be looked up fails the export.
+    needs_schemas: bool,
     writer: Writer,
 }
 
@@ -60,10 +68,12 @@ pub(super) async fn export(
         let latest = cx.session.latest_schema(&Side::Value.subject(&name)).await.ok().flatten();
         (options.latest_schema, options.bom) = (latest.map(|latest| latest.schema), true);
     }
-    let (search, hits) = (form.search(&selection, Direction::Forward), Vec::new().into_iter());
-    let mut export =
-        Export { leaders, search, remaining, hits, format, writer: Writer::new(format, options) };
-    let first = export.next_chunk().await?;
+    let (mut search, hits) = (form.search(&selection, Direction::Forward), Vec::new().into_iter());
+    let (needs_schemas, writer) = (form.stored.is_empty(), Writer::new(format, options));
+    search.schemas.looks_up_all = needs_schemas;
+    let unseen = if format == Format::Csv { remaining.clone() } else { BTreeMap::new() };
+    let mut export = Export { leaders, search, unseen, remaining, hits, format, needs_schemas, writer };
+    let first = export.first_chunk().await?;
     let (sender, response) = http::stream(content_type);
     let stopping = cx.session.stopping();
     let task = async move {
@@ -98,21 +108,49 @@ impl Export {
         sender: &BodySender,
     ) -> Result<()> {
         while (chunk.is_empty() || sender.send(chunk).await.is_ok()) && !is_last {
-            (chunk, is_last) = self.next_chunk().await?;
+            (chunk, is_last) = match self.next_chunk().await {
+                Ok(next) => next,
+                Err(error) => {
+                    let _ = sender.send(format!("\nThe export failed. {}\n", error.message)).await;
+                    return Err(error);
+                }
+            };
         }
         Ok(())
     }
 
+    /// Collects the start of the file, so that a small export either is complete or gets an error page.
+    async fn first_chunk(&mut self) -> Result<(Vec<u8>, bool)> {
+        let (mut first, deadline) = (Vec::new(), self.leaders.now() + FIRST_CHUNK_TIME);
+        loop {
+            let (chunk, is_last) = self.next_chunk().await?;
+            first.extend(chunk);
+            if is_last || first.len() >= CHUNK_BYTES || self.leaders.now() >= deadline {
+                return Ok((first, is_last));
+            }
+        }
+    }
+
     /// The next part of the file, and whether it is the last. It runs at most one step, so it may be empty.
     async fn next_chunk(&mut self) -> Result<(Vec<u8>, bool)> {
+        if !self.unseen.is_empty() {
+            for hit in step(&mut self.search, &mut self.leaders, &mut self.unseen).await? {
+                self.leaders.load_schemas(&hit.record, &mut self.search.schemas).await;
+                with_exported(&hit, &self.search, [true; 2], |exported| self.writer.preview(exported));
+                runtime::yield_now().await;
+            }
+            return self.check_schemas().map(|()| (Vec::new(), false));
+        }
         if self.hits.len() == 0 {
-            self.step().await?;
+            self.hits = step(&mut self.search, &mut self.leaders, &mut self.remaining).await?.into_iter();
+            self.check_schemas()?;
         }
         let mut chunk = Vec::new();
         while chunk.len() < CHUNK_BYTES
             && let Some(hit) = self.hits.next()
         {
             self.leaders.load_schemas(&hit.record, &mut self.search.schemas).await;
+            self.check_schemas()?;
             self.write(&hit, &mut chunk)?;
             if self.hits.len().is_multiple_of(YIELD_RECORDS) {
                 runtime::yield_now().await;
@@ -125,22 +163,15 @@ impl Export {
         Ok((chunk, is_last))
     }
 
-    async fn step(&mut self) -> Result<()> {
-        self.remaining.retain(|_, span| !span.offsets.is_empty());
-        let spans = self.remaining.pop_first().into_iter().collect_by_insert();
-        let mut step = self.search.step(&mut self.leaders, spans, STEP).await;
-        if let Some(why) = describe_failures(&step.failures).pop().or(step.skipped.pop()) {
-            return Err(PageError::unavailable(why));
+    /// Without its schema, a record would be missed by the filter or written as base64.
+    fn check_schemas(&self) -> Result<()> {
+        match self.search.schemas.problem.as_ref().filter(|_| self.needs_schemas) {
+            Some(why) => Err(PageError::unavailable(format!(
+                "{}. Choose \"Stored bytes only\" to export such records as base64.",
+                why.trim_end_matches('.')
+            ))),
+            None => Ok(()),
         }
-        self.remaining.append(&mut step.remaining);
-        // The first records determine the header of a CSV file.
-        for hit in step.hits.iter().filter(|_| self.format == Format::Csv) {
-            self.leaders.load_schemas(&hit.record, &mut self.search.schemas).await;
-            with_exported(hit, &self.search, [true; 2], |exported| self.writer.preview(exported));
-            runtime::yield_now().await;
-        }
-        self.hits = step.hits.into_iter();
-        Ok(())
     }
 
     /// Data that does not match its schema is written as if it had none, except in CSV, which has no columns
@@ -161,6 +192,22 @@ impl Export {
             ))
         })
     }
+}
+
+/// Runs one step in the first partition of `remaining`, and returns its matches.
+async fn step(
+    search: &mut Search,
+    leaders: &mut Leaders,
+    remaining: &mut BTreeMap<i32, Span>,
+) -> Result<Vec<Hit>> {
+    remaining.retain(|_, span| !span.offsets.is_empty());
+    let spans = remaining.pop_first().into_iter().collect_by_insert();
+    let mut step = search.step(leaders, spans, STEP).await;
+    if let Some(why) = describe_failures(&step.failures).pop().or(step.skipped.pop()) {
+        return Err(PageError::unavailable(why));
+    }
+    remaining.append(&mut step.remaining);
+    Ok(step.hits)
 }
 
 /// `decodes` says whether to use the schema of the key, and of the value.

@@ -1,6 +1,6 @@
 //! Reads offsets and batches from the leaders of one topic, with one connection to each.
 
-use super::decode::{Schemas, Side, Unavailable};
+use super::decode::{Named, Schemas, Side, Unavailable};
 use super::query::{Offsets, Start};
 use super::search::{Fetch, FetchError, Fetched, Source};
 use crate::prelude::*;
@@ -15,7 +15,6 @@ use protocol::messages::metadata::MetadataResponseTopic;
 use protocol::{ErrorCode, Request};
 use records::batch::Record;
 use schema::Schema;
-use schema::wire::SchemaKey;
 use std::collections::BTreeMap;
 
 /// The time that a leader has for one response.
@@ -90,8 +89,8 @@ impl Leaders {
 
     /// Loads the schemas that a record names.
     pub async fn load_schemas(&mut self, record: &Record, schemas: &mut Schemas) {
-        while let Err(key) = schemas.of(record, Side::Key).and(schemas.of(record, Side::Value)) {
-            schemas.insert(key, self.schema(key).await);
+        while let Err(named) = schemas.of(record, Side::Key).and(schemas.of(record, Side::Value)) {
+            schemas.insert(named, self.schema(named).await);
         }
     }
 
@@ -174,11 +173,11 @@ impl Source for Leaders {
         Ok(Fetched { records, aborted: AbortedTransactions::new(aborted) })
     }
 
-    async fn schema(&mut self, key: SchemaKey) -> Result<Schema, Unavailable> {
-        match self.cx.session.schema_by_key(key).await {
-            Ok(Some(schema)) => Ok(schema),
+    async fn schema(&mut self, (side, key): Named) -> Result<Schema, Unavailable> {
+        match self.cx.session.schema_by_key(key, Some(&side.subject(&self.topic.name))).await {
+            Ok(schema) => Ok(schema),
             Err(why) if why.status() != 404 => Err(Unavailable::Failed(why.to_string())),
-            _ => Err(Unavailable::NotRegistered),
+            Err(_) => Err(Unavailable::NotRegistered),
         }
     }
 }

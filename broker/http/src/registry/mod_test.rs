@@ -18,7 +18,12 @@ impl RegistryService for InMemory {
         Box::pin(async { response.await.unwrap() })
     }
 
-    fn schema_by_id<'a>(&'a self, _: &'a Identity, _: i32) -> BoxFuture<'a, Result<schema::Schema, Error>> {
+    fn schema_by_key<'a>(
+        &'a self,
+        _: &'a Identity,
+        _: schema::wire::SchemaKey,
+        _: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<schema::Schema, Error>> {
         unreachable!("the registry's routes use no cache")
     }
 

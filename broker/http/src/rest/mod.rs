@@ -25,7 +25,6 @@ mod v3;
 mod yielder;
 
 pub use self::records::{ReadLimit, ReadPermit};
-pub(crate) use schemas::fetch as schema_by_key;
 pub use schemas::{Framed, SchemaCache, Side};
 pub use timestamp::{InvalidTimestamp, Millis};
 

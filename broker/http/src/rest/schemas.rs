@@ -17,7 +17,7 @@ const CACHED_SCHEMAS_MAX: usize = 64;
 const NAMED_PROTOBUF_BYTES_MAX: usize = 16 << 10;
 
 /// The key or the value of a record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Side {
     /// The key.
     Key,
@@ -99,22 +99,23 @@ pub(super) async fn writer_schema(
         };
         error::registry(format!("Error when {action}. subject = {}", error::excerpt(&subject)), &cause)
     })?;
-    Ok(WriterSchema { subject, id, version, schema: by_id(session, id).await? })
+    let schema = by_id(session, id, Some(&subject)).await?;
+    Ok(WriterSchema { subject, id, version, schema })
 }
 
 fn invalid_schema(cause: impl std::fmt::Display) -> ApiError {
     ApiError::coded(42205, format!("Invalid schema: {cause}"))
 }
 
-async fn by_id(session: &Session, id: i32) -> Result<Schema, ApiError> {
+async fn by_id(session: &Session, id: i32, subject: Option<&str>) -> Result<Schema, ApiError> {
     let failed =
         |cause| error::registry(format!("Error when fetching schema by id. schemaId = {id}"), &cause);
-    session.schema_by_id(id).await.map_err(failed)
+    session.schema_by_key(SchemaKey::Id(id), subject).await.map_err(failed)
 }
 
 async fn record_name(session: &Session, source: &Source) -> Result<String, ApiError> {
     let name = match source {
-        Source::Id(id) => by_id(session, *id).await?.record_name().map(str::to_owned),
+        Source::Id(id) => by_id(session, *id, None).await?.record_name().map(str::to_owned),
         Source::Text(format, text) => name_in_text(*format, text)?,
         Source::Version(_) => None,
     };
@@ -156,8 +157,12 @@ fn name_in_text(format: Format, text: &str) -> Result<Option<String>, ApiError> 
 async fn find_version(session: &Session, subject: &str, source: &Source) -> Result<(i32, i32), Error> {
     let found = match source {
         Source::Id(id) => {
-            let request =
-                Request::VersionsOfId { id: *id, subject: None, deleted: false, page: Page::default() };
+            let request = Request::VersionsOfId {
+                id: *id,
+                subject: Some(subject.to_owned()),
+                deleted: false,
+                page: Page::default(),
+            };
             match session.registry(request).await? {
                 Response::SubjectVersions(versions) => {
                     versions.iter().find(|entry| entry.subject == subject).map(|entry| (*id, entry.version))
@@ -221,8 +226,8 @@ pub struct Framed<'a> {
 /// The schemas of the records in one response, or in one chunk of a streamed response.
 pub struct SchemaCache {
     session: Session,
-    /// `None` for a key that the registry does not know.
-    schemas: BTreeMap<SchemaKey, Option<Schema>>,
+    /// By key and subject. `None` for a key that the registry does not know.
+    schemas: BTreeMap<(SchemaKey, String), Option<Schema>>,
 }
 
 impl SchemaCache {
@@ -243,9 +248,10 @@ impl SchemaCache {
         let Some(Ok((key, payload))) = side.of(record).map(|bytes| wire::unframe(header, bytes)) else {
             return Ok(None);
         };
-        if !self.schemas.contains_key(&key) {
-            let found = match fetch(&self.session, key).await {
-                Ok(found) => found,
+        let named = (key, side.subject(&record.topic));
+        if !self.schemas.contains_key(&named) {
+            let found = match self.session.schema_by_key(key, Some(&named.1)).await {
+                Ok(found) => Some(found),
                 Err(cause) if cause.status() == 404 => None,
                 Err(cause) => {
                     return Err(error::registry(format!("Error when fetching schema by {key}"), &cause));
@@ -254,25 +260,10 @@ impl SchemaCache {
             if self.schemas.len() >= CACHED_SCHEMAS_MAX {
                 self.schemas.clear();
             }
-            self.schemas.insert(key, found);
+            self.schemas.insert(named.clone(), found);
         }
-        Ok(self.schemas[&key].clone().map(|schema| Framed { schema, payload }))
+        Ok(self.schemas[&named].clone().map(|schema| Framed { schema, payload }))
     }
-}
-
-pub(crate) async fn fetch(session: &Session, key: SchemaKey) -> Result<Option<Schema>, Error> {
-    let id = match key {
-        SchemaKey::Id(id @ 1..) => id,
-        // Big-endian numbers often begin with five zero bytes, and no registry assigns such an id.
-        SchemaKey::Id(_) => return Ok(None),
-        SchemaKey::Guid(guid) => {
-            match session.registry(Request::Resolve(Selector::Guid(guid.to_string()))).await? {
-                Response::Resolved(resolved) => resolved.id,
-                _ => return Ok(None),
-            }
-        }
-    };
-    session.schema_by_id(id).await.map(Some)
 }
 
 #[cfg(test)]

@@ -15,7 +15,12 @@ impl RegistryService for Rejecting {
         Box::pin(async { Err(self.0.clone()) })
     }
 
-    fn schema_by_id<'a>(&'a self, _: &'a Identity, _: i32) -> BoxFuture<'a, Result<Schema, Error>> {
+    fn schema_by_key<'a>(
+        &'a self,
+        _: &'a Identity,
+        _: SchemaKey,
+        _: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<Schema, Error>> {
         Box::pin(async { Err(self.0.clone()) })
     }
 

@@ -31,6 +31,8 @@ pub enum CacheKey {
     Response { id: i32, subject: Option<String>, format: Option<String>, qualified_references: bool },
     /// The schema that a record names.
     Schema(SchemaKey),
+    /// The schema that an id stands for in a subject.
+    InSubject(i32, String),
     /// The latest version of a subject. It saves only the parsing: a new version starts no generation.
     Latest(String),
 }
@@ -46,7 +48,7 @@ impl CacheKey {
         match self {
             CacheKey::Response { subject, format, .. } => subject.iter().chain(format).map(String::len).sum(),
             CacheKey::Schema(_) => 0,
-            CacheKey::Latest(subject) => subject.len(),
+            CacheKey::InSubject(_, subject) | CacheKey::Latest(subject) => subject.len(),
         }
     }
 }

@@ -1,11 +1,10 @@
 //! Compares a record with the key and the text of a search.
 //!
-//! The stored bytes are compared first. Only a record that has a schema and does not match is decoded.
+//! A key or value that has a schema is searched as its decoded text, because its bytes contain any letters.
 
-use crate::records::decode::{Schemas, Side};
+use crate::records::decode::{Named, Schemas, Side, bytes_of};
 use memchr::memmem::Finder;
 use records::batch::Record;
-use schema::wire::SchemaKey;
 
 /// The default matches every record.
 #[derive(Default)]
@@ -37,12 +36,7 @@ impl Matcher {
     }
 
     /// Adds the size of the decoded text to `work`. The error is a schema that `schemas` has to load first.
-    pub fn matches(
-        &mut self,
-        record: &Record,
-        schemas: &Schemas,
-        work: &mut usize,
-    ) -> Result<bool, SchemaKey> {
+    pub fn matches(&mut self, record: &Record, schemas: &Schemas, work: &mut usize) -> Result<bool, Named> {
         let mut decoded = |side| {
             let json = if self.decodes { schemas.decode(record, side)? } else { None };
             let json = json.and_then(|decoded| decoded.json.ok());
@@ -56,13 +50,16 @@ impl Matcher {
             return Ok(false);
         }
         let Some(text) = &mut self.text else { return Ok(true) };
-        let headers =
+        let mut headers =
             record.headers.iter().flat_map(|header| std::iter::once(&header.key).chain(&header.value));
-        if record.value.iter().chain(&record.key).chain(headers).any(|bytes| text.is_in(bytes)) {
+        if headers.any(|bytes| text.is_in(bytes)) {
             return Ok(true);
         }
         for side in [Side::Value, Side::Key] {
-            if decoded(side)?.is_some_and(|json| text.is_in(json.as_bytes())) {
+            let json = decoded(side)?;
+            let shown =
+                json.as_ref().map(String::as_bytes).or(bytes_of(record, side).map(|bytes| &bytes[..]));
+            if shown.is_some_and(|shown| text.is_in(shown)) {
                 return Ok(true);
             }
         }

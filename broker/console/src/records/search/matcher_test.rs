@@ -3,6 +3,7 @@
 use super::*;
 use model::{Offset, Timestamp};
 use records::batch::Header;
+use schema::wire::SchemaKey;
 use schema::{Format, JsonForm, Schema, wire};
 use serde_json::{Value, json};
 
@@ -15,10 +16,10 @@ fn matches(mut matcher: Matcher, record: &Record, schemas: &Schemas) -> bool {
     matcher.matches(record, schemas, &mut 0).expect("the schemas are loaded")
 }
 
-fn avro(schemas: &mut Schemas, id: i32, text: &str, value: &Value) -> Vec<u8> {
+fn avro(schemas: &mut Schemas, side: Side, id: i32, text: &str, value: &Value) -> Vec<u8> {
     let schema = Schema::parse(Format::Avro, text, &[]).unwrap();
     let payload = schema.encode(value, JsonForm::Plain).unwrap();
-    schemas.insert(SchemaKey::Id(id), Ok(schema));
+    schemas.insert((side, SchemaKey::Id(id)), Ok(schema));
     wire::frame(id, &payload)
 }
 
@@ -51,11 +52,21 @@ fn key_must_be_equal_and_text_must_match_too() {
 fn numbers_and_keys_match_as_decoded() {
     let mut schemas = Schemas::default();
     let order = r#"{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}"#;
-    let value = avro(&mut schemas, 1, order, &json!({"id": 987_654}));
-    let record = record(Some(&avro(&mut schemas, 2, r#""string""#, &json!("a\"b"))), Some(&value));
+    let value = avro(&mut schemas, Side::Value, 1, order, &json!({"id": 987_654}));
+    let record = record(Some(&avro(&mut schemas, Side::Key, 2, r#""string""#, &json!("a\"b"))), Some(&value));
     assert!(matches(Matcher::new("", r#""id":987654"#, true, true), &record, &schemas));
     assert!(!matches(Matcher::new("", "987654", true, false), &record, &schemas));
     assert!(matches(Matcher::new("a\"b", "", true, true), &record, &schemas));
     let missing = Matcher::new("", "987654", true, true).matches(&record, &Schemas::default(), &mut 0);
-    assert_eq!(missing, Err(SchemaKey::Id(1)));
+    assert_eq!(missing, Err((Side::Value, SchemaKey::Id(1))));
+}
+
+#[test]
+fn stored_bytes_of_a_decoded_value_match_only_on_request() {
+    let mut schemas = Schemas::default();
+    let value = avro(&mut schemas, Side::Value, 1, r#""int""#, &json!(26));
+    assert!(value.ends_with(b"4"));
+    let has =
+        |text, decodes| matches(Matcher::new("", text, true, decodes), &record(None, Some(&value)), &schemas);
+    assert!(has("26", true) && !has("4", true) && has("4", false));
 }

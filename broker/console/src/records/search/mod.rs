@@ -16,7 +16,7 @@ mod window;
 pub(super) use matcher::Matcher;
 pub(super) use merge::{Direction, Hit, Outcome};
 
-use super::decode::{Schemas, Unavailable};
+use super::decode::{Named, Schemas, Unavailable};
 use bytes::Bytes;
 use client::consumer::AbortedTransactions;
 use merge::Merge;
@@ -24,7 +24,6 @@ use model::time::{Duration, Instant};
 use records::batch::{self, BatchError, BatchHeader};
 use runtime::{YIELD_BYTES, yield_now};
 use schema::Schema;
-use schema::wire::SchemaKey;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use window::Window;
@@ -43,7 +42,7 @@ pub(super) trait Source: Send {
     /// Reads from `offset` on. The result has at least the batch that contains or follows the offset.
     fn fetch(&mut self, request: Fetch) -> impl Future<Output = Result<Fetched, FetchError>> + Send;
 
-    fn schema(&mut self, key: SchemaKey) -> impl Future<Output = Result<Schema, Unavailable>> + Send;
+    fn schema(&mut self, named: Named) -> impl Future<Output = Result<Schema, Unavailable>> + Send;
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -236,7 +235,7 @@ impl<S: Source> Run<'_, S> {
                 let is_match = loop {
                     match matcher.matches(&record, schemas, &mut work) {
                         Ok(is_match) => break is_match,
-                        Err(key) => schemas.insert(key, self.source.schema(key).await),
+                        Err(named) => schemas.insert(named, self.source.schema(named).await),
                     }
                 };
                 found.extend(is_match.then_some(Hit { partition, record, outcome: batch.outcome }));

@@ -105,7 +105,7 @@ impl Source for Logs {
         Ok(Fetched { records: records.into(), aborted: AbortedTransactions::new(aborted) })
     }
 
-    async fn schema(&mut self, _: SchemaKey) -> Result<Schema, Unavailable> {
+    async fn schema(&mut self, _: Named) -> Result<Schema, Unavailable> {
         Err(Unavailable::NotRegistered)
     }
 }

@@ -57,12 +57,30 @@ pub(crate) async fn request(
     Ok(response)
 }
 
-/// The parsed schema with an id, for an HTTP client.
-pub(crate) async fn schema_by_id(context: &Arc<Context>, caller: &Caller, id: i32) -> Result<Schema, Error> {
+/// The parsed schema with an id or a GUID, for an HTTP client. Each context has its own ids, so `subject`
+/// selects among them.
+pub(crate) async fn schema_by_key(
+    context: &Arc<Context>,
+    caller: &Caller,
+    key: SchemaKey,
+    subject: Option<&str>,
+) -> Result<Schema, Error> {
     let rights = Rights::of(&context.authorizer, Some(caller));
     let is_readable = |schema: &CachedSchema| rights.may_read_schema(schema);
     let deadline = context.now() + REQUEST_TIMEOUT;
-    let schema = resolve(context, Some(caller), SchemaKey::Id(id), &is_readable, deadline).await?;
+    let (SchemaKey::Id(id), Some(subject)) = (key, subject) else {
+        return parse(context, &resolve(context, Some(caller), key, &is_readable, deadline).await?).await;
+    };
+    let key = CacheKey::InSubject(id, subject.to_owned());
+    // If the registry has fallen back to another subject or context, a new version can change its choice.
+    let is_final = |schema: &CachedSchema| schema.resolved.subjects.iter().any(|it| it == subject);
+    let schema = match lookup(context, &key, deadline).await? {
+        Some(Cached::Schema(schema)) if is_final(&schema) && is_readable(&schema) => schema,
+        _ => {
+            let selector = Selector::Id { id, subject: Some(subject.to_owned()) };
+            fetch(context, Some(caller), selector, key, deadline).await?
+        }
+    };
     parse(context, &schema).await
 }
 

@@ -11,4 +11,4 @@ mod lookups;
 pub(super) mod peer;
 mod routing;
 
-pub(crate) use lookups::{cached_schema, latest, parse, request, resolve, schema_by_id};
+pub(crate) use lookups::{cached_schema, latest, parse, request, resolve, schema_by_key};

@@ -9,6 +9,7 @@ use http::{BoxFuture, Identity, RegistryService, SubjectSchema};
 use protocol::{ApiKey, ErrorCode};
 use registry::{Error, Request, Response, Version};
 use schema::Schema;
+use schema::wire::SchemaKey;
 use std::sync::Arc;
 
 pub(super) struct HttpRegistry(pub(super) Arc<Context>);
@@ -54,8 +55,13 @@ impl RegistryService for HttpRegistry {
         })
     }
 
-    fn schema_by_id<'a>(&'a self, identity: &'a Identity, id: i32) -> BoxFuture<'a, Result<Schema, Error>> {
-        Box::pin(async move { handlers::schema_by_id(&self.0, &caller(identity), id).await })
+    fn schema_by_key<'a>(
+        &'a self,
+        identity: &'a Identity,
+        key: SchemaKey,
+        subject: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<Schema, Error>> {
+        Box::pin(async move { handlers::schema_by_key(&self.0, &caller(identity), key, subject).await })
     }
 
     fn latest_schema<'a>(
