@@ -11,6 +11,8 @@ use std::fmt::Display;
 const SUBJECT_NOT_FOUND: u32 = 40401;
 const VERSION_NOT_FOUND: u32 = 40402;
 const SCHEMA_NOT_FOUND: u32 = 40403;
+/// Asks for the subjects of references with their context, which may differ from that of the request.
+const QUALIFIED: &str = "referenceFormat=qualified";
 
 /// A schema as the registry returns it. A lookup by id has no id and no version, and they are 0.
 #[derive(Debug, Deserialize)]
@@ -53,7 +55,8 @@ pub fn version_path(subject: &str, version: impl Display) -> String {
 impl Registry {
     /// The latest version of a subject, or `None` if the registry responds that there is none.
     pub async fn latest(&mut self, subject: &str) -> Result<Option<(Stored, Schema)>, RegistryError> {
-        let stored: Stored = match self.get(&version_path(subject, "latest")).await {
+        let stored: Stored = match self.get(&format!("{}?{QUALIFIED}", version_path(subject, "latest"))).await
+        {
             Err(error) if error.is(&[SUBJECT_NOT_FOUND, VERSION_NOT_FOUND]) => return Ok(None),
             result => result?,
         };
@@ -64,16 +67,24 @@ impl Registry {
         Ok(Some((stored, schema)))
     }
 
-    /// The schema with an id or a GUID, or `None` if the registry responds that there is none.
-    pub async fn schema(&mut self, key: SchemaKey) -> Result<Option<Schema>, RegistryError> {
-        let path = match key {
-            SchemaKey::Id(id) => format!("/schemas/ids/{id}"),
-            SchemaKey::Guid(guid) => format!("/schemas/guids/{guid}"),
+    /// The schema with an id or a GUID, or `None` if the registry responds that there is none. Each context
+    /// has its own ids, so an id is sought in `subject` first.
+    pub async fn schema(&mut self, key: SchemaKey, subject: &str) -> Result<Option<Schema>, RegistryError> {
+        let paths = match key {
+            // Not every registry tries the other subjects itself.
+            SchemaKey::Id(id) => vec![
+                format!("/schemas/ids/{id}?{QUALIFIED}&subject={}", segment(subject)),
+                format!("/schemas/ids/{id}?{QUALIFIED}"),
+            ],
+            SchemaKey::Guid(guid) => vec![format!("/schemas/guids/{guid}?{QUALIFIED}")],
         };
-        match self.get(&path).await {
-            Err(error) if error.is(&[SCHEMA_NOT_FOUND]) => Ok(None),
-            result => self.with_references(&result?).await.map(Some),
+        for path in paths {
+            match self.get(&path).await {
+                Err(error) if error.is(&[SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND]) => {}
+                result => return self.with_references(&result?).await.map(Some),
+            }
         }
+        Ok(None)
     }
 
     async fn with_references(&mut self, stored: &Stored) -> Result<Schema, RegistryError> {
@@ -90,7 +101,8 @@ impl Registry {
                 continue;
             }
             // The records of a soft-deleted schema stay readable, also if its references are deleted.
-            let found: Stored = self.get(&(version_path(&subject, version) + "?deleted=true")).await?;
+            let version = version_path(&subject, version);
+            let found: Stored = self.get(&format!("{version}?deleted=true&{QUALIFIED}")).await?;
             bytes += found.schema.len();
             if visited.len() > MAX_DEPENDENCIES || bytes > MAX_TOTAL_SCHEMA_BYTES {
                 return Err(RegistryError::Failed(format!(

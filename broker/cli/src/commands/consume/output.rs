@@ -159,8 +159,8 @@ pub struct Printer<'a> {
     is_terminal: bool,
     /// `None` if nothing is decoded, or with `--no-schema`.
     registry: Option<Registry>,
-    /// The result of each lookup. `None` if the registry has no such schema.
-    schemas: BTreeMap<SchemaKey, Option<Schema>>,
+    /// The result of each lookup, by key and subject. `None` if the registry has no such schema.
+    schemas: BTreeMap<(SchemaKey, String), Option<Schema>>,
     /// Created for the first records.
     writer: Option<Writer>,
     has_warned: bool,
@@ -322,12 +322,13 @@ impl<'a> Printer<'a> {
                     "the registry has no schema with {name} (use --no-schema to print the value as base64)"
                 )
             };
-            resolved.value_schema = Some(self.schema(name).await?.ok_or_else(unknown)?);
+            resolved.value_schema =
+                Some(self.schema(name, format!("{}-value", record.topic)).await?.ok_or_else(unknown)?);
         }
         if let Some(name) =
             named_schema(record, &record.key, KEY_SCHEMA_HEADER).filter(|_| self.options.decodes_key())
         {
-            resolved.key_schema = self.schema(name).await?;
+            resolved.key_schema = self.schema(name, format!("{}-key", record.topic)).await?;
             // A key that is a big-endian number also starts with a zero byte.
             if resolved.key_schema.is_none() && !std::mem::replace(&mut self.has_warned, true) {
                 eprintln_escaped!(
@@ -338,18 +339,19 @@ impl<'a> Printer<'a> {
         Ok(resolved)
     }
 
-    async fn schema(&mut self, name: SchemaKey) -> Result<Option<Schema>, String> {
-        let (None, Some(registry)) = (self.schemas.get(&name), &mut self.registry) else {
-            return Ok(self.schemas.get(&name).cloned().flatten());
+    async fn schema(&mut self, name: SchemaKey, subject: String) -> Result<Option<Schema>, String> {
+        let named = (name, subject);
+        let (None, Some(registry)) = (self.schemas.get(&named), &mut self.registry) else {
+            return Ok(self.schemas.get(&named).cloned().flatten());
         };
-        let schema = registry.schema(name).await.map_err(|error| {
+        let schema = registry.schema(name, &named.1).await.map_err(|error| {
             let hint = if error.is_unavailable() { ", or --no-schema to print base64" } else { "" };
             format!("cannot look up the schema with {name}: {error}{hint}")
         })?;
         if self.schemas.len() == CACHED_SCHEMAS_MAX {
             self.schemas.clear();
         }
-        self.schemas.insert(name, schema.clone());
+        self.schemas.insert(named, schema.clone());
         Ok(schema)
     }
 }
