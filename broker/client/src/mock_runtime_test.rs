@@ -296,6 +296,10 @@ impl Disk for Unsupported {
         match *self {}
     }
 
+    async fn file_lens(&self, _: Vec<std::path::PathBuf>) -> Vec<Result<u64, DiskError>> {
+        match *self {}
+    }
+
     async fn rename(&self, _: &Path, _: &Path) -> Result<(), DiskError> {
         match *self {}
     }

@@ -268,6 +268,7 @@ impl runtime::Disk for Absent {
         lock(&Path) -> Result<Absent, DiskError>;
         create_dir(&Path) -> Result<(), DiskError>;
         list(&Path) -> Result<Vec<Entry>, DiskError>;
+        file_lens(Vec<std::path::PathBuf>) -> Vec<Result<u64, DiskError>>;
         rename(&Path, &Path) -> Result<(), DiskError>;
         remove_file(&Path) -> Result<(), DiskError>;
         remove_dir(&Path) -> Result<(), DiskError>;

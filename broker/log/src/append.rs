@@ -137,12 +137,15 @@ impl<D: Disk> Log<D> {
             return Some(Preparation::Roll);
         }
         let must_spill = self.active.indexes.offsets.tail().len() >= ENTRIES_IN_MEMORY_MAX;
-        (must_spill || self.active.torn || self.active.file.is_none() || self.is_failed())
-            .then_some(Preparation::Files)
+        let lacks_file = self.active.file.is_none() || self.durability.lacks_active_file;
+        (must_spill || self.active.torn || lacks_file || self.is_failed()).then_some(Preparation::Files)
     }
 
     async fn prepare_segment(&mut self, summary: &AppendSummary) -> Result<(), DiskError> {
         self.truncate_partial_write().await?;
+        if self.durability.lacks_active_file {
+            Box::pin(self.restore_active_files()).await?;
+        }
         if self.must_roll(summary) {
             self.roll_at(self.base_for(summary)).await?;
         } else if self.active.indexes.offsets.tail().len() >= ENTRIES_IN_MEMORY_MAX {
@@ -341,6 +344,7 @@ impl<D: Disk> Log<D> {
     /// because a recovery point at its end may have been checkpointed before the roll. If `producers` is set,
     /// also writes a producer snapshot at that offset.
     pub(crate) async fn seal(&mut self, producers: Option<Offset>) -> Result<(), DiskError> {
+        Box::pin(self.restore_active_files()).await?;
         self.write_buffer().await?;
         let mut files = self.active.indexes.seal(&self.disk, &self.dir).await?.to_vec();
         if self.active.truncated {

@@ -83,8 +83,6 @@ pub(crate) struct LocatedBatch {
 /// A sequential scan over the batches of a file.
 pub(crate) struct BatchScanner<F> {
     file: F,
-    /// The start position.
-    from: u64,
     /// The position of the next batch.
     next: u64,
     /// The end position.
@@ -97,7 +95,7 @@ pub(crate) struct BatchScanner<F> {
 impl<F: File> BatchScanner<F> {
     /// Scans from `from`, which must be a batch boundary, to `limit`.
     pub(crate) fn new(file: F, from: u64, limit: u64) -> BatchScanner<F> {
-        BatchScanner { file, from, next: from, limit, chunk: Bytes::new(), chunk_at: 0 }
+        BatchScanner { file, next: from, limit, chunk: Bytes::new(), chunk_at: 0 }
     }
 
     /// The position of the next batch.
@@ -105,20 +103,9 @@ impl<F: File> BatchScanner<F> {
         self.next
     }
 
-    /// Whether the scan started inside the file and has found no batch. After an invalid batch, this means
-    /// that the index entry was wrong.
-    pub(crate) fn started_at_bad_position(&self) -> bool {
-        self.next == self.from && self.from > 0
-    }
-
     /// Continues at `position`.
     pub(crate) fn seek(&mut self, position: u64) {
         self.next = position;
-    }
-
-    /// Restarts at the beginning of the file.
-    pub(crate) fn restart(&mut self) {
-        (self.from, self.next) = (0, 0);
     }
 
     /// The next batch. After an invalid batch the position does not advance.

@@ -18,8 +18,8 @@ pub struct LogConfig {
     pub index_interval_bytes: u32,
     /// `segment.index.bytes`: the log rolls when an index reaches this size.
     pub segment_index_bytes: u32,
-    /// Whether the log rebuilds its producer state when it is opened, and writes producer snapshots. False
-    /// for the metadata log, which has no producers. Must not change while the log is open.
+    /// Whether the log rebuilds its producer state when it is opened, writes producer snapshots and keeps
+    /// a segment list. False for the metadata log. Must not change while the log is open.
     pub producers: bool,
 }
 

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::recovery_tests::{append, batch, check_records, config, open, point, sync};
+use crate::segment_list::tests::LIST;
 use crate::{Log, Recovery};
 use memory_disk::{MemoryDisk, finish};
 use model::{LeaderEpoch, LogEnd, Offset, Timestamp};
@@ -129,6 +130,8 @@ fn only_unreadable_segments_fail_open() {
     check_records(&log);
     drop(log);
 
+    // A start does not read a listed segment.
+    disk.delete(LIST);
     disk.make_unreadable(SEGMENT);
     let Err(OpenError::Disk(error)) = end(&disk, killed(0)) else { panic!("expected a disk error") };
     assert_eq!(error.kind, DiskErrorKind::Unreadable);

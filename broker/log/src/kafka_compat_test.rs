@@ -1,6 +1,7 @@
 //! Tests of on-disk states that Apache Kafka produces and Tidemark does not.
 
 use crate::recovery_tests::{append, config, open, point};
+use crate::segment_list::tests::LIST;
 use crate::{Log, LogConfig, Recovery};
 use memory_disk::{MemoryDisk, finish};
 use model::{LogEnd, Offset};
@@ -16,6 +17,8 @@ fn disk_with_log(config: &LogConfig, records: usize) -> MemoryDisk {
     let mut log = finish(opened).expect("opens").0;
     append(&mut log, records);
     finish(log.close()).expect("closes");
+    // Kafka removes it.
+    disk.delete(LIST);
     disk
 }
 

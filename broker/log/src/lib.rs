@@ -5,6 +5,7 @@
 //! directory that contains all logs.
 
 mod aborted;
+mod active_file;
 mod age;
 mod append;
 mod batch_scanner;
@@ -21,6 +22,7 @@ mod evidence;
 mod export;
 mod index;
 mod index_match;
+mod indexed_time;
 mod inspect;
 mod join_all;
 mod journal;
@@ -64,6 +66,7 @@ mod view;
 mod write_buffer;
 
 pub use aborted::{AbortedTransaction, AbortedTransactions};
+pub use active_file::ActiveFile;
 #[doc(hidden)]
 pub use append::Preparation;
 pub use append::{AppendBatch, AppendError, SPAN_MAX};
@@ -99,7 +102,7 @@ pub use journal::{
 pub use log::Log;
 pub use log_start::{Removal, Removed};
 pub use names::{PartitionName, RenameReason, is_deleted_dir, stray_dir_partition};
-pub use open::{OpenError, Recovered};
+pub use open::{OpenError, Opening, Recovered};
 #[doc(hidden)]
 pub use range_repair::{Copied, RangeRepair, Replicas, Verdict};
 pub use read::{ReadBatches, ReadError, Slice};
@@ -109,7 +112,6 @@ pub use retention::{Retention, RetentionCheck, RetentionResult};
 #[doc(hidden)]
 pub use scrub::{Evidence, ScrubError, ScrubPosition, ScrubStep};
 pub use search::{TimedOffset, TimestampSearch};
-#[doc(hidden)]
 pub use segment_list::{
     DamagedSegment,
     compare::{Corrections, Expectations},

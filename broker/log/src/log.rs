@@ -195,7 +195,7 @@ impl<D: Disk> Log<D> {
     /// writes stays open until its fsync, because a new descriptor might not report a failed writeback.
     pub fn close_file(&mut self) -> bool {
         let is_clean = self.durability.are_segments_synced(self.end) && !self.active.torn;
-        self.active.file.take_if(|_| is_clean);
+        self.active.file.take_if(|_| is_clean && !self.durability.lacks_active_file);
         self.active.file.is_none()
     }
 

@@ -1,7 +1,7 @@
 //! Tests of advancing the log start offset, with crashes at each disk operation and with concurrent readers.
 
 use crate::recovery_tests::{TestLog, append, batch, check_records, config, open, point, sync};
-use crate::{Log, ReadError, Recovery};
+use crate::{Defect, Log, ReadError, Recovery};
 use bytes::Bytes;
 use memory_disk::{MemoryDisk, finish, run};
 use model::{LeaderEpoch, Offset};
@@ -149,7 +149,7 @@ fn slice_of_deleted_segment_fails_and_other_slices_succeed() {
     let slice = |log: &TestLog, from| log.slice(Offset(from), Offset(11), 1, true);
     let (removed, kept, active) = (slice(&log, 2), slice(&log, 5), slice(&log, 10));
     finish(log.advance_start(Offset(5))).expect("trims");
-    assert_eq!(finish(removed.read()), Err(ReadError::Gone));
+    assert_eq!(finish(removed.read()).unwrap_err().defect(), Some(Defect::Missing));
     assert_eq!(finish(kept.read()), Ok(batch(5).head));
     assert_eq!(finish(active.read()), Ok(batch(10).head));
 }
@@ -165,7 +165,8 @@ fn read_concurrent_with_deletion_returns_old_data_or_error() {
         disk.stop_after(None);
         finish(log.advance_start(Offset(8))).expect("trims");
         let read: Result<Bytes, ReadError> = early.unwrap_or_else(|| finish(slice));
-        assert!(read == Ok(batch(2).head) || read == Err(ReadError::Gone), "read {read:?}");
+        let read = read.map_err(|error| error.defect());
+        assert!(read == Ok(batch(2).head) || read == Err(Some(Defect::Missing)), "read {read:?}");
     }
 }
 

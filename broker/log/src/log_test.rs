@@ -1,5 +1,6 @@
 //! Unit tests of appends, syncs, reads, truncation and recovery.
 
+use crate::segment_list::tests::LIST;
 use crate::*;
 use bytes::Bytes;
 use memory_disk::{MemoryDisk, finish};
@@ -330,6 +331,8 @@ fn undone_truncation_does_not_expose_batches_of_the_next_segment() {
         let at = |recovery_point| Recovery { recovery_point: Offset(recovery_point), ..Recovery::default() };
         assert_eq!(logs(&disk), ["", "3"]);
         finish(log.close()).unwrap();
+        // The releases that moved batches kept no list.
+        disk.delete(LIST);
         // Restore the file's length from before the truncation, with other data in the freed blocks.
         let path = "t-0/00000000000000000000.log";
         let mut content = disk.content(path).unwrap();
@@ -421,7 +424,7 @@ fn slice_of_truncated_log_returns_whole_batches_or_error() {
     let (sealed, active, removed) = (slice(&log, 0), slice(&log, 5), slice(&log, 3));
     finish(log.truncate(Offset(1))).unwrap();
     assert_eq!(finish(sealed.read()).unwrap().len(), 69);
-    assert_eq!(finish(removed.read()), Err(ReadError::Gone));
+    assert_eq!(finish(removed.read()).unwrap_err().defect(), Some(Defect::Missing));
     // The slice holds the active segment's file open, so it can still read the old data.
     assert_eq!(finish(active.read()).unwrap().len(), 69);
 }

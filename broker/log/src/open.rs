@@ -83,6 +83,25 @@ pub struct Recovered {
     pub truncated_bytes: u64,
     /// Bytes that were written again, because an earlier process may have failed to fsync them.
     pub rewritten_bytes: u64,
+    /// What the comparison with the segment list has corrected.
+    pub corrections: Corrections,
+}
+
+/// What the caller of [`Log::open`] knows about the log.
+#[derive(Clone, Debug, Default)]
+pub struct Opening {
+    /// The state in which the previous process has left it.
+    pub recovery: Recovery,
+    /// What its topic and the checkpoints imply for its segments.
+    pub expected: Expectations,
+    /// The current entries of its directory, if the caller has listed it.
+    pub entries: Option<Vec<Entry>>,
+}
+
+impl From<Recovery> for Opening {
+    fn from(recovery: Recovery) -> Opening {
+        Opening { recovery, ..Opening::default() }
+    }
 }
 
 /// A segment of a log that is being opened.
@@ -125,51 +144,29 @@ impl<D: Disk> Log<D> {
     /// Opens the log in `dir`, and creates it if it is missing. On return the log and its directory entry are
     /// durable. Epochs without records may remain in the checkpoint until the next sync.
     ///
+    /// The files are compared with the segment list, which only the metadata log lacks. The log opens even if
+    /// listed segments are missing or have changed: see [`Log::damaged_segments`].
+    ///
     /// If the log directory has a journal, call [`Log::replay_journal`] next. That call succeeds even if a
     /// corrupt journal has lost records, so check `unreached` in its result.
     pub async fn open(
         disk: D,
         dir: PathBuf,
         config: LogConfig,
-        recovery: Recovery,
+        opening: impl Into<Opening>,
     ) -> Result<(Log<D>, Recovered), OpenError> {
-        let entries = list_or_create(&disk, &dir, None, &recovery).await?;
-        let files = list_files(&disk, &dir, entries).await?;
-        if files.has_list {
-            segment_list::remove(&disk, &dir).await?;
-        }
-        Log::open_files(disk, dir, config, recovery, files, None).await
-    }
-
-    /// As [`Log::open`], for a log that keeps a segment list. It opens even if listed segments are missing or
-    /// have changed: see [`Log::damaged_segments`].
-    #[doc(hidden)]
-    pub async fn open_listed(
-        disk: D,
-        dir: PathBuf,
-        config: LogConfig,
-        recovery: Recovery,
-        expected: Expectations,
-    ) -> Result<(Log<D>, Recovered, Corrections), OpenError> {
-        Log::open_listed_with(disk, (dir, None), config, recovery, expected).await
-    }
-
-    /// As [`Log::open_listed`], with the current entries of the directory if the caller has them.
-    #[doc(hidden)]
-    pub async fn open_listed_with(
-        disk: D,
-        (dir, entries): (PathBuf, Option<Vec<Entry>>),
-        config: LogConfig,
-        mut recovery: Recovery,
-        expected: Expectations,
-    ) -> Result<(Log<D>, Recovered, Corrections), OpenError> {
+        let Opening { mut recovery, expected, entries } = opening.into();
         let entries = list_or_create(&disk, &dir, entries, &recovery).await?;
         let mut files = list_files(&disk, &dir, entries).await?;
         files.is_tiered |= expected.is_tiered;
-        let expected = Expectations { is_tiered: files.is_tiered, ..expected };
-        let mut comparison =
-            if files.has_list { Comparison::load(&disk, &dir).await? } else { Comparison::default() };
-        if files.reset_markers.is_empty() {
+        let DirListing { is_tiered, has_remote_marker, .. } = files;
+        let mut comparison = match (config.producers, files.has_list) {
+            (false, _) => None,
+            (true, false) => Some(Comparison::default()),
+            (true, true) => Some(Comparison::load(&disk, &dir).await?),
+        };
+        if let Some(comparison) = comparison.as_mut().filter(|_| files.reset_markers.is_empty()) {
+            let expected = Expectations { is_tiered, ..expected };
             let applied = comparison
                 .apply((&disk, &dir), (&config, expected), &mut files.segments, &mut recovery)
                 .await;
@@ -178,24 +175,14 @@ impl<D: Disk> Log<D> {
             }
             applied?;
         }
-        let (mut log, found) = Log::open_files(disk, dir, config, recovery, files, Some(&comparison)).await?;
-        let corrections = comparison.finish(&mut log).await?;
-        Ok((log, found, corrections))
-    }
-
-    async fn open_files(
-        disk: D,
-        dir: PathBuf,
-        config: LogConfig,
-        recovery: Recovery,
-        files: DirListing,
-        comparison: Option<&Comparison>,
-    ) -> Result<(Log<D>, Recovered), OpenError> {
-        let DirListing { is_tiered, has_remote_marker, .. } = files;
         let stored = if is_tiered { epochs::load(&disk, &dir).await? } else { None };
-        let (mut log, found) = Log::open_segments(disk, dir, config, recovery, files, comparison).await?;
+        let (mut log, mut found) =
+            Log::open_segments(disk, dir, config, recovery, files, comparison.as_ref()).await?;
         if is_tiered {
             log.attach_remote_prefix(recovery.log_start, stored, has_remote_marker).await?;
+        }
+        if let Some(comparison) = comparison {
+            found.corrections = comparison.finish(&mut log).await?;
         }
         Ok((log, found))
     }
@@ -278,6 +265,7 @@ impl<D: Disk> Log<D> {
             clean,
             truncated_bytes,
             rewritten_bytes,
+            corrections: Corrections::default(),
         }
     }
 }

@@ -4,7 +4,7 @@ use super::*;
 use memory_disk::{MemoryDisk, finish};
 
 #[test]
-fn file_matches_kafka_format() {
+fn file_has_the_lines_of_kafka_and_names_the_partition() {
     let disk = MemoryDisk::default();
     let dir = Path::new("t-0");
     disk.put("t-0/other", b"");
@@ -13,8 +13,12 @@ fn file_matches_kafka_format() {
     finish(write(&disk, dir, topic)).unwrap();
     disk.power_loss(0);
     let content = disk.content("t-0/partition.metadata").unwrap();
-    assert_eq!(content, b"version: 0\ntopic_id: 4KxO0tFoTvGBqnfwlKnXLw");
-    assert_eq!(finish(read(&disk, dir)), Ok(Some(topic)));
+    assert_eq!(content, b"version: 0\ntopic_id: 4KxO0tFoTvGBqnfwlKnXLw\npartition: t-0");
+    let found = finish(read(&disk, dir)).unwrap().unwrap();
+    let is_other = |name| found.mismatch(&PartitionName::from_dir(name).unwrap()).is_some();
+    assert_eq!((found.topic, ["t-0", "t-1", "u-0"].map(is_other)), (topic, [false, true, true]));
+    let of_kafka = decode("version: 0\ntopic_id: 4KxO0tFoTvGBqnfwlKnXLw");
+    assert_eq!(of_kafka, Some(PartitionMetadata { topic, partition: None }));
 }
 
 #[test]

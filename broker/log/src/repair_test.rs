@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::recovery_tests::{append, batch, check_records, open, point};
+use crate::segment_list::tests::LIST;
 use memory_disk::{MemoryDisk, finish};
 
 /// Number of batches in a full segment. Each has one record.
@@ -12,11 +13,13 @@ fn segment(offset: i64) -> String {
     format!("{DIR}/{:020}.log", offset / FULL * FULL)
 }
 
+/// A closed log without a segment list.
 fn written(count: i64) -> MemoryDisk {
     let disk = MemoryDisk::default();
     let mut log = open(&disk, point(0));
     append(&mut log, count as usize);
     finish(log.close()).unwrap();
+    disk.delete(LIST);
     disk
 }
 

@@ -2,7 +2,7 @@
 //! empty one must remain, and later appends must survive.
 
 use crate::recovery_tests::{TestLog, append, batch, check_records, config, open, point, sync};
-use crate::{Log, ReadError, Recovery};
+use crate::{Defect, Log, Recovery};
 use memory_disk::{MemoryDisk, finish, run};
 use model::{LeaderEpoch, Offset};
 use runtime::DiskErrorKind;
@@ -197,9 +197,9 @@ fn slice_planned_before_reset_returns_old_data_or_error() {
     let slice = |log: &TestLog, from| log.slice(Offset(from), Offset(10), 1, true);
     let (sealed, active) = (slice(&log, 2), slice(&log, 9));
     finish(log.reset_to(Offset(14))).expect("resets");
-    assert_eq!(finish(sealed.read()), Err(ReadError::Gone));
-    let read = finish(active.read());
-    assert!(read == Ok(batch(9).head) || read == Err(ReadError::Gone), "read {read:?}");
+    let [sealed, read] = [sealed, active].map(|it| finish(it.read()).map_err(|error| error.defect()));
+    assert_eq!(sealed, Err(Some(Defect::Missing)));
+    assert!(read == Ok(batch(9).head) || read == Err(Some(Defect::Missing)), "read {read:?}");
 }
 
 #[test]

@@ -8,9 +8,7 @@
 
 use crate::Log;
 use crate::age::{latest_record, validated_from};
-use crate::batch_scanner::{BatchScanner, ScanStep};
 use crate::evidence::{Action, Defect};
-use crate::names::{self, segment_file};
 use crate::offset_index::SearchStart;
 use crate::read::ReadError;
 use crate::segment::SealedSegment;
@@ -232,34 +230,12 @@ impl<D: Disk> LogView<D> {
         let last = self.last::<TimeEntry>(base, time_entries).await?;
         let file = self.open(base).await?;
         let Some(last) = last else { return Ok(Timestamp(file.modified().await?)) };
-        let start = self.find(base, SearchStart::InFile(offset_entries), last.offset).await?;
-        let mut scanner =
-            BatchScanner::new(file.clone(), start.map_or(0, |entry| entry.position.into()), size);
-        loop {
-            match scanner.next().await? {
-                ScanStep::Batch(at) if at.header.last_offset() < last.offset => {}
-                ScanStep::Batch(at)
-                    if (at.header.last_offset(), at.header.max_timestamp)
-                        == (last.offset, last.timestamp) =>
-                {
-                    return Ok(last.timestamp);
-                }
-                _ => break,
-            }
-        }
-        scanner.restart();
-        let mut latest = Timestamp::NONE;
-        loop {
-            match scanner.next().await? {
-                ScanStep::Batch(at) => latest = latest.max(at.header.max_timestamp),
-                ScanStep::End if latest > Timestamp::NONE => return Ok(latest),
-                ScanStep::End => return Ok(Timestamp(file.modified().await?)),
-                ScanStep::InvalidBatch(flaw) => {
-                    let path = segment_file(&self.dir, base, names::LOG);
-                    return Err(ReadError::Corrupt { path, position: scanner.position(), flaw });
-                }
-            }
-        }
+        let last = (last, SearchStart::InFile(offset_entries));
+        let latest = match self.checked_highest(file.clone(), segment, last).await? {
+            Some(latest) => latest,
+            None => self.scanned_highest(file.clone(), base, size).await?,
+        };
+        Ok(if latest > Timestamp::NONE { latest } else { Timestamp(file.modified().await?) })
     }
 }
 

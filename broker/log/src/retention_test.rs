@@ -3,6 +3,7 @@
 
 use super::*;
 use crate::index::IndexEntry;
+use crate::names::{self, segment_file};
 use crate::recovery_tests::{TestLog, append, batch, open, point, sync};
 use crate::{AppendBatch, LogConfig};
 use memory_disk::{MemoryDisk, finish};

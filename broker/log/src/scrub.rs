@@ -1,5 +1,5 @@
-//! Verifies sealed segments in small steps: their batches, their indexes, and their entries in the segment
-//! list. The log plans a step without I/O, and the caller runs it outside the log's task.
+//! Verifies segments in small steps: their batches, their indexes, and their entries in the segment list.
+//! The log plans a step without I/O, and the caller runs it outside the log's task.
 //!
 //! The log is not locked meanwhile, so a step can fail because its segment was deleted, truncated or
 //! replaced. A defect therefore counts only if a second pass over the same segment finds it again.
@@ -24,7 +24,7 @@ use runtime::{Disk, DiskError, DiskErrorKind, File};
 use std::fmt::Display;
 use std::sync::Arc;
 
-/// A position in a log's sealed segments.
+/// A position in a log's segments.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ScrubPosition {
     /// The segment's base offset. The scrub continues in the next segment if there is none with it.
@@ -49,6 +49,8 @@ pub(crate) struct Summary {
     indexes: IndexMatch,
     /// The first batch whose leader epoch differs from the checkpoint.
     pub(crate) other_epoch: Option<Offset>,
+    /// For the active segment: what its files had at the first step.
+    written: Option<SealedSegment>,
 }
 
 impl ScrubPosition {
@@ -119,6 +121,29 @@ impl<D: Disk> Log<D> {
         })
     }
 
+    /// Plans the step at `at` in the active segment, of which it verifies what the files had at the first
+    /// step. `None` if nothing is left.
+    pub fn scrub_active(&self, at: ScrubPosition) -> Option<ScrubStep<D>> {
+        let (base, truncations) = (self.active.base, self.durability.truncations());
+        let size = self.active.size - self.buffered_bytes();
+        let written = SealedSegment { size, digest: None, ..self.active.on_file() };
+        let is_begun = at.base == base
+            && at.byte > 0
+            && at.size <= size
+            && at.summary.is_none_or(|it| it.truncations == truncations);
+        let summary = Some(Summary { base, truncations, written: Some(written), ..Summary::default() });
+        let from = if is_begun { at } else { ScrubPosition { summary, ..ScrubPosition::new(base, size, 0) } };
+        (at.base <= base && size > 0 && self.start < self.end.0).then(|| ScrubStep {
+            view: self.view(),
+            segment: from.summary.and_then(|it| it.written).unwrap_or(written),
+            next_base: self.end.0,
+            epochs: self.epochs.clone(),
+            from,
+            may_end_early: true,
+            may_differ_in_epochs: self.list.epochs_differ,
+        })
+    }
+
     /// If a step has finished a segment and returned `at`, adopts the checksum that it has computed. The log
     /// knows none for a segment that another process has begun.
     #[doc(hidden)]
@@ -139,6 +164,11 @@ impl<D: Disk> ScrubStep<D> {
     /// Where the step begins.
     pub fn position(&self) -> ScrubPosition {
         self.from
+    }
+
+    /// Whether the step is in the active segment.
+    pub fn is_active(&self) -> bool {
+        self.segment.base == self.view.active_base
     }
 
     /// Accepts a gap before the next segment, unless it is a known defect. A truncation discards the record
@@ -171,7 +201,7 @@ impl<D: Disk> ScrubStep<D> {
     ) -> Result<Vec<LocatedBatch>, ScrubError> {
         let file = self.view.open(at.base).await.map_err(|error| self.classify(error, at))?;
         let len = file.len().await.map_err(|error| self.classify(error.into(), at))?;
-        if len != at.size {
+        if len < at.size || (len > at.size && !self.is_active()) {
             let cause = format!("the file has {len} bytes instead of {}", at.size);
             return Err(self.found(Defect::OtherContent, at.base, cause));
         }
@@ -287,12 +317,14 @@ impl<D: Disk> ScrubStep<D> {
                 return Err(self.found(Defect::OtherEpoch, offset, cause));
             }
             let all = (offset_entries as usize, time_entries as usize);
-            if (indexes.offsets, indexes.times) != all || indexes.lacks_highest {
+            if (indexes.offsets, indexes.times) != all || (indexes.lacks_highest && !self.is_active()) {
                 let cause = "an index is missing or unreadable, or does not match the batches";
                 return Err(self.found(Defect::InvalidIndex, base, cause));
             }
         }
-        Ok(ScrubPosition { summary: at.summary, ..ScrubPosition::new(self.next_base, 0, 0) })
+        // The digest of a part of the active segment must not reach the list.
+        let summary = at.summary.filter(|_| !self.is_active());
+        Ok(ScrubPosition { summary, ..ScrubPosition::new(self.next_base, 0, 0) })
     }
 
     fn found(&self, defect: Defect, offset: Offset, cause: impl Display) -> ScrubError {

@@ -1,6 +1,7 @@
 //! Tests of the steps of a scrub.
 
 use super::ScrubPosition;
+use crate::segment_list::tests::{path, restart, try_open};
 use crate::transactions_fixture::{Step, append};
 use crate::{Log, LogConfig, Recovery, ScrubError};
 use memory_disk::{MemoryDisk, finish};
@@ -53,5 +54,30 @@ fn a_changed_byte_is_found() {
         disk.put(SECOND, &changed);
         let error = scrub(&log, ScrubPosition::default(), 100 + at).unwrap_err();
         assert!(matches!(&error, ScrubError::Found(it) if it.cause.contains(SECOND)), "{at}: {error}");
+    }
+}
+
+#[test]
+fn a_changed_byte_in_any_file_of_a_growing_active_segment_is_found() {
+    let pass = |change: Option<(&str, usize)>| -> Result<(), ScrubError> {
+        let (mut log, _) = try_open(&MemoryDisk::default(), Recovery::default()).unwrap();
+        append(&mut log, &[Step::Write(1); 4]);
+        let (mut log, mut at) = (restart(log, |_| {}), ScrubPosition::default());
+        change.into_iter().for_each(|(extension, byte)| log.disk.flip(path(0, extension), byte, 4));
+        while let Some(step) = log.scrub_active(at) {
+            at = finish(step.run(1))?.0;
+            append(&mut log, &[Step::Write(1)]);
+            finish(log.prepare_snapshot(Offset(0))).unwrap();
+        }
+        Ok(())
+    };
+    assert_eq!(pass(None), Ok(()));
+    for (extension, len) in [("log", 400), ("index", 24), ("timeindex", 12)] {
+        for byte in 0..len {
+            assert!(
+                matches!(pass(Some((extension, byte))), Err(ScrubError::Found(_))),
+                "{extension}: {byte}"
+            );
+        }
     }
 }

@@ -4,12 +4,18 @@
 //! batches. A log of an earlier release may hold a batch that cannot be read. Its first offset is then the
 //! result: a consumer that starts there misses nothing, whereas an error would fail every search for an
 //! earlier time too.
+//!
+//! A search checks each index entry that it relies on (`indexed_time`). After a mismatch it reports the
+//! segment, and reads it from its start.
 
 use crate::batch_scanner::{BatchScanner, InvalidBatch, ScanStep};
+use crate::indexed_time::TimeHint;
 use crate::names::{self, segment_file};
 use crate::offset_index::SearchStart;
 use crate::read::ReadError;
 use crate::scan::{self, STORED_LIMITS};
+use crate::segment::SealedSegment;
+use crate::segment_reader::SegmentReader;
 use crate::time_index::TimeEntry;
 use crate::view::LogView;
 use crate::{Log, index};
@@ -36,19 +42,14 @@ pub struct TimestampSearch<D: Disk> {
     /// The timestamp to find. `None` means the max timestamp of the log.
     target: Option<Timestamp>,
     from: Offset,
+    /// The active segment, with the entries that its index files have.
+    active: SealedSegment,
     /// The highest timestamp of the active segment.
-    active_highest: Option<TimeEntry>,
-    /// The starting point if the search reaches the active segment.
-    active_start: ActiveStart,
-}
-
-/// The starting point of a timestamp search in the active segment.
-#[derive(Clone, Copy)]
-enum ActiveStart {
-    /// Start at the batch with this offset, from this offset index position.
-    At(Offset, SearchStart),
-    /// Search the index files, given the entry counts of the time index and the offset index.
-    InFiles(u32, u32),
+    active_highest: Option<TimeHint>,
+    /// The active segment's last entry below the timestamp, if that is in memory.
+    active_start: Option<TimeHint>,
+    /// Receives the base offset of each segment whose index differs from its batches.
+    report: Box<dyn Fn(Offset) + Send + Sync>,
 }
 
 /// The remaining decompression budget of a search.
@@ -76,16 +77,26 @@ impl<D: Disk> Log<D> {
         let indexes = &self.active.indexes;
         let highest = indexes.highest;
         let wanted = target.or(highest.map(|highest| highest.timestamp)).unwrap_or(Timestamp::NONE);
-        let within = indexes.times.tail().partition_point(|entry| entry.timestamp <= wanted);
-        let active_start = match within.checked_sub(1).map(|index| indexes.times.tail()[index]) {
-            Some(entry) => ActiveStart::At(entry.offset, indexes.offsets.start_for(entry.offset)),
-            None => ActiveStart::InFiles(indexes.times.persisted(), indexes.offsets.persisted()),
-        };
-        TimestampSearch { view: self.view(), target, from: self.start, active_highest: highest, active_start }
+        let within = indexes.times.tail().partition_point(|entry| entry.timestamp < wanted);
+        let hint = |entry: TimeEntry| (entry, indexes.offsets.start_for(entry.offset));
+        TimestampSearch {
+            view: self.view(),
+            target,
+            from: self.start,
+            active: self.active.on_file(),
+            active_highest: highest.map(hint),
+            active_start: within.checked_sub(1).map(|index| hint(indexes.times.tail()[index])),
+            report: Box::new(|_| {}),
+        }
     }
 }
 
 impl<D: Disk> TimestampSearch<D> {
+    /// Makes the search call `report` with the base offset of each segment whose index seems corrupt.
+    pub fn reporting(self, report: impl Fn(Offset) + Send + Sync + 'static) -> TimestampSearch<D> {
+        TimestampSearch { report: Box::new(report), ..self }
+    }
+
     /// Runs the search. Returns `None` if no record has such a timestamp.
     pub async fn read(self) -> Result<Option<TimedOffset>, ReadError> {
         self.run().await
@@ -111,57 +122,93 @@ impl<D: Disk> TimestampSearch<D> {
                 None => return Ok(None),
             },
         };
-        for (segment, next_base) in self.view.sealed_from(self.from) {
-            let (base, entries) = (segment.base, segment.time_entries);
-            let last = self.view.last::<TimeEntry>(base, entries).await?;
-            if last.is_some_and(|last| last.timestamp < target) {
+        for (segment, next_base) in self.segments() {
+            let (last, file) = (self.last_entry(segment).await?, self.open(segment).await?);
+            if last.is_none_or(|(last, _)| last.timestamp < target)
+                && self.highest_of(&file, segment, last).await? < target
+            {
                 continue;
             }
-            let file = self.view.open(base).await?;
-            let start = self.start_on_files(base, target, entries, segment.offset_entries).await?;
-            let scanner = BatchScanner::new(file, start, segment.size);
-            if let Some(found) = self.scan(scanner, base, next_base, target, budget).await? {
+            let scanner = self.scan_from(file, segment, target).await?;
+            if let Some(found) = self.scan(scanner, segment.base, next_base, target, budget).await? {
                 return Ok(Some(found));
             }
         }
-        if self.active_highest.is_none_or(|highest| highest.timestamp < target) {
-            return Ok(None);
+        Ok(None)
+    }
+
+    /// The segments that may have a timestamp, each with the next one's base offset.
+    fn segments(&self) -> impl Iterator<Item = (SealedSegment, Offset)> + '_ {
+        let active = self.active_highest.is_some().then_some((self.active, Offset(i64::MAX)));
+        self.view.sealed_from(self.from).chain(active)
+    }
+
+    async fn open(&self, segment: SealedSegment) -> Result<SegmentReader<D::File>, ReadError> {
+        match segment.base == self.active.base {
+            true => self.view.active_segment().await,
+            false => Ok(SegmentReader::new(self.view.open(segment.base).await?, None)),
         }
-        let base = self.view.active_base;
-        let start = match self.active_start {
-            ActiveStart::At(offset, start) => {
-                self.view.find(base, start, offset).await?.map_or(0, |entry| entry.position.into())
-            }
-            ActiveStart::InFiles(times, offsets) => self.start_on_files(base, target, times, offsets).await?,
-        };
-        let scanner = BatchScanner::new(self.view.active_segment().await?, start, self.view.active_size);
-        self.scan(scanner, base, Offset(i64::MAX), target, budget).await
+    }
+
+    async fn last_entry(&self, segment: SealedSegment) -> Result<Option<TimeHint>, ReadError> {
+        if segment.base == self.active.base {
+            return Ok(self.active_highest);
+        }
+        let last = self.view.last::<TimeEntry>(segment.base, segment.time_entries).await?;
+        Ok(last.map(|entry| (entry, SearchStart::InFile(segment.offset_entries))))
     }
 
     async fn highest(&self) -> Result<Option<Timestamp>, ReadError> {
-        let mut highest = self.active_highest.map(|entry| entry.timestamp);
-        for (segment, _) in self.view.sealed_from(self.from) {
-            let (base, entries) = (segment.base, segment.time_entries);
-            let last = self.view.last::<TimeEntry>(base, entries).await?;
-            highest = highest.max(last.map(|last| last.timestamp));
+        let mut highest = Timestamp::NONE;
+        for (segment, _) in self.segments() {
+            let (last, file) = (self.last_entry(segment).await?, self.open(segment).await?);
+            highest = highest.max(self.highest_of(&file, segment, last).await?);
+        }
+        Ok((highest > Timestamp::NONE).then_some(highest))
+    }
+
+    /// The highest timestamp of a segment whose time index ends with `last`.
+    async fn highest_of(
+        &self,
+        file: &SegmentReader<D::File>,
+        segment: SealedSegment,
+        last: Option<TimeHint>,
+    ) -> Result<Timestamp, ReadError> {
+        if let Some(last) = last
+            && let Some(highest) = self.view.checked_highest(file.clone(), segment, last).await?
+        {
+            return Ok(highest);
+        }
+        let highest = self.view.scanned_highest(file.clone(), segment.base, segment.size).await?;
+        if last.is_some() || highest > Timestamp::NONE {
+            (self.report)(segment.base);
         }
         Ok(highest)
     }
 
-    /// The position of a batch at or before the first one with a timestamp of `target` or later.
-    async fn start_on_files(
+    /// A scan that starts at or before the first batch with a timestamp of `target` or later. An entry of
+    /// `target` itself is not used: a changed one could name a later batch with the same timestamp.
+    async fn scan_from<F: File>(
         &self,
-        base: Offset,
+        file: F,
+        segment: SealedSegment,
         target: Timestamp,
-        times: u32,
-        offsets: u32,
-    ) -> Result<u64, ReadError> {
-        let below = |entry: &TimeEntry| entry.timestamp <= target;
-        let file = if times > 0 { self.view.index::<TimeEntry>(base).await? } else { None };
-        let entry = index::partition_of(file, base, times, below).await?.1;
-        let Some(entry) = entry else { return Ok(0) };
-        let start = self.view.find(base, SearchStart::InFile(offsets), entry.offset).await?;
-        Ok(start.map_or(0, |entry| entry.position.into()))
+    ) -> Result<BatchScanner<F>, ReadError> {
+        let SealedSegment { base, size, offset_entries, time_entries, .. } = segment;
+        let mut hint = self.active_start.filter(|_| base == self.active.base);
+        if hint.is_none() && time_entries > 0 {
+            let below = |entry: &TimeEntry| entry.timestamp < target;
+            let times = self.view.index::<TimeEntry>(base).await?;
+            let entry = index::partition_of(times, base, time_entries, below).await?.1;
+            hint = entry.map(|entry| (entry, SearchStart::InFile(offset_entries)));
+        }
+        if let Some(hint) = hint {
+            match self.view.scan_after(file.clone(), segment, hint).await? {
+                Some(scanner) => return Ok(scanner),
+                None => (self.report)(base),
+            }
+        }
+        Ok(BatchScanner::new(file, 0, size))
     }
 
     async fn scan(
@@ -183,21 +230,20 @@ impl<D: Disk> TimestampSearch<D> {
                 ScanStep::Batch(at) if at.header.base_offset >= next_base => break,
                 ScanStep::Batch(at) => at,
                 ScanStep::End => break,
-                ScanStep::InvalidBatch(_) if scanner.started_at_bad_position() => {
-                    scanner.restart();
-                    continue;
-                }
                 ScanStep::InvalidBatch(flaw) => return Err(corrupt(scanner.position(), flaw)),
             };
             expected = at.header.next_offset();
-            if at.header.max_timestamp < target || at.header.last_offset() < self.from {
+            if at.header.last_offset() < self.from {
                 continue;
             }
+            // The checksum also covers the max timestamp of a batch that is skipped.
             let batch = scanner
                 .read_verified(&at)
                 .await?
                 .map_err(|error| corrupt(at.position, InvalidBatch::Batch(error)))?;
-            if let Some(found) = self.find_in_batch(&at.header, &batch, target, budget).await {
+            if at.header.max_timestamp >= target
+                && let Some(found) = self.find_in_batch(&at.header, &batch, target, budget).await
+            {
                 return Ok(Some(found));
             }
         }

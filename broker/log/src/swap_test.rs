@@ -1,6 +1,7 @@
 //! Tests of recovery from a segment swap that Tidemark or Kafka did not finish.
 
 use crate::cleaner::fixture::clean;
+use crate::segment_list::tests::LIST;
 use crate::{AppendBatch, Log, LogConfig, Recovery};
 use memory_disk::{MemoryDisk, finish};
 use model::{LeaderEpoch, Offset, Timestamp};
@@ -60,6 +61,7 @@ fn interrupted_swap() -> MemoryDisk {
     assert_eq!(offsets(&log), [3, 4, 5, 6]);
     assert_eq!(log.segments(), 2);
     drop(log);
+    disk.delete(LIST);
     for suffix in ["log", "index", "timeindex"] {
         let path = format!("t-0/{:020}.{suffix}", 0);
         disk.put(format!("{path}.swap"), &disk.content(&path).unwrap());

@@ -55,6 +55,8 @@ pub(crate) struct Durability<D: Disk> {
     truncations: u64,
     /// Bytes appended since the last ticket was issued.
     bytes: u64,
+    /// Whether the active segment's file has lost its name, and could not be written back yet.
+    pub(crate) lacks_active_file: bool,
     /// Whether a ticket is outstanding.
     ticket_outstanding: bool,
     /// The error that failed the log. No write is allowed after it.
@@ -77,6 +79,7 @@ impl<D: Disk> Durability<D> {
             epochs_missing: false,
             truncations: 0,
             bytes: 0,
+            lacks_active_file: false,
             ticket_outstanding: false,
             failure: None,
         }

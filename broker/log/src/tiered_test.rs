@@ -11,7 +11,13 @@ const TIERED: Expectations = Expectations { is_compacted: false, is_log_start_ex
 
 fn open_as(disk: &MemoryDisk, recovery: Recovery, expected: Expectations) -> TestLog {
     let config = LogConfig { producers: true, ..config() };
-    let (log, ..) = finish(Log::open_listed(disk.clone(), "t-0".into(), config, recovery, expected)).unwrap();
+    let (log, ..) = finish(Log::open(
+        disk.clone(),
+        "t-0".into(),
+        config,
+        crate::Opening { recovery, expected, entries: None },
+    ))
+    .unwrap();
     assert_eq!(log.damaged_segments().count(), 0);
     log
 }
@@ -228,7 +234,8 @@ fn log_with_transactions_does_not_guess_them_without_its_first_snapshot() {
 
     disk.put(format!("t-0/{:020}.txnindex", 2), b"torn");
     disk.delete(format!("t-0/{:020}.snapshot", 2));
-    let error = finish(Log::open_listed(disk, "t-0".into(), config(), point(4), TIERED)).err().unwrap();
+    let opening = crate::Opening { recovery: point(4), expected: TIERED, entries: None };
+    let error = finish(Log::open(disk, "t-0".into(), config(), opening)).err().unwrap();
     assert!(error.to_string().contains("2.snapshot"), "{error}");
 }
 

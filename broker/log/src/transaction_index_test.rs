@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::recovery_tests::{TestLog, open, point, sync};
+use crate::segment_list::tests::LIST;
 use crate::transactions_fixture::Step::{self, Abort, Commit, Write};
 use crate::transactions_fixture::{append, listed};
 use crate::{OpenError, Recovery};
@@ -30,6 +31,8 @@ fn closed() -> MemoryDisk {
         append(&mut log, steps);
     }
     finish(log.close()).unwrap();
+    // Kafka leaves no segment list, whose checksums would show each defect.
+    disk.delete(LIST);
     disk
 }
 

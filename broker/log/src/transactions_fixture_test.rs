@@ -32,20 +32,24 @@ fn marker(at: Offset, leader_epoch: LeaderEpoch, (id, epoch): (i64, i16), commit
     [head, rest].concat().into()
 }
 
+pub(crate) fn batch(at: Offset, step: Step) -> AppendBatch {
+    let epoch = LeaderEpoch(1);
+    let batch = match step {
+        Step::Write(id) => {
+            let builder = BatchBuilder::new(at, epoch).transactional();
+            let mut builder = builder.producer(ProducerId(id), 0, at.0 as i32);
+            builder.push(Timestamp(1), Some(&id.to_be_bytes()), Some(&[0; 100]));
+            builder.build()
+        }
+        Step::Commit(id) => marker(at, epoch, (id, 0), true),
+        Step::Abort(id) => marker(at, epoch, (id, 0), false),
+    };
+    AppendBatch::whole(BatchHeader::parse(&batch).unwrap(), batch)
+}
+
 pub(crate) fn append(log: &mut Log<MemoryDisk>, steps: &[Step]) {
     for step in steps {
-        let (at, epoch) = (log.end().0, LeaderEpoch(1));
-        let batch = match *step {
-            Step::Write(id) => {
-                let builder = BatchBuilder::new(at, epoch).transactional();
-                let mut builder = builder.producer(ProducerId(id), 0, at.0 as i32);
-                builder.push(Timestamp(1), Some(&id.to_be_bytes()), Some(&[0; 100]));
-                builder.build()
-            }
-            Step::Commit(id) => marker(at, epoch, (id, 0), true),
-            Step::Abort(id) => marker(at, epoch, (id, 0), false),
-        };
-        finish(log.append(&[AppendBatch::whole(BatchHeader::parse(&batch).unwrap(), batch)])).unwrap();
+        finish(log.append(&[batch(log.end().0, *step)])).unwrap();
     }
 }
 

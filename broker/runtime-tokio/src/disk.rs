@@ -171,6 +171,16 @@ impl Disk for TokioDisk {
         listed.map_err(|errno| read_error("list", path, errno))
     }
 
+    async fn file_lens(&self, paths: Vec<PathBuf>) -> Vec<Result<u64, DiskError>> {
+        paths.iter().for_each(|path| assert_inside(path));
+        let root = self.root.clone();
+        let len = move |path: PathBuf| {
+            let stat = rustix::fs::statat(root.as_fd(), &path, AtFlags::empty());
+            stat.map(|stat| stat.st_size as u64).map_err(|errno| disk_error("stat", &path, errno))
+        };
+        self.io.reads.run(move || paths.into_iter().map(len).collect()).await
+    }
+
     async fn prefetch(&self, dir: &Path) -> Option<Vec<Entry>> {
         // These reads cannot yield to the journal, and only a local file system serves a cached read at once.
         if !self.io.can_probe_cache || self.io.background.must_yield() {

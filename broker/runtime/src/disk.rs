@@ -54,6 +54,9 @@ pub trait Disk: Clone + Send + Sync + 'static {
     /// The entries of a directory, sorted by name. An empty `path` is the root.
     fn list(&self, path: &Path) -> impl Future<Output = Result<Vec<Entry>, DiskError>> + Send;
 
+    /// The lengths of the files at `paths`, in that order. It needs no descriptor.
+    fn file_lens(&self, paths: Vec<PathBuf>) -> impl Future<Output = Vec<Result<u64, DiskError>>> + Send;
+
     /// Renames a file or directory, replacing an existing file of the new name.
     fn rename(&self, from: &Path, to: &Path) -> impl Future<Output = Result<(), DiskError>> + Send;
 

@@ -26,6 +26,8 @@ const METADATA: i16 = 12;
 const PRODUCE: i16 = 13;
 const FETCH: i16 = 13;
 
+/// The default of `file.delete.delay.ms`.
+const DELETE_DELAY: Duration = Duration::from_secs(60);
 const NAME: &str = "topic";
 const PARTITIONS: i32 = 3;
 const LIMITS: FetchLimits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 << 20 };
@@ -301,7 +303,7 @@ fn recreated_topic_has_no_records_of_deleted_topic() {
             fixture.delete(&topic).await.ok().unwrap();
             assert!(fixture.current().await.is_none());
         }
-        fixture.world.sleep(Duration::from_secs(1)).await;
+        fixture.world.sleep(DELETE_DELAY + Duration::from_secs(1)).await;
         assert_eq!(fixture.dirs(), Vec::<String>::new());
         assert!(
             fixture.broker.disk().open_files() < 20,
@@ -323,7 +325,7 @@ fn topic_deletion_and_recreation_survive_crashes() {
                 }
                 while fixture.check().await.is_err() {}
             }
-            fixture.world.sleep(Duration::from_secs(2)).await;
+            fixture.world.sleep(DELETE_DELAY + Duration::from_secs(2)).await;
             let exists = fixture.current().await.is_some();
             let (strays, dirs): (Vec<String>, Vec<String>) =
                 fixture.dirs().into_iter().partition(|dir| dir.ends_with("-stray"));

@@ -1,11 +1,14 @@
 //! Tests the repair of damaged segments in open logs, on three brokers.
 
-use crate::retention::{FETCH, Fixture, PARTITION, SMALL, run, run_with, topic};
+use crate::admin_requests;
+use crate::retention::{CREATE, FETCH, Fixture, PARTITION, SMALL, run, run_with, topic};
 use ::client::admin::{Admin, TopicPartition};
 use ::client::single::{self, FetchLimits};
+use ::runtime::{Disk, Runtime};
 use bytes::Bytes;
 use model::Offset;
 use protocol::ErrorCode;
+use protocol::messages::delete_topics::DeleteTopicsRequest;
 use protocol::messages::describe_corrupt_logs::{DescribeCorruptLogsRequest, obstacle};
 use std::path::PathBuf;
 
@@ -241,5 +244,140 @@ fn committed_reads_below_a_lost_segment_wait_if_its_transaction_index_is_wrong()
         fixture.nodes[leader].disk().overwrite(&segment(10), content);
         fixture.seconds(120).await;
         assert_eq!(read_committed(3).await, ErrorCode::None);
+    });
+}
+
+#[test]
+fn an_only_replica_serves_no_changed_batch() {
+    run(100, &[], |fixture| async move {
+        fixture.call(0, CREATE, &admin_requests::create_on("one", vec![2])).await;
+        fixture.seconds(2).await;
+        let topic = ::client::single::Topic { name: "one".into(), ..topic() };
+        // The second batch is large enough to be sent as a file range.
+        for len in [1000, 100_000] {
+            let mut batch = records::batch::BatchBuilder::produced();
+            batch.push(model::Timestamp(fixture.client.wall_ms()), None, Some(&vec![0; len]));
+            fixture.call(1, 9, &single::produce(&topic, PARTITION, -1, 5000, batch.build())).await;
+        }
+        fixture.seconds(35).await;
+        let (disk, path) = (fixture.nodes[1].disk(), PathBuf::from(format!("one-0/{:020}.log", 0)));
+        let mut content = disk.live().read(&path).unwrap().to_vec();
+        content[50_000] ^= 1;
+        disk.overwrite(&path, content.into());
+        for (from, code) in [(0, ErrorCode::None), (1, ErrorCode::CorruptMessage)] {
+            let limits = FetchLimits { max_wait_ms: 0, min_bytes: 0, max_bytes: 1 << 20 };
+            let response =
+                fixture.call(1, FETCH, &single::fetch(&topic, PARTITION, Offset(from), limits)).await;
+            let fetched = single::fetched(&response).unwrap();
+            assert_eq!(ErrorCode::from_code(fetched.error_code), code);
+            assert!(fetched.records.len() < 2000, "the changed batch is served");
+        }
+    });
+}
+
+#[test]
+fn a_removed_active_segment_is_written_back_within_seconds() {
+    run(101, ALL_IN_SYNC, |fixture| async move {
+        let leader = fixture.produce_old(BATCHES).await;
+        (0..3).for_each(|node| fixture.nodes[node].disk().delete(&segment(25)));
+        fixture.produce(1, 1).await;
+        fixture.seconds(3).await;
+        for node in 0..3 {
+            let copy = fixture.nodes[node].disk().durable().read(&segment(25)).unwrap();
+            assert_eq!(records::batch::split(copy).count(), 4);
+        }
+        fixture.produce(5, 1).await;
+        fixture.read_each(leader).await;
+    });
+}
+
+#[test]
+fn changed_indexes_of_the_active_segment_are_rebuilt_without_an_append() {
+    let settings = &[("tidemark.scrub.interval.ms", "1000")];
+    run_with(102, settings, &[("index.interval.bytes", "1")], |fixture| async move {
+        fixture.produce_old(BATCHES).await;
+        fixture.nodes[1].kill();
+        fixture.boot_for(1, Some(10));
+        fixture.nodes[1].ended().await;
+        let (disk, path) = (fixture.nodes[1].disk(), segment(0).with_extension("index"));
+        let intact = disk.live().read(&path).unwrap();
+        let mut changed = intact.to_vec();
+        changed[15] ^= 1;
+        disk.overwrite(&path, changed.into());
+        fixture.boot(1);
+        fixture.seconds(30).await;
+        assert_eq!(disk.live().read(&path), Some(intact));
+    });
+}
+
+#[test]
+fn a_follower_whose_last_batch_has_a_changed_epoch_returns_to_the_isr() {
+    // An epoch that the leader has not reached, and its current one.
+    for byte in [EPOCH, EPOCH + 2] {
+        run(103, &[], move |fixture| async move {
+            let leader = fixture.produce_old(3).await;
+            let (node, content) =
+                (if leader == 2 { 1 } else { 2 }, fixture.segment_content(leader, 0).unwrap());
+            fixture.nodes[node].kill();
+            fixture.in_sync(2).await;
+            fixture.produce(1, 1).await;
+            fixture.nodes[leader].kill();
+            fixture.boot(leader);
+            fixture.seconds(30).await;
+            fixture.nodes[node].disk().overwrite(&segment(0), content.clone());
+            fixture.flip_bit(node, 0, content.len() / 3 * 2 + byte);
+            fixture.boot(node);
+            fixture.wait_whole().await;
+            fixture.seconds(70).await;
+            assert!(fixture.segment_content(node, 0).unwrap().starts_with(&content));
+        });
+    }
+}
+
+#[test]
+fn swapped_directories_of_two_partitions_are_replicated_again() {
+    run(104, &[], |fixture| async move {
+        fixture.create("u", 2, &[]).await;
+        let leader = fixture.produce_old(3).await;
+        for (a, b) in [("u-0", "u-1"), ("t-0", "u-1")] {
+            fixture.nodes[1].kill();
+            fixture.nodes[1].boot(move |runtime| async move {
+                for (from, to) in [(a, "x"), (b, a), ("x", b)] {
+                    runtime.disk().rename(from.as_ref(), to.as_ref()).await.unwrap();
+                }
+            });
+            fixture.nodes[1].ended().await;
+            fixture.boot(1);
+            fixture.seconds(30).await;
+            fixture.wait_whole().await;
+            let live = fixture.nodes[1].disk().live();
+            assert!(live.read(format!("{a}/partition.metadata.corrupt").as_ref()).is_some(), "{a}");
+        }
+        fixture.seconds(70).await;
+        assert_eq!(fixture.segment_content(1, 0), fixture.segment_content(leader, 0));
+    });
+}
+
+#[test]
+fn a_deleted_topic_keeps_its_files_for_its_delay_unless_the_disk_is_nearly_full() {
+    let settings = &[("tidemark.journal.bytes", "0"), ("tidemark.disk.reserve.bytes", "1048576")];
+    run_with(105, settings, &[("file.delete.delay.ms", "100000")], |fixture| async move {
+        fixture.produce_old(3).await;
+        let has_records = |node: usize| {
+            let live = fixture.nodes[node].disk().live();
+            live.files().any(|(path, len)| path.to_string_lossy().contains("-delete/") && len > 2000)
+        };
+        let request =
+            DeleteTopicsRequest { topic_names: vec!["t".into()], timeout_ms: 10_000, ..Default::default() };
+        fixture.call(0, 5, &request).await;
+        fixture.seconds(10).await;
+        fixture.nodes[1].kill();
+        fixture.boot(1);
+        let disk = fixture.nodes[2].disk();
+        disk.set_size(disk.used_bytes() + (1 << 19));
+        fixture.seconds(80).await;
+        assert_eq!([0, 1, 2].map(has_records), [true, true, false]);
+        fixture.seconds(30).await;
+        assert_eq!([0, 1, 2].map(has_records), [false; 3]);
     });
 }

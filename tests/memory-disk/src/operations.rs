@@ -76,6 +76,15 @@ impl Disk for MemoryDisk {
             .collect())
     }
 
+    async fn file_lens(&self, paths: Vec<std::path::PathBuf>) -> Vec<Result<u64, DiskError>> {
+        let state = self.state();
+        let len = |path: &Path| {
+            let inode = state.file(path).ok_or_else(|| error(DiskErrorKind::NotFound, "stat", path))?;
+            Ok(state.inodes[&inode].visible.len() as u64)
+        };
+        paths.iter().map(|path| len(path)).collect()
+    }
+
     async fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
         self.fallible_step("rename", from).await?;
         let mut state = self.state();

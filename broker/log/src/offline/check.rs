@@ -226,6 +226,9 @@ impl<'a, D: Disk> Checker<'a, D> {
         }
         let (disk, dir) = (&self.data.disk, self.check.dir.clone());
         let topic_id = partition_metadata::read(disk, &dir).await;
+        if let (Ok(Some(found)), Some(name)) = (&topic_id, &self.name) {
+            self.check.findings.extend(found.mismatch(name).map(|message| Finding::corrupt(&dir, message)));
+        }
         self.check.plan.lacks_topic_id = tolerate(topic_id, &mut self.check.findings)?.is_none();
         if self.has_file(|name| name == epochs::FILE) && epochs::load(disk, &dir).await?.is_none() {
             let message = "empty or malformed; it is rebuilt from the batches";

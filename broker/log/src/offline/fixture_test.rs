@@ -62,6 +62,8 @@ pub(super) fn written(
     finish(log.sync_now()).unwrap();
     if stop == Stop::Clean {
         let offsets = [(name.clone(), finish(log.close()).unwrap())].into();
+        // The checks must not depend on the segment list.
+        disk.delete(name.dir().join(crate::segment_list::FILE));
         finish(directory.write_recovery_points(&offsets)).unwrap();
         finish(directory.close(BrokerEpoch(1))).unwrap();
     }

@@ -118,7 +118,11 @@ impl<D: Disk> DataDir<D> {
     async fn reopen(&mut self, name: &PartitionName) -> Result<(), SalvageError> {
         let config = LogConfig { producers: name.topic != METADATA_TOPIC, ..LogConfig::default() };
         let recovery = Recovery { clean: false, ..self.recovery(Some(name)) };
-        let (mut log, _) = Log::open(self.disk.clone(), name.dir(), config, recovery).await?;
+        // The salvage has changed the segments, and has accepted their gaps.
+        crate::segment_list::remove(&self.disk, &name.dir()).await?;
+        let expected = crate::Expectations { is_compacted: true, ..Default::default() };
+        let opening = crate::Opening { recovery, expected, entries: None };
+        let (mut log, _) = Log::open(self.disk.clone(), name.dir(), config, opening).await?;
         if !self.clean && self.replay.is_none() {
             self.replay = Some(JournalReplay::read(&self.disk).await?);
         }

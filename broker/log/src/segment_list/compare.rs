@@ -155,7 +155,7 @@ impl Comparison {
             }
             if segment.is_listed && segment.as_sealed().is_none() {
                 let (mut offsets, mut times) = (0, 0);
-                if let Some(indexes) = index(disk, dir, config, &segment).await? {
+                if let Some(indexes) = build_indexes(disk, dir, config, &segment).await? {
                     let it =
                         recovery::store_indexes(disk, dir, base, segment.size, indexes, &mut staged).await?;
                     (offsets, times) = (it.offset_entries, it.time_entries);
@@ -304,7 +304,7 @@ async fn ends<D: Disk>(
 }
 
 /// Builds a segment's indexes. `None` if a header is invalid or unreadable.
-async fn index<D: Disk>(
+pub(crate) async fn build_indexes<D: Disk>(
     disk: &D,
     dir: &Path,
     config: &LogConfig,

@@ -11,8 +11,8 @@
 //! These changes exclude each other, so the file has one writer at a time. If the disk has no space for a
 //! list that must change, the list is removed until there is.
 //!
-//! Apache Kafka, earlier releases and [`Log::open`] remove every `.deleted` file when they open a log. So a
-//! program that does not maintain the list leaves none, and [`Log::open_listed`] then builds a new one.
+//! Apache Kafka and earlier releases remove every `.deleted` file when they open a log. So a program that
+//! does not maintain the list leaves none, and [`Log::open`] then builds a new one.
 
 pub(crate) mod compare;
 pub(crate) mod format;
@@ -136,7 +136,11 @@ impl<D: Disk> Log<D> {
             return None;
         }
         let first = self.sealed.partition_point(|segment| segment.base <= offset).saturating_sub(1);
-        self.sealed[first..].iter().find(|segment| segment.lacks_aborted).map(|segment| segment.base)
+        // Without a list, nothing says whether a gap had markers.
+        let has_markers = self.producer_state.transactions.has_files();
+        let lacks_aborted =
+            |it: &&SealedSegment| it.lacks_aborted || (has_markers && it.defect == Some(Defect::Gap));
+        self.sealed[first..].iter().find(lacks_aborted).map(|segment| segment.base)
     }
 
     /// The base offset of the first segment with a known defect that a truncation to `to` may read.

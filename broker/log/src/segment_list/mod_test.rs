@@ -5,7 +5,7 @@ use super::format::SegmentList;
 use crate::cleaner::fixture::clean;
 use crate::transactions_fixture::Step::{Abort, Commit, Write};
 use crate::transactions_fixture::{Step, append, consume};
-use crate::{Damage, Defect, Log, LogConfig, OpenError, Recovery, Retention, ValidPrefix};
+use crate::{Damage, Defect, Log, LogConfig, OpenError, Opening, Recovery, Retention, ValidPrefix};
 use memory_disk::{MemoryDisk, finish};
 use model::{Offset, Timestamp};
 
@@ -28,8 +28,9 @@ fn open_expecting(
     expected: Expectations,
 ) -> Result<(Log<MemoryDisk>, Corrections), OpenError> {
     let config = LogConfig { index_interval_bytes: 0, ..LogConfig::default() };
-    let opened = finish(Log::open_listed(disk.clone(), "t-0".into(), config, recovery, expected));
-    opened.map(|(log, _, corrections)| (log, corrections))
+    let opened =
+        finish(Log::open(disk.clone(), "t-0".into(), config, Opening { recovery, expected, entries: None }));
+    opened.map(|(log, found)| (log, found.corrections))
 }
 
 /// A log with a sealed and listed segment for each list of batches, and an empty active one.
@@ -181,13 +182,21 @@ fn a_changed_or_shortened_list_is_rejected_and_built_again() {
 }
 
 #[test]
-fn a_program_that_keeps_no_list_removes_it() {
+fn a_caller_without_expectations_checks_the_list_and_keeps_it() {
     let disk = three_segments().disk;
-    let (mut log, _) =
+    let list = disk.content(LIST);
+    disk.delete(path(0, "log"));
+    let (log, _) =
         finish(Log::open(disk.clone(), "t-0".into(), LogConfig::default(), Recovery::default())).unwrap();
-    assert_eq!(disk.content(LIST), None);
-    clean(&mut log, 0, 0).unwrap();
-    assert_eq!(defects(&restart(log, |_| {})), []);
+    assert_eq!((defects(&log), disk.content(LIST)), (vec![(0, Defect::Missing)], list));
+}
+
+#[test]
+fn committed_reads_wait_below_a_gap_that_may_have_had_markers() {
+    let log = restart(three_segments(), |disk| {
+        [LIST.to_owned(), path(4, "log"), path(4, "txnindex")].into_iter().for_each(|it| disk.delete(it));
+    });
+    assert_eq!([0, 8].map(|from| log.unknown_aborts_from(Offset(from))), [Some(Offset(0)), None]);
 }
 
 #[test]

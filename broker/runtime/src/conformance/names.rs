@@ -17,6 +17,9 @@ pub(super) async fn a_directory_is_listed_by_name<R: Runtime>(rt: &R) {
     let dir = |name: &str| Entry { name: name.to_string(), kind: EntryKind::Dir };
     let expected = [dir("0"), file("B"), file("a10"), file("a9"), file("b"), dir("c")];
     assert_eq!(list(rt, &check_dir.0).await, expected, "entries are sorted by their names' bytes");
+    let lens = rt.disk().file_lens(vec![check_dir.path("none"), check_dir.path("b")]).await;
+    let lens = Vec::from_iter(lens.into_iter().map(|len| len.map_err(|error| error.kind)));
+    assert_eq!(lens, [Err(DiskErrorKind::NotFound), Ok(5)], "the lengths agree with the listing");
 }
 
 pub(super) async fn the_root_is_listed<R: Runtime>(rt: &R) {

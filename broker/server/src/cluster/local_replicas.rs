@@ -77,6 +77,8 @@ pub(crate) struct RemovedDir {
     may_be_needed: bool,
     /// Whether the replica continues in another log directory.
     is_duplicate: bool,
+    /// The time for which it stays after its rename: the `file.delete.delay.ms` of a deleted topic.
+    delay_ms: u64,
 }
 
 /// A shard has stopped, or the log directory has failed.
@@ -129,7 +131,7 @@ impl<R: Runtime> LocalReplicas<R> {
             }
         };
         let mut changes = changes.unwrap_or_else(|| image.changes_since(&before));
-        self.leave(&changes.partitions, placed).await?;
+        self.leave(&before, &changes.partitions, placed).await?;
         changes.partitions.retain(|change| self.held.contains(&change.key));
         self.close_outdated(image, &changes.partitions).await?;
         self.configure(&before, image, &changes).await?;
@@ -146,7 +148,12 @@ impl<R: Runtime> LocalReplicas<R> {
 
     /// Updates the set of held replicas. Closes the logs of removed replicas and of corrupt replicas marked
     /// as lost, and renames the directories of the removed ones.
-    async fn leave(&mut self, changes: &[PartitionChange], placed: &Placed) -> Result<(), ShardStopped> {
+    async fn leave(
+        &mut self,
+        before: &ClusterImage,
+        changes: &[PartitionChange],
+        placed: &Placed,
+    ) -> Result<(), ShardStopped> {
         let (me, mut leaving) = (self.settings.node_id, Vec::new());
         for change in changes {
             let is_replica = change.after.as_ref().is_some_and(|partition| partition.is_replica(me));
@@ -157,7 +164,14 @@ impl<R: Runtime> LocalReplicas<R> {
                     continue;
                 }
                 let may_be_needed = is_replica || !is_clean_removal(change, me);
-                let removed = RemovedDir { topic: change.key.topic, may_be_needed, is_duplicate: false };
+                let delay_ms = match change.after {
+                    Some(_) => 0,
+                    None => {
+                        tiered_topics::log_config(before, &change.topic, &self.settings).file_delete_delay_ms
+                    }
+                };
+                let removed =
+                    RemovedDir { topic: change.key.topic, may_be_needed, is_duplicate: false, delay_ms };
                 self.pending_deletion.insert(name_of(change), removed);
             } else if self.held.insert(change.key) || !self.is_given_up(change).await? {
                 continue;

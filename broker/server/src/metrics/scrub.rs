@@ -5,7 +5,7 @@ use crate::shard::scrub::ScrubStats;
 
 pub(super) fn write(text: &mut MetricsWriter, stats: &ScrubStats) {
     let counters = [
-        ("tidemark_scrub_bytes_total", "Bytes of closed segments that the scrub has verified.", &stats.bytes),
+        ("tidemark_scrub_bytes_total", "Bytes of segments that the scrub has verified.", &stats.bytes),
         (
             "tidemark_scrub_corrupt_segments_total",
             "Corrupt segments that the scrub has found.",

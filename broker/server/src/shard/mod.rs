@@ -17,6 +17,7 @@
 //! directory: the shard then returns KAFKA_STORAGE_ERROR, and the next start runs recovery. If the process
 //! continues, an empty shard takes this one's place, so that the directory's files are closed.
 
+mod active_files;
 pub(crate) mod cleanup;
 pub(crate) mod corruption;
 pub(crate) mod delayed_operations;
@@ -46,6 +47,7 @@ use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::log_dir::LogDir;
 use crate::support::deadline_timer::DeadlineTimer;
 use crate::support::file_records::FileRangeLimit;
+use active_files::ActiveFileChecks;
 use cleanup::compaction::CompactionState;
 use cleanup::log_start::LogStartAdvancer;
 use cleanup::retention::RetentionChecker;
@@ -110,6 +112,7 @@ pub struct Shard<R: Runtime> {
     scheduler: Scheduler,
     io: IoTasks<R>,
     open_files: OpenFiles,
+    active_files: ActiveFileChecks<R>,
     log_starts: LogStartAdvancer<R>,
     retention: RetentionChecker<R>,
     cleaning: CompactionState<R::Disk>,
@@ -182,6 +185,7 @@ impl<R: Runtime> Shard<R> {
             scheduler: Scheduler::new(for_scheduler, rt.now()),
             io: IoTasks::new(&rt, &dir),
             open_files: OpenFiles::new(others.open_files_max),
+            active_files: ActiveFileChecks::new(rt.now()),
             log_starts: LogStartAdvancer::new(),
             retention,
             cleaning: CompactionState::new(),
@@ -243,6 +247,7 @@ impl<R: Runtime> Shard<R> {
             outcome = self.open_queue.done(), if self.open_queue.in_progress() => self.opened(outcome),
             results = self.divergent.next(), if self.divergent.has_requests() => self.copies_finished(results),
             found = self.retention.done(), if self.retention.is_running() => self.apply_retention_results(found),
+            suspects = self.active_files.done(), if self.active_files.is_running() => self.suspect_active_files(suspects),
             (key, request) = self.cleaning.next_request(), if self.cleaning.is_running() => {
                 self.apply_event(key, LogEvent::Compaction(request), self.rt.now());
             }
@@ -277,6 +282,7 @@ impl<R: Runtime> Shard<R> {
             self.produce_requests.fail_all();
         }
         self.start_retention_checks(now);
+        self.start_active_file_check(now);
         if !self.dir.failure.has_failed() {
             for key in self.scheduler.start_snapshots(now) {
                 self.operations.push(key, Operation::PrepareSnapshot);
@@ -322,7 +328,12 @@ impl<R: Runtime> Shard<R> {
         let io = [self.log_starts.due(), self.scheduler.due(), self.append_writes.due()];
         let io = io.into_iter().filter(|_| !self.dir.failure.has_failed());
         let always = self.producer_expiry.due().min(self.high_watermarks.due()).min(self.retention.due());
-        waiting.into_iter().chain(kept).chain(io).flatten().fold(always, Instant::min)
+        waiting
+            .into_iter()
+            .chain(kept)
+            .chain(io)
+            .flatten()
+            .fold(always.min(self.active_files.due()), Instant::min)
     }
 
     fn serve(&mut self, message: Message) {

@@ -1,4 +1,4 @@
-//! The scrub task. It verifies the sealed segments of all open logs at a limited rate, one log at a time, and
+//! The scrub task. It verifies the segments of all open logs at a limited rate, one log at a time, and
 //! reports corruption as a failed read would. The steps are in `log::scrub`.
 //!
 //! `.tidemark-scrub` has its position, or the end of its last pass. The file is never fsynced: if it is lost
@@ -47,9 +47,9 @@ pub struct ScrubStats {
 
 /// A message of the scrub to a shard.
 pub enum ScrubRequest {
-    /// List the logs with sealed segments, each with the base offset of its active segment.
+    /// List the logs that are not empty, each with the base offset of its active segment.
     List(oneshot::Sender<Vec<(PartitionKey, Offset)>>),
-    /// Plan a step, unless the log has no further segment below `until` or is not open.
+    /// Plan a step, unless the log has no further segment up to the one at `until`, or is not open.
     Step {
         partition: PartitionKey,
         at: ScrubPosition,
@@ -62,6 +62,7 @@ pub enum ScrubRequest {
 /// A step, which runs in the task that awaits it.
 pub struct Step {
     from: ScrubPosition,
+    is_active: bool,
     work: Work,
 }
 
@@ -71,24 +72,25 @@ impl ScrubRequest {
     pub(super) fn serve<D: Disk>(self, partitions: &mut Partitions<D>) {
         match self {
             ScrubRequest::List(reply) => {
-                let sealed = partitions.values().filter(|partition| partition.log.segments() > 1);
-                drop(
-                    reply
-                        .send(sealed.map(|partition| (partition.key, partition.log.active_base())).collect()),
-                );
+                let logs = partitions.values().filter(|it| it.log.segments() > 1 || it.log.size_bytes() > 0);
+                drop(reply.send(logs.map(|it| (it.key, it.log.active_base())).collect()));
             }
             ScrubRequest::Step { partition, at, until, max_bytes, reply } => {
                 let step = partitions.get_mut(&partition).and_then(|partition| {
                     partition.log.attached().record_scrubbed(at);
-                    let mut step = partition.log.scrub(at, until)?;
+                    let log = &partition.log;
+                    let active = || log.scrub_active(at).filter(|_| log.active_base() == until);
+                    let mut step = log.scrub(at, until).or_else(active)?;
                     if partition.config.cleanup.compact {
                         step.allow_gap();
                     }
                     Some(step)
                 });
-                drop(reply.send(
-                    step.map(|step| Step { from: step.position(), work: Box::pin(step.run(max_bytes)) }),
-                ));
+                drop(reply.send(step.map(|step| Step {
+                    from: step.position(),
+                    is_active: step.is_active(),
+                    work: Box::pin(step.run(max_bytes)),
+                })));
             }
         }
     }
@@ -179,7 +181,7 @@ impl<R: Runtime> Scrub<R> {
         }
     }
 
-    /// Verifies the segments that are sealed now, so a log that grows fast does not prolong the pass.
+    /// Verifies the segments that exist now, so a log that grows fast does not prolong the pass.
     async fn pass(&mut self, resumed: Option<(PartitionKey, ScrubPosition)>) -> Option<()> {
         let mut logs = Vec::new();
         for shard in 0..self.shards.count() {
@@ -203,7 +205,7 @@ impl<R: Runtime> Scrub<R> {
         let (bytes, corrupt_segments) =
             (stats.bytes.get() - bytes_before, stats.corrupt_segments.get() - corrupt_before);
         let took_ms = self.rt.now().since(begun).as_millis();
-        info!(logs = logs.len(), bytes, corrupt_segments, took_ms, "finished a scrub of the closed segments");
+        info!(logs = logs.len(), bytes, corrupt_segments, took_ms, "finished a scrub of the segments");
         Some(())
     }
 
@@ -215,9 +217,9 @@ impl<R: Runtime> Scrub<R> {
             let max_bytes = (self.rate / 4).clamp(STEP_BYTES_MIN, STEP_BYTES_MAX) as usize;
             let request = ScrubRequest::Step { partition: key, at, until, max_bytes, reply };
             self.shards.send(self.shards.shard_of(key), Message::Scrub(Box::new(request))).await;
-            let Some(Step { from, work }) = response.await.ok()? else { return Some(()) };
+            let Some(Step { from, is_active, work }) = response.await.ok()? else { return Some(()) };
             // This plan also shows whether the log still has the segment that has failed.
-            let segment = (from.base, from.size);
+            let segment = (from.base, if is_active { 0 } else { from.size });
             failures.retain(|(failed, _)| *failed == segment);
             let repeated = match &failures[..] {
                 [.., (_, before), (_, last @ ScrubError::Found(_))] if before == last => Some(last),
@@ -226,7 +228,8 @@ impl<R: Runtime> Scrub<R> {
             if let Some(error) = repeated {
                 error!(partition = %key, segment = %from.base, %error, "the scrub has found a corrupt segment");
                 self.shards.scrub.corrupt_segments.add(1);
-                self.corruption.report_at(key, from.base);
+                // Only a second report makes the shard roll the log for an inspection.
+                (0..=usize::from(is_active)).for_each(|_| self.corruption.report_at(key, from.base));
             }
             if repeated.is_some() || failures.len() >= ATTEMPTS_MAX {
                 at = ScrubPosition::new(from.base.plus(1), 0, 0);

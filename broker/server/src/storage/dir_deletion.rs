@@ -1,20 +1,25 @@
 //! The task that deletes directories renamed for deletion, one file at a time, in the background.
 //!
-//! The directory names are the only state, so a restarted broker continues where the last one stopped.
+//! A deleted topic's directory stays for the delay in its name, so that an operator can save its records,
+//! unless the disk is nearly full. The names are the only stored state, so a restart begins the delay again.
 //! Files that reappear after a power loss are deleted again.
 
 use super::dir_failure::LogDirFailure;
 use super::dir_rename;
+use super::disk_space::DiskSpaceMonitor;
 use log::is_deleted_dir;
-use model::time::Duration;
+use model::time::{Duration, Instant};
 use runtime::internal::Event;
 use runtime::{Disk, DiskError, DiskErrorKind, OfflineReason, Runtime};
+use std::collections::BTreeMap;
 use std::path::Path;
 use tokio::sync::mpsc;
 use tracing::{debug, error, warn};
 
 /// Delay before a failed deletion is retried.
 const RETRY_BACKOFF: Duration = Duration::from_secs(60);
+/// The time between two checks of the free space while a directory waits.
+const SPACE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A handle to the task. Cheap to clone.
 #[derive(Clone)]
@@ -24,9 +29,14 @@ pub struct DirDeleter {
 
 impl DirDeleter {
     /// Starts the task, which first deletes what an earlier process left.
-    pub fn start<R: Runtime>(rt: &R, disk: R::Disk, dir_failure: LogDirFailure) -> DirDeleter {
+    pub fn start<R: Runtime>(
+        rt: &R,
+        disk: R::Disk,
+        dir_failure: LogDirFailure,
+        space: DiskSpaceMonitor,
+    ) -> DirDeleter {
         let (wake, woken) = mpsc::channel(1);
-        rt.spawn_detached("removals", run(rt.clone(), disk, dir_failure, woken));
+        rt.spawn_detached("removals", run(rt.clone(), disk, dir_failure, space, woken));
         DirDeleter { wake }
     }
 
@@ -37,9 +47,24 @@ impl DirDeleter {
     }
 }
 
-async fn run<R: Runtime>(rt: R, disk: R::Disk, dir_failure: LogDirFailure, mut woken: mpsc::Receiver<()>) {
+async fn run<R: Runtime>(
+    rt: R,
+    disk: R::Disk,
+    dir_failure: LogDirFailure,
+    space: DiskSpaceMonitor,
+    mut woken: mpsc::Receiver<()>,
+) {
+    // The directories that wait, each with the end of its delay.
+    let mut waiting: BTreeMap<String, Instant> = BTreeMap::new();
     while !dir_failure.has_failed() {
-        let retry_at = match disk.in_background(remove_all(&disk, &dir_failure)).await {
+        let before = std::mem::take(&mut waiting);
+        let is_due = |dir: &String| {
+            let due = before.get(dir).copied().unwrap_or_else(|| rt.now() + dir_rename::deletion_delay(dir));
+            let is_due = due <= rt.now() || space.must_free_space();
+            waiting.extend((!is_due).then(|| (dir.clone(), due)));
+            is_due
+        };
+        let retry_at = match disk.in_background(remove_due(&disk, &dir_failure, is_due)).await {
             Ok(()) => None,
             Err(DeletionError::Sync(error)) => {
                 error!(%error, "cannot fsync the data directory");
@@ -53,9 +78,16 @@ async fn run<R: Runtime>(rt: R, disk: R::Disk, dir_failure: LogDirFailure, mut w
                 Some(rt.now() + RETRY_BACKOFF)
             }
         };
+        let next = waiting.values().copied().chain(retry_at).min();
+        let due = async {
+            let next = next.unwrap_or_default();
+            while rt.now() < next && (waiting.is_empty() || !space.must_free_space()) {
+                rt.sleep_until(next.min(rt.now() + SPACE_CHECK_INTERVAL)).await;
+            }
+        };
         tokio::select! { biased;
             woken = woken.recv() => if woken.is_none() { return },
-            () = rt.sleep_until(retry_at.unwrap_or_default()), if retry_at.is_some() => {}
+            () = due, if next.is_some() => {}
         }
     }
 }
@@ -69,10 +101,15 @@ enum DeletionError {
     Remove(DiskError),
 }
 
-/// Deletes all directories marked for deletion. Returns the first error after trying all of them.
-async fn remove_all<D: Disk>(disk: &D, dir_failure: &LogDirFailure) -> Result<(), DeletionError> {
+/// Deletes the directories marked for deletion that are due. Returns the first error after trying all of
+/// them.
+async fn remove_due<D: Disk>(
+    disk: &D,
+    dir_failure: &LogDirFailure,
+    is_due: impl FnMut(&String) -> bool + Send,
+) -> Result<(), DeletionError> {
     let dirs = dir_rename::dirs(disk).await.map_err(DeletionError::Remove)?;
-    let dirs: Vec<String> = dirs.into_iter().filter(|dir| is_deleted_dir(dir)).collect();
+    let dirs: Vec<String> = dirs.into_iter().filter(|dir| is_deleted_dir(dir)).filter(is_due).collect();
     let has_dirs = !dirs.is_empty();
     if has_dirs {
         // A killed process may have left a rename that is not durable. Fsync it first, or a power loss could

@@ -7,11 +7,17 @@
 use super::checkpoints::{CheckpointedState, Checkpoints};
 use log::set_aside::{AsideKind, AsideName, save_high_watermark};
 use log::{CheckpointError, Log, LogConfig, OpenError, PartitionName, RenameReason, partition_metadata};
+use model::time::Duration;
 use model::{TopicId, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use tracing::{info, warn};
+
+/// The 32 hexadecimal digits in a new name are a delay in milliseconds, and a counter of this many bits.
+const COUNTER_BITS: u32 = 32;
+/// About 35 years. Kafka's random digits stand for a larger number.
+const DELAY_MS_MAX: u64 = 1 << 40;
 
 /// The topic that a partition directory belongs to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,8 +33,8 @@ pub enum DirOwner {
 /// What becomes of a renamed directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RenameTo {
-    /// It is deleted.
-    Deleted,
+    /// It is deleted after the delay that its new name has.
+    Deleted { delay_ms: u64 },
     /// It is kept for the operator.
     Stray,
     /// It is compared with the leader's log (`set_aside`). Its name gets the current wall-clock time.
@@ -43,7 +49,7 @@ pub async fn owner<D: Disk>(disk: &D, name: &PartitionName) -> Result<DirOwner, 
 /// Reads which topic a partition's directory belongs to, also a renamed one.
 pub async fn owner_of<D: Disk>(disk: &D, dir: &Path) -> Result<DirOwner, DiskError> {
     match partition_metadata::read(disk, dir).await {
-        Ok(Some(topic)) => Ok(DirOwner::Topic(topic)),
+        Ok(Some(found)) => Ok(DirOwner::Topic(found.topic)),
         Ok(None) => Ok(DirOwner::Unassigned),
         Err(CheckpointError::Disk(error)) if error.kind != DiskErrorKind::Unreadable => Err(error),
         Err(reason) => {
@@ -71,7 +77,7 @@ pub async fn rename_dirs<D: Disk>(
         return Ok(());
     }
     let mut high_watermarks = BTreeMap::new();
-    if target != RenameTo::Deleted {
+    if !matches!(target, RenameTo::Deleted { .. }) {
         for name in &names {
             let state = checkpoints.checkpointed_state(name.clone()).await;
             high_watermarks.insert(name, state.high_watermark);
@@ -97,8 +103,8 @@ pub async fn rename_dirs<D: Disk>(
     checkpoints.remove(names.clone()).await?;
     for name in &names {
         let renamed_to = match target {
-            RenameTo::Deleted => free_name(&dirs, name, RenameReason::Deleted),
-            RenameTo::Stray => free_name(&dirs, name, RenameReason::Stray),
+            RenameTo::Deleted { delay_ms } => free_name(&dirs, name, RenameReason::Deleted, delay_ms),
+            RenameTo::Stray => free_name(&dirs, name, RenameReason::Stray, 0),
             RenameTo::Removed { wall_ms } => {
                 let kind = AsideKind::Removed { high_watermark: high_watermarks[name] };
                 AsideName { partition: name.clone(), kind, time_ms: wall_ms.max(0) as u64 }
@@ -107,8 +113,8 @@ pub async fn rename_dirs<D: Disk>(
             }
         };
         match target {
-            RenameTo::Deleted => {
-                info!(dir = %name, renamed_to, "renaming a partition directory for deletion")
+            RenameTo::Deleted { delay_ms } => {
+                info!(dir = %name, renamed_to, delay_ms, "renaming a partition directory for deletion")
             }
             RenameTo::Stray => {
                 warn!(dir = %name, renamed_to, "renaming a stray partition directory: its topic is unknown")
@@ -133,7 +139,7 @@ pub async fn retire<D: Disk>(
     name: &PartitionName,
     reason: RenameReason,
 ) -> Result<(), DiskError> {
-    let renamed_to = free_name(&dirs(disk).await?, name, reason);
+    let renamed_to = free_name(&dirs(disk).await?, name, reason, 0);
     disk.rename(from, Path::new(&renamed_to)).await?;
     disk.sync_dir(Path::new("")).await
 }
@@ -160,9 +166,17 @@ pub async fn dirs<D: Disk>(disk: &D) -> Result<BTreeSet<String>, DiskError> {
 }
 
 /// An unused directory name. An earlier renamed directory of the same partition may still exist.
-fn free_name(taken: &BTreeSet<String>, name: &PartitionName, reason: RenameReason) -> String {
-    let mut candidates = (1..).map(|number| numbered_name(name, number, reason));
+fn free_name(taken: &BTreeSet<String>, name: &PartitionName, reason: RenameReason, delay_ms: u64) -> String {
+    let first = (u128::from(delay_ms.min(DELAY_MS_MAX)) << COUNTER_BITS) + 1;
+    let mut candidates = (first..).map(|number| numbered_name(name, number, reason));
     candidates.find(|renamed_to| !taken.contains(renamed_to)).expect("more numbers than directories")
+}
+
+/// The delay in the name of a directory that was renamed for deletion. Kafka's names have none.
+pub fn deletion_delay(dir: &str) -> Duration {
+    let number = || u128::from_str_radix(dir.rsplit_once('.')?.1.split_once('-')?.0, 16).ok();
+    let delay_ms = number().and_then(|it| u64::try_from(it >> COUNTER_BITS).ok());
+    Duration::from_millis(delay_ms.filter(|ms| *ms <= DELAY_MS_MAX).unwrap_or(0))
 }
 
 fn numbered_name(name: &PartitionName, number: u128, reason: RenameReason) -> String {

@@ -62,7 +62,7 @@ impl<D: Disk> LogDir<D> {
         let health = DiskHealth { failure: failure.clone(), space: space.clone(), stall: stall.clone() };
         let journal = Journal::start(rt, disk.clone(), first_journal_file, settings, health);
 
-        let deleter = DirDeleter::start(rt, disk.clone(), failure.clone());
+        let deleter = DirDeleter::start(rt, disk.clone(), failure.clone(), space.clone());
         let for_set_aside = SetAsideHandles {
             dir_failure: failure.clone(),
             space: space.clone(),

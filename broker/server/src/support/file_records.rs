@@ -1,4 +1,4 @@
-//! Record batches that a response sends straight from a segment file.
+//! Record batches that a response to a follower sends straight from a segment file.
 
 use runtime::FileRange;
 use std::sync::{Arc, Weak};
@@ -13,8 +13,8 @@ const RANGES_MAX: usize = 64;
 pub struct FileRecords {
     /// The bytes that are not sent yet.
     pub range: FileRange,
-    /// For a replicated log: a token that expires before the log is truncated.
-    pub log: Option<Weak<()>>,
+    /// A token that expires before the log is truncated.
+    pub log: Weak<()>,
     /// From [`FileRangeLimit::try_acquire`].
     pub _permit: OwnedSemaphorePermit,
 }
@@ -22,7 +22,7 @@ pub struct FileRecords {
 impl FileRecords {
     /// Whether the range may have other bytes than when it was read.
     pub fn may_have_changed(&self) -> bool {
-        self.log.as_ref().is_some_and(|log| log.strong_count() == 0)
+        self.log.strong_count() == 0
     }
 }
 

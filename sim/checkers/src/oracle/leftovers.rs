@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 const METADATA_LOG: &str = "__cluster_metadata-0";
 /// The directory at which Kafka refuses to start.
 const KAFKA_GUARD: &str = "tidemark_needs_a_clean_shutdown";
+/// The longest delay of a deleted topic's directory that a run waits for, which is the default.
+const DELETION_DELAY_MAX_MS: u64 = 60_000;
 const ROOT_FILES: [&str; 13] = [
     ".lock",
     ".tidemark-boot",
@@ -38,10 +40,17 @@ pub fn find(paths: &BTreeSet<String>, replicas: &BTreeSet<String>) -> BTreeSet<S
         None => is_root_file(path),
         // The operator removes these.
         Some((dir, _)) if dir.ends_with("-stray") => true,
+        Some((dir, _)) if deletion_delay_ms(dir) > Some(DELETION_DELAY_MAX_MS) => true,
         Some((KAFKA_GUARD, name)) => name.is_empty(),
         Some((dir, name)) => (dir == METADATA_LOG || replicas.contains(dir)) && is_log_file(paths, dir, name),
     };
     paths.iter().filter(|path| !is_accounted(path)).cloned().collect()
+}
+
+/// The `file.delete.delay.ms` in the name of a deleted topic's directory.
+fn deletion_delay_ms(dir: &str) -> Option<u64> {
+    let (_, digits) = dir.strip_suffix("-delete")?.rsplit_once('.')?;
+    u64::from_str_radix(digits.get(..24)?, 16).ok()
 }
 
 /// A crash can leave the temporary file of a fixed name, and the next write of that name replaces it.

@@ -10,7 +10,7 @@ use ::runtime::{
 };
 use bytes::Bytes;
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// A disk of a simulated process's machine.
@@ -97,6 +97,22 @@ impl Disk for SimDisk {
             DiskResponse::Entries(entries) => Ok(entries),
             _ => unreachable!("list returns entries"),
         }
+    }
+
+    /// The kernel has the inodes of open files in memory, so this takes no time.
+    async fn file_lens(&self, paths: Vec<PathBuf>) -> Vec<Result<u64, DiskError>> {
+        let shared = self.process.shared.lock();
+        let tree = &shared.disk(self.id).tree;
+        let len = |path: PathBuf| match tree.find_file(&path).ok().and_then(|inode| tree.as_file(inode)) {
+            Some(file) => Ok(file.live.len()),
+            None => Err(DiskError {
+                kind: DiskErrorKind::NotFound,
+                op: "stat",
+                path,
+                detail: "no such file".into(),
+            }),
+        };
+        paths.into_iter().map(len).collect()
     }
 
     async fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {

@@ -92,6 +92,8 @@ impl Partition {
         );
         let valid_end = self.expected.within(&(start..at)).last().map_or(start, |it| it.next_offset());
         let recovery = Recovery { log_start: start, recovery_point: self.base_of(at), ..Recovery::default() };
+        // A start does not read the segments of the list.
+        disk.delete(dir.join("segment-list.deleted"));
         // The second start must remember that the first has followed a kill.
         for killed in [true, false] {
             let opened = Log::open(

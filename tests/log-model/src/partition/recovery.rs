@@ -22,9 +22,9 @@ pub(crate) fn open(
     );
     let read_max = (ending == Ending::Clean).then(|| clean_read_max(env, expected)).transpose()?.flatten();
     let read_before = env.disk.bytes_read();
-    let opened =
-        Log::open_listed(env.disk.clone(), name.dir(), expected.config.clone(), recovery, Default::default());
-    let (mut log, found, corrections) = env.io_with_space(opened)?;
+    let opened = Log::open(env.disk.clone(), name.dir(), expected.config.clone(), recovery);
+    let (mut log, found) = env.io_with_space(opened)?;
+    let corrections = &found.corrections;
     ensure_eq!(log.damaged_segments().next(), None, "the damage that the start reports");
     ensure!(!corrections.has_dropped_list && corrections.set_aside.is_empty(), "{corrections:?}");
     ensure_eq!(

@@ -8,6 +8,7 @@ use log::PartitionName;
 use model::PartitionKey;
 use runtime::internal::Event;
 use runtime::{DiskError, DiskErrorKind, Runtime};
+use std::collections::BTreeMap;
 use tracing::{error, warn};
 
 impl<R: Runtime> LocalReplicas<R> {
@@ -33,17 +34,20 @@ impl<R: Runtime> LocalReplicas<R> {
     }
 
     async fn delete_removed(&mut self) -> Result<(), DiskError> {
-        let (mut deleted, mut compared) = (Vec::new(), Vec::new());
-        for (name, RemovedDir { topic, may_be_needed, .. }) in &self.pending_deletion {
+        let (mut deleted, mut compared) = (BTreeMap::<u64, Vec<_>>::new(), Vec::new());
+        for (name, RemovedDir { topic, may_be_needed, delay_ms, .. }) in &self.pending_deletion {
             // The directory now belongs to another topic.
             if matches!(dir_rename::owner(&self.dir.disk, name).await?, DirOwner::Topic(owner) if owner != *topic)
             {
                 continue;
             }
-            if *may_be_needed { &mut compared } else { &mut deleted }.push(name.clone());
+            if *may_be_needed { &mut compared } else { deleted.entry(*delay_ms).or_default() }
+                .push(name.clone());
         }
-        self.rename_with_reserve(deleted, RenameTo::Deleted).await?;
-        self.dir.deleter.wake();
+        for (delay_ms, names) in deleted {
+            self.rename_with_reserve(names, RenameTo::Deleted { delay_ms }).await?;
+            self.dir.deleter.wake();
+        }
         if !compared.is_empty() {
             let renamed =
                 self.rename_with_reserve(compared, RenameTo::Removed { wall_ms: self.rt.wall_ms() }).await;
@@ -111,7 +115,7 @@ impl<R: Runtime> LocalReplicas<R> {
                 DirOwner::Topic(topic) if image.topic(topic).is_some() => {
                     let is_duplicate = own.is_some();
                     self.pending_deletion
-                        .insert(name, RemovedDir { topic, may_be_needed: true, is_duplicate });
+                        .insert(name, RemovedDir { topic, may_be_needed: true, is_duplicate, delay_ms: 0 });
                 }
                 _ => strays.push(name),
             }

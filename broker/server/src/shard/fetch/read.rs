@@ -12,7 +12,7 @@ use crate::shard::repair::RepairStatus;
 use crate::shard::{corruption, error_codes};
 use crate::support::file_records::FileRecords;
 use log::{ReadBatches, ReadError, TimedOffset};
-use model::{EpochStart, Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
+use model::{EpochEnd, EpochStart, Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use records::batch::{BatchHeader, check_crc};
 use replica::{Fetched, Fit, Step};
@@ -165,6 +165,13 @@ impl<D: Disk> Partition<D> {
         }
     }
 
+    /// The epoch to which a follower must truncate if its last batch has a later epoch than this log has at
+    /// the offset after it. No checksum covers that field, and the follower could never append another batch.
+    fn end_before_changed_epoch(&self, part: &FetchPart) -> Option<EpochEnd> {
+        let ours = self.log.epoch_at(part.from).filter(|it| *it < part.last && part.epoch == self.epoch())?;
+        self.log.epoch_end_offset(ours)
+    }
+
     /// Reads for a follower: whole batches up to the log end, or the divergence. Also returns the effects of
     /// the follower's new position.
     pub fn read_for_follower(
@@ -177,7 +184,10 @@ impl<D: Disk> Partition<D> {
     ) -> Result<(PartitionRead, usize, Step), ErrorCode> {
         self.check_epoch(part.epoch)?;
         self.leader()?;
-        let divergence = self.divergence(part)?;
+        let divergence = match self.divergence(part)? {
+            found @ Some(LogDivergence::At(_)) => found,
+            found => self.end_before_changed_epoch(part).map(LogDivergence::At).or(found),
+        };
         if divergence == Some(LogDivergence::Beyond) {
             return Err(ErrorCode::OffsetOutOfRange);
         }
@@ -257,25 +267,18 @@ impl<D: Disk> Partition<D> {
             return (found, 0);
         }
         let validator = self.validator();
-        // No checksum covers a batch's epoch, and a follower would copy a wrong one.
-        let all = if validator.has_others { self.log.epochs_from(from) } else { &[] };
+        // No checksum covers a batch's epoch.
+        let all = self.log.epochs_from(from);
         let epochs = all[..all.len().min(EPOCHS_MAX + 1)].to_vec();
         let slice = self.log.slice(from, below, bytes_max, at_least_one);
-        let is_local = matches!(
-            part.served_by,
-            ServingReplicas::LocalCoordinator | ServingReplicas::LocalSharePartition
-        );
-        // `follower_reads` has the reasons for a follower. A consumer may not check the bytes, and cannot ask
-        // for another replica's. So with other replicas, the validator must read them.
+        // `follower_reads` has the reasons for a follower. Any other client may not check the bytes, so the
+        // validator must read them.
         let follower_read = part.replica.map(|replica| self.follower_reads.plan(replica.id, from));
-        let may_send_file = match part.replica {
-            Some(_) => part.last == self.epoch() && part.epoch == self.epoch(),
-            None => !validator.has_others && !is_local,
-        };
+        let may_send_file = part.replica.is_some() && part.last == self.epoch() && part.epoch == self.epoch();
         let file_ranges = may_send_file.then(|| self.host.file_ranges.clone());
-        let must_verify = is_local || self.log.must_verify(from);
+        let must_verify = self.log.must_verify(from);
         let read = Box::pin(async move {
-            let verifies = follower_read.map_or(validator.has_others, PlannedRead::begin) || must_verify;
+            let verifies = follower_read.is_none_or(PlannedRead::begin) || must_verify;
             let permit = file_ranges.filter(|_| !verifies).and_then(|limit| limit.try_acquire());
             let read = match slice.read_batches(permit.is_some()).await {
                 Err(ReadError::Replaced) => return validator.read(Ok(Records::Replaced)),
@@ -288,8 +291,7 @@ impl<D: Disk> Partition<D> {
                 }
                 ReadBatches::Range(range, to) => {
                     let _permit = permit.expect("a range is returned only on request");
-                    let log = validator.has_others.then_some(validator.open);
-                    Records::File { records: FileRecords { range, log, _permit }, to }
+                    Records::File { records: FileRecords { range, log: validator.open, _permit }, to }
                 }
             })
         });
@@ -334,6 +336,8 @@ impl<D: Disk> Partition<D> {
             Target::MaxTimestamp => self.log.max_timestamp(),
             Target::At(timestamp) => self.log.offset_for_timestamp(timestamp),
         };
+        let (key, corruption) = (self.key, self.host.corruption.clone());
+        let search = search.reporting(move |base| corruption.report_at(key, base));
         let planned = Arc::new((search, self.validator()));
         let visible = VisibleOffsets { below, knows_all };
         // The highest local timestamp competes with the remote ones, also if its record is not visible.
@@ -407,8 +411,7 @@ impl ReadValidator {
     }
 
     /// The length and the end offset of the batches before the first corrupt one. With `verifies`, every
-    /// checksum is verified, so that the client can read an intact copy later. Otherwise that check is left
-    /// to the client.
+    /// checksum is verified, and otherwise the follower does that.
     fn valid_prefix(
         &self,
         batches: &[u8],
@@ -428,13 +431,20 @@ impl ReadValidator {
                 .last()
                 .filter(|_| begun.len() <= EPOCHS_MAX && header.leader_epoch != LeaderEpoch::UNKNOWN);
             let flaw = match listed.filter(|it| it.epoch != header.leader_epoch) {
-                Some(it) => Some(format!("leader epoch {} instead of {}", header.leader_epoch, it.epoch)),
-                None => verifies.then(|| check_crc(batch).err()).flatten().map(|error| error.to_string()),
+                // An inspection may accept the epoch, so the client should retry.
+                Some(it) => Some((
+                    format!("leader epoch {} instead of {}", header.leader_epoch, it.epoch),
+                    ErrorCode::KafkaStorageError,
+                )),
+                None if verifies => {
+                    check_crc(batch).err().map(|it| (it.to_string(), ErrorCode::CorruptMessage))
+                }
+                None => None,
             };
             match flaw {
-                Some(error) if len == 0 => {
+                Some((error, code)) if len == 0 => {
                     error!(partition = %self.key, offset = %header.base_offset, error, "the log is corrupt");
-                    return Err(self.report_corruption(header.base_offset, ErrorCode::CorruptMessage));
+                    return Err(self.report_corruption(header.base_offset, code));
                 }
                 Some(_) => break,
                 None => (len, to) = (len + batch.len(), header.next_offset()),

@@ -12,7 +12,7 @@ use crate::storage::set_aside::LostRecords;
 use crate::support::deadline_timer::DeadlineTimer;
 use bytes::Bytes;
 use log::set_aside::LogSuffix;
-use log::{AppendError, Log, Preparation};
+use log::{ActiveFile, AppendError, Log, Preparation};
 use model::{Offset, PartitionKey};
 use runtime::{Disk, DiskError, Runtime};
 use std::sync::Arc;
@@ -27,6 +27,7 @@ pub(crate) enum Job {
     /// Roll a log whose records have expired up to this offset.
     RollExpired(Offset),
     SealAll,
+    CheckActiveFile,
     /// Store the producer snapshot at this offset.
     RestoreProducers(Offset, Bytes),
     Truncate(Truncation),
@@ -43,6 +44,7 @@ pub(crate) enum JobResult {
     ExpiredRolled(Offset, Result<(), AppendError>),
     /// With whether the log has rolled.
     AllSealed(bool, Result<(), AppendError>),
+    ActiveFileChecked(Result<ActiveFile, AppendError>),
     ProducersRestored(Result<(), AppendError>),
     Truncated(Truncation, Result<(), TruncationError>),
     SuffixFound(LostRecords, Result<LogSuffix, AppendError>),
@@ -94,6 +96,7 @@ impl<R: Runtime> Shard<R> {
             JobResult::SnapshotPrepared(result) => self.snapshot_prepared(key, result, now),
             JobResult::ExpiredRolled(to, result) => self.expired_rolled(key, to, result, now),
             JobResult::AllSealed(has_rolled, result) => self.roll_ended(key, has_rolled, result, now),
+            JobResult::ActiveFileChecked(result) => self.active_file_checked(key, result),
             JobResult::ProducersRestored(result) => self.producers_restored(key, result),
             JobResult::SuffixFound(records, result) => self.suffix_found(records, result, now),
             JobResult::BufferWritten(removal, result) => self.remove_written_replica(removal, result, now),
@@ -126,6 +129,9 @@ impl Job {
                 let segment = log.active_base();
                 let result = steps.run(Length::Long, log.seal_all()).await.flatten();
                 JobResult::AllSealed(log.active_base() != segment, result)
+            }
+            Job::CheckActiveFile => {
+                JobResult::ActiveFileChecked(steps.run(Length::Long, log.check_active_file()).await.flatten())
             }
             Job::RestoreProducers(at, content) => JobResult::ProducersRestored(
                 steps.run(Length::Long, log.restore_producer_snapshot(at, content)).await.flatten(),

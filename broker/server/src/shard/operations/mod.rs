@@ -46,6 +46,8 @@ pub(crate) enum Operation {
     PrepareSnapshot,
     /// Roll a log without an append.
     SealAll,
+    /// Write the active segment back if its file was removed.
+    CheckActiveFile,
     /// Roll a log whose records have expired up to this offset, unless it was truncated since.
     RollExpired(Offset, Weak<()>),
     /// Store the producer snapshot at this offset, unless the log was truncated since its rebuild.
@@ -72,6 +74,7 @@ impl<R: Runtime> Shard<R> {
             Operation::Append(append) => return self.begin_append(*append),
             Operation::PrepareSnapshot => return self.prepare_snapshot(key),
             Operation::SealAll => return self.seal_all(key),
+            Operation::CheckActiveFile => return self.check_active_file(key),
             Operation::RollExpired(to, open) => return self.roll_expired(key, to, open),
             Operation::RestoreProducers(at, content, open) => {
                 return self.restore_producers(key, at, content, &open);

@@ -5,10 +5,11 @@ use super::corrupt_logs::{CorruptLog, Stage};
 use super::missing_prefix::MissingPrefix;
 use crate::storage::checkpoints::{CheckpointedState, Checkpoints, LogOffsets};
 use crate::storage::dir_rename;
-use crate::storage::dir_rename::{DirOwner, RenameTo};
+use crate::storage::dir_rename::RenameTo;
+use log::partition_metadata::PartitionMetadata;
 use log::{
-    CheckpointError, Corrections, Damage, Expectations, Log, LogConfig, OpenError, PartitionName, Recovered,
-    Recovery, Replayed, RestoreError, ValidPrefix, lost_offsets, partition_metadata,
+    CheckpointError, Corrections, Damage, Expectations, Log, LogConfig, OpenError, Opening, PartitionName,
+    Recovered, Recovery, Replayed, RestoreError, ValidPrefix, lost_offsets, partition_metadata,
 };
 use model::config::TopicConfig;
 use model::{Instant, Offset, PartitionKey};
@@ -150,7 +151,8 @@ async fn try_open<D: Disk>(
         prefix.set_rest_aside(disk, &name.dir()).await?;
     }
     let entries = disk.prefetch(&name.dir()).await;
-    let owned = is_owned(disk, checkpoints, key, name).await?;
+    let metadata = own_metadata(disk, checkpoints, key, name).await?;
+    let owned = metadata.is_some();
     let CheckpointedState { mut recovery, has_log_start, mut high_watermark, journal } =
         checkpointed_state(checkpoints, name, corrupt).await;
     if let Some(prefix) = repaired {
@@ -167,10 +169,9 @@ async fn try_open<D: Disk>(
         is_tiered,
     };
     // The directory of another topic has been renamed.
-    let dir = (name.dir(), entries.filter(|_| owned));
-    let (mut log, recovered, corrections) =
-        Log::open_listed_with(disk.clone(), dir, log_config(config), recovery, expected).await?;
-    report_corrections(name, corrections);
+    let opening = Opening { recovery, expected, entries: entries.filter(|_| owned) };
+    let (mut log, recovered) = Log::open(disk.clone(), name.dir(), log_config(config), opening).await?;
+    report_corrections(name, &recovered.corrections);
     let restored = match repaired {
         Some(_) => Ok(log.replay_and_leave_journal(&journal).await?),
         None => log.restore_from_journal(&journal, recovery.killed).await,
@@ -197,8 +198,12 @@ async fn try_open<D: Disk>(
     }
     log.restore_unstable(high_watermark).await?;
     log.close_file();
-    if !owned {
-        partition_metadata::write(disk, log.dir(), key.topic).await?;
+    if metadata.is_none_or(|it| it.partition.is_none()) {
+        match partition_metadata::write(disk, log.dir(), key.topic).await {
+            // The next start adds the partition's name.
+            Err(error) if owned && error.kind == DiskErrorKind::NoSpace => {}
+            written => written?,
+        }
     }
     let lost_start = MissingPrefix::suspect(recovery.log_start, log.log_start()).filter(|_| !recovery.clean);
     Ok(OpenedLog { log, recovered, high_watermark, lost_start, lost: None })
@@ -206,9 +211,9 @@ async fn try_open<D: Disk>(
 
 fn report_corrections(
     dir: &PartitionName,
-    Corrections { has_dropped_list, set_aside, aborted_from }: Corrections,
+    Corrections { has_dropped_list, set_aside, aborted_from }: &Corrections,
 ) {
-    if has_dropped_list {
+    if *has_dropped_list {
         warn!(%dir, "the segment list is corrupt; building it again from the segments");
     }
     for path in set_aside {
@@ -219,30 +224,34 @@ fn report_corrections(
     }
 }
 
-/// Whether the directory already has this topic's ID. Renames a directory of another topic.
-async fn is_owned<D: Disk>(
+/// The directory's `partition.metadata`, if it has this topic's ID. Renames a directory of an earlier topic.
+async fn own_metadata<D: Disk>(
     disk: &D,
     checkpoints: &Checkpoints,
     key: PartitionKey,
     name: &PartitionName,
-) -> Result<bool, Failure> {
-    match dir_rename::owner(disk, name).await? {
-        DirOwner::Unassigned => Ok(false),
-        DirOwner::Topic(owner) if owner == key.topic => Ok(true),
-        // The directory may be this topic's. An empty log in its place would be treated as the complete
-        // committed data.
-        DirOwner::Unknown(CheckpointError::Disk(error)) => Err(error.into()),
-        DirOwner::Unknown(CheckpointError::Malformed { .. }) => {
+) -> Result<Option<PartitionMetadata>, Failure> {
+    // After an error, the directory may be this topic's. An empty log in its place would be treated as the
+    // complete committed data.
+    let found = match partition_metadata::read(disk, &name.dir()).await {
+        Ok(None) => return Ok(None),
+        Ok(Some(found)) => found,
+        Err(CheckpointError::Disk(error)) => return Err(error.into()),
+        Err(CheckpointError::Malformed { .. }) => {
             let evidence =
                 format!("cannot read the topic ID of directory {name}: partition.metadata is malformed");
-            Err(Failure::Corrupt(evidence, Damage::Whole))
+            return Err(Failure::Corrupt(evidence, Damage::Whole));
         }
-        // Keep the other topic's directory, which may be the last copy of its data.
-        DirOwner::Topic(_) => {
-            dir_rename::rename_dirs(disk, checkpoints, vec![name.clone()], RenameTo::Stray).await?;
-            Ok(false)
-        }
+    };
+    if let Some(evidence) = found.mismatch(name) {
+        return Err(Failure::Corrupt(evidence, Damage::Whole));
     }
+    if found.topic == key.topic {
+        return Ok(Some(found));
+    }
+    // Keep the other topic's directory, which may be the last copy of its data.
+    dir_rename::rename_dirs(disk, checkpoints, vec![name.clone()], RenameTo::Stray).await?;
+    Ok(None)
 }
 
 /// The checkpoints' state of a log, with the newer offsets of a corrupt log that this process had opened.
