@@ -5,8 +5,9 @@ use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::image::ClusterImage;
 use crate::image::acls::host::HostPattern;
 use crate::image::acls::{self, AclFilter};
+use crate::topics::topic_name::check_topic_name;
 use model::Uuid;
-use model::security::{AclBinding, CLUSTER_NAME, ResourceType};
+use model::security::{AclBinding, CLUSTER_NAME, PatternType, Permission, ResourceType, WILDCARD};
 use model::text::is_padded;
 use records::metadata::RemoveAccessControlEntryRecord;
 use std::collections::BTreeSet;
@@ -60,10 +61,26 @@ fn validate(acl: &AclBinding) -> Result<(), ApiError> {
         format!("Invalid CIDR notation '{host}': expected an IPv4 or IPv6 address and a prefix length")
     } else if let Some(name) = names.into_iter().find(|name| is_padded(name)) {
         format!("{name:?} starts or ends with white space or an invisible character")
+    } else if denies_no_topic(acl) {
+        format!(
+            "No topic can match {resource_name:?}, so this ACL would deny nothing. Name one topic, * for all \
+             topics, or a prefix without *."
+        )
     } else {
         return Ok(());
     };
     Err(ApiError::new(Reason::InvalidRequest, message))
+}
+
+/// Whether the ACL is a denial for a name that no topic can have or start with, such as `orders-*`.
+fn denies_no_topic(acl: &AclBinding) -> bool {
+    let name = acl.resource_name.as_str();
+    let can_match = check_topic_name(name).is_ok()
+        || match acl.pattern_type {
+            PatternType::Literal => name == WILDCARD,
+            PatternType::Prefixed => check_topic_name(&format!("{name}a")).is_ok(),
+        };
+    acl.permission == Permission::Deny && acl.resource_type == ResourceType::Topic && !can_match
 }
 
 /// Deletes the ACLs that any filter selects. The reply lists them for each filter. A request that selects

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::fixture::Fixture;
-use model::security::{AclOperation, PatternType, Permission};
+use model::security::AclOperation;
 
 fn acl(topic: &str) -> AclBinding {
     AclBinding {
@@ -97,4 +97,15 @@ fn padded_names_are_rejected() {
     assert_eq!(create(&mut fixture, &padded), Ok(vec![false; padded.len()]));
     assert_eq!(create(&mut fixture, &[with_principal("User:CN=Ann Lee, OU=Sales")]), Ok(vec![true]));
     assert!(padded[0].to_string().ends_with(r#"LITERAL:"orders ""#));
+}
+
+#[test]
+fn denial_that_no_topic_can_match_is_rejected() {
+    use PatternType::{Literal, Prefixed};
+    let mut fixture = Fixture::with_brokers(&[1]);
+    let deny = |(pattern_type, name)| AclBinding { pattern_type, permission: Permission::Deny, ..acl(name) };
+    let never = [(Literal, "orders-*"), (Literal, "a,b"), (Literal, "."), (Prefixed, "*")].map(deny);
+    assert_eq!(create(&mut fixture, &never), Ok(vec![false; 4]));
+    let valid = [(Literal, "orders"), (Literal, "*"), (Prefixed, ".")].map(deny);
+    assert_eq!(create(&mut fixture, &valid), Ok(vec![true; 3]));
 }
