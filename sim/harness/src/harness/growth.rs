@@ -23,9 +23,9 @@ pub(super) async fn hook(run: &Run, phase: Phase) -> PhaseResult {
         }
         Phase::BeforeFaults => {
             let mut stream = run.world.stream("joins");
-            for broker in run.brokers[run.needed_nodes()..].iter().cloned() {
+            for broker in &run.brokers[run.needed_nodes()..] {
                 let delay = Duration::from_millis(stream.between(0, run.scenario.duration_ms / 2));
-                let world = run.world.clone();
+                let (world, broker) = (run.world.clone(), broker.clone());
                 run.world.spawn(async move {
                     world.sleep(delay).await;
                     broker.start();
