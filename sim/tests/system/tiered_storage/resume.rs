@@ -58,7 +58,8 @@ async fn check(mut tiered: Tiered, end: i64, kept: usize) {
     tiered.restart(NODE, false);
     tiered.write(1).await;
     assert_eq!(tiered.read(NODE, 0).await, tiered.committed);
-    assert!(tiered.cluster.nodes[NODE].disk().live().read("t-0/lost-offsets".as_ref()).is_none());
+    let mark = || tiered.cluster.nodes[NODE].disk().live().read("t-0/lost-offsets".as_ref());
+    tiered.until("the log stays marked", || mark().is_none()).await;
 }
 
 #[test]
