@@ -56,7 +56,7 @@ fn invalid_acl_does_not_affect_the_others() {
 #[test]
 fn request_that_exceeds_one_batch_creates_nothing() {
     let mut fixture = Fixture::new();
-    let long: Vec<_> = (0..200).map(|n| acl(&format!("{n:30000}"))).collect();
+    let long: Vec<_> = (0..200).map(|n| acl(&format!("{n:030000}"))).collect();
     for bindings in [numbered(RECORDS_MAX + 1), long] {
         assert_eq!(create(&mut fixture, &bindings), Err(Reason::PolicyViolation));
     }
