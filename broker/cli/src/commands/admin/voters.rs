@@ -12,6 +12,8 @@ use serde_json::json;
 
 /// The time that a controller which has just started gets to fetch the metadata log.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(30);
+/// The time that a controller which has caught up gets to register its listener.
+const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 pub const STATIC_QUORUM: &str = "the voters of a static quorum cannot change: make it dynamic with `tidemark \
@@ -96,7 +98,14 @@ pub async fn add(
         admin.remove_voter(old).await?;
         eprintln_escaped!("removed the voter with the earlier directory ID {}", optional(old.directory));
     }
-    admin.add_voter(&QuorumNode { address: address.cloned(), ..node }, &quorum.listener).await?;
+    let (node, deadline) =
+        (QuorumNode { address: address.cloned(), ..node }, rt.now() + REGISTRATION_TIMEOUT);
+    while let Err(error) = admin.add_voter(&node, &quorum.listener).await {
+        if address.is_some() || error.is_denied() || rt.now() >= deadline {
+            return Err(error.into());
+        }
+        rt.sleep_until(rt.now() + POLL_INTERVAL).await;
+    }
     Ok(report(format!("node {id} is now a voter"), true))
 }
 
