@@ -201,6 +201,23 @@ fn copy_of_an_export_keeps_partitions_and_timestamps() {
 }
 
 #[test]
+fn partition_that_is_added_later_is_read_from_its_first_record() {
+    let broker = start();
+    let address = &broker.address();
+    text(address, "topics create gains --partitions 1", "");
+    text(address, "produce gains", "old\n");
+    let printed = broker.scratch().join("gains");
+    let mut reader = tidemark(address, &["consume", "gains", "--from-beginning", "-n", "2"]);
+    reader.args(["--timeout-ms", "30000"]).stdout(std::fs::File::create(&printed).unwrap());
+    let mut reader = reader.spawn().expect("the binary");
+    wait_until("the command prints", || std::fs::read_to_string(&printed).unwrap() == "old\n");
+    text(address, "topics add-partitions gains --total 2", "");
+    text(address, "produce gains -f %p:%s", "1:new\n");
+    assert!(reader.wait().expect("waiting for the command").success());
+    assert_eq!(std::fs::read_to_string(&printed).unwrap(), "old\nnew\n");
+}
+
+#[test]
 fn members_that_join_and_leave_print_each_record_once() {
     let broker = start();
     let address = &broker.address();

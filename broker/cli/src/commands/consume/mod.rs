@@ -29,6 +29,9 @@ use std::io::{self, ErrorKind};
 /// Timeout of one poll, and therefore the interval at which the exit conditions are checked.
 pub const POLL_TIMEOUT: Duration = Duration::from_millis(200);
 
+/// The time after which the command notices that a topic has further partitions.
+const METADATA_AGE_MAX: Duration = Duration::from_secs(5);
+
 /// Shown at the end of `--help`.
 const EXAMPLES: &str = "\
 Examples:
@@ -178,6 +181,7 @@ async fn consume(rt: TokioRuntime, mut target: Target, options: &Consume) -> Res
     }
     // Consuming must not auto-create a topic that has been deleted.
     target.cluster.create_topics = false;
+    target.cluster.metadata_age_max = METADATA_AGE_MAX;
     let mut printer = Printer::new(&rt, &target, options).await?;
     let mut reader = Reader::new(rt.clone(), target.clone(), options, partitions);
     let mut signals = Signals::listen();
@@ -256,6 +260,7 @@ async fn read(
         printer.print(&records).await.1?;
         reader.printed(&records);
         remaining -= records.len() as u64;
+        reader.assign_added_partitions();
         reader.locate_ends().await?;
         reader.unassign_finished();
         if remaining > 0 && !reader.is_finished() {

@@ -40,7 +40,7 @@ pub struct Reader<'a> {
     options: &'a Consume,
     target: Target,
     consumer: Consumer<TokioRuntime>,
-    /// The selected partitions, as they were when the command started.
+    /// The selected partitions. In a group, those that existed when the command started.
     pub partitions: Vec<TopicPartition>,
     /// Their topics, in ascending order.
     pub topics: Vec<String>,
@@ -152,6 +152,26 @@ impl<'a> Reader<'a> {
         let is_tracked = self.consumer.assign(&key.0, key.1, start);
         assert!(is_tracked, "the command limits the number of topics");
         self.reading.insert(key.clone());
+    }
+
+    /// Starts to read the partitions that its topics have gained, each from its first record.
+    pub fn assign_added_partitions(&mut self) {
+        if self.has_ends || !self.options.partition.is_empty() {
+            return;
+        }
+        let metadata = self.consumer.metadata();
+        let known = || self.topics.iter().filter_map(|name| Some((name, metadata.topic(name)?)));
+        if known().map(|(_, topic)| topic.partitions.len()).sum::<usize>() <= self.partitions.len() {
+            return;
+        }
+        let selected: BTreeSet<&TopicPartition> = self.partitions.iter().collect_by_insert();
+        let all =
+            known().flat_map(|(name, topic)| topic.partitions.keys().map(|index| (name.clone(), *index)));
+        let added: Vec<TopicPartition> = all.filter(|key| !selected.contains(key)).collect();
+        for key in added {
+            self.assign(&key, Start::Earliest);
+            self.partitions.push(key);
+        }
     }
 
     /// Stops reading a partition.
