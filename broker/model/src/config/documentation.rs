@@ -507,7 +507,7 @@ const BROKER: &[(&str, &str)] = &[
      size."),
     ("tidemark.schema.registry.enable", "Whether this broker serves the schema registry. With false, it never reads or writes _schemas \
      on its own behalf."),
-    ("tidemark.scrub.bytes.per.second", "The rate at which the scrub reads closed segments to find corruption. 0 turns the scrub off."),
+    ("tidemark.scrub.bytes.per.second", "The rate at which the scrub reads segments to find corruption. 0 turns the scrub off."),
     ("tidemark.scrub.interval.ms", "The time from the end of one pass of the scrub to the start of the next, in milliseconds."),
     ("tidemark.set.aside.bytes", "Disk space for the records that replicas set aside because their leader lacks them. \
      -1 is a tenth of the disk."),

@@ -1,4 +1,4 @@
-//! The settings of the scrub, which verifies closed segments in the background.
+//! The settings of the scrub, which verifies segments in the background.
 
 use super::broker::BrokerSettings;
 use super::static_configs::StaticConfigs;

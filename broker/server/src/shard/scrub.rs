@@ -52,7 +52,7 @@ pub enum ScrubRequest {
     /// Plan a step, unless the log has no further segment up to the one at `until`, or is not open.
     Step {
         partition: PartitionKey,
-        at: ScrubPosition,
+        at: Box<ScrubPosition>,
         until: Offset,
         max_bytes: usize,
         reply: oneshot::Sender<Option<Step>>,
@@ -76,6 +76,7 @@ impl ScrubRequest {
                 drop(reply.send(logs.map(|it| (it.key, it.log.active_base())).collect()));
             }
             ScrubRequest::Step { partition, at, until, max_bytes, reply } => {
+                let at = *at;
                 let step = partitions.get_mut(&partition).and_then(|partition| {
                     partition.log.attached().record_scrubbed(at);
                     let log = &partition.log;
@@ -215,7 +216,7 @@ impl<R: Runtime> Scrub<R> {
         loop {
             let (reply, response) = oneshot::channel();
             let max_bytes = (self.rate / 4).clamp(STEP_BYTES_MIN, STEP_BYTES_MAX) as usize;
-            let request = ScrubRequest::Step { partition: key, at, until, max_bytes, reply };
+            let request = ScrubRequest::Step { partition: key, at: Box::new(at), until, max_bytes, reply };
             self.shards.send(self.shards.shard_of(key), Message::Scrub(Box::new(request))).await;
             let Some(Step { from, is_active, work }) = response.await.ok()? else { return Some(()) };
             // This plan also shows whether the log still has the segment that has failed.
