@@ -95,6 +95,8 @@ fn marker_stays_while_a_file_has_its_entry() {
     append(&mut log, &[Commit(3)]);
     clean(&mut log, 100, 10).unwrap();
     disk.power_loss(0);
+    // Kafka and earlier releases remove the segment list, from which a start would correct the entries.
+    disk.delete("t-0/segment-list.deleted");
     let log = open(&disk, point(log.end().0.0));
     assert_eq!((remaining(&log, 6), listed(&log, 0, 6)), (vec![0, 2, 3, 4, 5], vec![(1, 1)]));
 }
