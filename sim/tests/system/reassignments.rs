@@ -41,10 +41,32 @@ impl Fixture {
 
     /// Bytes of batches in a node's stray directories.
     fn stray_bytes(&self, node: usize) -> u64 {
-        let live = self.nodes[node].disk().live();
-        let is_stray = |path: &str| path.contains("-stray/") && path.ends_with(".log");
-        live.files().filter(|(path, _)| is_stray(&path.to_string_lossy())).map(|(_, len)| len).sum()
+        self.renamed_bytes(node, "-stray/")
     }
+
+    /// Bytes of batches in those directories of a node whose names end with `suffix`.
+    fn renamed_bytes(&self, node: usize, suffix: &str) -> u64 {
+        let live = self.nodes[node].disk().live();
+        let is_renamed = |path: &str| path.contains(suffix) && path.ends_with(".log");
+        live.files().filter(|(path, _)| is_renamed(&path.to_string_lossy())).map(|(_, len)| len).sum()
+    }
+}
+
+#[test]
+fn lower_factor_keeps_the_removed_replica_for_the_delay_and_a_move_does_not() {
+    run(5, &[("file.delete.delay.ms", "30000")], |fixture| async move {
+        fixture.in_sync(3).await;
+        fixture.produce(20, 1).await;
+        fixture.seconds(1).await;
+        fixture.complete_move(&[1, 2]).await;
+        fixture.seconds(10).await;
+        assert!(fixture.renamed_bytes(2, "-delete/") > 0);
+        fixture.seconds(30).await;
+        assert_eq!(fixture.renamed_bytes(2, "-delete/"), 0);
+        fixture.complete_move(&[1, 3]).await;
+        fixture.seconds(10).await;
+        assert_eq!(fixture.renamed_bytes(1, "-delete/"), 0);
+    });
 }
 
 #[test]

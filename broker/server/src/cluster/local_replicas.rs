@@ -77,7 +77,7 @@ pub(crate) struct RemovedDir {
     may_be_needed: bool,
     /// Whether the replica continues in another log directory.
     is_duplicate: bool,
-    /// The time for which it stays after its rename: the `file.delete.delay.ms` of a deleted topic.
+    /// The time for which it stays after its rename: `file.delete.delay.ms`, unless a new copy replaces it.
     delay_ms: u64,
 }
 
@@ -164,9 +164,9 @@ impl<R: Runtime> LocalReplicas<R> {
                     continue;
                 }
                 let may_be_needed = is_replica || !is_clean_removal(change, me);
-                let delay_ms = match change.after {
-                    Some(_) => 0,
-                    None => {
+                let delay_ms = match loses_copies(change) {
+                    false => 0,
+                    true => {
                         tiered_topics::log_config(before, &change.topic, &self.settings).file_delete_delay_ms
                     }
                 };
@@ -367,6 +367,13 @@ fn is_clean_removal(PartitionChange { before, after, .. }: &PartitionChange, me:
         && after.leader.is_some()
         && after.partition_epoch.0 == before.partition_epoch.0 + 1
         && after.recovery == LeaderRecovery::Recovered
+}
+
+/// Whether the topic was deleted or the replication factor was lowered. The replicas that stay may have
+/// damage that no read has found yet, whereas a move has just verified every batch of its new copy.
+fn loses_copies(PartitionChange { before, after, .. }: &PartitionChange) -> bool {
+    let (Some(before), Some(after)) = (before, after) else { return true };
+    after.replication_factor() < before.replication_factor()
 }
 
 /// Whether a reassignment is adding a replica to this broker.
