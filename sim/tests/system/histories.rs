@@ -22,11 +22,15 @@ fn history(node: &NodeHandle) -> Option<Uuid> {
 }
 
 impl Fixture {
+    /// Produces five records, and lets the metadata come to rest.
+    async fn settle(&self) {
+        self.produce(5, 1).await;
+        self.seconds(10).await;
+    }
+
     /// Replaces the controller's directory by `replace`, restarts one broker, and checks that both brokers
     /// keep their directories and their metadata.
     async fn assert_brokers_ignore(&self, settings: &[(&str, &str)], replace: impl FnOnce(&NodeHandle)) {
-        self.produce(5, 1).await;
-        self.seconds(10).await;
         let state = |node: &NodeHandle| {
             let dirs = Vec::from_iter(node.disk().live().dirs().map(Path::to_owned));
             (dirs, metadata_file(node, "00000000000000000000.log").unwrap())
@@ -60,6 +64,7 @@ impl Fixture {
 #[test]
 fn brokers_wait_for_the_volume_of_an_empty_controller() {
     run(1, &[], |fixture| async move {
+        fixture.settle().await;
         fixture.assert_brokers_ignore(&[], |controller| controller.disk().wipe()).await;
     });
 }
@@ -69,6 +74,22 @@ fn brokers_wait_for_the_volume_of_a_controller_that_runs_on_an_old_copy() {
     run(2, &[], |fixture| async move {
         let copy = fixture.nodes[0].disk().live();
         fixture.create("later", 3, &[]).await;
+        fixture.settle().await;
+        let listeners = format!("CONTROLLER://{}:{CONTROLLER_PORT}", fixture.nodes[0].ip());
+        let only_controller = [("process.roles", "controller"), ("listeners", &listeners)];
+        fixture.assert_brokers_ignore(&only_controller, |controller| controller.disk().load(&copy)).await;
+    });
+}
+
+#[test]
+fn broker_that_is_killed_just_after_a_change_does_not_follow_a_copy_without_it() {
+    run(5, &[], |fixture| async move {
+        fixture.settle().await;
+        fixture.create("earlier", 1, &[]).await;
+        fixture.seconds(1).await;
+        let copy = fixture.nodes[0].disk().live();
+        fixture.create("later", 3, &[]).await;
+        fixture.seconds(1).await;
         let listeners = format!("CONTROLLER://{}:{CONTROLLER_PORT}", fixture.nodes[0].ip());
         let only_controller = [("process.roles", "controller"), ("listeners", &listeners)];
         fixture.assert_brokers_ignore(&only_controller, |controller| controller.disk().load(&copy)).await;

@@ -25,8 +25,8 @@ use tracing::warn;
 
 const FILE_NAME: &str = "tidemark-history";
 const CONFIG_NAME: &str = "tidemark.history.id";
-/// Minimum interval at which an observer stores its committed offset, and between attempts on a full disk.
-const STORE_INTERVAL: Duration = Duration::from_secs(5);
+/// Interval between attempts to write the file on a full disk.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// What an operator can do about a controller that this node does not follow.
 pub(super) const NEXT_STEP: &str = "If it has started without its volume or from an old copy, restart it with \
@@ -121,8 +121,8 @@ impl<R: Runtime> KraftDriver<R> {
     }
 
     /// Writes the file when the identity is committed, and the committed offset when the node stops. An
-    /// observer also stores that offset while it runs, because no election compares its log with the
-    /// leader's.
+    /// observer stores that offset whenever it advances, because no election compares its log with the
+    /// leader's, and after a kill only the file keeps it from following an old copy.
     pub(super) async fn store_history(&mut self, is_stopping: bool) -> Result<(), DriverError> {
         let (now, stored, config) = (self.rt.now(), self.history.stored, self.quorum.config());
         let committed = self.members.history.load().committed;
@@ -136,10 +136,11 @@ impl<R: Runtime> KraftDriver<R> {
             return Ok(());
         }
         self.check_dir()?;
-        self.history.next_store = now + STORE_INTERVAL;
         match log::replace(self.rt.disk(), self.log.dir(), FILE_NAME, encode(history)).await {
             Ok(()) => self.history.stored = Some(history),
-            Err(error) if error.kind == DiskErrorKind::NoSpace => {}
+            Err(error) if error.kind == DiskErrorKind::NoSpace => {
+                self.history.next_store = now + RETRY_INTERVAL;
+            }
             Err(error) => return Err(DriverError::Disk(error)),
         }
         Ok(())
