@@ -170,8 +170,9 @@ def no_client_deletes_or_replaces_a_schema(address: str) -> None:
     equal(register(address, "a", "A"), 1, "the first id")
     admin = rd.AdminClient({"bootstrap.servers": address})
     resource = rd.ConfigResource("topic", "_schemas", {"cleanup.policy": "delete"})
+    # librdkafka's version of DeleteTopics has no error message.
+    assert "INVALID_REQUEST" in str(admin.delete_topics(["_schemas"])["_schemas"].exception(DEADLINE_S))
     for change in (
-        admin.delete_topics(["_schemas"])["_schemas"],
         admin.create_partitions([NewPartitions("_schemas", 2)])["_schemas"],
         admin.alter_configs([resource])[resource],
     ):
