@@ -40,6 +40,9 @@ pub enum InvalidBatch {
     /// The batch's offset is beyond the log end, or its offset or position is too large for the indexes.
     #[error("the batch's offset is too high, or its position is too large for the segment's indexes")]
     TooFar,
+    /// The segment's first batch is intact, but is not the one that the log has written there.
+    #[error("the file has the batches of another segment than the segment list names")]
+    OtherSegment,
 }
 
 impl InvalidBatch {

@@ -14,11 +14,12 @@ use crate::evidence::Defect;
 use crate::names::{self, segment_file};
 use crate::offset_index::SearchStart;
 use crate::old_format;
+use crate::segment::SealedSegment;
 use crate::segment_reader::SegmentReader;
 use crate::view::LogView;
 use bytes::Bytes;
 use model::Offset;
-use records::batch::{BatchError, BatchHeader, HEADER_LEN};
+use records::batch::{BatchError, BatchHeader, HEADER_LEN, check_crc};
 use runtime::{Disk, DiskError, DiskErrorKind, File, FileRange};
 use std::path::PathBuf;
 
@@ -185,6 +186,7 @@ impl<D: Disk> Slice<D> {
                 return Ok(NO_BATCHES);
             }
             let file = SegmentReader::new(self.view.open(segment.base).await?, None);
+            self.check_identity(&file, &segment).await?;
             let start = SearchStart::InFile(segment.offset_entries);
             let range = SegmentBounds { base: segment.base, next_base, size: segment.size };
             if let SegmentRead::Batches(bytes) = self.read_segment(&file, range, start).await? {
@@ -197,6 +199,33 @@ impl<D: Disk> Slice<D> {
             SegmentRead::Batches(bytes) => Ok(bytes),
             SegmentRead::Below => Ok(NO_BATCHES),
         }
+    }
+
+    /// Fails if another valid segment has replaced the file, which a start misses if it has the same size. A
+    /// damaged first batch is no such evidence, and does not keep the others from being read.
+    async fn check_identity(
+        &self,
+        file: &SegmentReader<D::File>,
+        segment: &SealedSegment,
+    ) -> Result<(), ReadError> {
+        let listed = segment.digest.and_then(|digest| digest.first).filter(|_| self.view.is_listed);
+        let Some(listed) = listed else { return Ok(()) };
+        let read = |len: usize| async move {
+            match file.read_at(0, len).await {
+                Err(DiskError { kind: DiskErrorKind::Unreadable, .. }) => Ok(Bytes::new()),
+                result => result,
+            }
+        };
+        let Ok(header) = BatchHeader::parse(&read(HEADER_LEN).await?) else { return Ok(()) };
+        if header.crc == listed || header.total_len() as u64 > segment.size {
+            return Ok(());
+        }
+        let batch = read(header.total_len()).await?;
+        if batch.len() < header.total_len() || check_crc(&batch).is_err() {
+            return Ok(());
+        }
+        let path = segment_file(&self.view.dir, segment.base, names::LOG);
+        Err(ReadError::Corrupt { path, position: 0, flaw: InvalidBatch::OtherSegment })
     }
 
     async fn read_segment(

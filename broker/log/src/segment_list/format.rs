@@ -1,7 +1,7 @@
 //! The file of the segment list. It has the lines and the checksum of a checkpoint file.
 //!
 //! ```text
-//! segment 0 4711 1048576 9a3c11f0/4711 00000000 intact
+//! segment 0 4711 1048576 9a3c11f0/4711/7d02e6b4 00000000 intact
 //! segment 4711 9000 1048102 - 5be0cd19 missing
 //! aborted 9000 9350 1f83d9ab
 //! ```
@@ -22,10 +22,19 @@ const INTACT: &str = "intact";
 
 /// Identifies the batches of a segment. A batch's own checksum omits its offset, length and leader epoch, so
 /// this one covers those fields and that checksum.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, Eq)]
 pub(crate) struct Digest {
     pub(crate) crc: u32,
     records: u32,
+    /// The first batch's checksum, by which a read recognizes the file. Release 0.3.0 has not listed it.
+    pub(crate) first: Option<u32>,
+}
+
+/// `crc` covers `first`.
+impl PartialEq for Digest {
+    fn eq(&self, other: &Digest) -> bool {
+        (self.crc, self.records) == (other.crc, other.records)
+    }
 }
 
 impl Digest {
@@ -36,6 +45,7 @@ impl Digest {
         fields[12..16].copy_from_slice(&header.leader_epoch.0.to_be_bytes());
         fields[16..].copy_from_slice(&header.crc.to_be_bytes());
         self.crc = crc32c_append(self.crc, &fields);
+        self.first.get_or_insert(header.crc);
         self.records = self.records.wrapping_add_signed(header.record_count);
     }
 
@@ -103,7 +113,10 @@ impl SegmentList {
 
     pub(crate) fn encode(&self) -> Bytes {
         let segments = self.entries.iter().map(|ListEntry { base, end, size, digest, aborted, defect }| {
-            let digest = digest.map_or("-".to_owned(), |it| format!("{:08x}/{}", it.crc, it.records));
+            let digest = digest.map_or("-".to_owned(), |Digest { crc, records, first }| match first {
+                Some(first) => format!("{crc:08x}/{records}/{first:08x}"),
+                None => format!("{crc:08x}/{records}"),
+            });
             let state = defect.map_or(INTACT, Defect::name);
             format!("segment {base} {end} {size} {digest} {aborted:08x} {state}")
         });
@@ -138,8 +151,9 @@ fn parse_line(words: &[&str]) -> Option<Line> {
             end: offset(end)?,
             size: size.parse().ok()?,
             digest: match digest.split_once('/') {
-                Some((headers, records)) => {
-                    Some(Digest { crc: crc(headers)?, records: records.parse().ok()? })
+                Some((headers, rest)) => {
+                    let (records, first) = rest.split_once('/').unwrap_or((rest, ""));
+                    Some(Digest { crc: crc(headers)?, records: records.parse().ok()?, first: crc(first) })
                 }
                 None => None,
             },

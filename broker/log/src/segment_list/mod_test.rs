@@ -133,6 +133,27 @@ fn a_read_of_a_file_that_is_shortened_or_removed_while_the_log_is_open_fails() {
 }
 
 #[test]
+fn a_segment_of_another_log_with_the_same_size_and_offsets_is_not_read() {
+    let steps: &[Step] = &[Write(2), Write(1), Commit(1), Abort(2)];
+    let other = written(&[steps; 3]).disk.content(path(4, "log")).unwrap();
+    let log = restart(three_segments(), |disk| disk.put(path(4, "log"), &other));
+    assert_eq!(defects(&log), [], "the start sees the listed size");
+    assert_eq!([0, 4, 7, 8].map(|at| is_readable(&log, at)), [true, false, false, true]);
+    let log = restart(three_segments(), |disk| disk.flip(path(4, "log"), 17, 1));
+    assert!(is_readable(&log, 7), "a changed checksum of the first batch affects no other");
+}
+
+#[test]
+fn a_list_without_the_checksums_of_first_batches_is_valid() {
+    let list = SegmentList::decode(&three_segments().disk.content(LIST).unwrap()).unwrap();
+    let mut old = list.clone();
+    for entry in &mut old.entries {
+        assert!(entry.digest.as_mut().unwrap().first.take().is_some());
+    }
+    assert_eq!(SegmentList::decode(&old.encode()), Some(list));
+}
+
+#[test]
 fn a_segment_that_compaction_has_merged_is_set_aside() {
     for has_list in [true, false] {
         let mut log = three_segments();

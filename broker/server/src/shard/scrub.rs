@@ -122,7 +122,8 @@ pub fn start<R: Runtime>(
 /// The content of the file.
 #[derive(Clone, Copy)]
 enum Progress {
-    At(PartitionKey, ScrubPosition),
+    /// The log, the segment's base offset and size, and the position of the next batch.
+    At(PartitionKey, Offset, u64, u64),
     /// The wall-clock time at which the last pass ended.
     Finished(i64),
 }
@@ -130,8 +131,8 @@ enum Progress {
 impl Progress {
     fn encode(self) -> Bytes {
         let line = match self {
-            Progress::At(key, at) => {
-                format!("at {} {} {} {} {}", key.topic, key.index, at.base, at.size, at.byte)
+            Progress::At(key, base, size, byte) => {
+                format!("at {} {} {base} {size} {byte}", key.topic, key.index)
             }
             Progress::Finished(ms) => format!("finished {ms}"),
         };
@@ -142,9 +143,8 @@ impl Progress {
         match str::from_utf8(bytes).ok()?.split_whitespace().collect::<Vec<_>>()[..] {
             ["at", topic, index, base, size, byte] => {
                 let (topic, index) = (TopicId(topic.parse().ok()?), PartitionIndex(index.parse().ok()?));
-                let at =
-                    ScrubPosition::new(Offset(base.parse().ok()?), size.parse().ok()?, byte.parse().ok()?);
-                Some(Progress::At(PartitionKey { topic, index }, at))
+                let (key, base) = (PartitionKey { topic, index }, Offset(base.parse().ok()?));
+                Some(Progress::At(key, base, size.parse().ok()?, byte.parse().ok()?))
             }
             ["finished", ms] => Some(Progress::Finished(ms.parse().ok()?)),
             _ => None,
@@ -168,7 +168,7 @@ impl<R: Runtime> Scrub<R> {
     async fn run(mut self) -> Option<()> {
         self.sleep(START_DELAY.min(self.interval)).await;
         let mut resumed = match self.load().await {
-            Some(Progress::At(key, at)) => Some((key, at)),
+            Some(Progress::At(key, base, size, byte)) => Some((key, ScrubPosition::new(base, size, byte))),
             Some(Progress::Finished(ms)) => {
                 let since = u64::try_from(self.rt.wall_ms().saturating_sub(ms)).unwrap_or(0);
                 self.sleep(self.interval.saturating_sub(Duration::from_millis(since))).await;
@@ -237,7 +237,7 @@ impl<R: Runtime> Scrub<R> {
                 continue;
             }
             if self.rt.now().since(self.saved_at) >= SAVE_INTERVAL.min(self.interval) {
-                self.save(Progress::At(key, from)).await;
+                self.save(Progress::At(key, from.base, from.size, from.byte)).await;
             }
             let (next, bytes) = work.await.unwrap_or_else(|error| {
                 failures.push((segment, error));
