@@ -13,7 +13,7 @@ use crate::verify::{PeerVerifier, Role, Trust};
 use runtime::{Runtime, Stream};
 use rustls::pki_types::CertificateDer;
 use rustls::server::NoServerSessionStorage;
-use rustls::{ConfigBuilder, ServerConfig, ServerConnection, WantsVerifier};
+use rustls::{CertificateError, ConfigBuilder, ServerConfig, ServerConnection, WantsVerifier};
 use std::fmt;
 use std::future::Future;
 use std::sync::Arc;
@@ -38,8 +38,24 @@ struct Loaded {
 pub struct ClientCertificate {
     /// The subject in RFC 2253 form.
     pub subject: String,
+    /// The first time at which it has expired, in milliseconds since the Unix epoch.
+    pub expired_ms: i64,
     /// Invariant: not empty.
     chain: Vec<CertificateDer<'static>>,
+}
+
+impl ClientCertificate {
+    /// Returns `None` for an empty chain.
+    fn of(chain: Vec<CertificateDer<'static>>) -> Result<Option<ClientCertificate>, CertificateError> {
+        let Some(leaf) = chain.first() else { return Ok(None) };
+        let (subject, not_after) = {
+            let leaf = Certificate::parse(leaf)?;
+            (leaf.subject()?, leaf.not_after())
+        };
+        // A certificate is valid throughout its last second.
+        let expired_ms = (not_after.as_secs() as i64 + 1) * 1000;
+        Ok(Some(ClientCertificate { subject, expired_ms, chain }))
+    }
 }
 
 /// Why a new certificate may not replace a listener's current one.
@@ -126,10 +142,8 @@ impl Acceptor {
             Some(verifier) => verifier.explain(error),
             None => error,
         })?;
-        let chain = stream.peer_chain();
-        let subject = chain.first().map(|leaf| Certificate::parse(leaf)?.subject()).transpose();
-        let subject = subject.map_err(|error| failed(error.into()))?;
-        Ok((MaybeTls::Tls(Box::new(stream)), subject.map(|subject| ClientCertificate { subject, chain })))
+        let certificate = ClientCertificate::of(stream.peer_chain()).map_err(|error| failed(error.into()))?;
+        Ok((MaybeTls::Tls(Box::new(stream)), certificate))
     }
 
     /// Whether this version of the truststore admits the certificate at `wall_ms`.

@@ -63,5 +63,6 @@ fn a_client_is_no_longer_trusted_once_its_ca_has_left_the_truststore() {
     });
     let certificate = accepted.unwrap().1.unwrap();
     assert!(server("ca.pem").trusts(&certificate, NOW_MS));
+    assert!(certificate.expired_ms > NOW_MS && !before.trusts(&certificate, certificate.expired_ms));
     assert!(!server("self-signed.pem").trusts(&certificate, NOW_MS));
 }

@@ -19,16 +19,17 @@ use crate::handlers::common::{
     BoxFuture, Outcome, RequestContext, RequestError, check_entry_count, decode, encode,
 };
 use crate::handlers::connection_state::ConnectionState;
+use crate::security::audit::Quoted;
 use crate::shard::messages::{Message, Produce, ProducePart, Produced, TransactionCheck};
 use bytes::Bytes;
 use controller::{ClusterImage, INTERNAL_TOPICS};
 use model::time::Duration;
 use model::{BrokerId, PartitionIndex, PartitionKey, ProducerId};
-use protocol::ErrorCode;
 use protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult,
     WritableTxnMarkerTopicResult, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
+use protocol::{ApiKey, ErrorCode};
 use records::control::TransactionMarker;
 use runtime::Acks;
 use std::collections::BTreeMap;
@@ -58,8 +59,48 @@ pub(crate) async fn handle(
     check_entry_count(topics.map(|topic| topic.partition_indexes.len()).chain([request.markers.len()]))?;
     let check =
         connection.markers.begin_request(request_ctx.client_id.as_deref(), &request.markers, context.image());
+    let mut changes = BTreeMap::new();
+    for (producer, topic, index) in forced_aborts(request_ctx.client_id.as_deref(), &request) {
+        changes.entry((producer, topic.to_owned(), index)).or_insert_with(|| {
+            let fields = format_args!("producer_id={producer} topic={} partition={index}", Quoted(&topic));
+            request_ctx.requester(ApiKey::WriteTxnMarkers).begin("aborted transaction", fields)
+        });
+    }
     let written = start(context, request, check).await;
-    Ok(Outcome::Delayed(Box::pin(async move { encode(&request_ctx, &written.await, Vec::new()) })))
+    Ok(Outcome::Delayed(Box::pin(async move {
+        let response = written.await;
+        for ((producer, topic, index), change) in changes {
+            change.end(code_of(&response, producer, &topic, index));
+        }
+        encode(&request_ctx, &response, Vec::new())
+    })))
+}
+
+/// The producers and partitions of the abort markers that an administrator sends. The coordinators of
+/// Tidemark and Kafka have the client IDs `broker-N-txn-markers` and `broker-N-txn-marker-sender`.
+fn forced_aborts<'a>(
+    client_id: Option<&str>,
+    request: &'a WriteTxnMarkersRequest,
+) -> Vec<(i64, &'a str, i32)> {
+    if client_id.is_some_and(|id| id.starts_with("broker-") && id.contains("-txn-marker")) {
+        return Vec::new();
+    }
+    let aborts = request.markers.iter().filter(|marker| !marker.transaction_result);
+    aborts
+        .flat_map(|marker| partitions(marker).map(|(topic, index)| (marker.producer_id, topic, index)))
+        .collect()
+}
+
+/// One result of a response, which [`respond`] has sorted at each level.
+fn code_of(response: &WriteTxnMarkersResponse, producer: i64, topic: &str, index: i32) -> ErrorCode {
+    const COMPLETE: &str = "the response has each partition of the request";
+    let markers = &response.markers;
+    let topics =
+        &markers[markers.binary_search_by_key(&producer, |it| it.producer_id).expect(COMPLETE)].topics;
+    let results =
+        &topics[topics.binary_search_by(|it| it.name.as_str().cmp(topic)).expect(COMPLETE)].partitions;
+    let at = results.binary_search_by_key(&index, |it| it.partition_index).expect(COMPLETE);
+    ErrorCode::from_code(results[at].error_code)
 }
 
 /// Writes markers for a transaction coordinator on this broker, without the network.

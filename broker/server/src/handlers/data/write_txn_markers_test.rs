@@ -41,3 +41,16 @@ fn response_has_each_producer_and_partition_once_and_hides_no_error() {
     let found: Vec<_> = response.markers.iter().map(codes).collect();
     assert_eq!(found, [(3, vec![(0, 0)]), (5, vec![(0, 0), (1, failed as i16), (2, 0)])]);
 }
+
+#[test]
+fn only_the_aborts_of_an_administrator_are_audited_with_their_results() {
+    let commit = WritableTxnMarker { transaction_result: true, ..requested(3, vec![0]) };
+    let request = WriteTxnMarkersRequest { markers: vec![requested(7, vec![2, 1]), commit] };
+    assert_eq!(forced_aborts(Some("admin"), &request), [(7, "a", 2), (7, "a", 1)]);
+    for coordinator in ["broker-1-txn-markers", "broker-1-txn-marker-sender"] {
+        assert!(forced_aborts(Some(coordinator), &request).is_empty());
+    }
+    let response = respond(&request, [ErrorCode::InvalidProducerEpoch, ErrorCode::None, ErrorCode::None]);
+    let codes = [2, 1].map(|index| code_of(&response, 7, "a", index));
+    assert_eq!(codes, [ErrorCode::InvalidProducerEpoch, ErrorCode::None]);
+}

@@ -51,7 +51,7 @@ pub(crate) struct LoginClient {
     queue: AddressQueue,
     /// The principal that TLS gives on an SSL listener.
     certificate_principal: Principal,
-    /// Ends when the listener no longer trusts the client's certificate.
+    /// Ends when the client's certificate expires, or the listener no longer trusts it.
     certificate_login: Login,
 }
 
@@ -260,8 +260,9 @@ async fn handshake<R: Runtime>(
         client.log_success(context, "TLS", &principal);
         client.certificate_principal = principal;
     }
+    let clock = rt.clone();
     client.certificate_login =
-        proof::certificate_login(certificate, rt.wall_ms(), acceptor, tls.acceptor.clone());
+        proof::certificate_login(certificate, move || clock.wall_ms(), acceptor, tls.acceptor.clone());
     Ok(stream)
 }
 

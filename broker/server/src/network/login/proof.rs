@@ -53,22 +53,22 @@ impl Proof {
     }
 }
 
-/// The login that lasts while the `current` truststore admits a certificate, which `acceptor` admitted at
-/// `at_ms`.
+/// The login that lasts while the `current` truststore admits a certificate, which `acceptor` has just
+/// admitted, and until the certificate expires by the clock `wall_ms`.
 pub(super) fn certificate_login(
     certificate: ClientCertificate,
-    at_ms: i64,
+    wall_ms: impl Fn() -> i64 + Send + Sync + 'static,
     acceptor: Arc<Acceptor>,
     current: Arc<Snapshot<Acceptor>>,
 ) -> Login {
-    let checked = Locked::new((acceptor, true));
+    let (checked, at_ms) = (Locked::new((acceptor, true)), wall_ms());
     Login::new(move || {
         let current = current.load();
         checked.with(|(acceptor, is_trusted)| {
             if !Arc::ptr_eq(acceptor, &current) {
                 (*is_trusted, *acceptor) = (current.trusts(&certificate, at_ms), current);
             }
-            *is_trusted
+            *is_trusted && wall_ms() < certificate.expired_ms
         })
     })
 }
