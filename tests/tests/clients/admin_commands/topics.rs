@@ -54,4 +54,6 @@ fn deleting_records_of_a_compacted_topic_names_the_policy() {
     cli.text("configs append --topic tide cleanup.policy=delete");
     wait_until("the deletion", || cli.with_input("topics delete-records tide --all --execute", "").success);
     assert_eq!(column(&cli.json("topics offsets tide"), "start_offset"), json!([1]));
+    cli.text("topics create _schemas -c cleanup.policy=compact");
+    cli.fails("topics delete-records _schemas --all", "holds the cluster's own state");
 }

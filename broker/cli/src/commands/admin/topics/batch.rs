@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 /// The topics of the schema registry and of tiered storage. Like internal topics, they are deleted only by
 /// their names.
-const PROTECTED_TOPICS: [&str; 2] = ["_schemas", REMOTE_LOG_METADATA_TOPIC];
+pub(super) const PROTECTED_TOPICS: [&str; 2] = ["_schemas", REMOTE_LOG_METADATA_TOPIC];
 
 /// Options of `tidemark topics create`.
 #[derive(Debug, Args)]

@@ -1,5 +1,6 @@
 //! `tidemark topics offsets` and `delete-records`. A deletion is a preview unless `--execute` is given.
 
+use super::batch::PROTECTED_TOPICS;
 use crate::commands::admin::report::{Report, Table, optional, partition_json, split_failures};
 use crate::commands::admin::selection::{SELECTION, parse_selection};
 use crate::exit::Exit;
@@ -148,6 +149,14 @@ async fn check_cleanup_policy(admin: &mut Admin<TokioRuntime>, topic: &str) -> R
     };
     let has = |word| policy.iter().flat_map(|it| it.split(',')).any(|it| it.trim() == word);
     if has("compact") && !has("delete") {
+        // The controller rejects another policy for such a topic.
+        let is_internal = admin.topics().await?.iter().any(|it| it.name == topic && it.internal);
+        if is_internal || PROTECTED_TOPICS.contains(&topic) {
+            return Err(Exit::Client(format!(
+                "topic {topic} holds the cluster's own state, so its records cannot be deleted by offset; to \
+                 remove an entry, use a command such as `tidemark groups delete` or `tidemark schemas delete`"
+            )));
+        }
         return Err(Exit::Client(format!(
             "topic {topic} has cleanup.policy=compact, which forbids deleting records by offset; to allow it, \
              run `tidemark configs append --topic {topic} cleanup.policy=delete`, after which retention.ms and \
