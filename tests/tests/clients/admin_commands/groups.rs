@@ -208,17 +208,3 @@ fn share_group_is_shown_with_its_dead_letter_topic_and_the_dropped_count() {
         "{text}"
     );
 }
-
-#[test]
-fn consumer_with_a_closed_standard_output_commits_nothing() {
-    let broker = Broker::start(&SETTINGS);
-    let cli = Cli(broker.address());
-    cli.text("topics create tide");
-    cli.produce("tide", 0, 3);
-    let line = "consume tide -g readers --from-beginning -e";
-    let (consume, mut shell) = (cli.command(line), Command::new("sh"));
-    shell.args(["-c", r#"exec "$0" "$@" >&-"#]).arg(consume.get_program()).args(consume.get_args());
-    let closed = run(&mut shell, b"");
-    assert!(!closed.success && closed.stderr.contains("standard output: it is closed"), "{}", closed.stderr);
-    assert_eq!(cli.text(line), "record\n".repeat(3));
-}

@@ -10,36 +10,14 @@ use std::fs::File;
 use std::io;
 use std::os::fd::AsFd;
 use std::os::unix::fs::FileTypeExt;
-use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::io::Interest;
 use tokio::net::unix::pipe::Sender;
-
-/// Whether the process started without a standard output. Rust opens `/dev/null` in its place before `main`,
-/// so every write succeeds.
-static STDOUT_WAS_CLOSED: AtomicBool = AtomicBool::new(false);
-
-// SAFETY: the loader calls each function in this section before `main`. This one has the C ABI, ignores the
-// arguments, and needs nothing that Rust's runtime sets up.
-#[cfg(target_os = "linux")]
-#[allow(unsafe_code)]
-#[unsafe(link_section = ".init_array")]
-#[used]
-static CHECK_STDOUT: extern "C" fn() = {
-    extern "C" fn check() {
-        STDOUT_WAS_CLOSED.store(rustix::io::fcntl_getfd(io::stdout()).is_err(), Ordering::Relaxed);
-    }
-    check
-};
 
 /// Standard output, if it is a pipe. Nothing is written through it, so the pipe stays in blocking mode.
 pub struct Pipe(Option<Sender>);
 
 impl Pipe {
-    /// Fails if standard output is closed, because no record could leave it.
     pub fn of_stdout() -> io::Result<Pipe> {
-        if STDOUT_WAS_CLOSED.load(Ordering::Relaxed) {
-            return Err(io::Error::other("it is closed"));
-        }
         let file = File::from(io::stdout().as_fd().try_clone_to_owned()?);
         let is_pipe = file.metadata()?.file_type().is_fifo();
         Ok(Pipe(is_pipe.then(|| Sender::from_file_unchecked(file)).transpose()?))
