@@ -54,7 +54,7 @@ fn duplicates_and_lost_records_are_reported_and_replay_exactly() {
 
 #[test]
 fn a_producer_sees_a_moved_leader_a_quota_and_network_faults() {
-    let (mut simulator, cluster) = Simulator::serve(&[]);
+    let (mut simulator, cluster) = Simulator::serve(&["--allow", "dropped_records"]);
     cluster.order(json!({"fault": "lose-response", "on": "produce", "topic": "other"}));
     cluster.order(json!({"fault": "move-leader", "on": "produce", "topic": "t"}));
     assert_eq!(code(cluster.produce(-1, b"a")), ErrorCode::NotLeaderOrFollower);

@@ -88,7 +88,7 @@ fn deletion_without_a_reserve_is_retried_until_the_disk_has_space() {
     let mut waited = 0;
     for bytes in (90..150).step_by(10) {
         let (sender, was_pending) = std::sync::mpsc::channel();
-        run(bytes, &[], move |fixture| async move {
+        run(bytes, &[("file.delete.delay.ms", "0")], move |fixture| async move {
             fixture.in_sync(3).await;
             fixture.seconds(15).await;
             fixture.leave_free(0, bytes);
