@@ -449,6 +449,10 @@ impl Recorder {
     fn record(&self, record: &Record) {
         let mut inner = self.lock();
         let due = inner.record(record);
+        // A copy of the cluster commits its own metadata.
+        if !inner.brokers.contains_key(&record.node) {
+            return;
+        }
         let needs_inspection =
             matches!(record.what, RecordKind::Event(Event::SnapshotTaken { .. } | Event::Trimmed { .. }));
         let committed = inner.newly_committed(&record.what);
