@@ -6,6 +6,7 @@
 //! caller.
 
 use crate::kraft::{Handle, QuorumMembers};
+use crate::support::known_history::Mismatch;
 use crate::support::node_client::{NodeClient, NodeClientError};
 use crate::support::principal::Principal;
 use bytes::Bytes;
@@ -134,11 +135,10 @@ impl<R: Runtime> NodeForwarder<R> {
         self.link.take_if(|link| *link.to() != at);
         let (rt, members) = (&self.rt, &self.members);
         let client_id = format!("broker-{}-forward", members.local.me.id);
-        Some(
-            self.link.get_or_insert_with(|| {
-                NodeClient::for_controller(rt.clone(), &members.security, at, client_id)
-            }),
-        )
+        Some(self.link.get_or_insert_with(|| {
+            NodeClient::for_controller(rt.clone(), &members.security, at, client_id)
+                .refusing(Mismatch::Behind, &members.history)
+        }))
     }
 
     async fn run(mut self, mut requests: mpsc::Receiver<QueuedRequest>) {
