@@ -142,6 +142,37 @@ def reattached_disk(cluster: IdleCluster) -> None:
     cluster.expect_records(range(RECORDS))
 
 
+def deleted_topic(cluster: IdleCluster) -> None:
+    """The oldest segment has records below the log start offset. The new node replaces the old one on its disk."""
+    section, [node] = PAGE["Save the records of a deleted topic"], cluster.create_topic(RECORDS)
+    start = 13
+    cluster.run(f"tidemark topics delete-records orders --before-offset {start} --execute")
+    cluster.run("tidemark topics delete orders")
+    section.step(1, "copy the directories")
+    eventually(lambda: cluster.run(f"cp -a data/{section.quoted('orders-*-delete')} saved"))
+    audited = node.logged(f'deleted records .* topic="{TOPIC}" partition=0 ')
+    assert audited, "the audit log lacks the deletion of records"
+
+    section.step(2, "Start a new single node")
+    cluster.stop(node)
+    shutil.rmtree(node.data)
+    cluster.form()
+    cluster.run(f"tidemark topics create orders -p 1 {section.quoted('-c retention.ms=-1')}")
+    cluster.expect_records([])
+    cluster.stop(node)
+    section.step(3, "copy the `*.log` files")
+    cluster.run(f"find data/{LOG} -type f ! -name {section.quoted('partition.metadata')} -delete")
+    cluster.run(f"cp saved/*.log data/{LOG}")
+    section.step(4, "Start the node")
+    cluster.start(node)
+    cluster.expect_records(range(RECORDS))
+    [before] = re.findall(r" before=(\d+)", audited)
+    cluster.run(f"{section.command('delete-records')} orders:0 {section.quoted('--before-offset')} {before} --execute")
+    section.step(5, "Copy the records into a new topic")
+    cluster.run("tidemark consume orders --from-beginning -e | tidemark produce copy")
+    assert numbers_in(cluster.run("tidemark consume copy --from-beginning -e")) == list(range(start, RECORDS))
+
+
 def power_loss(cluster: IdleCluster) -> None:
     """The only in-sync replica returns after the unclean election, with committed records that the new leader lacks."""
     leader, follower = cluster.create_topic(100)
@@ -472,6 +503,7 @@ CASES: dict[Callable[[IdleCluster], None], Roles] = {
     lost_disk: THREE_NODES,
     lost_disk_of_dynamic_voter: THREE_NODES._replace(is_dynamic=True),
     reattached_disk: ONE_NODE,
+    deleted_topic: ONE_NODE,
     power_loss: TWO_BROKERS,
     automatic_repair: THREE_BROKERS,
     copy_that_the_controller_chooses: THREE_BROKERS,
