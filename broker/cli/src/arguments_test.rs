@@ -42,6 +42,7 @@ fn documented_commands_parse() {
         read("docs/operate/troubleshooting.md"),
         read("docs/operate/upgrade.md"),
         read("docs/operate/upgrade-from-0.1.md"),
+        read("docs/operate/upgrade-from-0.2.md"),
     ];
     let text = pages.join("\n");
     let documented = [commands(EXAMPLES), commands(&text)].concat();
