@@ -197,7 +197,8 @@ fn invalid_control_requests_are_rejected() {
 
 #[test]
 fn healing_ends_an_outage_that_has_not_stopped_its_broker_yet() {
-    let (mut simulator, cluster) = Simulator::serve(&[]);
+    let (mut simulator, cluster) =
+        Simulator::serve(&["--allow", "lost_records", "--allow", "dropped_records"]);
     cluster.order(json!({"fault": "restart-broker", "broker": 2, "ms": 600_000}));
     assert_eq!(cluster.heal()[0]["state"], "injected");
     cluster.order(json!({"fault": "power-loss", "on": "produce", "ms": 600_000}));

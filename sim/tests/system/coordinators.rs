@@ -187,6 +187,8 @@ fn offsets_of_deleted_topic_are_removed_after_coordinator_failover() {
         let offsets =
             CreatableTopic { num_partitions: -1, replication_factor: -1, assignments, ..offsets("1") };
         fixture.create_topic(offsets).await;
+        // The coordinator must have the metadata of both topics.
+        fixture.seconds(1).await;
         assert_eq!(fixture.commit(&[1], "g", 5).await, ErrorCode::None);
         fixture.nodes[1].pause();
         fixture.delete_topic().await;

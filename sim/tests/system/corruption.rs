@@ -57,7 +57,8 @@ impl Fixture {
 
     /// Fetches from a node while its read of the first segment fails, and returns the error code.
     async fn fetch_unreadable(&self, node: usize) -> ErrorCode {
-        self.nodes[node].disk().fail_next(unreadable(&self.first_segment(node)));
+        // The fetch reads the segment's first header, whose failure it tolerates, and then the batches.
+        (0..2).for_each(|_| self.nodes[node].disk().fail_next(unreadable(&self.first_segment(node))));
         self.fetch_at(node, 0).await
     }
 
