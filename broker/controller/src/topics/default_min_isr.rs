@@ -94,7 +94,7 @@ fn record(resource: &ConfigResource, value: Option<&str>) -> ConfigRecord {
     }
 }
 
-/// Whether [`update`] would write records. `earlier` is an image for which it would not. Only the topics that
+/// Whether `update` would write records. `earlier` is an image for which it would not. Only the topics that
 /// have changed since then are examined.
 pub fn min_isr_is_outdated(
     image: &ClusterImage,
