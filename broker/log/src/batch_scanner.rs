@@ -172,7 +172,7 @@ pub(crate) struct OrderValidator {
     /// The lowest valid base offset of the next batch.
     pub(crate) expected: Offset,
     /// The epoch of the previous batch. Initially unknown.
-    epoch: LeaderEpoch,
+    pub(crate) epoch: LeaderEpoch,
 }
 
 impl OrderValidator {

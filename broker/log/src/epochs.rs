@@ -5,6 +5,7 @@
 //! those in the batches. It must contain all epochs below, so the sync that makes an epoch's first batch
 //! durable also writes the file.
 
+use crate::Log;
 use crate::checkpoint::{CheckpointError, decode_lines, encode_checked_lines, read_text, replace_or_remove};
 use bytes::Bytes;
 use model::{EpochEnd, EpochStart, LeaderEpoch, Offset};
@@ -140,6 +141,32 @@ impl LeaderEpochCache {
     fn assert_invariants(&self) {
         let ascending = |pair: &[EpochStart]| pair[0].epoch < pair[1].epoch && pair[0].start < pair[1].start;
         assert!(self.entries.windows(2).all(ascending), "epochs out of order: {:?}", self.entries);
+    }
+}
+
+impl<D: Disk> Log<D> {
+    /// Whether the batches have a leader epoch that the checkpoint lacks, as when an older file was restored.
+    /// That epoch then has the last batch of a listed one. No checksum covers a batch's epoch, so the batch
+    /// counts only if its predecessor agrees, or if it is the control batch with which a quorum's leader begins.
+    pub(crate) async fn lacks_epochs(&self) -> bool {
+        let ends = self.epochs().iter().skip(1).map(|next| next.start).chain([self.end.0]);
+        for (listed, end) in self.epochs().iter().zip(ends) {
+            let Some(last) = self.header_before(end).await else { continue };
+            if last.leader_epoch > listed.epoch {
+                let previous = self.header_before(last.base_offset).await;
+                let begins_epoch = last.is_control() && !self.config.producers;
+                if begins_epoch || previous.is_some_and(|it| it.leader_epoch == last.leader_epoch) {
+                    return true;
+                }
+            }
+        }
+        false
+    }
+
+    /// The header of the batch that ends at `end`, if it is readable.
+    async fn header_before(&self, end: Offset) -> Option<BatchHeader> {
+        let last = Some(Offset(end.0 - 1)).filter(|last| *last >= self.start)?;
+        BatchHeader::parse(&self.slice(last, end, 1, true).read().await.ok()?).ok()
     }
 }
 

@@ -258,6 +258,34 @@ fn recovery_removes_epochs_of_truncated_records() {
 }
 
 #[test]
+fn open_rebuilds_an_outdated_epoch_checkpoint_but_ignores_one_changed_epoch() {
+    let checkpoint = "t-0/leader-epoch-checkpoint";
+    for [clean, producers, rolls] in (0..8).map(|bits| [1, 2, 4].map(|bit| bits & bit != 0)) {
+        let config = LogConfig { producers, segment_bytes: 150, ..LogConfig::default() };
+        let disk = MemoryDisk::default();
+        let (mut log, mut copies) = (open(&disk, &config, Recovery::default()), Vec::new());
+        for epoch in [1, 3, 4] {
+            (0..4).for_each(|_| append(&mut log, epoch, 0, b"x"));
+            sync(&disk, &mut log);
+            copies.push(disk.content(checkpoint).unwrap());
+        }
+        if rolls {
+            finish(log.roll()).unwrap();
+        }
+        let expected = log.epochs().to_vec();
+        finish(log.close()).unwrap();
+        let recovery = Recovery { recovery_point: Offset(12), clean, ..Recovery::default() };
+        for copy in copies {
+            disk.put(checkpoint, &copy);
+            assert_eq!(open(&disk, &config, recovery).epochs(), expected, "clean: {clean}");
+        }
+        let path = "t-0/00000000000000000002.log";
+        disk.flip(path, disk.content(path).unwrap().len() / 2 + 15, 2);
+        assert_eq!(open(&disk, &config, recovery).epochs(), expected, "clean: {clean}");
+    }
+}
+
+#[test]
 fn corruption_fails_open_below_recovery_point_and_truncates_above() {
     let disk = MemoryDisk::default();
     let mut log = fresh(&disk);

@@ -4,27 +4,30 @@
 //! no segments                       -> an empty log
 //! clean shutdown, consistent files  -> trusted; only the end of the last segment is read
 //! otherwise                         -> recovery, from the recovery point on
+//! epochs that the checkpoint lacks  -> recovery, with all batch headers
 //! ```
+
+mod listing;
 
 use crate::batch_scanner::InvalidBatch;
 use crate::cleaner::Compaction;
 use crate::epochs::{self, LeaderEpochCache};
 use crate::index::IndexEntry;
-use crate::names::{self, FileName, segment_file};
+use crate::names::{self, segment_file};
 use crate::offset_index::OffsetEntry;
 use crate::producers::files::{self, ProducerState};
 use crate::producers::replay::ProducerFiles;
 use crate::recovery::FoundFiles;
-use crate::recovery::index_mark::{self, IndexMark};
+use crate::recovery::index_mark;
 use crate::reset::OldFiles;
 use crate::segment::{ActiveSegment, SealedSegment};
 use crate::segment_list::compare::{Comparison, Corrections, Expectations};
 use crate::sync::Durability;
 use crate::time_index::TimeEntry;
-use crate::{Log, LogConfig, Recovery, corruption, journal, recovery, reset, segment_list, swap, tiered};
-use model::{DurableEnd, LogEnd, Offset};
-use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind};
-use std::collections::{BTreeMap, BTreeSet};
+use crate::{Log, LogConfig, Recovery, corruption, recovery, reset};
+use listing::{DirListing, list_files};
+use model::{DurableEnd, LeaderEpoch, LogEnd, Offset};
+use runtime::{Disk, DiskError, DiskErrorKind, Entry};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -155,7 +158,25 @@ impl<D: Disk> Log<D> {
         config: LogConfig,
         opening: impl Into<Opening>,
     ) -> Result<(Log<D>, Recovered), OpenError> {
-        let Opening { mut recovery, expected, entries } = opening.into();
+        let opening: Opening = opening.into();
+        let again = Opening { entries: None, ..opening };
+        let (log, found, is_confirmed) = Log::open_files(disk, dir, config, opening).await?;
+        if is_confirmed || !log.lacks_epochs().await {
+            return Ok((log, found));
+        }
+        let (disk, dir, config) = (log.disk.clone(), log.dir.to_path_buf(), log.config.clone());
+        drop(log);
+        disk.remove_file(&dir.join(epochs::FILE)).await?;
+        Ok((Box::pin(Log::open_files(disk, dir, config, again)).await?.0, found))
+    }
+
+    /// Also returns whether the batches that it has read confirm the leader epoch checkpoint.
+    async fn open_files(
+        disk: D,
+        dir: PathBuf,
+        config: LogConfig,
+        Opening { mut recovery, expected, entries }: Opening,
+    ) -> Result<(Log<D>, Recovered, bool), OpenError> {
         let entries = list_or_create(&disk, &dir, entries, &recovery).await?;
         let mut files = list_files(&disk, &dir, entries).await?;
         files.is_tiered |= expected.is_tiered;
@@ -176,7 +197,7 @@ impl<D: Disk> Log<D> {
             applied?;
         }
         let stored = if is_tiered { epochs::load(&disk, &dir).await? } else { None };
-        let (mut log, mut found) =
+        let (mut log, mut found, is_confirmed) =
             Log::open_segments(disk, dir, config, recovery, files, comparison.as_ref()).await?;
         if is_tiered {
             log.attach_remote_prefix(recovery.log_start, stored, has_remote_marker).await?;
@@ -184,7 +205,7 @@ impl<D: Disk> Log<D> {
         if let Some(comparison) = comparison {
             found.corrections = comparison.finish(&mut log).await?;
         }
-        Ok((log, found))
+        Ok((log, found, is_confirmed))
     }
 
     async fn open_segments(
@@ -194,7 +215,7 @@ impl<D: Disk> Log<D> {
         recovery: Recovery,
         files: DirListing,
         comparison: Option<&Comparison>,
-    ) -> Result<(Log<D>, Recovered), OpenError> {
+    ) -> Result<(Log<D>, Recovered, bool), OpenError> {
         let DirListing { has_epochs, is_corrupt, journal_tokens, transaction_indexes, .. } = files;
         let (mut segments, mut snapshots) = (files.segments, files.snapshots);
         let dir: Arc<Path> = dir.into();
@@ -227,7 +248,7 @@ impl<D: Disk> Log<D> {
                 comparison.attach(&mut log).await?;
             }
             log.durability.journal.tokens = journal_tokens;
-            return Ok((log, found));
+            return Ok((log, found, true));
         }
         // Opening a missing file takes longer than reading an existing one.
         let epochs = if has_epochs { epochs::load(&disk, &dir).await? } else { None };
@@ -235,17 +256,26 @@ impl<D: Disk> Log<D> {
         let sealed = &segments[..segments.len() - 1];
         let unindexed =
             sealed.iter().find(|segment| segment.offset_index.is_none()).map(|segment| segment.base);
-        let (mut log, found) = if recovery.clean
+        let (mut log, found, is_confirmed) = if recovery.clean
             && let Some(epochs) = epochs.clone()
-            && let Some(log) = open_clean(&disk, &dir, &config, &recovery, &segments, epochs).await?
+            && let Some((log, last_epoch)) =
+                open_clean(&disk, &dir, &config, &recovery, &segments, epochs).await?
         {
             let found = log.open_result(true, 0, 0);
-            (log, found)
+            let is_confirmed = last_epoch <= log.latest_epoch();
+            (log, found, is_confirmed)
         } else {
+            let last_synced = Offset(recovery.recovery_point.0 - 1);
+            let stored = epochs.as_ref().map(|epochs| epochs.at(last_synced));
             let files =
                 FoundFiles { segments, epochs, snapshots: &mut snapshots, mark: &mut mark, clean_end };
-            recover_or_mark(disk, dir, config, (recovery, is_corrupt), files).await?
+            let (log, found) = recover_or_mark(disk, dir, config, (recovery, is_corrupt), files).await?;
+            let is_confirmed = stored.is_none_or(|stored| log.epoch_at(last_synced) <= stored);
+            (log, found, is_confirmed)
         };
+        // No batch was read if the recovery point is at the start of a later segment.
+        let has_read =
+            log.sealed.is_empty() || !log.segment_bases().any(|base| base == recovery.recovery_point);
         if let Some(comparison) = comparison {
             comparison.attach(&mut log).await?;
         }
@@ -253,7 +283,7 @@ impl<D: Disk> Log<D> {
         log.durability.journal.tokens = journal_tokens;
         log.remote_start = Some(recovery.log_start).filter(|start| files.is_tiered && *start < log.start);
         log.load_producers(ProducerFiles { snapshots, transaction_indexes, unindexed }, &recovery).await?;
-        Ok((log, found))
+        Ok((log, found, is_confirmed && has_read))
     }
 
     pub(crate) fn open_result(&self, clean: bool, truncated_bytes: u64, rewritten_bytes: u64) -> Recovered {
@@ -340,88 +370,6 @@ fn usable_epochs(
     stored.filter(|stored| !stored.entries().is_empty() || !has_batches)
 }
 
-/// The files in a partition's directory.
-struct DirListing {
-    /// The segments, in offset order.
-    segments: Vec<FoundSegment>,
-    /// The offsets of the producer snapshots.
-    snapshots: BTreeSet<Offset>,
-    /// Base offsets of the transaction index files.
-    transaction_indexes: Vec<Offset>,
-    /// The offset of a pending reset, which must be completed first. There is at most one.
-    reset_markers: Vec<Offset>,
-    /// Whether the leader epoch checkpoint exists.
-    has_epochs: bool,
-    /// Whether the segment list exists.
-    has_list: bool,
-    /// Whether an earlier start left a corruption marker.
-    is_corrupt: bool,
-    has_remote_marker: bool,
-    /// Whether the log may have a remote prefix.
-    is_tiered: bool,
-    journal_tokens: Vec<u64>,
-    index_marks: Vec<IndexMark>,
-}
-
-/// Classifies the directory's entries, and removes files left by interrupted operations.
-async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Result<DirListing, OpenError> {
-    let (mut reset_markers, mut has_epochs, mut is_corrupt) = (Vec::new(), false, false);
-    let (mut logs, mut journal_tokens, mut index_marks) = (BTreeMap::new(), Vec::new(), Vec::new());
-    let (mut offset_indexes, mut time_indexes) = (BTreeMap::new(), BTreeMap::new());
-    let (mut snapshots, mut transaction_indexes) = (BTreeSet::new(), Vec::new());
-    if swap::recover(disk, dir, &entries).await? {
-        entries = disk.list(dir).await?;
-    }
-    let has_list = entries.iter().any(|entry| entry.name == segment_list::FILE);
-    let has_remote_marker = entries.iter().any(|entry| entry.name == tiered::MARKER);
-    for entry in entries {
-        let EntryKind::File { len } = entry.kind else { continue };
-        match FileName::parse(&entry.name) {
-            FileName::Log(base) => drop(logs.insert(base, len)),
-            FileName::OffsetIndex(base) => drop(offset_indexes.insert(base, len)),
-            FileName::TimeIndex(base) => drop(time_indexes.insert(base, len)),
-            FileName::Producers(end) => drop(snapshots.insert(end)),
-            FileName::ResetMarker(at) => reset_markers.push(at),
-            FileName::Leftover => match IndexMark::parse(&entry.name) {
-                Some(mark) => index_marks.push(mark),
-                None => disk.remove_file(&dir.join(entry.name)).await?,
-            },
-            FileName::Other => {
-                if entry.name.ends_with(names::TRANSACTION_INDEX) {
-                    transaction_indexes.extend(names::first_offset(&entry.name));
-                }
-                journal_tokens.extend(journal::parse_token(&entry.name));
-                has_epochs |= entry.name == epochs::FILE;
-                is_corrupt |= entry.name == corruption::FILE;
-            }
-        }
-    }
-    for (suffix, indexes) in [(names::OFFSET_INDEX, &offset_indexes), (names::TIME_INDEX, &time_indexes)] {
-        for base in indexes.keys().filter(|base| !logs.contains_key(base)) {
-            disk.remove_file(&segment_file(dir, *base, suffix)).await?;
-        }
-    }
-    let listed = logs.into_iter().map(|(base, size)| FoundSegment {
-        size,
-        offset_index: offset_indexes.remove(&base),
-        time_index: time_indexes.remove(&base),
-        ..FoundSegment::empty(base)
-    });
-    Ok(DirListing {
-        segments: listed.collect(),
-        snapshots,
-        transaction_indexes,
-        reset_markers,
-        has_epochs,
-        has_list,
-        is_corrupt,
-        has_remote_marker,
-        is_tiered: has_remote_marker,
-        journal_tokens,
-        index_marks,
-    })
-}
-
 /// Removes the temporary files of a failed recovery. On a full disk they could block the recovery of every
 /// log, and a corrupt log may stay on disk for a long time.
 async fn remove_temp_files<D: Disk>(disk: &D, dir: &Path) {
@@ -493,7 +441,8 @@ pub(crate) fn without_records<D: Disk>(
     }
 }
 
-/// Opens a log after a clean shutdown, without recovery. Returns `None` if the files are inconsistent.
+/// Opens a log after a clean shutdown, without recovery. Returns it with the epoch of the active segment's last
+/// batch, or `None` if the files are inconsistent.
 async fn open_clean<D: Disk>(
     disk: &D,
     dir: &Arc<Path>,
@@ -501,11 +450,12 @@ async fn open_clean<D: Disk>(
     recovery: &Recovery,
     segments: &[FoundSegment],
     epochs: LeaderEpochCache,
-) -> Result<Option<Log<D>>, OpenError> {
+) -> Result<Option<(Log<D>, Option<LeaderEpoch>)>, OpenError> {
     let sealed: Option<Vec<SealedSegment>> = segments.iter().map(FoundSegment::as_sealed).collect();
     let Some(mut sealed) = sealed else { return Ok(None) };
     let last = sealed.pop().expect("a segment at least");
-    let Some((active, end)) = ActiveSegment::load(disk, dir, last, config).await? else { return Ok(None) };
+    let Some((active, order)) = ActiveSegment::load(disk, dir, last, config).await? else { return Ok(None) };
+    let end = order.expected;
     // A clean shutdown checkpoints the log end, so a higher end may come from a corrupt base offset.
     let is_beyond = (last.base.plus(1)..end).contains(&recovery.recovery_point);
     if end < recovery.recovery_point || end < recovery.log_start || is_beyond {
@@ -519,7 +469,7 @@ async fn open_clean<D: Disk>(
         // are replicated later.
         durability.epochs_changed();
     }
-    Ok(Some(Log {
+    let log = Log {
         disk: disk.clone(),
         dir: dir.clone(),
         config: config.clone(),
@@ -537,5 +487,6 @@ async fn open_clean<D: Disk>(
         compaction: Compaction::new(recovery.clean_to(start, end)),
         producer_state: ProducerState::default(),
         durability,
-    }))
+    };
+    Ok(Some((log, Some(order.epoch).filter(|epoch| *epoch != LeaderEpoch::UNKNOWN))))
 }

@@ -198,13 +198,13 @@ impl<D: Disk> ActiveSegment<D> {
     }
 
     /// Opens a segment that is trusted up to `sealed.size`, and reads only from its last indexed batch on.
-    /// Returns the segment and its end offset, or `None` if the files are inconsistent.
+    /// Returns the segment with its end offset and last epoch, or `None` if the files are inconsistent.
     pub(crate) async fn load(
         disk: &D,
         dir: &Path,
         sealed: SealedSegment,
         config: &LogConfig,
-    ) -> Result<Option<(ActiveSegment<D>, Offset)>, DiskError> {
+    ) -> Result<Option<(ActiveSegment<D>, OrderValidator)>, DiskError> {
         let SealedSegment { base, size, offset_entries, time_entries, .. } = sealed;
         let file = disk.open(&segment_file(dir, base, names::LOG), OpenMode::Write).await?;
         let last_offset = last_on_file::<D, OffsetEntry>(disk, dir, base, offset_entries).await?;
@@ -252,7 +252,7 @@ impl<D: Disk> ActiveSegment<D> {
         // A header may have changed while the log was closed, and a digest would approve that.
         indexes.digest.take_if(|_| size > 0);
         let active = ActiveSegment { base, size, torn: false, truncated: false, file: Some(file), indexes };
-        Ok(Some((active, order.expected)))
+        Ok(Some((active, order)))
     }
 }
 

@@ -221,12 +221,12 @@ impl<D: Disk> Log<D> {
         file.sync().await?;
         let cut = SealedSegment { size, offset_entries, time_entries, ..segment };
         let loaded = ActiveSegment::load(&self.disk, &self.dir, cut, &self.config).await?;
-        let Some((active, end)) = loaded else {
+        let Some((active, order)) = loaded else {
             return Err(TruncateError::Corrupt { path, position: size, flaw: None });
         };
         self.active = active;
         self.sealed = Arc::new(sealed);
-        Ok(end)
+        Ok(order.expected)
     }
 }
 
