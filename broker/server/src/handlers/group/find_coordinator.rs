@@ -147,8 +147,9 @@ fn error_result(key: &str, code: ErrorCode) -> Coordinator {
 /// The replication factor for an internal topic if none is configured. Returns `None` while more brokers
 /// may be about to register, so that the first commits have enough copies too.
 fn replicas(settings: &BrokerSettings, registered: usize, uptime: Duration) -> Option<u16> {
+    let is_starting = uptime < BROKER_STARTUP_WAIT;
     // If this node is both a voter and a broker, assume that the other voters are brokers too.
-    let combined_nodes = if settings.roles.controller {
+    let combined_nodes = if settings.roles.controller && is_starting {
         settings.quorum_voters.len().max(settings.quorum_bootstrap_servers.len())
     } else {
         0
@@ -156,9 +157,7 @@ fn replicas(settings: &BrokerSettings, registered: usize, uptime: Duration) -> O
     let brokers = registered.max(combined_nodes).max(1);
     // Without a controller listener, or with one on loopback only, no broker on another machine can join.
     let is_local_only = settings.controller_listeners.iter().all(|listener| listener.endpoint.is_loopback());
-    ((settings.roles.controller && is_local_only)
-        || brokers >= DEFAULT_FACTOR_MAX
-        || uptime >= BROKER_STARTUP_WAIT)
+    ((settings.roles.controller && is_local_only) || brokers >= DEFAULT_FACTOR_MAX || !is_starting)
         .then_some(brokers.min(DEFAULT_FACTOR_MAX) as u16)
 }
 

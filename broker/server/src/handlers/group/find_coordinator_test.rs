@@ -53,7 +53,8 @@ fn offsets_topic_has_three_replicas_unless_cluster_is_smaller() {
         ("controller.listener.names", "CONTROLLER"),
         ("controller.quorum.voters", "1@h:1,2@h:2,3@h:3"),
     ];
-    assert_eq!(replicas(&settings(&own), 1, late), Some(3), "the others are brokers, too");
+    assert_eq!(replicas(&settings(&own), 1, soon), Some(3), "the others are brokers, too");
+    assert_eq!(replicas(&settings(&own), 2, late), Some(2), "the topic grows when the third one starts");
 }
 
 #[test]
