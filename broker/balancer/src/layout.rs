@@ -48,7 +48,7 @@ pub(crate) struct Disk {
     pub total: Option<u64>,
     /// The usable bytes. Copies in progress can make them negative.
     pub usable: i128,
-    /// Whether it has a copy in progress whose final size is unknown, because the sources are offline.
+    /// Whether it has a lagging replica or a copy whose final size is unknown, because the sources are offline.
     awaits_unknown_size: bool,
 }
 
@@ -173,7 +173,8 @@ impl<'a> Layout<'a> {
             let disk = replica.future.or(replica.log).map(|log| log.directory);
             let disk = disk.or_else(|| expected().map(|(_, disk)| disk));
             if let Some(disk) = disk.map(|at| &mut node.disks[at]) {
-                let is_copied = replica.role == Role::Adding || replica.future.is_some();
+                let is_copied =
+                    replica.role == Role::Adding || !replica.is_in_sync || replica.future.is_some();
                 disk.awaits_unknown_size |= is_copied && !self.cluster.partitions[partition].is_measured();
                 disk.add(bytes);
             }

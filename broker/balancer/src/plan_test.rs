@@ -101,6 +101,22 @@ fn offline_broker_pauses_balancing_until_it_is_lost() {
 }
 
 #[test]
+fn disk_with_a_lagging_replica_of_unknown_size_gets_no_optional_move() {
+    let targets = |is_in_sync| {
+        let mut shared = partition("shared", 0, &[2, 1], 0);
+        shared.replicas[1].is_in_sync = is_in_sync;
+        let crowded = (0..6).map(|at| partition("t", at, &[0], MIB));
+        let brokers = (0..3).map(|id| broker(id, None, &[1 << 10])).collect();
+        let mut cluster = cluster(brokers, crowded.chain([shared]).collect());
+        stop(&mut cluster, 2, Presence::Lost);
+        let planned = plan(&cluster, &Goal { offline_percent_max: 50, ..all() }).assignment;
+        planned.into_iter().filter(|(at, brokers)| *at < 6 && *brokers == [1]).count()
+    };
+    assert!(targets(true) > 0);
+    assert_eq!(targets(false), 0);
+}
+
+#[test]
 fn nothing_is_rebuilt_while_many_brokers_are_offline() {
     let mut cluster = striped(9, 9, 18, |_| MIB);
     stop(&mut cluster, 0, Presence::Lost);
