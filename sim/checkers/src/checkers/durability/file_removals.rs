@@ -7,6 +7,7 @@
 //! reported change was allowed.
 
 use crate::checkers::context::Context;
+use crate::checkers::log_dirs::{self, Observed};
 use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::support::placement::LostDisk;
 use crate::checkers::{Checker, Report, Rule, Seen};
@@ -68,6 +69,11 @@ impl Checker for FileRemovals {
     fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         if let Some(disk) = LostDisk::of(seen).filter(|disk| disk.has_lied) {
             self.replicas.retain(|(id, partition), _| !disk.had(*id, *partition));
+        }
+        if let Some(&Observed::Offline { broker, disk }) = log_dirs::observed(seen) {
+            // The broker changes no file there, and may begin an incomplete replica in another directory.
+            self.replicas
+                .retain(|(id, key), _| *id != broker || context.placement.disk(broker, *key) != Some(disk));
         }
         match seen {
             Seen::Event { broker, event } => self.event(*broker, event, context, report),

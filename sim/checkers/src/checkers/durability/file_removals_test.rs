@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::checkers::Checkers;
+use crate::checkers::audits::Observation;
 use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, synced};
 use model::LogEnd;
 
@@ -27,6 +28,19 @@ fn early_end_needs_a_truncation_to_it() {
     removal(log(0, 7)).event(synced(11)).assert_violations(FIRES);
     removal(log(0, 7)).event(truncated(7)).event(synced(7)).assert_violations(&[]);
     removal(log(0, 7)).event(truncated(8)).event(synced(8)).assert_violations(FIRES);
+}
+
+#[test]
+fn replica_in_an_offline_directory_may_begin_again_in_another() {
+    for (disk, fires) in [(1, &[][..]), (0, FIRES)] {
+        HistoryBuilder::with(Checkers::only(FileRemovals::default()))
+            .audited(0, Observation::LogDirs(Observed::Placed { broker: B1, partition: T0, disk: Some(1) }))
+            .event(synced(10))
+            .audited(0, Observation::LogDirs(Observed::Offline { broker: B1, disk }))
+            .seen(&Seen::FileRemoved { broker: B1, operation: "", kind: FileKind::Segment, log: &log(0, 0) })
+            .event(synced(0))
+            .assert_violations(fires);
+    }
 }
 
 #[test]

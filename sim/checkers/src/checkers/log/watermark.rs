@@ -31,7 +31,7 @@ pub struct Watermark {
     assigned: BTreeSet<(String, TopicPartition)>,
     /// Per broker and partition: the high watermark reported by the current incarnation, and its era.
     own: BTreeMap<(BrokerId, PartitionKey), (Offset, u32)>,
-    /// Per broker and partition: when it last truncated records that may have been committed.
+    /// Per broker and partition: when it last removed its replica, or truncated possibly committed records.
     truncated: BTreeMap<(BrokerId, PartitionKey), Instant>,
 }
 
@@ -111,7 +111,10 @@ impl Watermark {
                 *own = (*to, era);
             }
             // A later replica on this broker starts from scratch.
-            Event::Left { partition } => _ = self.own.remove(&(broker, *partition)),
+            Event::Left { partition } => {
+                self.own.remove(&(broker, *partition));
+                self.truncated.insert((broker, *partition), context.now());
+            }
             // A follower that has skipped the remote segments has a new log, and reports no high watermark.
             Event::Truncated { partition, end }
                 if context.is_tiered(*partition)
@@ -128,19 +131,22 @@ impl Watermark {
                 }
             }
             Event::Served { partition, from, to, high_watermark } => {
-                // A follower that has just started has emitted no high watermark yet and uses its
-                // checkpointed one.
-                let era = context.era_by_id(*partition).unwrap_or_default();
-                let (own, _) = *self.own.entry((broker, *partition)).or_insert((*high_watermark, era));
                 report.evaluated(SERVED);
-                // As in Kafka, a remote read that began before a truncation returns the high watermark of
-                // that time.
+                // As in Kafka, a remote read that began before a truncation or a removal returns the high
+                // watermark of that time.
                 let may_be_outdated = context.is_tiered(*partition)
                     && self
                         .truncated
                         .get(&(broker, *partition))
                         .is_some_and(|at| context.now() < *at + SLACK);
-                if to > high_watermark || (*high_watermark > own && !may_be_outdated) {
+                // A follower that has just started has emitted no high watermark yet and uses its
+                // checkpointed one.
+                let era = context.era_by_id(*partition).unwrap_or_default();
+                let own = match may_be_outdated {
+                    true => *high_watermark,
+                    false => self.own.entry((broker, *partition)).or_insert((*high_watermark, era)).0,
+                };
+                if to > high_watermark || *high_watermark > own {
                     report.violation(format!(
                         "{}: broker {broker} served offsets {from} to {to} with high watermark \
                          {high_watermark}; its last reported high watermark is {own}",

@@ -66,6 +66,20 @@ fn only_a_remote_read_shortly_after_a_truncation_has_the_earlier_high_watermark(
 }
 
 #[test]
+fn remote_read_that_ends_after_a_removal_does_not_bind_the_next_replica() {
+    let served = Event::Served { partition: T0, from: Offset(0), to: Offset(1), high_watermark: Offset(5) };
+    for (tiered, expected) in [("t", &[][..]), ("other", &["watermark"])] {
+        HistoryBuilder::with(Checkers::only(Watermark::default()))
+            .created(true, 3)
+            .under(|run| _ = run.tiered_topics.insert(tiered.into()))
+            .event(Event::Left { partition: T0 })
+            .event(served.clone())
+            .event(high_watermark(2))
+            .assert_violations(expected);
+    }
+}
+
+#[test]
 fn follower_high_watermark_may_decrease_after_leader_loses_page_cache() {
     let goes_back = |durable, power_lost| {
         let mut builder = HistoryBuilder::with(Checkers::only(Watermark::default())).created(durable, 2);

@@ -251,13 +251,15 @@ impl Audit<'_> {
             allow_replication_factor_change: true,
         };
         let response = call(self.client, &mut self.log.session, 0, &request).await;
-        let found =
-            response.and_then(|response| Some(response.responses.first()?.partitions.first()?.error_code));
-        match found {
+        let result = response.as_ref().and_then(|response| response.responses.first()?.partitions.first());
+        match result.map(|result| result.error_code) {
             Some(0) => self.client.ok(op, Reply::Done),
             found => self.client.info(op, found.map_or("no response".into(), code)),
         }
-        verdict(found?)
+        // An administrator cordons one directory of a broker, and a fault may take away the others.
+        let is_cordoned = self.client.settings().log_dir_paths().len() > 1
+            && result?.error_message.as_ref().is_some_and(|message| message.contains("cordoned"));
+        verdict(result?.error_code).filter(|_| !is_cordoned)
     }
 
     /// The ID of the connected broker.
