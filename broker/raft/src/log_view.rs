@@ -89,6 +89,11 @@ impl LogView {
         EpochEnd { epoch, end: self.end.0 }
     }
 
+    /// The epoch of the record before `end`, which is not below the log start.
+    pub fn epoch_before(&self, end: Offset) -> LeaderEpoch {
+        self.epochs.iter().rfind(|entry| entry.start < end).map_or(self.base.epoch, |entry| entry.epoch)
+    }
+
     /// The end of `epoch`, or of the closest earlier epoch that has records.
     pub(crate) fn end_of(&self, epoch: LeaderEpoch) -> EpochEnd {
         let after = self.epochs.partition_point(|entry| entry.epoch <= epoch);

@@ -2,7 +2,9 @@
 
 use super::retention::{Fixture, LATEST, run};
 use super::*;
+use crate::admin_requests;
 use crate::runtime::{NodeHandle, World};
+use ::runtime::Runtime;
 use model::Uuid;
 use model::time::Duration;
 use server::{Formatting, InitialControllers};
@@ -10,6 +12,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 const METADATA_DIR: &str = "__cluster_metadata-0";
+const FIRST_SEGMENT: &str = "00000000000000000000.log";
 
 fn metadata_file(node: &NodeHandle, name: &str) -> Option<bytes::Bytes> {
     node.disk().live().read(&Path::new(METADATA_DIR).join(name))
@@ -33,7 +36,7 @@ impl Fixture {
     async fn assert_brokers_ignore(&self, settings: &[(&str, &str)], replace: impl FnOnce(&NodeHandle)) {
         let state = |node: &NodeHandle| {
             let dirs = Vec::from_iter(node.disk().live().dirs().map(Path::to_owned));
-            (dirs, metadata_file(node, "00000000000000000000.log").unwrap())
+            (dirs, metadata_file(node, FIRST_SEGMENT).unwrap())
         };
         let before = Vec::from_iter(self.nodes[1..].iter().map(state));
         self.nodes[0].kill();
@@ -93,6 +96,111 @@ fn broker_that_is_killed_just_after_a_change_does_not_follow_a_copy_without_it()
         let listeners = format!("CONTROLLER://{}:{CONTROLLER_PORT}", fixture.nodes[0].ip());
         let only_controller = [("process.roles", "controller"), ("listeners", &listeners)];
         fixture.assert_brokers_ignore(&only_controller, |controller| controller.disk().load(&copy)).await;
+    });
+}
+
+/// Runs `copy` as a controller with `settings` until its log is far longer than those of the brokers, which
+/// are down meanwhile. Checks that they do not follow it, and that they continue with the original.
+async fn assert_brokers_ignore_longer(
+    fixture: &Fixture,
+    copy: impl FnOnce(&NodeHandle),
+    settings: &[(&str, &str)],
+) {
+    let logs = || Vec::from_iter(fixture.nodes[1..].iter().map(|node| metadata_file(node, FIRST_SEGMENT)));
+    fixture.nodes.iter().for_each(NodeHandle::kill);
+    let (volume, before) = (fixture.nodes[0].disk().live(), logs());
+    copy(&fixture.nodes[0]);
+    cluster::boot_broker(&fixture.nodes[0], cluster::settings(&fixture.nodes, 0, 1, settings));
+    fixture.seconds(20).await;
+    for change in 0..100 {
+        let request =
+            admin_requests::set_configs((4, ""), &[("log.retention.ms", &format!("{}", 9_000_000 + change))]);
+        assert_eq!(fixture.call(0, 1, &request).await.responses[0].error_code, 0);
+    }
+    fixture.seconds(70).await;
+    (1..3).for_each(|node| fixture.boot(node));
+    fixture.seconds(20).await;
+    assert!(logs() == before, "a broker has followed the copy");
+
+    fixture.nodes.iter().for_each(NodeHandle::kill);
+    fixture.nodes[0].disk().load(&volume);
+    (0..3).for_each(|node| fixture.boot(node));
+    fixture.seconds(30).await;
+    fixture.in_sync(3).await;
+    assert_eq!(fixture.offset(LATEST).await, 5);
+}
+
+#[test]
+fn brokers_do_not_follow_a_longer_copy_with_the_same_epoch() {
+    run(6, &[], |fixture| async move {
+        fixture.settle().await;
+        let copy = fixture.nodes[0].disk().live();
+        fixture.nodes[0].kill();
+        fixture.boot(0);
+        fixture.seconds(20).await;
+        fixture.create("later", 1, &[]).await;
+        fixture.seconds(5).await;
+        assert_brokers_ignore_longer(&fixture, |controller| controller.disk().load(&copy), &[]).await;
+    });
+}
+
+#[test]
+fn brokers_do_not_load_the_snapshot_of_a_longer_copy() {
+    run(7, &[], |fixture| async move {
+        fixture.settle().await;
+        let copy = fixture.nodes[0].disk().live();
+        fixture.create("later", 1, &[]).await;
+        fixture.seconds(5).await;
+        let settings =
+            [("metadata.log.max.snapshot.interval.ms", "1000"), ("metadata.max.retention.bytes", "1")];
+        assert_brokers_ignore_longer(&fixture, |controller| controller.disk().load(&copy), &settings).await;
+    });
+}
+
+#[test]
+fn a_broker_follows_its_controller_after_more_elections_than_the_metadata_lists() {
+    run(8, &[], |fixture| async move {
+        fixture.settle().await;
+        for elections in [1, 3, 105] {
+            fixture.nodes[2].kill();
+            for _ in 0..elections {
+                fixture.nodes[0].kill();
+                fixture.boot(0);
+                fixture.seconds(1).await;
+            }
+            fixture.boot(2);
+            fixture.seconds(30).await;
+            assert!(
+                metadata_file(&fixture.nodes[2], FIRST_SEGMENT)
+                    == metadata_file(&fixture.nodes[0], FIRST_SEGMENT)
+            );
+        }
+        let log = metadata_file(&fixture.nodes[2], FIRST_SEGMENT).unwrap();
+        assert!(String::from_utf8_lossy(&log).matches("tidemark.history.activations").count() > 105);
+    });
+}
+
+#[test]
+fn a_broker_forwards_no_request_to_an_empty_controller() {
+    run(9, &[], |fixture| async move {
+        let is_acknowledged = async || {
+            let request = admin_requests::set_configs((4, ""), &[("log.retention.ms", "7654321")]);
+            let deadline = fixture.client.now() + Duration::from_secs(10);
+            let response = fixture.connect(1).await.call(1, &request, deadline).await;
+            response.is_ok_and(|response| response.responses[0].error_code == 0)
+        };
+        let is_logged = || {
+            String::from_utf8_lossy(&metadata_file(&fixture.nodes[0], FIRST_SEGMENT).unwrap())
+                .contains("7654321")
+        };
+        fixture.settle().await;
+        assert!(is_acknowledged().await && is_logged());
+        fixture.nodes[0].kill();
+        fixture.nodes[0].disk().wipe();
+        fixture.boot(0);
+        fixture.seconds(5).await;
+        assert!(history(&fixture.nodes[0]).is_some_and(|id| Some(id) != history(&fixture.nodes[1])));
+        assert!(!is_acknowledged().await && !is_logged());
     });
 }
 
@@ -173,4 +281,23 @@ fn the_first_voter_stops_if_it_is_formatted_again() {
             assert_ne!(history(&nodes[0]), history(&nodes[1]));
         });
     }
+}
+
+#[test]
+fn an_old_copy_of_the_only_voter_stops_beside_a_controller_with_later_metadata() {
+    cluster::simulate(10, |world| async move {
+        let nodes = Vec::from_iter((1..=3).map(|id| world.node(&format!("c{id}"))));
+        (0..3).for_each(|node| format_and_boot(&nodes, node, 1));
+        world.sleep(Duration::from_secs(10)).await;
+        let copy = nodes[0].disk().live();
+        for is_copy in [false, true] {
+            nodes[0].kill();
+            if is_copy {
+                nodes[0].disk().load(&copy);
+            }
+            format_and_boot(&nodes, 0, 1);
+            world.sleep(Duration::from_secs(20)).await;
+            assert_eq!(nodes[0].is_up(), !is_copy);
+        }
+    });
 }

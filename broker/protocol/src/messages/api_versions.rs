@@ -51,6 +51,10 @@ records::message! {
         is_history_committed: bool, "3+", tag(10002, "3+"), ignorable;
         /// The controller's cluster ID.
         cluster_id: String, "3+", tag(10003, "3+"), ignorable;
+        /// The latest activations in the controller's log, as `EPOCH:START:RANDOM,...`.
+        activations: String, "3+", tag(10004, "3+"), ignorable;
+        /// The offset below which the controller knows its log to be committed.
+        committed_end: i64, "3+", tag(10005, "3+"), ignorable;
     }
 
     /// An API and its versions.

@@ -217,11 +217,11 @@ pub enum DriverError {
     /// The controller wrote while this node is not the quorum's leader. This is a bug.
     #[error("the controller wrote records while not the leader of the metadata quorum")]
     NotLeader,
-    /// This node was formatted as the only voter of a cluster that exists already.
+    /// This node's directory says that it is the only voter of a cluster that has continued without it.
     #[error(
-        "this node was formatted as the only voter of a new cluster, but the controller at {}:{} has the metadata \
-         of an existing one. Mount this node's volume. If that is lost, empty the directory and run `tidemark \
-         format --replacement`",
+        "this node was formatted as the only voter of a new cluster, or runs on an old copy of the only voter, but \
+         the controller at {}:{} has metadata that it lacks. Mount this node's volume. If that is lost, empty the \
+         directory and run `tidemark format --replacement`",
         .0.host,
         .0.port
     )]
@@ -240,7 +240,8 @@ impl<R: Runtime> KraftDriver<R> {
 
     /// Starts to take part in the quorum.
     async fn start(&mut self) -> Result<(), DriverError> {
-        self.publish_history().await?;
+        self.search_history().await?;
+        self.publish_history();
         self.check_other_controllers().await?;
         // Opening the log has fsynced it.
         self.process(Input::Synced { end: self.log.durable_end() }).await?;
@@ -376,7 +377,15 @@ impl<R: Runtime> KraftDriver<R> {
                 }
                 return Ok(());
             }
-            QuorumEvent::OtherQuorum(at) => return Err(DriverError::OtherQuorum(at)),
+            QuorumEvent::OtherQuorum(at) => {
+                // A node that has handed the quorum over may lag behind it.
+                let config = self.quorum.config();
+                return if config.voters.is_only(config.me) {
+                    Err(DriverError::OtherQuorum(at))
+                } else {
+                    Ok(())
+                };
+            }
             QuorumEvent::Found(voter) => {
                 self.use_found_address(&voter);
                 return Ok(());
@@ -412,11 +421,11 @@ impl<R: Runtime> KraftDriver<R> {
     async fn flush(&mut self) -> Result<(), DriverError> {
         self.store_initial_voters().await?;
         while let Some(end) = self.sync().await? {
-            self.publish_history().await?;
+            self.publish_history();
             self.process(Input::Synced { end }).await?;
             self.store_initial_voters().await?;
         }
-        self.publish_history().await?;
+        self.publish_history();
         self.publish_leadership();
         self.warn_of_refused_truncation();
         self.peers.set_cluster_size(ClusterSize(self.controller.committed().broker_count()));

@@ -9,22 +9,28 @@
 //! otherwise ignore it, and no client can list or change it. A node does not know after a start how much of
 //! its log is committed, so the file has the identity and a committed offset. The file is in the log's
 //! directory: a node whose log is discarded accepts any history.
+//!
+//! Each later active controller adds itself to a second such config, the [`Activations`]. They tell an old
+//! copy from the original, which has the same identity.
 
 use super::driver::{DriverError, KraftDriver};
-use super::log_replay;
+use super::log_replay::{self, Batch};
 use super::no_controller_warning::NoControllerWarning;
-use crate::support::known_history::KnownHistory;
+use crate::support::activations::{Activation, Activations, LastCommitted};
+use crate::support::known_history::{KnownHistory, end_of};
 use bytes::Bytes;
 use controller::{ClusterImage, ConfigResource, Decision};
 use log::Log;
 use model::time::Duration;
-use model::{BrokerId, History, Instant, Offset, Uuid};
+use model::{BrokerId, History, Instant, LeaderEpoch, Offset, Uuid};
+use raft::LogView;
 use records::metadata::{ConfigRecord, MetadataRecord};
 use runtime::{Disk, DiskErrorKind, Runtime};
 use tracing::warn;
 
 const FILE_NAME: &str = "tidemark-history";
-const CONFIG_NAME: &str = "tidemark.history.id";
+const ID_CONFIG: &str = "tidemark.history.id";
+const ACTIVATIONS_CONFIG: &str = "tidemark.history.activations";
 /// Interval between attempts to write the file on a full disk.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -42,8 +48,9 @@ pub(super) struct HistoryTracker {
     next_store: Instant,
     /// The identity in a record that is not known to be committed, and the end of its batch.
     proposed: Option<(Uuid, Offset)>,
-    /// The offset below which the log was searched for that record.
-    searched: Offset,
+    /// The activations in records that are not replayed yet, each with the end of its batch. Size limit: one
+    /// for each epoch after the latest snapshot.
+    activations: Vec<(Activations, Offset)>,
     truncation_warning: NoControllerWarning,
 }
 
@@ -65,59 +72,109 @@ impl HistoryTracker {
         self.stored.map_or(Offset::ZERO, end_of)
     }
 
-    /// The history of a log that ends at `end`, and whose replayed records give `committed`.
-    pub(super) fn known(&self, committed: &ClusterImage, end: Offset) -> KnownHistory {
+    /// The history of `log`, whose replayed records give `committed`.
+    pub(super) fn known(&self, committed: &ClusterImage, log: &LogView) -> KnownHistory {
         let id = id_in(committed).or(self.stored.map(|history| history.id));
+        let (committed_end, end) = (committed.end().max(self.committed_end()), log.end().0);
+        let activations_below = |below: Offset| {
+            let noted = self.activations.iter().rfind(|(_, end)| *end <= below);
+            noted.map_or_else(|| activations_in(committed), |(list, _)| list.clone())
+        };
         KnownHistory {
             cluster: committed.cluster_id().clone(),
-            committed: id.map(|id| at(id, committed.end().max(self.committed_end()))),
+            committed: id.map(|id| at(id, committed_end)),
             logged: id.or(self.proposed.map(|(id, _)| id)).map(|id| at(id, end)),
+            activations: activations_below(end),
+            last_committed: LastCommitted {
+                epoch: log.epoch_before(committed_end),
+                activation: activations_below(committed_end).last(),
+            },
         }
+    }
+
+    /// Remembers what a batch of the log says about the history.
+    fn note(&mut self, batch: &Batch) {
+        let value = |name| batch.records.iter().find_map(|record| value_of(record, name));
+        let id = value(ID_CONFIG).and_then(|id| id.parse().ok());
+        self.proposed = id.map(|id| (id, batch.end)).or(self.proposed);
+        self.activations.extend(value(ACTIVATIONS_CONFIG).map(|list| (Activations(list.into()), batch.end)));
     }
 
     /// Forgets the records from `to` on.
     pub(super) fn truncated(&mut self, to: Offset) {
         self.proposed = self.proposed.filter(|(_, end)| *end <= to);
-        self.searched = self.searched.min(to);
+        self.activations.retain(|(_, end)| *end <= to);
     }
 }
 
 impl<R: Runtime> KraftDriver<R> {
-    /// The record that a new active controller writes if the log has no identity.
-    pub(super) fn name_history(&self) -> Option<Decision<()>> {
-        id_in(self.controller.speculative()).is_none().then(|| {
+    /// The record that a new active controller writes: the identity if the log has none, or else its
+    /// activation.
+    pub(super) fn extend_history(&self, epoch: LeaderEpoch) -> Option<Decision<()>> {
+        let image = self.controller.speculative();
+        let (config, value) = if id_in(image).is_none() {
             let history =
                 self.history.stored.unwrap_or_else(|| History::begin(self.rt.draw(), self.rt.draw()));
-            let ConfigResource { kind, name } = resource();
-            let record = ConfigRecord {
-                resource_type: kind.code(),
-                resource_name: name.to_string(),
-                name: CONFIG_NAME.to_owned(),
-                value: Some(history.id.to_string()),
-            };
-            Decision::atomic(vec![record.into()], ())
-        })
+            (ID_CONFIG, history.id.to_string())
+        } else if self.can_be_followed() {
+            let start = self.log.epochs().last().expect("a leader has begun its epoch").start;
+            let random = u32::try_from(self.rt.draw() >> 32).expect("32 bits");
+            (
+                ACTIVATIONS_CONFIG,
+                activations_in(image).with(Activation { epoch, start, random }).0.to_string(),
+            )
+        } else {
+            return None;
+        };
+        let ConfigResource { kind, name } = resource();
+        let record = ConfigRecord {
+            resource_type: kind.code(),
+            resource_name: name.to_string(),
+            name: config.to_owned(),
+            value: Some(value),
+        };
+        Some(Decision::atomic(vec![record.into()], ()))
     }
 
-    /// Publishes the history of the log as it is now. A voter may be elected before it knows that the
-    /// identity is committed, and the nodes that know it follow only a leader that names it.
-    pub(super) async fn publish_history(&mut self) -> Result<(), DriverError> {
-        let (committed, end, tracker) = (self.controller.committed(), self.log.end().0, &mut self.history);
-        if tracker.known(committed, end).committed.is_none() && self.settings.roles.controller {
-            let from = tracker.searched.max(committed.end()).max(self.log.start());
-            let searched = log_replay::replay(&self.log, from, end, |batch| {
-                let named = batch.records.iter().find_map(id_of).map(|id| (id, batch.end));
-                tracker.proposed = named.or(tracker.proposed);
-                Ok(())
-            });
-            searched.await.map_err(DriverError::Replay)?;
-            tracker.searched = end;
+    /// Whether other nodes can fetch this node's log, and so compare it with theirs.
+    fn can_be_followed(&self) -> bool {
+        self.settings.roles.controller && !self.settings.controller_listeners.is_empty()
+    }
+
+    /// Reads the history in the records after the snapshot, at the start. A voter may be elected before it
+    /// knows that they are committed, and the nodes that know it follow only a leader that names them.
+    pub(super) async fn search_history(&mut self) -> Result<(), DriverError> {
+        let end = match self.settings.roles.controller {
+            false => self.history.committed_end(),
+            true if self.can_be_followed() => self.log.end().0,
+            true => return Ok(()),
+        };
+        let from = self.controller.committed().end().max(self.log.start());
+        let searched = log_replay::replay(&self.log, from, end, |batch| {
+            self.history.note(&batch);
+            Ok(())
+        });
+        searched.await.map_err(DriverError::Replay)
+    }
+
+    /// Reads the history in batches that were just appended. An invalid one fails when it is replayed.
+    pub(super) fn note_history(&mut self, batches: Bytes) {
+        if self.can_be_followed() {
+            let decode = |batch: Bytes| log_replay::decode(self.log.end().0, &batch).ok();
+            for batch in records::batch::split(batches).flatten().filter_map(decode) {
+                self.history.note(&batch);
+            }
         }
-        let known = tracker.known(committed, end);
+    }
+
+    /// Publishes the history of the log as it is now.
+    pub(super) fn publish_history(&mut self) {
+        let committed = self.controller.committed();
+        self.history.activations.retain(|(_, end)| *end > committed.end());
+        let known = self.history.known(committed, self.quorum.log());
         if *self.members.history.load() != known {
             self.members.history.publish(known);
         }
-        Ok(())
     }
 
     /// Writes the file when the identity is committed, and the committed offset when the node stops. An
@@ -176,20 +233,21 @@ fn resource() -> ConfigResource {
 }
 
 fn id_in(image: &ClusterImage) -> Option<Uuid> {
-    image.overrides(&resource()).get(CONFIG_NAME)?.parse().ok()
+    image.overrides(&resource()).get(ID_CONFIG)?.parse().ok()
 }
 
-fn id_of(record: &MetadataRecord) -> Option<Uuid> {
+fn activations_in(image: &ClusterImage) -> Activations {
+    image.overrides(&resource()).get(ACTIVATIONS_CONFIG).cloned().map(Activations).unwrap_or_default()
+}
+
+/// The value that `record` gives to this config of the broker -1.
+fn value_of<'a>(record: &'a MetadataRecord, wanted: &str) -> Option<&'a str> {
     let MetadataRecord::Config(config) = record else { return None };
     let ConfigResource { kind, name } = resource();
     let is_own = config.resource_type == kind.code() && config.resource_name == *name;
-    config.value.as_ref().filter(|_| is_own && config.name == CONFIG_NAME)?.parse().ok()
+    config.value.as_deref().filter(|_| is_own && config.name == wanted)
 }
 
 fn at(id: Uuid, end: Offset) -> History {
     History { id, generation: u64::try_from(end.0).unwrap_or(0) }
-}
-
-fn end_of(history: History) -> Offset {
-    Offset(i64::try_from(history.generation).unwrap_or(i64::MAX))
 }

@@ -105,7 +105,7 @@ impl QuorumMembers {
                 snapshot: limit(settings.quorum.fetch_snapshot_bytes_max),
             },
         };
-        let history = KnownHistory { cluster: meta.cluster.clone(), committed: None, logged: None };
+        let history = KnownHistory::none(meta.cluster.clone());
         let (controllers, history) = (Arc::new(Snapshot::new(controllers)), Arc::new(Snapshot::new(history)));
         QuorumMembers { local, controllers, security: security.clone(), history }
     }

@@ -9,12 +9,12 @@
 //! | one of several voters, which has never voted | has metadata | it recovers as a replacement does |
 //! | the only voter, which has never led | has metadata | it stops |
 //! | the only voter | has a longer log of another history | it stops |
+//! | the only voter, on an old copy | has committed records beyond its log | it stops |
 //!
-//! The last case remains if the others were down at the first start, so the only voter keeps asking.
+//! The last two cases remain if the others were down at the start, so the only voter keeps asking.
 
 use super::driver::{DriverError, KraftDriver, QuorumEvent};
 use super::members::QuorumMembers;
-use crate::support::known_history::{Mismatch, advertised};
 use crate::support::node_client::NodeClient;
 use controller::NodeEndpoint;
 use model::LeaderEpoch;
@@ -85,12 +85,10 @@ impl<R: Runtime> KraftDriver<R> {
     }
 }
 
-/// Whether the controller has another history under this cluster ID, and a longer one.
+/// Whether the controller has metadata that the only voter must have. This node's history is read after the
+/// response, so it includes every record that this node has committed.
 fn is_rival(members: &QuorumMembers, response: &ApiVersionsResponse) -> bool {
-    let own = members.history.load();
-    let is_longer =
-        advertised(response).zip(own.logged).is_some_and(|(it, own)| it.generation > own.generation);
-    own.mismatch(response) == Some(Mismatch::Foreign) && is_longer
+    members.history.load().is_overtaken_by(response)
 }
 
 /// Connects to all other controllers at once, and returns the responses of those that run.

@@ -86,6 +86,7 @@ impl<R: Runtime> KraftDriver<R> {
                 }
                 Effect::InstallSnapshot(id) => {
                     let input = self.install(id).await?;
+                    self.history.truncated(self.log.end().0);
                     effects.extend(self.step(input));
                 }
             }
@@ -121,6 +122,7 @@ impl<R: Runtime> KraftDriver<R> {
     /// Appends consecutive batches in one write. They must be validated or locally built.
     pub(super) async fn append_batches(&mut self, batches: Bytes) -> Result<(), DriverError> {
         self.check_dir()?;
+        let written = batches.clone();
         let copy = self.replay_checker.as_mut().map(|checker| (checker, batches.clone()));
         let whole = |batch: Result<Bytes, BatchError>| {
             let batch = batch.expect("batches that were checked");
@@ -136,6 +138,7 @@ impl<R: Runtime> KraftDriver<R> {
         if let Some((checker, batches)) = copy {
             checker.appended(batches);
         }
+        self.note_history(written);
         for AppendBatch { header, .. } in &batches {
             self.rt.report(Event::Appended {
                 partition: METADATA,
@@ -308,7 +311,7 @@ impl<R: Runtime> KraftDriver<R> {
         if !decision.records.is_empty() {
             self.activation.push_back(decision);
         }
-        self.activation.extend(self.name_history());
+        self.activation.extend(self.extend_history(epoch));
         info!(%epoch, records = %self.log.end(), "became the active controller");
         self.applied.timeline.elected(self.settings.node_id, epoch);
         self.replay_checker =

@@ -29,6 +29,7 @@ use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::disk_full::DiskFullReporter;
 use crate::storage::disk_space::DiskSpaceMonitor;
 use crate::storage::recovery_report;
+use crate::support::known_history::KnownHistory;
 use crate::support::node_security::NodeSecurity;
 use controller::{Controller, ElectLeaders, METADATA_TOPIC};
 use log::{CheckpointError, Log, LogConfig, MetaProperties, OpenError, PartitionName, Recovery};
@@ -132,7 +133,10 @@ pub async fn open<R: Runtime>(
     if let Some(image) = image {
         controller.load(image);
     }
-    replicas.history.publish(history.known(controller.committed(), log.end().0));
+    // No node may follow this one before the driver has searched the log for activations.
+    replicas
+        .history
+        .publish(KnownHistory { logged: None, ..history.known(controller.committed(), quorum.log()) });
     let shelf = SnapshotPolicy::new(settings.snapshots, kept);
     let purge = inspection.timestamp_deltas_end.map(Purge::below);
     let space = space.clone();

@@ -6,7 +6,11 @@ use crate::support::capabilities;
 /// A node whose log has the history `id` up to `end`.
 fn node(id: u64, end: u64, is_committed: bool) -> KnownHistory {
     let logged = (end > 0).then_some(History { generation: end, ..History::begin(id, id) });
-    KnownHistory { cluster: ClusterId("c".into()), committed: logged.filter(|_| is_committed), logged }
+    KnownHistory {
+        committed: logged.filter(|_| is_committed),
+        logged,
+        ..KnownHistory::none(ClusterId("c".into()))
+    }
 }
 
 fn response(controller: &KnownHistory) -> ApiVersionsResponse {
@@ -27,6 +31,19 @@ fn only_a_controller_with_all_committed_records_is_followed() {
     ] {
         assert_eq!(node(1, 10, true).mismatch(&response(&controller)), expected, "{controller:?}");
         assert_eq!(node(1, 10, false).mismatch(&response(&controller)), None, "{controller:?}");
+    }
+}
+
+#[test]
+fn only_committed_records_overtake_a_log_of_the_same_history() {
+    for (other, expected) in [
+        (node(1, 10, true), false),
+        (node(1, 11, false), false),
+        (node(1, 11, true), true),
+        (node(2, 10, true), false),
+        (node(2, 11, true), true),
+    ] {
+        assert_eq!(node(1, 10, true).is_overtaken_by(&response(&other)), expected, "{other:?}");
     }
 }
 

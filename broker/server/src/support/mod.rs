@@ -1,5 +1,6 @@
 //! Memory pools, counters, timers and other parts that depend on no other folder of this crate.
 
+pub(crate) mod activations;
 pub(crate) mod capabilities;
 pub(crate) mod client_pools;
 pub(crate) mod deadline_timer;
