@@ -98,7 +98,7 @@ impl Fixture {
     }
 
     /// Cuts a node's power and removes its first segment, as if the segment list did not have that yet.
-    async fn lose_first_segment(&self, node: usize) {
+    pub(super) async fn lose_first_segment(&self, node: usize) {
         self.nodes[node].power_loss();
         let first = self.segments(node).remove(0);
         self.nodes[node].boot(|runtime| async move {

@@ -2,9 +2,10 @@
 //! partition has a leader after a kill.
 
 use super::METADATA;
-use super::retention::{Fixture, LATEST, run, topic};
+use super::retention::{Fixture, LATEST, SMALL, run, topic};
 use ::client::single;
 use model::time::Duration;
+use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
@@ -13,6 +14,14 @@ use protocol::messages::elect_leaders::ElectLeadersRequest;
 const ONE: &[(&str, &str)] = &[("min.insync.replicas", "1")];
 const TWO: &[(&str, &str)] = &[("min.insync.replicas", "2")];
 const UNCLEAN: &[(&str, &str)] = &[("unclean.leader.election.enable", "true")];
+const ROLLING: &[(&str, &str)] = &[SMALL, ("min.insync.replicas", "1")];
+const COMPACT: &[(&str, &str)] = &[
+    SMALL,
+    ("cleanup.policy", "compact"),
+    ("min.cleanable.dirty.ratio", "0.01"),
+    ("delete.retention.ms", "2000"),
+    ("min.insync.replicas", "1"),
+];
 /// The node that stops last, and is therefore the last leader.
 const LAST: usize = 1;
 /// The node with the other replica.
@@ -23,12 +32,45 @@ const SESSION: u64 = 9;
 impl Fixture {
     /// Moves the partition off the controller's node, and produces five records.
     async fn use_two_replicas(&self) {
+        self.leave_controller().await;
+        self.produce(5, 1).await;
+    }
+
+    async fn leave_controller(&self) {
         let partition = ReassignablePartition { partition_index: 0, replicas: Some(vec![2, 3]) };
         let topics = vec![ReassignableTopic { name: topic().name, partitions: vec![partition] }];
         self.call(0, 0, &AlterPartitionReassignmentsRequest { topics, ..Default::default() }).await;
         self.seconds(2).await;
         self.in_sync(2).await;
-        self.produce(5, 1).await;
+    }
+
+    /// Writes keys 0 and 1 to two replicas. Returns the leader and the follower.
+    async fn put_two_keys(&self) -> (usize, usize) {
+        self.leave_controller().await;
+        self.put_each(2, 1).await;
+        let leader = self.leader().await.0;
+        (leader, LAST + PEER - leader)
+    }
+
+    /// Deletes key 1, and writes key 0 until the cleaner may have removed the tombstone.
+    async fn delete_key(&self) {
+        self.put(1, None).await;
+        for _ in 0..3 {
+            self.put_each(1, 6).await;
+            self.seconds(3).await;
+        }
+    }
+
+    fn has_deleted_value(&self, node: usize) -> bool {
+        let live = self.nodes[node].disk().live();
+        let mut segments = live
+            .files()
+            .filter(|(path, _)| path.starts_with("t-0") && path.extension() == Some("log".as_ref()));
+        segments.any(|(path, _)| live.read(path).unwrap().windows(100).any(|bytes| bytes == [1; 100]))
+    }
+
+    fn is_marked(&self, node: usize) -> bool {
+        self.nodes[node].disk().live().read("t-0/may-be-outdated".as_ref()).is_some()
     }
 
     async fn kill_both(&self) {
@@ -162,4 +204,88 @@ fn last_leader_that_lost_power_waits_for_the_others_however_long_it_was_down() {
         fixture.seconds(4).await;
         assert!(fixture.has_leader().await);
     });
+}
+
+/// The restored node first runs without a leader, and stops cleanly.
+#[test]
+fn restored_replica_keeps_no_value_whose_tombstone_is_gone() {
+    for is_from_last_run in [false, true] {
+        run(1, COMPACT, move |fixture| async move {
+            let (leader, follower) = fixture.put_two_keys().await;
+            let node = &fixture.nodes[follower];
+            let copy = node.disk().live();
+            if !is_from_last_run {
+                node.kill();
+                fixture.boot(follower);
+                fixture.seconds(SESSION + 3).await;
+            }
+            fixture.delete_key().await;
+            assert!(!fixture.replay(21).await.contains_key(&1));
+            node.kill();
+            fixture.in_sync(1).await;
+            fixture.nodes[leader].kill();
+            node.disk().load(&copy);
+            node.clock().jump_wall_ms(if is_from_last_run { 2 * 3_600_000 } else { 0 });
+            fixture.boot_for(follower, Some(5));
+            node.ended().await;
+            assert!(fixture.has_deleted_value(follower), "the only running replica keeps its log");
+            [leader, follower].into_iter().for_each(|node| fixture.boot(node));
+            fixture.seconds(15).await;
+            fixture.assert_complete(21).await;
+            assert!(!fixture.has_deleted_value(follower), "from the last run: {is_from_last_run}");
+            assert!(fixture.has_set_aside(follower) && !fixture.is_marked(follower));
+        });
+    }
+}
+
+#[test]
+fn outage_copies_no_compacted_log_again_if_it_is_short_or_the_leader_has_every_record() {
+    for is_long in [false, true] {
+        run(2, COMPACT, move |fixture| async move {
+            let (_, follower) = fixture.put_two_keys().await;
+            fixture.nodes[follower].kill();
+            fixture.in_sync(1).await;
+            if is_long {
+                fixture.put(1, None).await;
+                fixture.nodes[follower].clock().jump_wall_ms(2 * 3_600_000);
+            } else {
+                fixture.delete_key().await;
+            }
+            fixture.boot(follower);
+            fixture.assert_complete(if is_long { 3 } else { 21 }).await;
+            assert!(!fixture.has_set_aside(follower) && !fixture.is_marked(follower), "long: {is_long}");
+        });
+    }
+}
+
+/// If both replicas lack the segment, it looks like a deletion.
+#[test]
+fn leader_that_lost_its_first_segment_and_its_list_makes_no_follower_delete_them() {
+    for has_peer_lost_it in [false, true] {
+        run(3, ROLLING, move |fixture| async move {
+            fixture.use_two_replicas().await;
+            fixture.produce(10, 1).await;
+            fixture.kill_both().await;
+            fixture.lose_first_segment(LAST).await;
+            if has_peer_lost_it {
+                fixture.lose_first_segment(PEER).await;
+            }
+            // The suspicion outlasts a run as the leader, and its checkpoint.
+            fixture.boot(LAST);
+            fixture.seconds(85).await;
+            assert_eq!(fixture.leader().await, (LAST, 1));
+            fixture.nodes[LAST].kill();
+            fixture.boot(LAST);
+            fixture.seconds(25).await;
+            assert_eq!(fixture.leader().await, (LAST, 1));
+            fixture.boot(PEER);
+            fixture.seconds(10).await;
+            fixture.assert_complete(15).await;
+            let expected = if has_peer_lost_it { ErrorCode::OffsetOutOfRange } else { ErrorCode::None };
+            for node in [LAST, PEER] {
+                assert_eq!(fixture.fetch_at(node, 0).await, expected);
+            }
+            assert_eq!(fixture.has_set_aside(LAST), !has_peer_lost_it);
+        });
+    }
 }

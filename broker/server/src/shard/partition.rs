@@ -54,7 +54,9 @@ pub struct Partition<D: Disk> {
     /// cache mode would acknowledge the buffered records.
     pub(super) durability: Durability,
     /// Set while the log may have lost its prefix.
-    missing_prefix: Option<MissingPrefix>,
+    pub(super) missing_prefix: Option<MissingPrefix>,
+    /// Whether the log has the mark of `outdated_logs`.
+    pub(super) may_be_outdated: bool,
     /// The sessions of followers, which watch the log end.
     pub(super) end_watchers: Watchers,
     /// The sessions of consumers, which watch the high watermark. The last stable offset moves only with it
@@ -122,7 +124,8 @@ impl<D: Disk> Partition<D> {
         now: Instant,
     ) -> Partition<D> {
         let PendingReplica { topic, role, config, traffic, .. } = pending;
-        let OpenedLog { mut log, high_watermark, lost_start: missing_prefix, lost, .. } = opened;
+        let OpenedLog { mut log, high_watermark, lost_start: missing_prefix, may_be_outdated, lost, .. } =
+            opened;
         // The config may have changed while the log was being opened.
         log.set_config(log_config(config));
         log.use_journal(host.has_journal && config.durability() == Durability::Durable);
@@ -144,6 +147,7 @@ impl<D: Disk> Partition<D> {
             pending_log_start: None,
             durability: config.durability(),
             missing_prefix,
+            may_be_outdated,
             end_watchers: Watchers::default(),
             committed_watchers: Watchers::default(),
             follower_reads: FollowerReads::default(),
@@ -166,6 +170,10 @@ impl<D: Disk> Partition<D> {
         let (before, committed) = (self.epoch(), self.high_watermark());
         assert!(role.epoch() >= before, "{}: {role:?} comes after epoch {before}", self.key);
         self.notify_watchers();
+        // An only replica has nothing to compare its log start with.
+        if matches!(&role, Role::Leader(leadership) if leadership.isr.replicas().count() == 1) {
+            self.missing_prefix.iter_mut().for_each(MissingPrefix::accept);
+        }
         let ends = ends(&self.log);
         match (role, &mut self.state) {
             (Role::Leader(leadership), RoleState::Leader(leader)) if leadership.epoch == before => {
@@ -177,7 +185,6 @@ impl<D: Disk> Partition<D> {
             }
             (Role::Leader(leadership), RoleState::Follower(_)) => {
                 self.log.attached().begin_epoch(leadership.epoch);
-                self.missing_prefix.iter_mut().for_each(MissingPrefix::accept);
                 let rules = LeaderConfig { durability: self.durability, lag_max: self.host.lag_max };
                 let ends = Ends { start: self.log.log_start(), ..ends };
                 let leader = Leader::new(self.host.me, leadership, rules, ends, committed, now);
@@ -203,6 +210,17 @@ impl<D: Disk> Partition<D> {
         let is_confirmed = self.missing_prefix.as_ref()?.is_confirmed(self.log.log_start(), start);
         self.missing_prefix.take_if(|_| !is_confirmed);
         Some(is_confirmed)
+    }
+
+    /// The log start offset to report to a follower whose log begins at `theirs` and continues this one.
+    pub(super) fn start_for_follower(&mut self, theirs: Offset, is_in_sync: bool) -> Offset {
+        let ours = self.log.log_start();
+        self.missing_prefix.as_mut().map_or(ours, |it| it.compare_follower(ours, theirs, is_in_sync))
+    }
+
+    /// Whether a follower has records before the log start, if the log may have lost its first segments.
+    pub(super) fn lacks_start_of_follower(&self) -> Option<bool> {
+        Some(self.missing_prefix.as_ref()?.is_confirmed_by_follower(self.log.log_start()))
     }
 
     /// The log start offset to keep in the checkpoint, if the log may have lost its prefix.

@@ -94,6 +94,17 @@ pub struct CheckpointedState {
     pub high_watermark: Offset,
     /// The journal to replay after the recovery.
     pub journal: Arc<JournalReplay>,
+    /// The default if this process has closed the log before.
+    pub age: DirectoryAge,
+}
+
+/// The evidence that a log directory is an older copy.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct DirectoryAge {
+    /// Whether the broker has registered since the directory was last used.
+    pub is_rolled_back: bool,
+    /// The time from the last saved time to this start.
+    pub downtime: Duration,
 }
 
 /// The checkpoint entries of a log that changes its log directory.

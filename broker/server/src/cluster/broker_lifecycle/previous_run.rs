@@ -58,6 +58,12 @@ impl<R: Runtime> Lifecycle<R> {
     /// whether a directory was rolled back. Only the first call does anything.
     pub(super) async fn check_previous_run(&mut self) -> Result<Option<BrokerEpoch>, LifecycleError> {
         let all = std::mem::take(&mut self.previous.registrations);
+        for (index, dir) in self.dirs.online().filter(|_| !all.is_empty()) {
+            // The process that has found the rollback may not have opened the logs.
+            if self.previous.incomplete.get(&index) == Some(&IncompleteReplicas::All) {
+                dir.checkpoints.record_rollback().await;
+            }
+        }
         if all.iter().flatten().all(|known| known.epoch.is_none()) {
             return Ok(None);
         }

@@ -49,7 +49,9 @@ impl<R: Runtime> Shard<R> {
                 Some(partition) => partition.deletable(&part),
             };
             if let Ok(to) = to {
-                if to > self.partitions[&key].log.log_start() {
+                let partition = self.partitions.get_mut(&key).expect("checked above");
+                partition.missing_prefix.iter_mut().for_each(|lost| lost.delete_below(to));
+                if to > partition.log.log_start() {
                     self.log_starts.request(key, to);
                 }
                 waits.push(Wait { partition: key, watched: WatchedOffset::Deleted, threshold: to });

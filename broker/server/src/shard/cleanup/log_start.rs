@@ -159,13 +159,15 @@ impl<R: Runtime> LogStartAdvancer<R> {
         }));
     }
 
-    /// Starts a job that runs `removals`, if there are any. `below` has each log's offset.
+    /// Starts a job that runs `removals`, if there are any. `below` has each log's offset. The job then
+    /// checkpoints `starts` if it has freed enough space, so that a start does not take the removal for a loss.
     fn remove(
         &mut self,
         rt: &R,
         disk: R::Disk,
         below: Vec<(PartitionKey, Offset)>,
         removals: Vec<Removal<R::Disk>>,
+        starts: Option<(Checkpoints, Vec<(PartitionName, Offset)>)>,
     ) {
         if removals.is_empty() {
             return;
@@ -178,6 +180,12 @@ impl<R: Runtime> LogStartAdvancer<R> {
                     Ok(done) => removed.push(done),
                     Err(error) => return LogStartOutcome::Removed(below, Err(error)),
                 }
+            }
+            if let Some((checkpoints, starts)) = starts
+                && let Err(error) = checkpoints.record_log_starts(starts).await
+                && error.kind != DiskErrorKind::NoSpace
+            {
+                return LogStartOutcome::Removed(below, Err(error));
             }
             LogStartOutcome::Removed(below, Ok(removed))
         }));
@@ -289,7 +297,7 @@ impl<R: Runtime> Shard<R> {
                 removals.push(removal);
             }
         }
-        self.log_starts.remove(&self.rt, self.dir.disk.clone(), logs, removals);
+        self.log_starts.remove(&self.rt, self.dir.disk.clone(), logs, removals, None);
     }
 
     pub(crate) fn log_start_job_done(&mut self, outcome: LogStartOutcome) {
@@ -355,18 +363,20 @@ impl<R: Runtime> Shard<R> {
     /// deletes only the segments that it has already given up.
     fn make_space(&mut self, starts: BTreeMap<PartitionKey, Offset>) {
         self.log_starts.backoff_until = Some(self.rt.now() + RETRY_BACKOFF);
-        let (mut logs, mut removals) = (Vec::new(), Vec::new());
+        let (mut logs, mut removals, mut moved) = (Vec::new(), Vec::new(), Vec::new());
         for (key, to) in starts {
             let Some(partition) = self.partitions.get_mut(&key) else { continue };
             partition.pending_log_start = None;
             self.log_starts.request(key, to);
             let to = if partition.may_have_remote_prefix() { to.min(partition.log.start()) } else { to };
             if let Some(removal) = partition.log.get_mut().and_then(|log| log.begin_removal(to)) {
+                moved.extend((!partition.may_have_remote_prefix()).then(|| (partition.name.clone(), to)));
                 logs.push((key, to));
                 removals.push(removal);
             }
         }
-        self.log_starts.remove(&self.rt, self.dir.disk.clone(), logs, removals);
+        let starts = (!moved.is_empty()).then(|| (self.dir.checkpoints.clone(), moved));
+        self.log_starts.remove(&self.rt, self.dir.disk.clone(), logs, removals, starts);
     }
 
     /// Publishes a log's start offset, if it has changed.

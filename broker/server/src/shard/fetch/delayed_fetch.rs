@@ -21,7 +21,7 @@ impl<R: Runtime> Shard<R> {
         let mut left = fetch.bytes_max;
         let (mut any, mut disk_reads) = (false, 0);
         let mut results = Vec::with_capacity(fetch.parts.len());
-        let mut steps = Vec::new();
+        let (mut steps, mut compared) = (Vec::new(), Vec::new());
         let (now, is_deleting) = (self.rt.now(), self.delayed.is_deleting());
         let has_handovers = !self.handovers.is_empty();
         let heard_since = self.isr_checks.silent_before(now);
@@ -40,6 +40,9 @@ impl<R: Runtime> Shard<R> {
                 (Some(partition), Some(replica)) => {
                     let eligible = self.isr_checks.is_eligible(replica.id, replica.broker);
                     let found = partition.read_for_follower(part, replica, eligible, now, limits);
+                    if found.is_ok() {
+                        compared.extend(partition.lacks_start_of_follower().map(|it| (part.partition, it)));
+                    }
                     found.map(|(found, bytes, step)| {
                         // For most partitions nothing has changed that a request waits for.
                         if step != Step::default() || partition.needs_tick() || is_deleting || has_handovers {
@@ -74,6 +77,7 @@ impl<R: Runtime> Shard<R> {
             }
         }
         let _ = fetch.reply.send(results);
+        compared.into_iter().for_each(|(key, lacks_start)| self.set_lacks_records(key, lacks_start));
         for (key, step) in steps {
             self.offsets_changed(key, step);
         }

@@ -194,12 +194,19 @@ impl<D: Disk> Partition<D> {
         if divergence.is_none() && part.from < self.log.start() {
             return Err(ErrorCode::OffsetMovedToTieredStorage);
         }
-        let (start, end) = (self.log.log_start(), self.log.end());
+        let (is_in_sync, end) = (self.leader()?.isr().contains(replica.id), self.log.end());
+        let start = match divergence {
+            None => self.start_for_follower(replica.start, is_in_sync),
+            Some(_) => self.log.log_start(),
+        };
+        // A follower joins the ISR once it begins no earlier than it was told to.
+        let ours = self.log.log_start();
+        let their_start = if replica.start >= start { replica.start.max(ours) } else { replica.start };
         let leader = self.leader_mut()?;
         let mut step = Step::default();
         if divergence.is_none() {
-            let ReplicaFetch { id, broker, start, .. } = *replica;
-            let fetched = Fetched { from: part.from, start, broker, eligible };
+            let ReplicaFetch { id, broker, .. } = *replica;
+            let fetched = Fetched { from: part.from, start: their_start, broker, eligible };
             step = leader.follower_fetched(id, &fetched, now).map_err(error_codes::unknown_follower)?;
         }
         let throttled = replica.throttled && !leader.waits_for(replica.id, now);

@@ -71,9 +71,10 @@ impl<R: Runtime> Shard<R> {
         self.set_damage(key, from.map(Damage::Segment), |damage| matches!(damage, Damage::Segment(_)));
     }
 
-    /// Records whether the leader has records before the start of this log.
-    pub(crate) fn set_lacks_start(&mut self, key: PartitionKey, lacks_start: bool) {
-        self.set_damage(key, lacks_start.then_some(Damage::Start), |damage| damage == Damage::Start);
+    /// Records whether an open log lacks records that it cannot append, so that all of it has to be replicated
+    /// again (`missing_prefix`, `outdated_logs`).
+    pub(crate) fn set_lacks_records(&mut self, key: PartitionKey, lacks_records: bool) {
+        self.set_damage(key, lacks_records.then_some(Damage::Start), |damage| damage == Damage::Start);
     }
 
     /// Records the damage of an open log that has none yet, or removes damage of the same kind.

@@ -144,8 +144,9 @@ impl<R: Runtime> Shard<R> {
         let start = response.start.min(partition.high_watermark());
         let start = (start > partition.log.log_start()).then_some(start);
         if let Some(lacks_start) = lacks_start {
-            self.set_lacks_start(key, lacks_start);
+            self.set_lacks_records(key, lacks_start);
         }
+        self.unmark_if_current(key, Some(response.high_watermark));
         if let Some(start) = start {
             self.log_starts.request(key, start);
         }

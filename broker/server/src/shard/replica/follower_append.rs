@@ -17,9 +17,11 @@ impl<R: Runtime> Shard<R> {
     /// Begins the append of a leader's batches.
     pub(super) fn append_replicated(&mut self, decision: Decision, bytes: &Bytes) -> Progress {
         let key = decision.key;
+        self.unmark_if_current(key, None);
         let is_applied = match self.plan_replicated(key, bytes) {
             None => false,
             Some(batches) if batches.is_empty() => true,
+            Some(batches) if self.is_outdated(key, batches.iter().map(|batch| batch.header)) => false,
             Some(batches) if self.rejects_replicated(key, &batches) => {
                 // The leader's log start offset may free space.
                 self.adopt_leader_offsets(key, &decision.response);

@@ -14,5 +14,6 @@ pub(crate) mod missing_prefix;
 pub(crate) mod moving;
 pub(crate) mod open_log;
 pub(crate) mod open_queue;
+mod outdated_logs;
 pub(crate) mod roles;
 pub(crate) mod truncation;

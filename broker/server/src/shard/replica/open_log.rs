@@ -3,13 +3,15 @@
 
 use super::corrupt_logs::{CorruptLog, Stage};
 use super::missing_prefix::MissingPrefix;
+use super::outdated_logs;
 use crate::storage::checkpoints::{CheckpointedState, Checkpoints, LogOffsets};
 use crate::storage::dir_rename;
 use crate::storage::dir_rename::RenameTo;
 use log::partition_metadata::PartitionMetadata;
 use log::{
-    CheckpointError, Corrections, Damage, Expectations, Log, LogConfig, OpenError, Opening, PartitionName,
-    Recovered, Recovery, Replayed, RestoreError, ValidPrefix, lost_offsets, partition_metadata,
+    CheckpointError, Corrections, Damage, Expectations, JournalReplay, Log, LogConfig, OpenError, Opening,
+    PartitionName, Recovered, Recovery, Replayed, RestoreError, ValidPrefix, lost_offsets,
+    partition_metadata,
 };
 use model::config::TopicConfig;
 use model::{Instant, Offset, PartitionKey};
@@ -26,6 +28,8 @@ pub struct OpenedLog<D: Disk> {
     pub high_watermark: Offset,
     /// Set if the log was not closed cleanly and begins after its checkpointed start offset.
     pub lost_start: Option<MissingPrefix>,
+    /// Whether the log has the mark of `outdated_logs`.
+    pub may_be_outdated: bool,
     /// The content of a tiered log's [`lost_offsets`], if it has that mark.
     pub lost: Option<Vec<std::ops::Range<Offset>>>,
 }
@@ -153,7 +157,7 @@ async fn try_open<D: Disk>(
     let entries = disk.prefetch(&name.dir()).await;
     let metadata = own_metadata(disk, checkpoints, key, name).await?;
     let owned = metadata.is_some();
-    let CheckpointedState { mut recovery, has_log_start, mut high_watermark, journal } =
+    let CheckpointedState { mut recovery, has_log_start, mut high_watermark, journal, age } =
         checkpointed_state(checkpoints, name, corrupt).await;
     if let Some(prefix) = repaired {
         (recovery, high_watermark) = (prefix.recovery(recovery), high_watermark.min(prefix.end()));
@@ -169,19 +173,47 @@ async fn try_open<D: Disk>(
         is_tiered,
     };
     // The directory of another topic has been renamed.
-    let opening = Opening { recovery, expected, entries: entries.filter(|_| owned) };
+    let mut entries = entries.filter(|_| owned);
+    let mut may_be_outdated = false;
+    if owned && config.cleanup.compact {
+        let is_suspect = outdated_logs::is_suspect(age, recovery.clean, config.delete_retention_ms);
+        may_be_outdated = outdated_logs::find_or_mark(disk, &name.dir(), &mut entries, is_suspect).await?;
+    }
+    let opening = Opening { recovery, expected, entries };
     let (mut log, recovered) = Log::open(disk.clone(), name.dir(), log_config(config), opening).await?;
     report_corrections(name, &recovered.corrections);
+    restore_from_journal(&mut log, name, &journal, repaired.map(|it| &**it), recovery.killed).await?;
+    log.restore_unstable(high_watermark).await?;
+    log.close_file();
+    if metadata.is_none_or(|it| it.partition.is_none()) {
+        match partition_metadata::write(disk, log.dir(), key.topic).await {
+            // The next start adds the partition's name.
+            Err(error) if owned && error.kind == DiskErrorKind::NoSpace => {}
+            written => written?,
+        }
+    }
+    let lost_start = MissingPrefix::suspect(recovery.log_start, log.log_start()).filter(|_| !recovery.clean);
+    Ok(OpenedLog { log, recovered, high_watermark, lost_start, may_be_outdated, lost: None })
+}
+
+/// Appends the records that only the journal has.
+async fn restore_from_journal<D: Disk>(
+    log: &mut Log<D>,
+    name: &PartitionName,
+    journal: &JournalReplay,
+    repaired: Option<&ValidPrefix>,
+    was_killed: bool,
+) -> Result<(), Failure> {
     let restored = match repaired {
-        Some(_) => Ok(log.replay_and_leave_journal(&journal).await?),
-        None => log.restore_from_journal(&journal, recovery.killed).await,
+        Some(_) => Ok(log.replay_and_leave_journal(journal).await?),
+        None => log.restore_from_journal(journal, was_killed).await,
     };
     let Replayed { bytes, unreached } = match restored {
         Ok(replayed) => replayed,
         Err(RestoreError::Disk(error)) => return Err(error.into()),
         Err(RestoreError::Loss(loss)) if journal.is_loss_accepted() => {
             warn!(dir = %name, loss, "the operator has accepted a loss of records; keeping the journal as *.journal-corrupt");
-            log.replay_journal(&journal).await?
+            log.replay_journal(journal).await?
         }
         Err(RestoreError::Loss(loss)) => {
             return Err(Failure::Other(OpenLogError::Corrupt(loss, Box::new(log.as_prefix(Damage::End)))));
@@ -196,17 +228,7 @@ async fn try_open<D: Disk>(
     } else if let Some(journal_end) = unreached {
         warn!(dir = %name, end = %log.end(), %journal_end, "discarding journal entries after a torn or corrupt one");
     }
-    log.restore_unstable(high_watermark).await?;
-    log.close_file();
-    if metadata.is_none_or(|it| it.partition.is_none()) {
-        match partition_metadata::write(disk, log.dir(), key.topic).await {
-            // The next start adds the partition's name.
-            Err(error) if owned && error.kind == DiskErrorKind::NoSpace => {}
-            written => written?,
-        }
-    }
-    let lost_start = MissingPrefix::suspect(recovery.log_start, log.log_start()).filter(|_| !recovery.clean);
-    Ok(OpenedLog { log, recovered, high_watermark, lost_start, lost: None })
+    Ok(())
 }
 
 fn report_corrections(

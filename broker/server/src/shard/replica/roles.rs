@@ -94,6 +94,7 @@ impl<R: Runtime> Shard<R> {
         if is_new {
             self.observe_role(key, &role);
         }
+        self.unmark_if_current(key, None);
         self.update_fetcher(key);
         self.offsets_changed(key, step);
     }
@@ -156,6 +157,7 @@ impl<R: Runtime> Shard<R> {
                 self.scheduler.log_grew(key, partition.bytes_for_snapshot(), self.rt.now());
                 self.log_starts.schedule_listing(&partition, self.rt.now());
                 self.partitions.insert(key, Box::new(partition));
+                self.unmark_if_current(key, None);
                 self.plan_repairs(key);
                 self.dir.unopened.remove(key);
                 self.observe_role(key, &pending.role);

@@ -4,8 +4,8 @@ use super::progress::RecoveryProgress;
 use super::saved_clock::SavedClock;
 use super::table::CheckpointTable;
 use super::{
-    CheckpointMessage, CheckpointedState, ClosedLog, DurableUpdate, INBOX_MAX, LifecycleFact, LogOffsets,
-    next_high_watermarks,
+    CheckpointMessage, CheckpointedState, ClosedLog, DirectoryAge, DurableUpdate, INBOX_MAX, LifecycleFact,
+    LogOffsets, next_high_watermarks,
 };
 use crate::storage::dir_failure::{LogDirFailure, dir_failed_error};
 use log::{ClockJump, Directory, PartitionName, Recovery};
@@ -45,6 +45,7 @@ pub(super) struct CheckpointTask<R: Runtime> {
     directory: Directory<R::Disk>,
     dir_failure: LogDirFailure,
     clock: SavedClock,
+    age: DirectoryAge,
     /// When to write the time; `None` without an unconfirmed jump.
     clock_at: Option<Instant>,
     table: CheckpointTable,
@@ -79,7 +80,10 @@ impl<R: Runtime> CheckpointTask<R> {
     ) -> CheckpointTask<R> {
         // A directory without a saved time has only been formatted.
         let logs = directory.last_time().map_or(0, |_| directory.logs_to_recover());
+        let down_ms = directory.last_time().map_or(0, |last| rt.wall_ms().saturating_sub(last.0));
+        let downtime = Duration::from_millis(down_ms.try_into().unwrap_or(0));
         CheckpointTask {
+            age: DirectoryAge { is_rolled_back: false, downtime },
             progress: RecoveryProgress::start(logs, rt.now()),
             clock: SavedClock::resume(retention_clock, directory.last_jump(), rt.now()),
             rt,
@@ -268,7 +272,8 @@ impl<R: Runtime> CheckpointTask<R> {
         }
         let high_watermark = self.table.high_watermarks.get(name).copied().unwrap_or(Offset::ZERO);
         let has_log_start = self.directory.log_starts().contains_key(name);
-        CheckpointedState { recovery, has_log_start, high_watermark, journal: self.directory.journal() }
+        let age = if self.closed_at.contains_key(name) { DirectoryAge::default() } else { self.age };
+        CheckpointedState { recovery, has_log_start, high_watermark, journal: self.directory.journal(), age }
     }
 
     async fn remove(&mut self, names: &[PartitionName]) -> Result<(), DiskError> {
@@ -362,7 +367,10 @@ impl<R: Runtime> CheckpointTask<R> {
             LifecycleFact::Registered { incarnation, epoch, last_online } => {
                 self.directory.record_registered(*incarnation, *epoch, last_online.clone()).await
             }
-            LifecycleFact::RolledBack => self.directory.record_rollback().await,
+            LifecycleFact::RolledBack => {
+                self.age.is_rolled_back = true;
+                self.directory.record_rollback().await
+            }
             LifecycleFact::Reported => self.directory.record_reported().await,
         };
         if let Err(error) = written {
