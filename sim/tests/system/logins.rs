@@ -14,6 +14,8 @@ use model::{Instant, Offset, PartitionIndex, TopicId, Uuid};
 use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
+use protocol::messages::create_delegation_token::CreateDelegationTokenRequest;
+use protocol::messages::describe_delegation_token::DescribeDelegationTokenRequest;
 use protocol::messages::{create_topics, find_coordinator, list_groups, sasl_authenticate, sasl_handshake};
 use protocol::{ErrorCode, Request};
 use sasl::{ClientCredentials, ClientStep, SaslClient};
@@ -307,5 +309,25 @@ fn user_of_the_nodes_cannot_be_deleted_and_outlasts_a_new_password() {
         assert_eq!(rejected.error_code, ErrorCode::PolicyViolation as i16, "{rejected:?}");
         fixture.alter_users(set_password("node", SCRAM, "new")).await;
         assert!(fixture.is_served(&mut connection).await);
+    });
+}
+
+#[test]
+fn deleted_user_has_no_token_even_if_it_requests_one_during_the_deletion() {
+    run_with(9, vec![("delegation.token.secret.key", "key")], async |fixture| {
+        let (create, mut received) = (CreateDelegationTokenRequest::default(), Vec::new());
+        let kept = fixture.log_in(1).await.call(3, &create, fixture.soon()).await.unwrap().token_id;
+        let mut admin = fixture.connect(0, 9092).await;
+        for broker in [0, 1, 0, 1, 0, 1] {
+            let mut leaver = fixture.log_in_as_new("leaver", broker).await;
+            received.push(leaver.call(3, &create, fixture.soon()).await.unwrap().token_id);
+            let deletion = admin.send(0, &delete_user("leaver")).await.unwrap();
+            received.extend(leaver.call(3, &create, fixture.soon()).await.ok().map(|token| token.token_id));
+            assert_eq!(deletion.response(fixture.soon()).await.unwrap().results[0].error_code, 0);
+        }
+        let all = DescribeDelegationTokenRequest { owners: None };
+        let tokens = fixture.log_in(0).await.call(3, &all, fixture.soon()).await.unwrap().tokens;
+        assert!(tokens.iter().any(|token| token.token_id == kept));
+        assert!(!tokens.iter().any(|token| received.contains(&token.token_id)), "{tokens:?}");
     });
 }

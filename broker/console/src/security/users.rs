@@ -129,7 +129,8 @@ async fn ask_delete(cx: Context, Query(Named { name }): Query<Named>) -> Result<
     let is_own = cx.session.identity().principal == KafkaPrincipal::user(&name);
     let page = Confirm::new(format!("Delete user {name}?"), "Delete user", LIST)
         .text(
-            "The user can no longer log in with SCRAM, and loses its connections. Its ACLs and quotas stay.",
+            "The user can no longer log in with SCRAM, and loses its connections and delegation tokens. Its \
+             ACLs and quotas stay.",
         )
         .page()
         .crumb("Users", LIST);

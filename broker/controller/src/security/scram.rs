@@ -1,12 +1,15 @@
 //! AlterUserScramCredentials (KIP-554). As in Kafka, one request changes at most one credential of a user.
+//!
+//! Unlike in Kafka, the deletion of a user's last credential also removes the delegation tokens that the user
+//! owns or has requested. They would still log in.
 
-use super::one_batch;
-use crate::decision::{ApiError, Decision, Reason};
+use super::{one_batch, tokens};
+use crate::decision::{ApiError, Decision, RECORDS_MAX, Reason};
 use crate::image::ClusterImage;
 use crate::image::credentials::scram_record;
-use model::security::{ScramCredential, ScramMechanism};
+use model::security::{KafkaPrincipal, ScramCredential, ScramMechanism};
 use records::metadata::{MetadataRecord, RemoveUserScramCredentialRecord};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of users with a credential.
 const USERS_MAX: usize = 1_000_000;
@@ -56,7 +59,28 @@ pub(crate) fn alter(
         .into_iter()
         .map(|(user, outcome)| (user.to_owned(), outcome.map(|record| records.push(record))));
     let outcomes = outcomes.collect();
-    one_batch(records, outcomes)
+    Ok(with_token_removals(image, one_batch(records, outcomes)?))
+}
+
+/// Adds the removal of the deleted users' tokens. They may exceed one batch, so they come first: if the write
+/// is interrupted, the user still exists, and the client repeats the request.
+fn with_token_removals<T>(image: &ClusterImage, decision: Decision<T>) -> Decision<T> {
+    let deleted_user = |record: &MetadataRecord| match record {
+        MetadataRecord::RemoveUserScramCredential(removed) => {
+            let is_last = image.scram_users.get(removed.name.as_str())?.len() == 1;
+            is_last.then(|| KafkaPrincipal::user(&removed.name))
+        }
+        _ => None,
+    };
+    let deleted: BTreeSet<_> = decision.records.iter().filter_map(deleted_user).collect();
+    let theirs = image
+        .delegation_tokens()
+        .filter(|token| deleted.contains(&token.owner) || deleted.contains(&token.requester));
+    let records: Vec<_> = theirs.map(tokens::removal).chain(decision.records).collect();
+    match records.len() {
+        0..=RECORDS_MAX => Decision::atomic(records, decision.reply),
+        _ => Decision::prefixes(records, decision.reply),
+    }
 }
 
 fn record(image: &ClusterImage, change: &AlteredCredential) -> Result<MetadataRecord, ApiError> {

@@ -2,8 +2,9 @@
 
 use super::*;
 use crate::fixture::Fixture;
+use crate::image::credentials::token_record;
 use ScramMechanism::{Sha256, Sha512};
-use model::security::Secret;
+use model::security::{DelegationToken, Secret};
 
 fn credential(iterations: u32) -> ScramCredential {
     ScramCredential {
@@ -74,4 +75,44 @@ fn bootstrap_credential_is_written_once() {
     fixture.controller.resigned();
     fixture.lead();
     assert_eq!(fixture.image().scram_credential("admin", Sha256), None);
+}
+
+fn token(id: &str, owner: &str, requester: &str) -> MetadataRecord {
+    let token = DelegationToken {
+        id: id.to_owned(),
+        owner: KafkaPrincipal::user(owner),
+        requester: KafkaPrincipal::user(requester),
+        renewers: vec![KafkaPrincipal::user("a")],
+        issued_ms: 0,
+        expires_ms: 1,
+        expires_ms_max: 1,
+    };
+    token_record(&token).into()
+}
+
+#[test]
+fn last_credential_is_deleted_with_the_tokens_that_its_user_owns_or_has_requested() {
+    let mut fixture = Fixture::new();
+    let tokens = vec![token("owned", "a", "b"), token("renewable", "b", "b"), token("requested", "b", "a")];
+    fixture.append(Decision::atomic(tokens, ()));
+    for (mechanism, iterations) in
+        [(Sha256, Some(4096)), (Sha512, Some(4096)), (Sha256, None), (Sha512, Some(8192))]
+    {
+        assert_eq!(alter(&mut fixture, &[change("a", mechanism, iterations)]), [None]);
+    }
+    let replacement = [change("a", Sha512, None), change("a", Sha512, Some(4096))];
+    assert_eq!(alter(&mut fixture, &replacement), [Some(Reason::DuplicateResource)]);
+    assert_eq!(fixture.image().delegation_tokens().len(), 3);
+    assert_eq!(alter(&mut fixture, &[change("a", Sha512, None)]), [None]);
+    assert_eq!(fixture.image().delegation_tokens().map(|it| &it.id).collect::<Vec<_>>(), ["renewable"]);
+}
+
+#[test]
+fn user_with_more_tokens_than_one_batch_is_deleted_after_them() {
+    let mut fixture = Fixture::new();
+    assert_eq!(alter(&mut fixture, &[change("a", Sha256, Some(4096))]), [None]);
+    fixture.append(Decision::atomic((0..RECORDS_MAX).map(|n| token(&n.to_string(), "a", "b")).collect(), ()));
+    let decision = fixture.controller.alter_scram_credentials(&[change("a", Sha256, None)]).unwrap();
+    assert_eq!(decision.batches(RECORDS_MAX).map(<[_]>::len).collect::<Vec<_>>(), [RECORDS_MAX, 1]);
+    assert!(matches!(decision.records.last(), Some(MetadataRecord::RemoveUserScramCredential(_))));
 }

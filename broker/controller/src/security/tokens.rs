@@ -125,7 +125,7 @@ fn check_unexpired(token: &DelegationToken, now_ms: i64) -> Result<(), ApiError>
     }
 }
 
-fn removal(token: &DelegationToken) -> MetadataRecord {
+pub(super) fn removal(token: &DelegationToken) -> MetadataRecord {
     RemoveDelegationTokenRecord { token_id: token.id.clone() }.into()
 }
 

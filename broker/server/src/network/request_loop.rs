@@ -246,6 +246,8 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
             let more = budget.clone().acquire_many_owned(more).await;
             permit.merge(more.expect("the semaphore is never closed"));
         }
+        // A token that the controller creates just after its requester's deletion is not removed with it.
+        let needs_login = handlers::returns_records(api) || api == ApiKey::CreateDelegationToken as i16;
         // While the queue is full the responder is writing, and its wait for the client has a timeout.
         let in_flight = Box::new(AppliedRequest {
             api,
@@ -256,7 +258,7 @@ impl<'a, R: Runtime> RequestLoop<'a, R> {
             pending,
             is_node,
             deadline: connection.response_deadline(api),
-            login: login.filter(|_| handlers::returns_records(api)).cloned(),
+            login: login.filter(|_| needs_login).cloned(),
         });
         queue.send(in_flight).await.map_err(|_| CloseReason::Unwritable)
     }

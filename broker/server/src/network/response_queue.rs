@@ -54,7 +54,8 @@ pub(crate) struct AppliedRequest {
     pub is_node: bool,
     /// The time after which the connection is closed instead, because its session has ended.
     pub deadline: Option<Instant>,
-    /// The login of a fetch. If it has ended when the records are read, the connection is closed instead.
+    /// The login of a fetch, or of a request for a token. If it has ended when the response is ready, the
+    /// connection is closed instead.
     pub login: Option<Login>,
 }
 
@@ -139,7 +140,7 @@ impl<R: Runtime, S: Stream> Responder<R, S> {
             };
             drop((permit, pending));
             if deadline.is_some_and(|at| rt.now() > at) || login.is_some_and(|login| !login.is_valid()) {
-                debug!(peer = %self.peer.addr, "closing connection: a fetch has outlasted its login");
+                debug!(peer = %self.peer.addr, "closing connection: a request has outlasted its login");
                 return false;
             }
             if let Some(response_result) = response {

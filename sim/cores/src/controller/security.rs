@@ -109,6 +109,16 @@ impl Contents {
         Ok(())
     }
 
+    /// `None` deletes the credential. A user's tokens go with its last one.
+    fn set_credential(&mut self, user: &str, mechanism: ScramMechanism, iterations: Option<u32>) {
+        let key = (user.to_owned(), mechanism.id());
+        let existed = self.credentials.remove(&key).is_some();
+        self.credentials.extend(iterations.map(|iterations| (key, iterations)));
+        if existed && self.credentials.keys().all(|(name, _)| name != user) {
+            self.tokens.retain(|_, token| token.owner.name() != user && token.requester.name() != user);
+        }
+    }
+
     fn create_token(&mut self, node: &mut Node, request: NewToken) -> Checked {
         let now = wall(node.now).0;
         self.tokens.entry(request.id.clone()).or_insert_with(|| DelegationToken {
@@ -167,10 +177,7 @@ pub(super) fn apply(node: &mut Node, user: &'static str, change: Change) -> Chec
                 server_key: key(),
                 iterations,
             });
-            match credential {
-                Some(_) => expected.credentials.insert((user.into(), mechanism.id()), iterations),
-                None => expected.credentials.remove(&(user.into(), mechanism.id())),
-            };
+            expected.set_credential(user, mechanism, credential.is_some().then_some(iterations));
             let change = AlteredCredential { user: user.into(), mechanism: Some(mechanism), credential };
             node.append(node.controller.alter_scram_credentials(&[change]).required()?)?;
         }

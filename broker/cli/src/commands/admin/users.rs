@@ -40,7 +40,7 @@ pub enum Command {
     Create(Credential),
     /// Replace a user's password. Without --password-file or --password-stdin, generate one and print it.
     Update(Credential),
-    /// Delete a user's credentials, which closes its connections. Its ACLs stay.
+    /// Delete a user's credentials and delegation tokens, which closes its connections. Its ACLs stay.
     Delete {
         /// The user to delete.
         user: String,
