@@ -7,7 +7,9 @@ use crate::image::acls::host::HostPattern;
 use crate::image::acls::{self, AclFilter};
 use crate::topics::topic_name::check_topic_name;
 use model::Uuid;
-use model::security::{AclBinding, CLUSTER_NAME, PatternType, Permission, ResourceType, WILDCARD};
+use model::security::{
+    AclBinding, CLUSTER_NAME, KafkaPrincipal, PatternType, Permission, ResourceType, WILDCARD,
+};
 use model::text::is_padded;
 use records::metadata::RemoveAccessControlEntryRecord;
 use std::collections::BTreeSet;
@@ -61,6 +63,13 @@ fn validate(acl: &AclBinding) -> Result<(), ApiError> {
         format!("Invalid CIDR notation '{host}': expected an IPv4 or IPv6 address and a prefix length")
     } else if let Some(name) = names.into_iter().find(|name| is_padded(name)) {
         format!("{name:?} starts or ends with white space or an invisible character")
+    } else if acl.permission == Permission::Deny && principal_type != KafkaPrincipal::USER {
+        format!("No client can match {principal:?}, so this ACL would deny nothing. Use User:NAME or User:*.")
+    } else if denies_no_host(acl) {
+        format!(
+            "No client can match the host {host:?}, so this ACL would deny nothing. Brokers do not resolve \
+             names: use an IP address, a network such as 10.0.0.0/8, or *."
+        )
     } else if denies_no_topic(acl) {
         format!(
             "No topic can match {resource_name:?}, so this ACL would deny nothing. Name one topic, * for all \
@@ -70,6 +79,13 @@ fn validate(acl: &AclBinding) -> Result<(), ApiError> {
         return Ok(());
     };
     Err(ApiError::new(Reason::InvalidRequest, message))
+}
+
+/// Whether the ACL is a denial for a host that matches no client, such as `app.example.com` or `10.0.0.*`.
+/// A single word passes, because Kafka's own tests of `kafka-acls` deny `host1` and expect it to be stored.
+fn denies_no_host(acl: &AclBinding) -> bool {
+    let is_word = acl.host.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    acl.permission == Permission::Deny && HostPattern::parse(&acl.host) == HostPattern::Unmatched && !is_word
 }
 
 /// Whether the ACL is a denial for a name that no topic can have or start with, such as `orders-*`.

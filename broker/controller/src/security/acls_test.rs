@@ -109,3 +109,29 @@ fn denial_that_no_topic_can_match_is_rejected() {
     let valid = [(Literal, "orders"), (Literal, "*"), (Prefixed, ".")].map(deny);
     assert_eq!(create(&mut fixture, &valid), Ok(vec![true; 3]));
 }
+
+fn denial_from(host: &str) -> AclBinding {
+    AclBinding { host: host.to_owned(), permission: Permission::Deny, ..acl("a") }
+}
+
+#[test]
+fn denial_that_no_client_can_match_is_rejected() {
+    let mut fixture = Fixture::new();
+    let hosts = ["app.example.com", "app-1", "10.0.0.*", "10.0.0.1:9092", "10.0.0.1,10.0.0.2", "fe80::1%2"];
+    assert_eq!(create(&mut fixture, &hosts.map(denial_from)), Ok(vec![false; 6]));
+    let of = |principal: &str| AclBinding { principal: principal.to_owned(), ..denial_from("*") };
+    assert_eq!(create(&mut fixture, &["user:alice", "Group:staff"].map(of)), Ok(vec![false; 2]));
+    let valid = ["*", "10.0.0.1", "10.0.0.0/8", "::1", "[::1]", "host1"].map(denial_from);
+    assert_eq!(create(&mut fixture, &valid), Ok(vec![true; 6]));
+}
+
+#[test]
+fn stored_denial_that_no_client_can_match_can_be_deleted() {
+    let (mut fixture, stored) = (Fixture::new(), denial_from("app.example.com"));
+    fixture
+        .append(Decision::atomic(vec![acls::record(Uuid::from_random_bits(1 << 16, 7), &stored).into()], ()));
+    let filter = AclFilter { host: Some(stored.host.clone()), ..AclFilter::default() };
+    let decision = fixture.controller.delete_acls(&[filter]).unwrap();
+    assert_eq!(fixture.append(decision), [[stored]]);
+    assert!(fixture.image().acls().is_empty());
+}

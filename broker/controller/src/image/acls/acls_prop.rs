@@ -13,11 +13,11 @@ const OPERATIONS: &[AclOperation] = &[Read, Write, Describe, AlterConfigs, Descr
 const CLIENTS: &[(&str, &[&str])] = &[
     ("10.0.0.1", &["*", "10.0.0.1", "10.0.0.0/8"]),
     ("10.0.0.2", &["*", "10.0.0.0/8"]),
-    ("::1", &["*", "0:0:0:0:0:0:0:1"]),
+    ("::1", &["*", "0:0:0:0:0:0:0:1", "::1"]),
 ];
 
 fn any_acl() -> impl Strategy<Value = AclBinding> {
-    let hosts = select(&["*", "*", "*", "10.0.0.1", "10.0.0.0/8", "0:0:0:0:0:0:0:1", "::1"][..]);
+    let hosts = select(&["*", "*", "*", "10.0.0.1", "10.0.0.0/8", "0:0:0:0:0:0:0:1", "::1", "name"][..]);
     let principals = select(&["User:a", "User:a", "User:*", "User:b", "Group:a"][..]);
     let operations = prop_oneof![Just(All), select(OPERATIONS)];
     (

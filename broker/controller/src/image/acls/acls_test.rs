@@ -57,13 +57,17 @@ fn only_permissions_imply_other_operations() {
 }
 
 #[test]
-fn host_matches_as_java_prints_it_or_as_a_network() {
+fn host_matches_as_an_address_in_any_spelling_or_as_a_network() {
     for (pattern, client, expected) in [
         ("10.0.0.1", "10.0.0.1", true),
         ("10.0.0.1", "::ffff:10.0.0.1", true),
         ("10.0.0.1", "10.0.0.10", false),
         ("0:0:0:0:0:0:0:1", "::1", true),
-        ("::1", "::1", false),
+        ("::1", "::1", true),
+        ("[::1]", "::1", true),
+        ("::1", "127.0.0.1", false),
+        ("2001:DB8::0001", "2001:db8::1", true),
+        ("::ffff:10.0.0.1", "10.0.0.1", true),
         ("localhost", "127.0.0.1", false),
         ("10.0.0.9/24", "10.0.0.0", true),
         ("10.0.0.0/24", "10.0.0.255", true),

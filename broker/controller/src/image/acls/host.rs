@@ -1,7 +1,7 @@
 //! The host of an ACL: the wildcard, one address, or a network in CIDR notation (KIP-1276).
 //!
-//! Kafka compares an ACL's host with the text that Java prints for the client's address. So `0:0:0:0:0:0:0:1`
-//! matches the IPv6 loopback address, while `::1` and host names match no client.
+//! Kafka compares an ACL's host with the text that Java prints for the client's address, so `::1` matches no
+//! client there. Here an address matches in any spelling. A host name matches no client.
 
 use model::security::WILDCARD;
 use std::net::IpAddr;
@@ -27,7 +27,7 @@ impl HostPattern {
         }
         let pattern = match text.split_once('/') {
             Some((base, bits)) => network(base, bits),
-            None => text.parse().ok().filter(|ip| host_address(*ip) == text).map(HostPattern::Address),
+            None => address(text).map(HostPattern::Address),
         };
         pattern.unwrap_or(HostPattern::Unmatched)
     }
@@ -52,6 +52,11 @@ impl HostPattern {
     }
 }
 
+fn address(text: &str) -> Option<IpAddr> {
+    let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
+    Some(bare.parse::<IpAddr>().ok()?.to_canonical())
+}
+
 fn network(base: &str, bits: &str) -> Option<HostPattern> {
     // A client with an IPv4-mapped address counts as an IPv4 client, so such a network would match none.
     let base = base.parse::<IpAddr>().ok().filter(|base| base.to_canonical() == *base)?;
@@ -59,7 +64,7 @@ fn network(base: &str, bits: &str) -> Option<HostPattern> {
     (bits <= if base.is_ipv4() { 32 } else { 128 }).then_some(HostPattern::Network { base, bits })
 }
 
-/// The text that an ACL needs as its host to match exactly this address: that of Java's `getHostAddress`.
+/// The host with which an ACL matches this address in Kafka too: the text of Java's `getHostAddress`.
 pub fn host_address(address: IpAddr) -> String {
     match address.to_canonical() {
         IpAddr::V4(address) => address.to_string(),
