@@ -21,8 +21,8 @@ use crate::settings::Settings;
 use crate::topics::protection::{self, Change};
 use crate::topics::topic_name::check_topic_name;
 use model::config::{
-    self, BrokerSettings, CleanerSettings, ConfigError, ConnectionLimits, Kind, Layers, Lookup, Overrides,
-    Scope, TopicConfig, lookup,
+    self, BrokerSettings, CleanerSettings, ConfigError, ConnectionLimits, DeadLetterConfig, Kind, Layers,
+    Lookup, Overrides, Scope, TopicConfig, lookup,
 };
 use model::{BrokerId, PartitionIndex, PartitionKey, TopicId};
 use records::metadata::{ConfigRecord, MetadataRecord, PartitionChangeRecord};
@@ -109,6 +109,29 @@ pub(crate) fn alter_configs(
         0..=RECORDS_MAX => Decision::atomic(records, outcomes),
         _ => Decision::prefixes(records, outcomes),
     }
+}
+
+/// The dead-letter topic that gets more from a group after these changes: a new one, or one that begins to
+/// get copies of the records.
+pub(crate) fn new_dead_letter_topic(
+    image: &ClusterImage,
+    requested: &AlteredResource,
+    replaces: bool,
+    settings: &Settings,
+) -> Option<String> {
+    if requested.kind != ResourceKind::Group.code() {
+        return None;
+    }
+    let layers = image.layers_of(&ConfigResource::group(&requested.name), settings.node, &settings.fixed);
+    let mut own = if replaces { Overrides::new() } else { layers.own.clone() };
+    for config in &requested.configs {
+        apply(config, Scope::Group, &mut own).ok()?;
+    }
+    let before = DeadLetterConfig::resolve(&layers);
+    let after = DeadLetterConfig::resolve(&Layers { own: &own, ..layers })?;
+    let is_covered =
+        before.is_some_and(|it| it.topic == after.topic && (it.copies_records || !after.copies_records));
+    (!is_covered).then_some(after.topic)
 }
 
 /// Validates the changes to one resource and returns their records.

@@ -255,6 +255,14 @@ impl Controller {
         Ok(alter_configs::alter_configs(self.ready()?, request, &self.settings))
     }
 
+    /// For each resource of a request, the dead-letter topic that the client must have a right on.
+    pub fn new_dead_letter_topics(&self, request: &AlterConfigs) -> Vec<Option<String>> {
+        let topic = |it| {
+            alter_configs::new_dead_letter_topic(&self.speculative, it, request.replaces, &self.settings)
+        };
+        request.resources.iter().map(topic).collect()
+    }
+
     /// Handles an AlterClientQuotas request.
     pub fn alter_quotas(
         &self,

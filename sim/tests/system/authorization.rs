@@ -16,14 +16,17 @@ mod share_requests;
 use crate::admin_requests::set_configs;
 use ::client::single;
 use fixture::{CONTROLLER, FOLLOWER, LEADER, errors, run};
-use model::security::AclOperation::{Create, Delete, Describe, IdempotentWrite, Read, Write};
+use model::security::AclOperation::{AlterConfigs, Create, Delete, Describe, IdempotentWrite, Read, Write};
 use model::security::CLUSTER_NAME;
 use model::security::ResourceType::{Cluster, Group, Topic, TransactionalId};
 use protocol::ErrorCode::{
     ClusterAuthorizationFailed, GroupAuthorizationFailed, NotLeaderOrFollower, TopicAuthorizationFailed,
     TransactionalIdAuthorizationFailed, UnknownTopicOrPartition,
 };
-use protocol::messages::{fetch, list_groups, list_transactions};
+use protocol::messages::{fetch, list_groups, list_transactions, sync_group};
+use records::consumer_protocol::{
+    self, AssignedTopicPartition, ConsumerProtocolAssignment, ConsumerProtocolSubscription,
+};
 use requests::Names;
 
 #[test]
@@ -222,6 +225,69 @@ fn rights_on_a_group_or_transaction_reveal_no_topic() {
                 [offsets.topics.len(), transaction.transaction_states[0].topics.len(), all.topics.len()];
             assert_eq!(counts, [visible; 3]);
             fixture.grant(Describe, Topic, names.topic).await;
+        }
+    });
+}
+
+#[test]
+fn classic_group_is_described_without_its_hidden_topics() {
+    run(6, |fixture| async move {
+        let (groups, mut names) = (fixture.coordinator(0).await, fixture.existing.clone());
+        names.group = "consumers";
+        let encoded = |topics: &[&str], user_data: Option<bytes::Bytes>| {
+            let topics: Vec<String> = topics.iter().map(|it| (*it).to_owned()).collect();
+            let assigned = |topic| AssignedTopicPartition { topic, partitions: vec![0] };
+            let assigned_partitions = topics.iter().cloned().map(assigned).collect();
+            let subscription = new!(ConsumerProtocolSubscription { topics, user_data: user_data.clone() });
+            let assignment = ConsumerProtocolAssignment { assigned_partitions, user_data };
+            (
+                consumer_protocol::encode(&subscription).unwrap(),
+                consumer_protocol::encode(&assignment).unwrap(),
+            )
+        };
+        let whole = encoded(&["public", names.topic], Some(names.topic.into()));
+        let mut join = names.join_group();
+        (join.protocol_type, join.protocols[0].metadata) = ("consumer".into(), whole.0.clone());
+        names.member = fixture.admin.expect(groups, 3, join).await.member_id;
+        let mut sync = names.sync_group();
+        let (member_id, assignment) = (names.member.clone(), whole.1.clone());
+        sync.assignments = vec![sync_group::SyncGroupRequestAssignment { member_id, assignment }];
+        fixture.admin.expect(groups, 3, sync).await;
+
+        fixture.grant(Describe, Group, names.group).await;
+        for (topic, expected) in [("public", encoded(&["public"], None)), (names.topic, whole)] {
+            fixture.grant(Describe, Topic, topic).await;
+            let mut described = fixture.user.expect(groups, 5, names.describe_groups()).await;
+            let member = described.groups[0].members.remove(0);
+            assert_eq!((member.member_metadata, member.member_assignment), expected);
+        }
+    });
+}
+
+#[test]
+fn dead_letter_topic_or_its_copies_need_a_right_on_that_topic() {
+    const TOPIC: &str = "errors.deadletterqueue.topic.name";
+    const COPIES: &str = "errors.deadletterqueue.copy.record.enable";
+    run(6, |fixture| async move {
+        let (user, group) = (&fixture.user, (32, "workers"));
+        let set = async |key, value| user.errors(FOLLOWER, 1, set_configs(group, &[(key, value)])).await;
+        let replace =
+            async |topic| user.errors(LEADER, 2, requests::replace_configs(group, TOPIC, topic)).await;
+        fixture.grant(AlterConfigs, Group, group.1).await;
+        fixture.grant(Read, Topic, "*").await;
+        assert_eq!(set(TOPIC, "dlq.a").await, [TopicAuthorizationFailed]);
+        assert_eq!(replace("dlq.a").await, [TopicAuthorizationFailed]);
+
+        fixture.admin.expect(LEADER, 1, set_configs(group, &[(TOPIC, "dlq.a")])).await;
+        assert_eq!(set(COPIES, "TRUE").await, [TopicAuthorizationFailed]);
+        assert_eq!(set("share.auto.offset.reset", "earliest").await, []);
+        assert_eq!(replace("dlq.a").await, []);
+        assert_eq!(set(TOPIC, "").await, []);
+
+        for (operation, topic) in [(Write, "dlq.b"), (AlterConfigs, "dlq.c")] {
+            fixture.grant(operation, Topic, topic).await;
+            assert_eq!(set(TOPIC, topic).await, []);
+            assert_eq!(set(COPIES, "true").await, []);
         }
     });
 }

@@ -168,9 +168,9 @@ const APIS: &[ApiSpec] = &[
         .forwarded(ControllerRoute::Write(handler!(controller::alter_partition_reassignments::apply))),
     api(ApiKey::AlterClientQuotas, cluster::<alter_client_quotas::AlterClientQuotasRequest>(AlterConfigs))
         .forwarded(ControllerRoute::Write(handler!(controller::alter_client_quotas::apply))),
-    api(ApiKey::AlterConfigs, Resources("AlterConfigs on each topic or group, otherwise on the cluster"))
+    api(ApiKey::AlterConfigs, Resources("AlterConfigs on each topic or group, otherwise on the cluster; Write or AlterConfigs on a new dead-letter topic"))
         .forwarded(ControllerRoute::Write(handler!(controller::alter_configs::apply))),
-    api(ApiKey::IncrementalAlterConfigs, Resources("AlterConfigs on each topic or group, otherwise on the cluster"))
+    api(ApiKey::IncrementalAlterConfigs, Resources("AlterConfigs on each topic or group, otherwise on the cluster; Write or AlterConfigs on a new dead-letter topic"))
         .forwarded(ControllerRoute::Write(handler!(controller::incremental_alter_configs::apply))),
     api(ApiKey::ElectLeaders, cluster::<elect_leaders::ElectLeadersRequest>(Alter))
         .forwarded(ControllerRoute::Write(handler!(controller::elect_leaders::apply))),

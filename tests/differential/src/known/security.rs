@@ -1,6 +1,6 @@
 //! Listed differences in authorization.
 
-use super::{Known, SERVER_ERROR, response};
+use super::{Known, SERVER_ERROR, response, state};
 use crate::case::elements;
 use crate::compare::Difference;
 use serde_json::Value;
@@ -14,6 +14,24 @@ pub const KNOWN: &[Known] = &[
     }),
     response("denied-topic-order", |d| {
         d.api("DescribeTopicPartitions") && d.field() == "Name" && swaps_denied_topics(d)
+    }),
+    response("hidden-group-topics", |d| {
+        d.api("DescribeGroups") && d.field() == "MemberMetadata" && d.step().user.is_some()
+    }),
+    state("dead-letter-rights", |d| {
+        let is_dead_letter_config =
+            |name: &&Value| name.as_str().is_some_and(|name| name.starts_with("errors.deadletterqueue."));
+        d.step().api.ends_with("AlterConfigs")
+            && d.errors("NONE", "TOPIC_AUTHORIZATION_FAILED")
+            && d.requested("Name").iter().any(is_dead_letter_config)
+    }),
+    state("ineffective-denial", |d| {
+        let denies_no_user = |acl: &Value| {
+            acl["PermissionType"] == 2 && acl["Principal"].as_str().is_some_and(|it| !it.starts_with("User:"))
+        };
+        d.api("CreateAcls")
+            && d.errors("NONE", "INVALID_REQUEST")
+            && elements(&d.step().body["Creations"]).iter().any(denies_no_user)
     }),
 ];
 

@@ -4,6 +4,8 @@
 //! * Configs that the request omits revert to their defaults. For that reason IncrementalAlterConfigs
 //!   supersedes this API.
 //! * Each resource is authorized before anything in it is validated.
+//! * The brokers write dead letters with their own rights. So unlike in Kafka, a client that chooses a
+//!   group's dead-letter topic, or turns on its copies, needs Write or AlterConfigs on that topic.
 //! * Every entry of a duplicated resource is rejected. The response is in request order.
 
 use super::cordons;
@@ -11,8 +13,9 @@ use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, denial, encode_controller_response,
 };
 use crate::kraft::{Handle, error_codes};
-use controller::{AlterConfigs, AlteredConfig, AlteredResource};
-use model::security::AclOperation;
+use crate::security::Access;
+use controller::{AlterConfigs, AlteredConfig, AlteredResource, ResourceKind};
+use model::security::{AclOperation, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::alter_configs::{
     AlterConfigsRequest, AlterConfigsResource, AlterConfigsResourceResponse, AlterConfigsResponse,
@@ -73,11 +76,15 @@ pub(crate) async fn submit(
 ) -> AlterConfigsOutcome {
     let access = request_ctx.access();
     let mut resources = Vec::with_capacity(request.resources.len());
+    let mut dead_letter_topics = new_dead_letter_topics(metadata, &access, &request).await.into_iter();
     request.resources.retain(|AlteredResource { kind, name, .. }| {
-        let denied = denial::of_configs(&access, AclOperation::AlterConfigs, *kind, name);
-        let (error, message) = (denied.unwrap_or(ErrorCode::None), denied.and_then(denial::message));
+        let topic = dead_letter_topics.next().flatten();
+        let (error, message) = denial::of_configs(&access, AclOperation::AlterConfigs, *kind, name)
+            .map(|code| (code, denial::message(code)))
+            .or_else(|| deny_dead_letters(&access, &topic?))
+            .unwrap_or((ErrorCode::None, None));
         resources.push(ResourceOutcome { kind: *kind, name: name.clone(), error, message });
-        denied.is_none()
+        error == ErrorCode::None
     });
     let count = request.resources.len();
     let outcome = match request_ctx.bypasses_broker {
@@ -94,6 +101,29 @@ pub(crate) async fn submit(
         }
     }
     AlterConfigsOutcome { resources, not_controller }
+}
+
+/// One entry for each resource, or none if there is nothing to authorize. There is also none if the metadata
+/// task has stopped, and then the write fails.
+async fn new_dead_letter_topics(
+    metadata: &Handle,
+    access: &Access,
+    request: &AlterConfigs,
+) -> Vec<Option<String>> {
+    if !access.is_enforced() || request.resources.iter().all(|it| it.kind != ResourceKind::Group.code()) {
+        return Vec::new();
+    }
+    let request = request.clone();
+    metadata.read(move |view| view.controller.new_dead_letter_topics(&request)).await.unwrap_or_default()
+}
+
+/// The error if the client may not send dead letters to `topic`. AlterConfigs suffices, because it decides
+/// whether the topic accepts dead letters. The message omits the name, which the client may not have sent.
+fn deny_dead_letters(access: &Access, topic: &str) -> Option<(ErrorCode, Option<String>)> {
+    let is_allowed = access.allows(AclOperation::AlterConfigs, ResourceType::Topic, topic)
+        || access.authorize(AclOperation::Write, ResourceType::Topic, topic);
+    let message = "This change needs Write or AlterConfigs on the group's dead-letter topic.";
+    (!is_allowed).then(|| (ErrorCode::TopicAuthorizationFailed, Some(message.to_owned())))
 }
 
 #[cfg(test)]

@@ -3,17 +3,22 @@
 //! * Versions 0 to 6. An unknown group has the state `Dead` and no error. From version 6 on, it also gets
 //!   GROUP_ID_NOT_FOUND (KIP-1043).
 //! * Authorized operations are omitted for a group with an error.
+//! * Unlike in Kafka, the subscriptions and assignments of consumers omit the topics that the client may not
+//!   describe.
 
 use super::{error_codes, routing};
 use crate::context::Context;
 use crate::handlers::common::metadata_view::GROUP_OPERATIONS;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
+use crate::security::Access;
+use bytes::Bytes;
 use coordinator::{DescribedMember, Description, GroupError, GroupRequest, GroupResponse};
 use model::security::{AclOperation, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::describe_groups::{
     DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroup, DescribedGroupMember,
 };
+use records::consumer_protocol::{self, ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 use std::sync::Arc;
 
 /// The first version in which an unknown group is an error.
@@ -45,7 +50,7 @@ pub(crate) async fn apply(
         let mut groups = Vec::with_capacity(pending.len());
         for (group_id, pending) in pending {
             let described = match async { routing::result(&context, pending?).await }.await {
-                Ok(GroupResponse::Described(Ok(description))) => describe(description),
+                Ok(GroupResponse::Described(Ok(description))) => describe(description, &access),
                 Ok(GroupResponse::Described(Err(GroupError::GroupIdNotFound))) => {
                     dead(&group_id, request_ctx.version)
                 }
@@ -65,7 +70,10 @@ pub(crate) async fn apply(
     })))
 }
 
-fn describe(description: Description) -> DescribedGroup {
+fn describe(mut description: Description, access: &Access) -> DescribedGroup {
+    if access.is_enforced() && description.protocol_type == consumer_protocol::PROTOCOL_TYPE {
+        hide_topics(&mut description.members, access);
+    }
     let member = |member: DescribedMember| DescribedGroupMember {
         member_id: member.member,
         group_instance_id: member.instance,
@@ -81,6 +89,42 @@ fn describe(description: Description) -> DescribedGroup {
         members: description.members.into_iter().map(member).collect(),
         ..DescribedGroup::default()
     }
+}
+
+/// Removes the topics that the client may not describe. If there is one, the assignor's data of all members
+/// goes too, because it can name any topic of the group. Otherwise the bytes stay as the members sent them.
+fn hide_topics(members: &mut [DescribedMember], access: &Access) {
+    let mut hides = false;
+    let mut is_visible = |topic: &String| {
+        let is_allowed = access.allows(AclOperation::Describe, ResourceType::Topic, topic);
+        hides |= !is_allowed;
+        is_allowed
+    };
+    let filter = |member: &DescribedMember| {
+        let subscription = rewrite(&member.metadata, |it: &mut ConsumerProtocolSubscription| {
+            it.topics.retain(&mut is_visible);
+            it.owned_partitions.retain(|owned| is_visible(&owned.topic));
+            it.user_data = None;
+        });
+        let assignment = rewrite(&member.assignment, |it: &mut ConsumerProtocolAssignment| {
+            it.assigned_partitions.retain(|assigned| is_visible(&assigned.topic));
+            it.user_data = None;
+        });
+        (subscription, assignment)
+    };
+    let filtered: Vec<_> = members.iter().map(filter).collect();
+    if hides {
+        for (member, bytes) in members.iter_mut().zip(filtered) {
+            (member.metadata, member.assignment) = bytes;
+        }
+    }
+}
+
+/// A subscription or an assignment after a change. Empty if it is malformed.
+fn rewrite<M: protocol::Message>(bytes: &Bytes, change: impl FnOnce(&mut M)) -> Bytes {
+    let Ok(mut message) = consumer_protocol::decode(bytes.clone()) else { return Bytes::new() };
+    change(&mut message);
+    consumer_protocol::encode(&message).unwrap_or_default()
 }
 
 fn dead(group: &str, version: i16) -> DescribedGroup {
