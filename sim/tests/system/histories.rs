@@ -1,6 +1,6 @@
 //! Tests controllers that start on an empty directory, on an old copy, or formatted as for a new cluster.
 
-use super::retention::{Fixture, LATEST, run};
+use super::retention::{Fixture, LATEST, run, run_with};
 use super::*;
 use crate::admin_requests;
 use crate::runtime::{NodeHandle, World};
@@ -180,9 +180,10 @@ fn a_broker_follows_its_controller_after_more_elections_than_the_metadata_lists(
     });
 }
 
+/// A broker forwards only while it takes the controller for alive, so this one is paused during the restart.
 #[test]
 fn a_broker_forwards_no_request_to_an_empty_controller() {
-    run(9, &[], |fixture| async move {
+    run_with(9, &[("controller.quorum.fetch.timeout.ms", "60000")], &[], |fixture| async move {
         let is_acknowledged = async || {
             let request = admin_requests::set_configs((4, ""), &[("log.retention.ms", "7654321")]);
             let deadline = fixture.client.now() + Duration::from_secs(10);
@@ -195,10 +196,13 @@ fn a_broker_forwards_no_request_to_an_empty_controller() {
         };
         fixture.settle().await;
         assert!(is_acknowledged().await && is_logged());
+        fixture.nodes[1].pause();
         fixture.nodes[0].kill();
         fixture.nodes[0].disk().wipe();
         fixture.boot(0);
         fixture.seconds(5).await;
+        fixture.nodes[1].resume();
+        fixture.seconds(1).await;
         assert!(history(&fixture.nodes[0]).is_some_and(|id| Some(id) != history(&fixture.nodes[1])));
         assert!(!is_acknowledged().await && !is_logged());
     });
