@@ -160,7 +160,7 @@ impl<R: Runtime> LogStartAdvancer<R> {
     }
 
     /// Starts a job that runs `removals`, if there are any. `below` has each log's offset. The job then
-    /// checkpoints `starts` if it has freed enough space, so that a start does not take the removal for a loss.
+    /// checkpoints `starts` if there is space, so that a recovery does not take the removal for a loss.
     fn remove(
         &mut self,
         rt: &R,

@@ -71,8 +71,8 @@ impl<R: Runtime> Shard<R> {
         self.set_damage(key, from.map(Damage::Segment), |damage| matches!(damage, Damage::Segment(_)));
     }
 
-    /// Records whether an open log lacks records that it cannot append, so that all of it has to be replicated
-    /// again (`missing_prefix`, `outdated_logs`).
+    /// Records whether an open log lacks records that it cannot append, so that all of it has to be
+    /// replicated again (`missing_prefix`, `outdated_logs`).
     pub(crate) fn set_lacks_records(&mut self, key: PartitionKey, lacks_records: bool) {
         self.set_damage(key, lacks_records.then_some(Damage::Start), |damage| damage == Damage::Start);
     }
