@@ -4,6 +4,7 @@ Each case has its own cluster. A run of all cases also fails if a page has a com
 """
 
 import argparse
+import json
 import re
 import shutil
 import signal
@@ -150,8 +151,6 @@ def deleted_topic(cluster: IdleCluster) -> None:
     cluster.run("tidemark topics delete orders")
     section.step(1, "copy the directories")
     eventually(lambda: cluster.run(f"cp -a data/{section.quoted('orders-*-delete')} saved"))
-    audited = node.logged(f'deleted records .* topic="{TOPIC}" partition=0 ')
-    assert audited, "the audit log lacks the deletion of records"
 
     section.step(2, "Start a new single node")
     cluster.stop(node)
@@ -162,15 +161,33 @@ def deleted_topic(cluster: IdleCluster) -> None:
     cluster.stop(node)
     section.step(3, "copy the `*.log` files")
     cluster.run(f"find data/{LOG} -type f ! -name {section.quoted('partition.metadata')} -delete")
-    cluster.run(f"cp saved/*.log data/{LOG}")
+    cluster.run(f"cp saved/*.log saved/{section.quoted('log-start-offset-*')} data/{LOG}")
     section.step(4, "Start the node")
     cluster.start(node)
-    cluster.expect_records(range(RECORDS))
-    [before] = re.findall(r" before=(\d+)", audited)
-    cluster.run(f"{section.command('delete-records')} orders:0 {section.quoted('--before-offset')} {before} --execute")
     section.step(5, "Copy the records into a new topic")
     cluster.run("tidemark consume orders --from-beginning -e | tidemark produce copy")
     assert numbers_in(cluster.run("tidemark consume copy --from-beginning -e")) == list(range(start, RECORDS))
+
+
+def removed_replica(cluster: IdleCluster) -> None:
+    """A lower replication factor keeps the replica with damage that no read has found."""
+    section, nodes = PAGE["Removed replicas"], cluster.create_topic(RECORDS)
+    plan = json.loads(cluster.run("tidemark topics set-replicas orders 1 --output json"))
+    kept, removed = sorted(nodes, key=lambda node: node.id not in plan["partitions"][0]["new_replicas"])
+    cluster.stop(kept)
+    corrupt(kept, IN_CLOSED_SEGMENT)
+    cluster.start(kept)
+    cluster.leader()
+    cluster.run("tidemark topics set-replicas orders 1 --execute")
+    expect_logged(removed, section.log_pattern("keeping the log").replace("4711", str(IN_CLOSED_SEGMENT)))
+    eventually(lambda: cluster.run(section.command("tidemark status"), code=1))
+
+    cluster.stop(kept)
+    [directory], damaged = removed.data.glob(f"{LOG}.removed-*-stray"), segments(kept)[1]
+    shutil.copy(directory / damaged.name, damaged)
+    cluster.start(kept)
+    expect_range(kept, range(RECORDS))
+    wait_until("the removed replica is deleted", lambda: not directory.exists())
 
 
 def power_loss(cluster: IdleCluster) -> None:
@@ -504,6 +521,7 @@ CASES: dict[Callable[[IdleCluster], None], Roles] = {
     lost_disk_of_dynamic_voter: THREE_NODES._replace(is_dynamic=True),
     reattached_disk: ONE_NODE,
     deleted_topic: ONE_NODE,
+    removed_replica: TWO_BROKERS,
     power_loss: TWO_BROKERS,
     automatic_repair: THREE_BROKERS,
     copy_that_the_controller_chooses: THREE_BROKERS,

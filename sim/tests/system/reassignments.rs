@@ -40,11 +40,11 @@ impl Fixture {
     }
 
     /// Bytes of batches in a node's stray directories.
-    fn stray_bytes(&self, node: usize) -> u64 {
+    pub(super) fn stray_bytes(&self, node: usize) -> u64 {
         self.renamed_bytes(node, "-stray/")
     }
 
-    /// Bytes of batches in those directories of a node whose names end with `suffix`.
+    /// Bytes of batches in those directories of a node whose paths contain `suffix`.
     fn renamed_bytes(&self, node: usize, suffix: &str) -> u64 {
         let live = self.nodes[node].disk().live();
         let is_renamed = |path: &str| path.contains(suffix) && path.ends_with(".log");
@@ -53,19 +53,14 @@ impl Fixture {
 }
 
 #[test]
-fn lower_factor_keeps_the_removed_replica_for_the_delay_and_a_move_does_not() {
-    run(5, &[("file.delete.delay.ms", "30000")], |fixture| async move {
+fn lower_factor_deletes_the_removed_replicas_once_their_offsets_are_read_or_deleted() {
+    run(5, &[SMALL, ("file.delete.delay.ms", "300000")], |fixture| async move {
         fixture.in_sync(3).await;
         fixture.produce(20, 1).await;
-        fixture.seconds(1).await;
-        fixture.complete_move(&[1, 2]).await;
-        fixture.seconds(10).await;
-        assert!(fixture.renamed_bytes(2, "-delete/") > 0);
-        fixture.seconds(30).await;
-        assert_eq!(fixture.renamed_bytes(2, "-delete/"), 0);
-        fixture.complete_move(&[1, 3]).await;
-        fixture.seconds(10).await;
-        assert_eq!(fixture.renamed_bytes(1, "-delete/"), 0);
+        assert_eq!(fixture.delete(fixture.leader().await.0, 7).await, Ok(7));
+        fixture.complete_move(&[1]).await;
+        fixture.seconds(3).await;
+        assert_eq!([1, 2].map(|node| fixture.renamed_bytes(node, "t-0")), [0, 0]);
     });
 }
 

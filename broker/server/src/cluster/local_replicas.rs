@@ -6,11 +6,11 @@
 //! every later image ─▶ shards close removed logs ─▶ their directories are renamed ─▶ shards open logs
 //! ```
 //!
-//! The directory of a deleted topic is deleted, and so is that of a replica that was in sync at its removal.
-//! Any other removed replica is first compared with the leader (`replication::removed_replicas`), as is the
-//! old log of a replica that is added again (`added_replicas`). A directory of an unknown topic is a stray
-//! and is kept for the operator. A corrupt log that the controller has marked as lost is closed and assigned
-//! again, for its repair (`replication::replica_repair`).
+//! The directory of a deleted topic is deleted, and so is that of an in-sync replica that a new copy
+//! replaces. Any other removed replica is first compared with the leader (`replication::removed_replicas`),
+//! as is the old log of a replica that is added again (`added_replicas`). A directory of an unknown topic is
+//! a stray and is kept for the operator. A corrupt log that the controller has marked as lost is closed and
+//! assigned again, for its repair (`replication::replica_repair`).
 //!
 //! The steps run in order, so a directory name has one user at a time, and a recreated topic starts empty.
 //! Nothing is done until the image has this incarnation, because an earlier image may be older than the data
@@ -77,7 +77,7 @@ pub(crate) struct RemovedDir {
     may_be_needed: bool,
     /// Whether the replica continues in another log directory.
     is_duplicate: bool,
-    /// The time for which it stays after its rename: `file.delete.delay.ms`, unless a new copy replaces it.
+    /// The time for which it stays after its rename: `file.delete.delay.ms` if its topic was deleted.
     delay_ms: u64,
 }
 
@@ -163,10 +163,10 @@ impl<R: Runtime> LocalReplicas<R> {
                 if !self.held.remove(&change.key) {
                     continue;
                 }
-                let may_be_needed = is_replica || !is_clean_removal(change, me);
-                let delay_ms = match loses_copies(change) {
-                    false => 0,
-                    true => {
+                let may_be_needed = is_replica || !is_clean_removal(change, me) || lowers_factor(change);
+                let delay_ms = match change.after {
+                    Some(_) => 0,
+                    None => {
                         tiered_topics::log_config(before, &change.topic, &self.settings).file_delete_delay_ms
                     }
                 };
@@ -369,10 +369,10 @@ fn is_clean_removal(PartitionChange { before, after, .. }: &PartitionChange, me:
         && after.recovery == LeaderRecovery::Recovered
 }
 
-/// Whether the topic was deleted or the replication factor was lowered. The replicas that stay may have
-/// damage that no read has found yet, whereas a move has just verified every batch of its new copy.
-fn loses_copies(PartitionChange { before, after, .. }: &PartitionChange) -> bool {
-    let (Some(before), Some(after)) = (before, after) else { return true };
+/// Whether the replication factor was lowered. The replicas that stay may have damage that no read has found
+/// yet, whereas a move has just verified every batch of its new copy.
+fn lowers_factor(PartitionChange { before, after, .. }: &PartitionChange) -> bool {
+    let (Some(before), Some(after)) = (before, after) else { return false };
     after.replication_factor() < before.replication_factor()
 }
 

@@ -4,6 +4,7 @@ pub(crate) mod alter_partition;
 mod corrupt_leaders;
 pub(crate) mod fetcher;
 mod peer_reads;
+mod read_back;
 pub(crate) mod removed_replicas;
 pub(crate) mod replica_repair;
 pub(crate) mod segment_repair;

@@ -10,9 +10,11 @@ use bytes::Bytes;
 use controller::ClusterImage;
 use log::Replicas;
 use model::time::Duration;
-use model::{Offset, PartitionKey};
+use model::{BrokerId, Offset, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
+use protocol::messages::offset_for_leader_epoch::DEBUGGER;
 use runtime::Runtime;
 use std::ops::RangeInclusive;
 use std::pin::Pin;
@@ -22,6 +24,8 @@ use tracing::debug;
 
 /// The versions of Fetch that have topic IDs.
 const VERSIONS: RangeInclusive<i16> = 13..=17;
+/// The timestamp that stands for the first offset on a broker's disk, and its versions of ListOffsets.
+const EARLIEST_LOCAL: (i64, RangeInclusive<i16>) = (-4, 8..=9);
 /// Timeout of one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The size limits of the first and of the later requests. Most repairs need only one batch.
@@ -45,9 +49,37 @@ impl<R: Runtime> PeerReads<R> {
         image: &ClusterImage,
         key: PartitionKey,
     ) -> Option<PeerReads<R>> {
+        PeerReads::of(rt, cluster, image, key, |id| id != cluster.settings.node_id)
+    }
+
+    /// The replicas that succeed a removed log of this broker: the ISR, or only this broker if it is a
+    /// member. An image from before the removal then selects no replica that is being removed too.
+    pub(super) fn of_successors(
+        rt: &R,
+        cluster: &Cluster,
+        image: &ClusterImage,
+        key: PartitionKey,
+    ) -> Option<PeerReads<R>> {
+        let (me, isr) = (cluster.settings.node_id, &image.partition(key)?.isr);
+        PeerReads::of(
+            rt,
+            cluster,
+            image,
+            key,
+            |id| if isr.contains(&me) { id == me } else { isr.contains(&id) },
+        )
+    }
+
+    fn of(
+        rt: &R,
+        cluster: &Cluster,
+        image: &ClusterImage,
+        key: PartitionKey,
+        is_read: impl Fn(BrokerId) -> bool,
+    ) -> Option<PeerReads<R>> {
         let (settings, partition) = (&cluster.settings, image.partition(key)?);
-        let others = partition.replicas.iter().filter(|id| **id != settings.node_id);
-        let mut links = Vec::from_iter(others.filter_map(|id| {
+        let read = partition.replicas.iter().filter(|id| is_read(**id));
+        let mut links = Vec::from_iter(read.filter_map(|id| {
             let endpoint =
                 image.broker(*id).filter(|it| !it.fenced)?.endpoint(&settings.inter_broker_listener)?;
             let client_id = format!("broker-{}-repair", settings.node_id);
@@ -61,6 +93,20 @@ impl<R: Runtime> PeerReads<R> {
     /// Leaves out the replicas that are not in the ISR.
     pub(super) fn keep_in_sync(&mut self) {
         self.links.retain(|(_, is_in_sync)| *is_in_sync);
+    }
+
+    /// The first offset on a replica's disk. `topic` is the name of the partition's topic.
+    pub(super) async fn local_start(&mut self, replica: usize, topic: &str) -> Option<Offset> {
+        let (timestamp, versions) = EARLIEST_LOCAL;
+        let partition =
+            ListOffsetsPartition { partition_index: self.key.index.0, timestamp, ..Default::default() };
+        let topics = vec![ListOffsetsTopic { name: topic.to_owned(), partitions: vec![partition] }];
+        let request = ListOffsetsRequest { replica_id: DEBUGGER, topics, ..Default::default() };
+        let link = &mut self.links[replica].0;
+        let (_, response) =
+            link.call(versions, link.deadline(REQUEST_TIMEOUT), |_| Some(request)).await.ok()?;
+        let listed = response.topics.first()?.partitions.first()?;
+        (listed.error_code == 0).then_some(Offset(listed.offset))
     }
 
     async fn request(&mut self, replica: usize, from: Offset) -> Option<Bytes> {

@@ -2,12 +2,16 @@
 //!
 //! A replica that was out of sync at its removal may have committed records that its successors lack, after
 //! an unclean election or a rollback. Its directory is therefore only renamed (`cluster::local_replicas`).
-//! This task asks the leader with OffsetForLeaderEpoch, which Kafka's brokers serve too, and passes the
-//! result to `storage::set_aside`. The directory stays for as long as the partition has no leader.
+//! So is that of a replica which a lower replication factor removes, because the others may be damaged.
+//! This task asks the leader with OffsetForLeaderEpoch, which Kafka's brokers serve too, reads the common
+//! records (`read_back`), and passes the result to `storage::set_aside`. The directory stays for as long as
+//! the partition has no leader, or that read fails.
 //!
 //! The task also drops the temporary directories of deleted topics.
 
 use super::fetcher::Cluster;
+use super::peer_reads::PeerReads;
+use super::read_back::{Copies, ReadBack};
 use crate::storage::dir_failure::LogDirFailure;
 use crate::storage::dir_rename::DirOwner;
 use crate::storage::log_dir::LogDir;
@@ -17,7 +21,7 @@ use crate::support::node_client::NodeClient;
 use controller::ClusterImage;
 use log::set_aside::{AsideKind, AsideName, RemovedLog};
 use model::time::Duration;
-use model::{BrokerId, EpochEnd, LeaderEpoch, Offset, PartitionKey};
+use model::{BrokerId, EpochEnd, Instant, LeaderEpoch, Offset, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
@@ -33,6 +37,8 @@ use tracing::{debug, info, warn};
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(2));
 /// Timeout of one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+/// The time for which one round reads from the replicas of one leader's partitions.
+const READ_TIME: Duration = Duration::from_secs(1);
 /// Maximum number of partitions in one request. Further ones wait for the next round.
 const REQUEST_PARTITIONS_MAX: usize = 1000;
 /// Versions of OffsetForLeaderEpoch that have the current leader epoch.
@@ -47,6 +53,7 @@ struct Compared {
     /// The epoch of the log's last batch.
     last_epoch: LeaderEpoch,
     comparison: RemovedComparison,
+    read_back: ReadBack,
 }
 
 /// Directories, each with the records to keep.
@@ -84,13 +91,15 @@ impl<R: Runtime> RemovedReplicas<R> {
             // An image from before this incarnation's registration may lack topics that exist.
             if image.broker(self.cluster.settings.node_id).map(|it| it.epoch)
                 == Some(*self.cluster.epoch.load())
+                && self.round(&image).await
             {
-                self.round(&image).await;
+                backoff = BACKOFF.0;
             }
         }
     }
 
-    async fn round(&mut self, image: &ClusterImage) {
+    /// Returns whether the reads have used up their time, so that the next round should follow soon.
+    async fn round(&mut self, image: &ClusterImage) -> bool {
         let (inventory, mut resolved) = (self.set_aside.inventory(), Resolved::new());
         self.compared.retain(|dir, it| inventory.dirs.contains_key(dir) && image.partition(it.key).is_some());
         for (dir, found) in &inventory.dirs {
@@ -104,23 +113,28 @@ impl<R: Runtime> RemovedReplicas<R> {
             }
         }
         let mut by_leader: BTreeMap<BrokerId, Vec<String>> = BTreeMap::new();
-        for (dir, compared) in &self.compared {
+        for (dir, compared) in self.compared.iter().filter(|(_, it)| it.read_back.due <= self.rt.now()) {
             if let Some(leader) = image.partition(compared.key).and_then(|partition| partition.leader) {
                 by_leader.entry(leader).or_default().push(dir.clone());
             }
         }
+        let mut is_busy = false;
         for (leader, mut dirs) in by_leader {
             dirs.truncate(REQUEST_PARTITIONS_MAX);
-            for (dir, theirs) in self.query(image, leader, dirs).await {
-                match self.advance(image, &dir, theirs).await {
+            let responses = self.query(image, leader, dirs).await;
+            let until = self.rt.now() + READ_TIME;
+            for (dir, theirs) in responses {
+                match self.advance(image, &dir, theirs, until).await {
                     Ok(result) => resolved.extend(result),
                     Err(error) => report_unreadable(&dir, &error),
                 }
             }
+            is_busy |= self.rt.now() >= until;
         }
         if !resolved.is_empty() {
             self.set_aside.resolve(resolved).await;
         }
+        is_busy
     }
 
     /// Begins the comparison of a directory that needs one. Returns whether to keep the directory for now.
@@ -138,7 +152,8 @@ impl<R: Runtime> RemovedReplicas<R> {
         let log = RemovedLog::list(&self.disk, Path::new(&dir.name.dir())).await?;
         let Some(last) = log.end(&self.disk).await? else { return Ok(false) };
         let (name, comparison) = (dir.name.clone(), RemovedComparison::new(last));
-        let compared = Compared { name, key, high_watermark, log, last_epoch: last.epoch, comparison };
+        let (last_epoch, read_back) = (last.epoch, ReadBack::new(&log));
+        let compared = Compared { name, key, high_watermark, log, last_epoch, comparison, read_back };
         self.compared.insert(dir.name.dir(), compared);
         Ok(true)
     }
@@ -198,14 +213,16 @@ impl<R: Runtime> RemovedReplicas<R> {
         results
     }
 
-    /// Applies a leader's response. Returns the records to keep once the comparison has ended.
+    /// Applies a leader's response. Returns the records to keep once the comparison and the reads have ended.
+    /// Until then each round asks again, because the leader may change.
     async fn advance(
         &mut self,
         image: &ClusterImage,
         dir: &str,
         theirs: Option<EpochEnd>,
+        until: Instant,
     ) -> Result<Option<(AsideName, Option<LostRecords>)>, DiskError> {
-        let Compared { name, key, high_watermark, log, last_epoch, comparison } =
+        let Compared { name, key, high_watermark, log, last_epoch, comparison, read_back } =
             self.compared.get_mut(dir).expect("the directory was queried");
         let common_end = match comparison.leader_responded(theirs) {
             None => comparison.candidate().end,
@@ -220,6 +237,12 @@ impl<R: Runtime> RemovedReplicas<R> {
         let (settings, topic) =
             (&self.cluster.settings, image.topic(key.topic).expect("the topic was queried"));
         let config = image.topic_config(&topic.name, settings.node_id, &settings.given);
+        let peers = PeerReads::of_successors(&self.rt, &self.cluster, image, *key).expect("it was queried");
+        let is_compacted = config.cleanup.compact;
+        let copies = Copies { disk: &self.disk, dir, log, topic: &topic.name, is_compacted, peers };
+        if !read_back.run(&self.rt, copies, common_end, until).await? {
+            return Ok(None);
+        }
         let lost =
             comparison.result(common_end, *high_watermark, config.cleanup.compact).map(|it| LostRecords {
                 partition: *key,

@@ -90,6 +90,8 @@ pub struct CheckpointedState {
     pub recovery: Recovery,
     /// Whether the checkpoint had the log start offset at startup.
     pub has_log_start: bool,
+    /// The latest log start offset, also of a log that this process has removed without closing it.
+    pub last_log_start: Offset,
     /// The checkpointed high watermark. It may be beyond the log end.
     pub high_watermark: Offset,
     /// The journal to replay after the recovery.

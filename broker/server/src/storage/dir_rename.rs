@@ -2,9 +2,11 @@
 //! name.
 //!
 //! The partition's checkpoint entries are removed first, because they would otherwise apply to the next log
-//! of that name. Every operation can be interrupted and repeated.
+//! of that name. A directory that stays for a while keeps its log start offset. Every operation can be
+//! interrupted and repeated.
 
 use super::checkpoints::{CheckpointedState, Checkpoints};
+use super::saved_log_start;
 use log::set_aside::{AsideKind, AsideName, save_high_watermark};
 use log::{CheckpointError, Log, LogConfig, OpenError, PartitionName, RenameReason, partition_metadata};
 use model::time::Duration;
@@ -77,9 +79,10 @@ pub async fn rename_dirs<D: Disk>(
         return Ok(());
     }
     let mut high_watermarks = BTreeMap::new();
-    if !matches!(target, RenameTo::Deleted { .. }) {
-        for name in &names {
-            let state = checkpoints.checkpointed_state(name.clone()).await;
+    for name in names.iter().filter(|_| target != RenameTo::Deleted { delay_ms: 0 }) {
+        let state = checkpoints.checkpointed_state(name.clone()).await;
+        let log_start = state.last_log_start;
+        if !matches!(target, RenameTo::Deleted { .. }) {
             high_watermarks.insert(name, state.high_watermark);
             match replay_journal(disk, state, name).await {
                 Ok(()) => {}
@@ -87,6 +90,7 @@ pub async fn rename_dirs<D: Disk>(
                 Err(error) => warn!(dir = %name, %error, "cannot restore a stray log from the journal"),
             }
         }
+        saved_log_start::save(disk, &name.dir(), log_start).await?;
     }
     // The removal of the journal frees space for the checkpoints.
     checkpoints.skip_recovery(names.clone()).await;
@@ -112,23 +116,27 @@ pub async fn rename_dirs<D: Disk>(
                     .dir()
             }
         };
-        match target {
-            RenameTo::Deleted { delay_ms } => {
-                info!(dir = %name, renamed_to, delay_ms, "renaming a partition directory for deletion")
-            }
-            RenameTo::Stray => {
-                warn!(dir = %name, renamed_to, "renaming a stray partition directory: its topic is unknown")
-            }
-            RenameTo::Removed { .. } => {
-                info!(dir = %name, renamed_to, "keeping the log of a removed replica until it is compared with the leader's");
-            }
-        }
+        log_rename(name, &renamed_to, target);
         match disk.rename(&name.dir(), Path::new(&renamed_to)).await {
             Err(error) if error.kind != DiskErrorKind::NotFound => return Err(error),
             _ => drop(dirs.insert(renamed_to)),
         }
     }
     disk.sync_dir(Path::new("")).await
+}
+
+fn log_rename(name: &PartitionName, renamed_to: &str, target: RenameTo) {
+    match target {
+        RenameTo::Deleted { delay_ms } => {
+            info!(dir = %name, renamed_to, delay_ms, "renaming a partition directory for deletion")
+        }
+        RenameTo::Stray => {
+            warn!(dir = %name, renamed_to, "renaming a stray partition directory: its topic is unknown")
+        }
+        RenameTo::Removed { .. } => {
+            info!(dir = %name, renamed_to, "keeping the log of a removed replica until it is compared with the leader's");
+        }
+    }
 }
 
 /// Durably gives the directory `from`, which the checkpoints do not describe, an unused name of the

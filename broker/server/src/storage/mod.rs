@@ -24,6 +24,7 @@ pub(crate) mod moves;
 pub(crate) mod open_transactions;
 pub(crate) mod placements;
 pub(crate) mod recovery_report;
+pub(crate) mod saved_log_start;
 pub(crate) mod set_aside;
 pub(crate) mod tiered_topics;
 pub(crate) mod unopened_logs;

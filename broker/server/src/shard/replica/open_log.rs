@@ -4,9 +4,9 @@
 use super::corrupt_logs::{CorruptLog, Stage};
 use super::missing_prefix::MissingPrefix;
 use super::outdated_logs;
-use crate::storage::checkpoints::{CheckpointedState, Checkpoints, LogOffsets};
-use crate::storage::dir_rename;
+use crate::storage::checkpoints::{CheckpointedState, Checkpoints, ClosedLog, LogOffsets};
 use crate::storage::dir_rename::RenameTo;
+use crate::storage::{dir_rename, saved_log_start};
 use log::partition_metadata::PartitionMetadata;
 use log::{
     CheckpointError, Corrections, Damage, Expectations, JournalReplay, Log, LogConfig, OpenError, Opening,
@@ -157,7 +157,7 @@ async fn try_open<D: Disk>(
     let entries = disk.prefetch(&name.dir()).await;
     let metadata = own_metadata(disk, checkpoints, key, name).await?;
     let owned = metadata.is_some();
-    let CheckpointedState { mut recovery, has_log_start, mut high_watermark, journal, age } =
+    let CheckpointedState { mut recovery, has_log_start, mut high_watermark, journal, age, .. } =
         checkpointed_state(checkpoints, name, corrupt).await;
     if let Some(prefix) = repaired {
         (recovery, high_watermark) = (prefix.recovery(recovery), high_watermark.min(prefix.end()));
@@ -174,6 +174,10 @@ async fn try_open<D: Disk>(
     };
     // The directory of another topic has been renamed.
     let mut entries = entries.filter(|_| owned);
+    if owned {
+        let closed = ClosedLog { recovery, high_watermark };
+        recovery = saved_log_start::adopt(disk, checkpoints, name, &mut entries, closed).await?;
+    }
     let mut may_be_outdated = false;
     if owned && config.cleanup.compact {
         let is_suspect = outdated_logs::is_suspect(age, recovery.clean, config.delete_retention_ms);

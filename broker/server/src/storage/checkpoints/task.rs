@@ -273,7 +273,9 @@ impl<R: Runtime> CheckpointTask<R> {
         let high_watermark = self.table.high_watermarks.get(name).copied().unwrap_or(Offset::ZERO);
         let has_log_start = self.directory.log_starts().contains_key(name);
         let age = if self.closed_at.contains_key(name) { DirectoryAge::default() } else { self.age };
-        CheckpointedState { recovery, has_log_start, high_watermark, journal: self.directory.journal(), age }
+        let last_log_start = self.table.log_starts.get(name).copied().unwrap_or(Offset::ZERO);
+        let journal = self.directory.journal();
+        CheckpointedState { recovery, has_log_start, last_log_start, high_watermark, journal, age }
     }
 
     async fn remove(&mut self, names: &[PartitionName]) -> Result<(), DiskError> {
