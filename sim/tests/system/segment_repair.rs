@@ -381,3 +381,76 @@ fn a_deleted_topic_keeps_its_files_for_its_delay_unless_the_disk_is_nearly_full(
         assert_eq!([0, 1, 2].map(has_records), [false; 3]);
     });
 }
+
+#[test]
+fn lower_factor_keeps_the_intact_replica_until_the_damaged_one_is_restored() {
+    for (is_missing, is_removed_while_down) in [(false, false), (true, false), (false, true)] {
+        run(110, &[SMALL], move |fixture| async move {
+            fixture.produce_old(BATCHES).await;
+            let intact = fixture.segment_content(2, 10).unwrap();
+            fixture.complete_move(&[2, 3]).await;
+            fixture.seconds(5).await;
+            match is_missing {
+                true => fixture.nodes[1].disk().delete(&segment(10)),
+                false => fixture.flip_bit(1, 10, VALUE),
+            }
+            if is_removed_while_down {
+                fixture.nodes[2].kill();
+                fixture.in_sync(1).await;
+            }
+            fixture.complete_move(&[2]).await;
+            if is_removed_while_down {
+                fixture.boot(2);
+            }
+            fixture.seconds(120).await;
+            assert!(fixture.stray_bytes(2) > 5 * intact.len() as u64, "the intact log is gone");
+            assert_eq!(fixture.obstacles(1).await, [obstacle::ONLY_REPLICA]);
+            fixture.nodes[1].kill();
+            fixture.nodes[1].disk().overwrite(&segment(10), intact);
+            fixture.boot(1);
+            fixture.seconds(90).await;
+            assert_eq!(fixture.stray_bytes(2), 0);
+        });
+    }
+}
+
+#[test]
+fn saved_files_of_a_deleted_topic_keep_its_log_start_offset() {
+    run(111, &[SMALL, ("file.delete.delay.ms", "60000")], |fixture| async move {
+        fixture.complete_move(&[2]).await;
+        fixture.produce(8, 1).await;
+        assert_eq!(fixture.delete(1, 2).await, Ok(2));
+        let request =
+            DeleteTopicsRequest { topic_names: vec![topic().name], timeout_ms: 5000, ..Default::default() };
+        assert_eq!(fixture.call(0, 4, &request).await.responses[0].error_code, 0);
+        fixture.seconds(1).await;
+        fixture.create("t", 1, &[SMALL]).await;
+        fixture.complete_move(&[2]).await;
+        fixture.nodes[1].kill();
+        let (disk, live) = (fixture.nodes[1].disk(), fixture.nodes[1].disk().live());
+        for (path, _) in live.files() {
+            let (dir, name) = path.to_str().unwrap().split_once('/').unwrap_or_default();
+            if dir.ends_with("-delete") && (name.ends_with(".log") || name.starts_with("log-start-offset-")) {
+                disk.overwrite(&PathBuf::from("t-0").join(name), live.read(path.as_ref()).unwrap());
+            }
+        }
+        for _ in 0..2 {
+            fixture.boot(1);
+            fixture.seconds(20).await;
+            assert_eq!(fixture.fetch_at(1, 1).await, ErrorCode::OffsetOutOfRange);
+            assert_eq!(fixture.fetch_at(1, 7).await, ErrorCode::None);
+            fixture.nodes[1].kill();
+        }
+    });
+}
+
+#[test]
+fn broker_reports_a_schemas_topic_that_its_registry_cannot_use() {
+    run(112, &[], |fixture| async move {
+        let request = DescribeCorruptLogsRequest::default();
+        assert_eq!(fixture.call(0, 4, &request).await.registry_failure, "");
+        fixture.create("_schemas", 2, &[]).await;
+        fixture.seconds(1).await;
+        assert!(fixture.call(0, 4, &request).await.registry_failure.contains("has 2 partitions"));
+    });
+}

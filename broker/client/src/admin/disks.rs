@@ -56,6 +56,8 @@ pub struct StorageStatus {
     pub corrupt: BTreeMap<(TopicPartition, i32), RepairState>,
     /// The error of each broker that fails to use its object store.
     pub store_failures: BTreeMap<i32, String>,
+    /// Why the schema registry of a broker cannot use `_schemas`.
+    pub registry_failure: Option<String>,
 }
 
 /// The state of the repair of an open log.
@@ -129,11 +131,13 @@ impl StorageStatus {
         matches!(self.directories.get(&broker), Some(Ok(own)) if own.iter().any(|it| it.is_offline))
     }
 
-    /// Whether no directory is offline or full, all logs are open and intact, and no object store fails.
+    /// Whether no directory is offline or full, all logs are open and intact, and no object store or
+    /// registry fails.
     pub fn is_healthy(&self) -> bool {
         self.not_open.is_empty()
             && self.corrupt.is_empty()
             && self.store_failures.is_empty()
+            && self.registry_failure.is_none()
             && self.all_directories().all(|(_, directory)| !directory.is_offline)
             && self.disks().all(|(_, state, _)| state != DiskState::Full)
     }
@@ -180,6 +184,9 @@ impl<R: Runtime> Admin<R> {
             let Ok(response) = response else { continue };
             if !response.store_failure.is_empty() {
                 status.store_failures.insert(broker, response.store_failure);
+            }
+            if !response.registry_failure.is_empty() {
+                status.registry_failure = Some(response.registry_failure);
             }
             for log in response.corrupt_logs {
                 let state = match log.obstacle {

@@ -1,6 +1,6 @@
 //! DescribeLogDirs (key 35) for no partitions, which Tidemark answers with further tagged fields: the open
-//! logs that are corrupt, and the state of tiered storage. An empty field is omitted, and other brokers never
-//! send one.
+//! logs that are corrupt, and the state of tiered storage and of the schema registry. An empty field is
+//! omitted, and other brokers never send one.
 
 use super::describe_log_dirs::{DescribableLogDirTopic, DescribeLogDirsResult};
 use super::pair;
@@ -40,6 +40,8 @@ records::message! {
         store_failure: String, "2+", tag(10001, "2+"), ignorable;
         /// The tiered partitions of the requested topics that the broker leads.
         tiered_logs: Vec<TieredLog>, "2+", tag(10002, "2+"), ignorable;
+        /// Why the broker's schema registry cannot use `_schemas`, or else empty.
+        registry_failure: String, "2+", tag(10003, "2+"), ignorable;
     }
 
     /// Both tiers of a partition. The last four fields are -1 until the leader knows its remote segments.

@@ -42,6 +42,10 @@ const OFFLINE_DIRECTORY_ADVICE: [&str; 2] = [
     "If you replace the disk, run `tidemark format --ignore-formatted` with the broker's settings before the start.",
 ];
 
+/// The next step for a `_schemas` that is not meant for the brokers' registry.
+const REGISTRY_ADVICE: &str =
+    "If the topic belongs to another program, set tidemark.schema.registry.enable=false on every broker.";
+
 /// The time that a fenced broker gets to respond. It is usually down.
 pub(super) const FENCED_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -163,6 +167,7 @@ fn to_json(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mo
     json!({
         "cluster_id": status.cluster_id, "healthy": status.is_healthy() && storage.is_healthy(),
         "controller": status.controller, "moving_partitions": moving,
+        "schema_registry_error": storage.registry_failure,
         "lagging_controllers": status.behind, "topics": status.topics.len(), "partitions": partitions().count(),
         "brokers": status.brokers.iter().map(broker).collect::<Value>(),
         "unhealthy_partitions": unhealthy.collect::<Value>(), "corrupt_logs": corrupt.collect::<Value>(),
@@ -204,7 +209,7 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mov
     }
     table.render().lines().map(str::to_owned).for_each(&mut line);
     directory_lines(storage).into_iter().for_each(&mut line);
-    store_failure_lines(&storage.store_failures).for_each(&mut line);
+    service_lines(storage).for_each(&mut line);
     line(String::new());
     let mut unhealthy: Vec<_> = partitions().filter(|(name, at)| is_unhealthy(storage, name, at)).collect();
     let is_below_min_isr = |name: &str, partition: &PartitionDescription| {
@@ -304,6 +309,12 @@ fn directory_lines(storage: &StorageStatus) -> Vec<String> {
         lines.extend(OFFLINE_DIRECTORY_ADVICE.map(str::to_owned));
     }
     lines
+}
+
+/// The failures of the object stores and of the schema registry.
+fn service_lines(storage: &StorageStatus) -> impl Iterator<Item = String> {
+    let registry = |why| [format!("the schema registry is unavailable: {why}"), REGISTRY_ADVICE.to_owned()];
+    store_failure_lines(&storage.store_failures).chain(storage.registry_failure.iter().flat_map(registry))
 }
 
 /// The line that counts the entries beyond [`LINES_MAX`].

@@ -8,13 +8,15 @@
 //!   -1 if they are unknown. The usable bytes exclude the reserve, and are 0 while the disk is full.
 //! * A log's offset lag is the distance from its end to the high watermark that this broker knows. A future
 //!   replica's lag is the distance to the end of its original.
-//! * The response to an empty topic list also has the corrupt logs, in a tagged field.
+//! * The response to an empty topic list also has the corrupt logs and the schema registry's failure, in
+//!   tagged fields.
 //! * The response to a request without partitions also has the object store's failure, and both tiers of the
 //!   named topics, in tagged fields.
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use crate::metrics::tier_usage::{self, TierUsage};
+use crate::registry::check_topic;
 use crate::shard::messages::LogStats;
 use crate::shard::repair::plan::Obstacle;
 use crate::storage::disk_state::Sample;
@@ -76,6 +78,11 @@ pub(crate) async fn apply(
     if request.topics.is_some() && named.is_empty() {
         response.corrupt_logs =
             measured.iter().flatten().filter_map(|log| corrupt_log(&image, log)).collect();
+        if context.registry.is_enabled
+            && let Err(error) = check_topic(&image, &context.request_settings())
+        {
+            response.registry_failure = error.to_string();
+        }
     }
     if request.topics.is_some() && named.iter().all(|topic| topic.partitions.is_empty()) {
         let names = BTreeSet::from_iter(named.iter().map(|topic| topic.topic.as_str()));
