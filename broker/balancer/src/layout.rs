@@ -48,7 +48,7 @@ pub(crate) struct Disk {
     pub total: Option<u64>,
     /// The usable bytes. Copies in progress can make them negative.
     pub usable: i128,
-    /// Whether it has a lagging replica or a copy whose final size is unknown, because the sources are offline.
+    /// Whether it has a lagging replica or a copy of unknown final size, because the sources are offline.
     awaits_unknown_size: bool,
 }
 

@@ -147,7 +147,7 @@ impl LeaderEpochCache {
 impl<D: Disk> Log<D> {
     /// Whether the batches have a leader epoch that the checkpoint lacks, as when an older file was restored.
     /// That epoch then has the last batch of a listed one. No checksum covers a batch's epoch, so the batch
-    /// counts only if its predecessor agrees, or if it is the control batch with which a quorum's leader begins.
+    /// counts only if its predecessor agrees, or if it is a control batch of the metadata log.
     pub(crate) async fn lacks_epochs(&self) -> bool {
         let ends = self.epochs().iter().skip(1).map(|next| next.start).chain([self.end.0]);
         for (listed, end) in self.epochs().iter().zip(ends) {

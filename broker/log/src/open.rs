@@ -28,6 +28,7 @@ use crate::{Log, LogConfig, Recovery, corruption, recovery, reset};
 use listing::{DirListing, list_files};
 use model::{DurableEnd, LeaderEpoch, LogEnd, Offset};
 use runtime::{Disk, DiskError, DiskErrorKind, Entry};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -234,15 +235,7 @@ impl<D: Disk> Log<D> {
         let last = segments.last().filter(|_| !is_corrupt);
         let mut mark = index_mark::select(&disk, &dir, files.index_marks, last).await?;
         if segments.is_empty() {
-            for snapshot in snapshots {
-                files::remove(&disk, &dir, snapshot).await?;
-            }
-            for base in transaction_indexes {
-                disk.remove_file(&segment_file(&dir, base, names::TRANSACTION_INDEX)).await?;
-            }
-            if is_corrupt {
-                corruption::remove_marker(&disk, &dir).await?;
-            }
+            remove_orphans(&disk, &dir, snapshots, transaction_indexes, is_corrupt).await?;
             let (mut log, found) = open_without_segments(disk, dir, config, recovery).await?;
             if let Some(comparison) = comparison {
                 comparison.attach(&mut log).await?;
@@ -380,6 +373,26 @@ async fn remove_temp_files<D: Disk>(disk: &D, dir: &Path) {
     }
 }
 
+/// Removes the files that describe the segments of a log that has none.
+async fn remove_orphans<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    snapshots: BTreeSet<Offset>,
+    transaction_indexes: Vec<Offset>,
+    is_corrupt: bool,
+) -> Result<(), OpenError> {
+    for snapshot in snapshots {
+        files::remove(disk, dir, snapshot).await?;
+    }
+    for base in transaction_indexes {
+        disk.remove_file(&segment_file(dir, base, names::TRANSACTION_INDEX)).await?;
+    }
+    if is_corrupt {
+        corruption::remove_marker(disk, dir).await?;
+    }
+    Ok(())
+}
+
 /// Opens a log that has no segments.
 async fn open_without_segments<D: Disk>(
     disk: D,
@@ -441,8 +454,8 @@ pub(crate) fn without_records<D: Disk>(
     }
 }
 
-/// Opens a log after a clean shutdown, without recovery. Returns it with the epoch of the active segment's last
-/// batch, or `None` if the files are inconsistent.
+/// Opens a log after a clean shutdown, without recovery. Returns it with the epoch of the active segment's
+/// last batch, or `None` if the files are inconsistent.
 async fn open_clean<D: Disk>(
     disk: &D,
     dir: &Arc<Path>,
