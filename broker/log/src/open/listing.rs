@@ -33,7 +33,11 @@ pub(super) struct DirListing {
 }
 
 /// Classifies the directory's entries, and removes files left by interrupted operations.
-pub(super) async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<Entry>) -> Result<DirListing, OpenError> {
+pub(super) async fn list_files<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    mut entries: Vec<Entry>,
+) -> Result<DirListing, OpenError> {
     let (mut reset_markers, mut has_epochs, mut is_corrupt) = (Vec::new(), false, false);
     let (mut logs, mut journal_tokens, mut index_marks) = (BTreeMap::new(), Vec::new(), Vec::new());
     let (mut offset_indexes, mut time_indexes) = (BTreeMap::new(), BTreeMap::new());
@@ -90,4 +94,3 @@ pub(super) async fn list_files<D: Disk>(disk: &D, dir: &Path, mut entries: Vec<E
         index_marks,
     })
 }
-
