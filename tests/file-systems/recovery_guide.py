@@ -164,6 +164,8 @@ def deleted_topic(cluster: IdleCluster) -> None:
     cluster.run(f"cp saved/*.log saved/{section.quoted('log-start-offset-*')} data/{LOG}")
     section.step(4, "Start the node")
     cluster.start(node)
+    cluster.leader()
+    expect_range(node, range(start, RECORDS))
     section.step(5, "Copy the records into a new topic")
     cluster.run("tidemark consume orders --from-beginning -e | tidemark produce copy")
     assert numbers_in(cluster.run("tidemark consume copy --from-beginning -e")) == list(range(start, RECORDS))
