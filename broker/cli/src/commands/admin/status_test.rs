@@ -260,7 +260,7 @@ fn failing_object_store_is_a_problem_with_its_cause() {
 fn registry_that_cannot_use_its_topic_is_a_problem() {
     let storage = StorageStatus { registry_failure: Some("why".to_owned()), ..StorageStatus::default() };
     let (status, lags) = (cluster(&[1, 2], 1), GroupLags::new());
-    assert!(render(&status, &lags, &storage, 0).contains("the schema registry is unavailable: why\n"));
+    assert!(super::render(&status, &lags, &storage, 0).contains("the schema registry is unavailable: why\n"));
     let document = to_json(&status, &lags, &storage, 0);
     assert_eq!((&document["schema_registry_error"], &document["healthy"]), (&json!("why"), &json!(false)));
 }
