@@ -126,6 +126,15 @@ fn denial_that_no_client_can_match_is_rejected() {
 }
 
 #[test]
+fn filter_selects_every_spelling_of_its_address() {
+    let mut fixture = Fixture::new();
+    assert_eq!(create(&mut fixture, &["::1", "::2"].map(denial_from)), Ok(vec![true; 2]));
+    let filter = AclFilter { host: Some("0:0:0:0:0:0:0:1".to_owned()), ..AclFilter::default() };
+    let decision = fixture.controller.delete_acls(&[filter]).unwrap();
+    assert_eq!(fixture.append(decision), [[denial_from("::1")]]);
+}
+
+#[test]
 fn stored_denial_that_no_client_can_match_can_be_deleted() {
     let (mut fixture, stored) = (Fixture::new(), denial_from("app.example.com"));
     fixture

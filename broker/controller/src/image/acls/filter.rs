@@ -1,5 +1,6 @@
 //! The filters with which DescribeAcls and DeleteAcls select ACLs.
 
+use super::host::HostPattern;
 use model::security::{AclBinding, AclOperation, PatternType, Permission, ResourceType, WILDCARD};
 
 /// How a filter compares its resource name with that of an ACL.
@@ -25,7 +26,7 @@ pub struct AclFilter {
     pub pattern: PatternFilter,
     /// The principal. `User:*` selects only the ACLs of the wildcard principal.
     pub principal: Option<String>,
-    /// The host, as text.
+    /// The host. An address selects its other spellings too.
     pub host: Option<String>,
     /// The operation. `ALL` selects only the ACLs for all operations.
     pub operation: Option<AclOperation>,
@@ -40,7 +41,7 @@ impl AclFilter {
             && self.operation.is_none_or(|operation| operation == acl.operation)
             && self.permission.is_none_or(|permission| permission == acl.permission)
             && self.principal.as_ref().is_none_or(|principal| *principal == acl.principal)
-            && self.host.as_ref().is_none_or(|host| *host == acl.host)
+            && self.host.as_ref().is_none_or(|host| HostPattern::are_same(host, &acl.host))
             && self.matches_pattern(acl.pattern_type, &acl.resource_name)
     }
 

@@ -32,6 +32,11 @@ impl HostPattern {
         pattern.unwrap_or(HostPattern::Unmatched)
     }
 
+    /// Whether two hosts are the same text, or spellings of one address.
+    pub(super) fn are_same(one: &str, other: &str) -> bool {
+        one == other || address(one).is_some_and(|one| Some(one) == address(other))
+    }
+
     /// Whether the pattern can match several addresses.
     pub(super) fn is_range(self) -> bool {
         matches!(self, HostPattern::Any | HostPattern::Network { .. })
