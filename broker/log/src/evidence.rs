@@ -49,7 +49,7 @@ pub enum Action {
     SetAside,
     /// The indexes are rebuilt from the batches.
     RebuildIndexes,
-    /// It may be harmless, so reads continue. The other replicas decide.
+    /// It may be harmless, so the other replicas decide. Meanwhile consumers get only the batches around it.
     Compare,
     /// Reads return only batches that they have verified. The others come from another replica.
     ReplaceBatches,

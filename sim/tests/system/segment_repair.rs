@@ -61,6 +61,17 @@ impl Fixture {
         }
     }
 
+    /// Stops a node cleanly, removes a segment with the files that describe it, and starts the node.
+    async fn restart_with_a_gap(&self, node: usize, base: i64) {
+        self.nodes[node].kill();
+        self.boot_for(node, Some(20));
+        self.nodes[node].ended().await;
+        for path in [segment(base), "t-0/segment-list.deleted".into(), "t-0/leader-epoch-checkpoint".into()] {
+            self.nodes[node].disk().delete(&path);
+        }
+        self.boot(node);
+    }
+
     /// What a node reports to `tidemark status`.
     async fn obstacles(&self, node: usize) -> Vec<i8> {
         let response = self.call(node, 4, &DescribeCorruptLogsRequest::default()).await;
@@ -128,6 +139,37 @@ fn segments_that_are_missing_after_a_clean_stop_are_fetched_without_a_read() {
         fixture.boot(1);
         fixture.wait_whole().await;
         assert_eq!([0, 15].map(|base| fixture.segment_content(1, base)), before);
+    });
+}
+
+#[test]
+fn a_consumer_of_an_only_replica_does_not_skip_a_gap() {
+    run(113, &[SMALL], |fixture| async move {
+        fixture.complete_move(&[2]).await;
+        fixture.produce(BATCHES as usize, 1).await;
+        fixture.restart_with_a_gap(1, 10).await;
+        fixture.seconds(20).await;
+        for (offset, code) in
+            [(9, ErrorCode::None), (10, ErrorCode::KafkaStorageError), (15, ErrorCode::None)]
+        {
+            assert_eq!(fixture.fetch_at(1, offset).await, code, "offset {offset}");
+        }
+    });
+}
+
+#[test]
+fn a_gap_in_which_a_leader_epoch_began_is_filled() {
+    run(114, &[SMALL], |fixture| async move {
+        fixture.complete_move(&[2]).await;
+        fixture.produce(12, 1).await;
+        fixture.complete_move(&[3]).await;
+        fixture.produce(BATCHES as usize - 12, 1).await;
+        fixture.complete_move(&[3, 1, 2]).await;
+        fixture.restart_with_a_gap(1, 10).await;
+        fixture.seconds(60).await;
+        fixture.wait_whole().await;
+        let stored = fixture.stored();
+        assert_eq!(stored[1].0, stored[2].0);
     });
 }
 
@@ -386,10 +428,11 @@ fn a_deleted_topic_keeps_its_files_for_its_delay_unless_the_disk_is_nearly_full(
 fn lower_factor_keeps_the_intact_replica_until_the_damaged_one_is_restored() {
     for (is_missing, is_removed_while_down) in [(false, false), (true, false), (false, true)] {
         run(110, &[SMALL], move |fixture| async move {
-            fixture.produce_old(BATCHES).await;
-            let intact = fixture.segment_content(2, 10).unwrap();
             fixture.complete_move(&[2, 3]).await;
+            // The tail cache still has these batches when the file is damaged.
+            fixture.produce(BATCHES as usize, 1).await;
             fixture.seconds(5).await;
+            let intact = fixture.segment_content(2, 10).unwrap();
             match is_missing {
                 true => fixture.nodes[1].disk().delete(&segment(10)),
                 false => fixture.flip_bit(1, 10, VALUE),

@@ -51,6 +51,8 @@ pub enum Copied {
     Unavailable(Offset),
     /// The replicas have other batches than this log needs.
     Differs,
+    /// An in-sync replica has records in a gap, with a leader epoch that this log lacks there.
+    LacksEpoch,
 }
 
 /// The result of an inspection.

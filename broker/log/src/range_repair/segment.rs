@@ -10,7 +10,7 @@ use super::output::Output;
 use super::{Copied, RangeRepair, Replicas, valid_batches};
 use crate::batch_scanner::{BatchScanner, ScanStep};
 use crate::cleaner::{CleanerError, Host};
-use crate::evidence::Action;
+use crate::evidence::{Action, Defect};
 use crate::swap::Origin;
 use bytes::Bytes;
 use model::Offset;
@@ -164,6 +164,15 @@ impl<D: Disk> SegmentCopy<'_, D> {
             if let Some(batch) = self.fetched.pop_front_if(|(header, _)| continues(header)) {
                 self.fetched_bytes += batch.1.len() as u64;
                 return Ok(batch);
+            }
+            // Epochs that were rebuilt from the batches are wrong if one began in the gap.
+            let has_other_epoch =
+                |(header, _): &Batch| header.base_offset <= from && !repair.scrub.epochs.agrees_with(header);
+            if repair.scrub.segment.defect == Some(Defect::Gap)
+                && self.fetched.front().is_some_and(has_other_epoch)
+                && replicas.is_in_sync(self.replica)
+            {
+                return Err(Copied::LacksEpoch);
             }
             // A replica outside the ISR may have diverged.
             differs |= !self.fetched.is_empty() && replicas.is_in_sync(self.replica);

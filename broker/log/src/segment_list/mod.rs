@@ -151,6 +151,13 @@ impl<D: Disk> Log<D> {
         self.damaged_segments().find(is_read).map(|it| it.offsets.start)
     }
 
+    /// The base offset of the next segment, if the one with `offset` ends before it for no known reason.
+    pub fn gap_end(&self, offset: Offset) -> Option<Offset> {
+        let next = self.sealed.partition_point(|segment| segment.base <= offset);
+        let end = self.sealed.get(next).map_or(self.active.base, |segment| segment.base);
+        (offset < end && self.sealed[..next].last()?.defect == Some(Defect::Gap)).then_some(end)
+    }
+
     /// Whether a read from `offset` must verify the checksums of its batches.
     #[doc(hidden)]
     pub fn must_verify(&self, offset: Offset) -> bool {

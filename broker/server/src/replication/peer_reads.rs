@@ -2,7 +2,8 @@
 //!
 //! The requests are a consumer's, because only those are served by followers and by replicas outside the ISR.
 //! Apache Kafka's brokers serve them too. The broker's principal needs Read on the topic. The requests have
-//! no leader epoch, because committed batches stay valid when the leader changes.
+//! no leader epoch, because committed batches stay valid when the leader changes. They have the
+//! replica ID of Kafka's debugging consumer, for which Tidemark reads its files and no cache.
 
 use super::fetcher::Cluster;
 use crate::support::node_client::NodeClient;
@@ -22,8 +23,8 @@ use std::sync::Arc;
 use tokio::sync::SetOnce;
 use tracing::debug;
 
-/// The versions of Fetch that have topic IDs.
-const VERSIONS: RangeInclusive<i16> = 13..=17;
+/// The versions of Fetch that have topic IDs and the field `replica_id`.
+const VERSIONS: RangeInclusive<i16> = 13..=14;
 /// The timestamp that stands for the first offset on a broker's disk, and its versions of ListOffsets.
 const EARLIEST_LOCAL: (i64, RangeInclusive<i16>) = (-4, 8..=9);
 /// Timeout of one request.
@@ -119,8 +120,10 @@ impl<R: Runtime> PeerReads<R> {
         self.max_bytes = (2 * self.max_bytes).min(FETCH_BYTES.1);
         let topic =
             FetchTopic { topic_id: self.key.topic.0, partitions: vec![partition], ..FetchTopic::default() };
-        let (request, link) =
-            (FetchRequest { topics: vec![topic], ..FetchRequest::default() }, &mut self.links[replica].0);
+        let (request, link) = (
+            FetchRequest { replica_id: DEBUGGER, topics: vec![topic], ..FetchRequest::default() },
+            &mut self.links[replica].0,
+        );
         loop {
             let called = link.call(VERSIONS, link.deadline(REQUEST_TIMEOUT), |_| Some(request.clone())).await;
             let (_, response) =

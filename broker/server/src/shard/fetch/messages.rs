@@ -78,6 +78,9 @@ pub enum ServingReplicas {
     Leader,
     /// Any replica. A follower serves up to its own high watermark (KIP-392).
     Any,
+    /// Any replica, with what its files have: not from the tail cache, and also across a suspected gap. For a
+    /// broker that compares its log with this one.
+    AnyAsStored,
     /// Any replica, and the leader also lists the followers that could serve it.
     Nearest,
     /// Only the leader, up to its log end. For this broker's own coordinators.

@@ -263,7 +263,8 @@ impl<D: Disk> Partition<D> {
             return (found, 0);
         }
         found.traffic = Some(self.traffic.clone());
-        if let Some(slice) = tail.slice(self.key, from, below, bytes_max, at_least_one) {
+        let is_compared = part.served_by == ServingReplicas::AnyAsStored;
+        if !is_compared && let Some(slice) = tail.slice(self.key, from, below, bytes_max, at_least_one) {
             let bytes = slice.bytes;
             if bytes > 0 {
                 found.records = Records::Memory { pieces: slice.pieces, bytes, to: slice.to };
@@ -284,6 +285,8 @@ impl<D: Disk> Partition<D> {
         let may_send_file = part.replica.is_some() && part.last == self.epoch() && part.epoch == self.epoch();
         let file_ranges = may_send_file.then(|| self.host.file_ranges.clone());
         let must_verify = self.log.must_verify(from);
+        // A follower has to catch up before the replicas can find a gap harmless.
+        let gap_end = self.log.gap_end(from).filter(|_| part.replica.is_none() && !is_compared);
         let read = Box::pin(async move {
             let verifies = follower_read.is_none_or(PlannedRead::begin) || must_verify;
             let permit = file_ranges.filter(|_| !verifies).and_then(|limit| limit.try_acquire());
@@ -293,6 +296,7 @@ impl<D: Disk> Partition<D> {
             };
             Ok(match validator.read(read)? {
                 ReadBatches::Bytes(batches) => {
+                    validator.check_gap(&batches, from, gap_end)?;
                     let (len, to) = validator.valid_prefix(&batches, from, verifies, &epochs)?;
                     Records::from_bytes(batches.slice(..len), to)
                 }
@@ -415,6 +419,16 @@ impl ReadValidator {
             let code = error_codes::read(self.key, &error);
             corruption::suspected_segment(&error).map_or(code, |base| self.report_corruption(base, code))
         })
+    }
+
+    /// Fails a read that has skipped to `gap_end`, over offsets whose records may be lost.
+    fn check_gap(&self, batches: &[u8], from: Offset, gap_end: Option<Offset>) -> Result<(), ErrorCode> {
+        match gap_end.zip(BatchHeader::parse(batches).ok()) {
+            Some((end, first)) if first.base_offset >= end => {
+                Err(self.report_corruption(from, ErrorCode::KafkaStorageError))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// The length and the end offset of the batches before the first corrupt one. With `verifies`, every

@@ -147,6 +147,7 @@ impl Plan {
             (Outcome::NotCopied(_), Step::Copy(_)) if facts.is_compacted => {
                 return self.step = Step::CopyPrefix;
             }
+            (Outcome::NotCopied(Copied::LacksEpoch), step) => (no_copy, step, true),
             (Outcome::NotCopied(_), Step::Copy(_)) if action == Some(Action::Compare) && are_all_in_sync => {
                 return self.step = Step::Accept;
             }

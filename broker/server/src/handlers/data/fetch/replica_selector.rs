@@ -10,6 +10,7 @@ use model::time::Duration;
 use model::{BrokerId, Offset, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::fetch::FetchRequest;
+use protocol::messages::offset_for_leader_epoch::DEBUGGER;
 use std::cmp::Reverse;
 
 /// The first version in which a consumer can fetch from a follower (KIP-392).
@@ -27,6 +28,8 @@ pub(super) fn eligible_replicas(
 ) -> ServingReplicas {
     if follower(request).is_some() || request_ctx.version < FOLLOWERS_FROM {
         ServingReplicas::Leader
+    } else if request.replica_id == DEBUGGER {
+        ServingReplicas::AnyAsStored
     } else if context.settings.replication.by_rack && !request.rack_id.is_empty() {
         ServingReplicas::Nearest
     } else {
