@@ -145,22 +145,17 @@ impl LeaderEpochCache {
 }
 
 impl<D: Disk> Log<D> {
-    /// Whether the batches have a leader epoch that the checkpoint lacks, as when an older file was restored.
-    /// That epoch then has the last batch of a listed one. No checksum covers a batch's epoch, so the batch
+    /// Whether the checkpoint lacks an epoch after `listed`, as when an older file was restored. The last
+    /// batch that it assigns to `listed` then has a later epoch. No checksum covers that field, so the batch
     /// counts only if its predecessor agrees, or if it is a control batch of the metadata log.
-    pub(crate) async fn lacks_epochs(&self) -> bool {
-        let ends = self.epochs().iter().skip(1).map(|next| next.start).chain([self.end.0]);
-        for (listed, end) in self.epochs().iter().zip(ends) {
-            let Some(last) = self.header_before(end).await else { continue };
-            if last.leader_epoch > listed.epoch {
-                let previous = self.header_before(last.base_offset).await;
-                let begins_epoch = last.is_control() && !self.config.producers;
-                if begins_epoch || previous.is_some_and(|it| it.leader_epoch == last.leader_epoch) {
-                    return true;
-                }
-            }
-        }
-        false
+    pub(crate) async fn lacks_epoch_after(&self, listed: LeaderEpoch) -> bool {
+        let last = self.header_before(self.records_up_to(listed).end).await;
+        let Some(last) = last.filter(|last| last.leader_epoch > listed) else { return false };
+        (last.is_control() && !self.config.producers)
+            || self
+                .header_before(last.base_offset)
+                .await
+                .is_some_and(|it| it.leader_epoch == last.leader_epoch)
     }
 
     /// The header of the batch that ends at `end`, if it is readable.

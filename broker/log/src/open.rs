@@ -161,9 +161,10 @@ impl<D: Disk> Log<D> {
     ) -> Result<(Log<D>, Recovered), OpenError> {
         let opening: Opening = opening.into();
         let again = Opening { entries: None, ..opening };
-        let (log, found, is_confirmed) = Log::open_files(disk, dir, config, opening).await?;
-        if is_confirmed || !log.lacks_epochs().await {
-            return Ok((log, found));
+        let (log, found, unconfirmed) = Log::open_files(disk, dir, config, opening).await?;
+        match unconfirmed {
+            Some(epoch) if log.lacks_epoch_after(epoch).await => {}
+            _ => return Ok((log, found)),
         }
         let (disk, dir, config) = (log.disk.clone(), log.dir.to_path_buf(), log.config.clone());
         drop(log);
@@ -171,13 +172,13 @@ impl<D: Disk> Log<D> {
         Ok((Box::pin(Log::open_files(disk, dir, config, again)).await?.0, found))
     }
 
-    /// Also returns whether the batches that it has read confirm the leader epoch checkpoint.
+    /// Also returns the checkpoint's epoch for the last fsynced batch, unless that batch was read and agrees.
     async fn open_files(
         disk: D,
         dir: PathBuf,
         config: LogConfig,
         Opening { mut recovery, expected, entries }: Opening,
-    ) -> Result<(Log<D>, Recovered, bool), OpenError> {
+    ) -> Result<(Log<D>, Recovered, Option<LeaderEpoch>), OpenError> {
         let entries = list_or_create(&disk, &dir, entries, &recovery).await?;
         let mut files = list_files(&disk, &dir, entries).await?;
         files.is_tiered |= expected.is_tiered;
@@ -198,7 +199,7 @@ impl<D: Disk> Log<D> {
             applied?;
         }
         let stored = if is_tiered { epochs::load(&disk, &dir).await? } else { None };
-        let (mut log, mut found, is_confirmed) =
+        let (mut log, mut found, unconfirmed) =
             Log::open_segments(disk, dir, config, recovery, files, comparison.as_ref()).await?;
         if is_tiered {
             log.attach_remote_prefix(recovery.log_start, stored, has_remote_marker).await?;
@@ -206,7 +207,7 @@ impl<D: Disk> Log<D> {
         if let Some(comparison) = comparison {
             found.corrections = comparison.finish(&mut log).await?;
         }
-        Ok((log, found, is_confirmed))
+        Ok((log, found, unconfirmed))
     }
 
     async fn open_segments(
@@ -216,7 +217,7 @@ impl<D: Disk> Log<D> {
         recovery: Recovery,
         files: DirListing,
         comparison: Option<&Comparison>,
-    ) -> Result<(Log<D>, Recovered, bool), OpenError> {
+    ) -> Result<(Log<D>, Recovered, Option<LeaderEpoch>), OpenError> {
         let DirListing { has_epochs, is_corrupt, journal_tokens, transaction_indexes, .. } = files;
         let (mut segments, mut snapshots) = (files.segments, files.snapshots);
         let dir: Arc<Path> = dir.into();
@@ -241,7 +242,7 @@ impl<D: Disk> Log<D> {
                 comparison.attach(&mut log).await?;
             }
             log.durability.journal.tokens = journal_tokens;
-            return Ok((log, found, true));
+            return Ok((log, found, None));
         }
         // Opening a missing file takes longer than reading an existing one.
         let epochs = if has_epochs { epochs::load(&disk, &dir).await? } else { None };
@@ -249,22 +250,21 @@ impl<D: Disk> Log<D> {
         let sealed = &segments[..segments.len() - 1];
         let unindexed =
             sealed.iter().find(|segment| segment.offset_index.is_none()).map(|segment| segment.base);
-        let (mut log, found, is_confirmed) = if recovery.clean
+        let (mut log, found, stored, read) = if recovery.clean
             && let Some(epochs) = epochs.clone()
             && let Some((log, last_epoch)) =
                 open_clean(&disk, &dir, &config, &recovery, &segments, epochs).await?
         {
-            let found = log.open_result(true, 0, 0);
-            let is_confirmed = last_epoch <= log.latest_epoch();
-            (log, found, is_confirmed)
+            let (found, stored) = (log.open_result(true, 0, 0), log.latest_epoch());
+            (log, found, stored, last_epoch)
         } else {
             let last_synced = Offset(recovery.recovery_point.0 - 1);
-            let stored = epochs.as_ref().map(|epochs| epochs.at(last_synced));
+            let stored = epochs.as_ref().and_then(|epochs| epochs.at(last_synced));
             let files =
                 FoundFiles { segments, epochs, snapshots: &mut snapshots, mark: &mut mark, clean_end };
             let (log, found) = recover_or_mark(disk, dir, config, (recovery, is_corrupt), files).await?;
-            let is_confirmed = stored.is_none_or(|stored| log.epoch_at(last_synced) <= stored);
-            (log, found, is_confirmed)
+            let read = log.epoch_at(last_synced);
+            (log, found, stored, read)
         };
         // No batch was read if the recovery point is at the start of a later segment.
         let has_read =
@@ -276,7 +276,7 @@ impl<D: Disk> Log<D> {
         log.durability.journal.tokens = journal_tokens;
         log.remote_start = Some(recovery.log_start).filter(|start| files.is_tiered && *start < log.start);
         log.load_producers(ProducerFiles { snapshots, transaction_indexes, unindexed }, &recovery).await?;
-        Ok((log, found, is_confirmed && has_read))
+        Ok((log, found, stored.filter(|_| read > stored || !has_read)))
     }
 
     pub(crate) fn open_result(&self, clean: bool, truncated_bytes: u64, rewritten_bytes: u64) -> Recovered {

@@ -160,9 +160,11 @@ fn a_consumer_of_an_only_replica_does_not_skip_a_gap() {
 #[test]
 fn a_gap_in_which_a_leader_epoch_began_is_filled() {
     run(114, &[SMALL], |fixture| async move {
-        fixture.complete_move(&[2]).await;
-        fixture.produce(12, 1).await;
         fixture.complete_move(&[3]).await;
+        fixture.complete_move(&[3, 2]).await;
+        fixture.in_sync(2).await;
+        fixture.produce(12, 1).await;
+        fixture.complete_move(&[2]).await;
         fixture.produce(BATCHES as usize - 12, 1).await;
         fixture.complete_move(&[3, 1, 2]).await;
         fixture.restart_with_a_gap(1, 10).await;

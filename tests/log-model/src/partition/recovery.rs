@@ -65,16 +65,23 @@ pub(crate) fn open(
 }
 
 /// The bytes that a start may read after a clean shutdown: the small files, and the last segment from its
-/// last index entry on. `None` if the log is empty and so has no snapshot at its end, or if the expiry of a
-/// producer may have removed the transaction index.
+/// last index entry on. If that segment is empty, the start looks up the leader epoch of the last batch in an
+/// earlier one. `None` if the log is empty and so has no snapshot at its end, or if the expiry of a producer
+/// may have removed the transaction index.
 fn clean_read_max(env: &Environment, expected: &Expected) -> Outcome<Option<u64>> {
     let dir = partition_name(expected.index).dir();
-    let (mut small, mut tail, mut indexed) = (0, 0, 0);
+    let (mut small, mut tail, mut indexed, mut index_len, mut lookup) = (0, 0, 0, 0, 0);
     for entry in complete(env.disk.list(&dir))? {
         let content = env.disk.content(dir.join(&entry.name)).unwrap_or_default();
         match entry.name.rsplit('.').next() {
-            Some("index") => indexed = content.last_chunk().map_or(0, |it| u32::from_be_bytes(*it)) as usize,
-            Some("log") => tail = content.len().saturating_sub(indexed),
+            Some("index") => {
+                indexed = content.last_chunk().map_or(0, |it| u32::from_be_bytes(*it)) as usize;
+                index_len = content.len();
+            }
+            Some("log") if content.is_empty() => tail = lookup,
+            Some("log") => {
+                (tail, lookup) = (content.len().saturating_sub(indexed), index_len + 2 * content.len())
+            }
             _ => small += content.len(),
         }
     }
