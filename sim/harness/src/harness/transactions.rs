@@ -76,6 +76,10 @@ impl Run {
 
 /// The files of a data directory in which every record of `__transaction_state` has this producer epoch.
 fn with_epoch(mut files: Files, epoch: i16) -> Files {
+    // The segment list has the checksums of the original batches.
+    files.retain(|path, _| {
+        !(path.starts_with("__transaction_state-") && path.ends_with("/segment-list.deleted"))
+    });
     let is_state = |path: &str| path.starts_with("__transaction_state-") && path.ends_with(".log");
     for (_, segment) in files.iter_mut().filter(|(path, _)| is_state(path)) {
         let mut rewritten = Vec::new();
