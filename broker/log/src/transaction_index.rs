@@ -22,6 +22,9 @@ use std::path::Path;
 /// Bytes of an entry: the version (int16, 0), then the four fields of [`AbortedTransaction`] (int64 each).
 const ENTRY_LEN: usize = 34;
 
+/// The most bytes of a file that one call reads. Its length may be corrupt, so it sizes no buffer.
+const READ_BYTES_MAX: usize = ENTRY_LEN << 15;
+
 /// A range that contains every marker.
 const ALL: Range<Offset> = Offset::ZERO..Offset(i64::MAX);
 
@@ -249,20 +252,31 @@ async fn read<D: Disk>(
     dir: &Path,
     base: Offset,
 ) -> Result<Option<Vec<AbortedTransaction>>, DiskError> {
-    let content = async {
+    let entries = async {
         let file = disk.open(&segment_file(dir, base, names::TRANSACTION_INDEX), OpenMode::Read).await?;
-        file.read_at(0, file.len().await? as usize).await
+        let (len, mut entries) = (file.len().await?, Vec::new());
+        for from in (0..len).step_by(READ_BYTES_MAX) {
+            let content = file.read_at(from, (len - from).min(READ_BYTES_MAX as u64) as usize).await?;
+            let Some(more) = decode_after(entries, &content) else { return Ok(None) };
+            entries = more;
+        }
+        Ok(Some(entries))
     };
-    match content.await {
+    match entries.await {
         Err(DiskError { kind: DiskErrorKind::NotFound | DiskErrorKind::Unreadable, .. }) => Ok(None),
-        content => Ok(decode(&content?)),
+        entries => entries,
     }
 }
 
 /// The entries of a file, or `None` if it is malformed. A crash of Apache Kafka can leave a partial entry, or
 /// zeros.
-pub(crate) fn decode(mut content: &[u8]) -> Option<Vec<AbortedTransaction>> {
-    let mut entries: Vec<AbortedTransaction> = Vec::with_capacity(content.len() / ENTRY_LEN);
+pub(crate) fn decode(content: &[u8]) -> Option<Vec<AbortedTransaction>> {
+    decode_after(Vec::new(), content)
+}
+
+/// As [`decode`], for the part of a file that follows `entries`.
+fn decode_after(mut entries: Vec<AbortedTransaction>, mut content: &[u8]) -> Option<Vec<AbortedTransaction>> {
+    entries.reserve(content.len() / ENTRY_LEN);
     while content.len() >= ENTRY_LEN {
         let version = content.get_i16();
         let entry = AbortedTransaction {

@@ -164,6 +164,31 @@ fn malformed_file_is_rebuilt() {
 }
 
 #[test]
+fn file_that_ends_with_many_zeros_is_rebuilt_without_reading_them() {
+    let (disk, file) = (closed(), path(4, ".txnindex"));
+    let intact = disk.content(&file).unwrap();
+    disk.put(&file, &[intact.clone(), vec![0; 8 * READ_BYTES_MAX]].concat());
+    let before = disk.bytes_read();
+    assert_eq!(listed(&open(&disk, CLEAN), 0, 9), ABORTED);
+    assert!(disk.bytes_read() - before < 4 * READ_BYTES_MAX as u64);
+    assert_eq!(disk.content(&file).unwrap(), intact);
+}
+
+#[test]
+fn file_that_takes_several_reads_has_all_its_entries() {
+    let entry = |at| AbortedTransaction {
+        producer: ProducerId(1),
+        first: Offset(2 * at),
+        marker: Offset(2 * at + 1),
+        last_stable: Offset(2 * at + 2),
+    };
+    let entries = Vec::from_iter((0..=(READ_BYTES_MAX / ENTRY_LEN) as i64).map(entry));
+    let disk = closed();
+    disk.put(path(0, ".txnindex"), &encode(entries.iter()));
+    assert_eq!(finish(read(&disk, Path::new("t-0"), Offset(0))).unwrap(), Some(entries));
+}
+
+#[test]
 fn file_is_rebuilt_with_the_other_indexes_of_its_segment() {
     let disk = closed();
     [".index", ".timeindex", ".txnindex"].into_iter().for_each(|suffix| disk.delete(path(4, suffix)));
