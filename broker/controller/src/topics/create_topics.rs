@@ -219,7 +219,7 @@ fn placed(
     let placed = match given {
         Some(_) => placement::place(image, count, factor, topic.draws.start),
         // The default counts a broker that is shutting down, so a restart must not fail the request.
-        None => placement::place_on(image.usable_brokers(), count, factor, topic.draws.start),
+        None => placement::place_on(image, image.usable_brokers(), count, factor, topic.draws.start),
     };
     placed.map_err(|rejection| {
         let message = format!("Unable to replicate the partition {factor} time(s): {}", rejection.message);

@@ -1,24 +1,24 @@
 //! Places the replicas of new partitions on distinct brokers, across as many racks as possible, with replicas
 //! and leaders balanced.
 //!
-//! **Uniform clusters** (no fenced broker, and racks of equal size) use striping. Brokers are ordered with
-//! alternating racks, and the replicas of all partitions are assigned consecutively in that order. Replica
-//! counts therefore differ by at most one, and adjacent replicas are in different racks. With `n` brokers and
-//! `r` replicas, partitions start at every `g`-th broker, where `g` is the greatest common divisor of `n` and
-//! `r`. The leader is each partition's first replica in the first pass, its second in the next pass, and so
-//! on. After `g` passes every broker has led once, and the order is shuffled.
+//! **Uniform clusters** (equally available brokers, and racks of equal size) use striping. Brokers are
+//! ordered with alternating racks, and the replicas of all partitions are assigned consecutively in that
+//! order. Replica counts therefore differ by at most one, and adjacent replicas are in different racks. With
+//! `n` brokers and `r` replicas, partitions start at every `g`-th broker, where `g` is the greatest common
+//! divisor of `n` and `r`. The leader is each partition's first replica in the first pass, its second in the
+//! next pass, and so on. After `g` passes every broker has led once, and the order is shuffled.
 //!
 //! ```text
 //!   4 brokers, 2 replicas:   A0 B0 | A1 B1 · then B0 A0 | B1 A1 · then shuffled
 //! ```
 //!
-//! **Other clusters** use a greedy choice. The leader is the unfenced broker with the fewest leaderships.
-//! Each follower goes to the rack with the fewest replicas of the partition, preferring unfenced and then
-//! lightly loaded brokers.
+//! **Other clusters** use a greedy choice. The leader is the most available broker with the fewest
+//! leaderships. Each follower goes to the rack with the fewest replicas of the partition, preferring
+//! available and then lightly loaded brokers.
 //!
-//! Fenced brokers are skipped if enough other brokers and racks remain. One random value determines the
-//! starting broker and all shuffles. Existing load is ignored, as in Kafka's StripedReplicaPlacer, which has
-//! the same goals.
+//! Fenced brokers are skipped if enough other brokers and racks remain, and then so are brokers in
+//! maintenance. One random value determines the starting broker and all shuffles. Existing load is ignored,
+//! as in Kafka's StripedReplicaPlacer, which has the same goals.
 
 use crate::decision::{ApiError, Reason};
 use crate::image::ClusterImage;
@@ -35,22 +35,29 @@ pub(crate) fn place(
     start: u64,
 ) -> Result<Vec<Vec<BrokerId>>, ApiError> {
     let usable = image.usable_brokers().filter(|broker| !broker.is_shutting_down());
-    place_on(usable, partitions, replication_factor, start)
+    place_on(image, usable, partitions, replication_factor, start)
 }
 
 /// Like [`place`], on these brokers. One that is shutting down counts as fenced.
 pub(super) fn place_on<'a>(
+    image: &ClusterImage,
     usable: impl Iterator<Item = &'a Broker>,
     partitions: usize,
     replication_factor: i16,
     start: u64,
 ) -> Result<Vec<Vec<BrokerId>>, ApiError> {
     assert!(replication_factor > 0, "the caller has checked the replication factor");
-    let brokers: Vec<Candidate<'_>> = usable
-        .map(|broker| Candidate { id: broker.id, rack: broker.rack.as_deref(), fenced: !broker.is_active() })
-        .collect();
+    let candidate = |broker: &'a Broker| {
+        let availability = match broker.is_active() {
+            false => Availability::Fenced,
+            true if image.is_listed_in(balancer::MAINTENANCE, broker.id) => Availability::Maintenance,
+            true => Availability::Serving,
+        };
+        Candidate { id: broker.id, rack: broker.rack.as_deref(), availability }
+    };
+    let brokers = Vec::from_iter(usable.map(candidate));
     let reject = |why: String| Err(ApiError::new(Reason::InvalidReplicationFactor, why));
-    if brokers.iter().all(|broker| broker.fenced) {
+    if brokers.iter().all(|broker| broker.availability == Availability::Fenced) {
         return reject(
             "All brokers are currently fenced, or have all their log directories cordoned.".to_owned(),
         );
@@ -63,10 +70,10 @@ pub(super) fn place_on<'a>(
             brokers.len()
         ));
     }
-    let brokers = prefer_unfenced(brokers, replicas);
+    let brokers = prefer_available(brokers, replicas);
     let racks = by_rack(&brokers);
-    let uniform =
-        brokers.iter().all(|broker| !broker.fenced) && racks.iter().all(|rack| rack.len() == racks[0].len());
+    let uniform = brokers.iter().all(|broker| broker.availability == brokers[0].availability)
+        && racks.iter().all(|rack| rack.len() == racks[0].len());
     Ok(if uniform {
         stripe(racks, partitions, replicas, start)
     } else {
@@ -74,11 +81,16 @@ pub(super) fn place_on<'a>(
     })
 }
 
-/// Drops the fenced brokers if enough other brokers and racks remain.
-fn prefer_unfenced(brokers: Vec<Candidate<'_>>, replicas: usize) -> Vec<Candidate<'_>> {
-    let unfenced: Vec<_> = brokers.iter().filter(|broker| !broker.fenced).copied().collect();
+/// Drops the less available brokers if enough other brokers and racks remain.
+fn prefer_available(brokers: Vec<Candidate<'_>>, replicas: usize) -> Vec<Candidate<'_>> {
     let racks = by_rack(&brokers).len().min(replicas);
-    if unfenced.len() >= replicas && by_rack(&unfenced).len() >= racks { unfenced } else { brokers }
+    for worst in [Availability::Serving, Availability::Maintenance] {
+        let kept = Vec::from_iter(brokers.iter().filter(|broker| broker.availability <= worst).copied());
+        if kept.len() >= replicas && by_rack(&kept).len() >= racks {
+            return kept;
+        }
+    }
+    brokers
 }
 
 fn by_rack(brokers: &[Candidate<'_>]) -> Vec<Vec<BrokerId>> {
@@ -93,7 +105,16 @@ fn by_rack(brokers: &[Candidate<'_>]) -> Vec<Vec<BrokerId>> {
 struct Candidate<'a> {
     id: BrokerId,
     rack: Option<&'a str>,
-    fenced: bool,
+    availability: Availability,
+}
+
+/// In the order of preference.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Availability {
+    Serving,
+    /// The broker can lead, but its operator may stop it at any moment.
+    Maintenance,
+    Fenced,
 }
 
 /// Stripes replicas across racks of equal size.
@@ -136,15 +157,15 @@ fn choose(brokers: &[Candidate<'_>], partitions: usize, replicas: usize, start: 
     let mut holds = vec![0u32; brokers.len()];
     let mut placed = Vec::with_capacity(partitions);
     for _ in 0..partitions {
-        let unfenced = (0..brokers.len()).filter(|at| !brokers[*at].fenced);
-        let leader = unfenced.min_by_key(|at| (leads[*at], holds[*at], position(*at)));
-        let mut chosen = vec![leader.expect("at least one broker is unfenced")];
+        let leader = (0..brokers.len())
+            .min_by_key(|at| (brokers[*at].availability, leads[*at], holds[*at], position(*at)));
+        let mut chosen = vec![leader.expect("there is a broker")];
         leads[chosen[0]] += 1;
         while chosen.len() < replicas {
             let others = (0..brokers.len()).filter(|at| !chosen.contains(at));
             let next = others.min_by_key(|at| {
                 let same_rack = chosen.iter().filter(|other| brokers[**other].rack == brokers[*at].rack);
-                (same_rack.count(), brokers[*at].fenced, holds[*at], position(*at))
+                (same_rack.count(), brokers[*at].availability, holds[*at], position(*at))
             });
             chosen.push(next.expect("there are at least as many brokers as replicas"));
         }

@@ -119,3 +119,19 @@ fn broker_in_controlled_shutdown_gets_no_replicas() {
     let rejection = place(fixture.image(), 1, 3, 0).unwrap_err();
     assert_eq!(rejection.reason, Reason::InvalidReplicationFactor);
 }
+
+#[test]
+fn broker_in_maintenance_gets_replicas_only_if_too_few_others_remain() {
+    let mut fixture = cluster(&[(false, None), (false, None), (false, None), (true, None)]);
+    let used = |fixture: &Fixture, factor| {
+        let placed = place(fixture.image(), 12, factor, 0).unwrap();
+        let ids =
+            |count| BTreeSet::from_iter(placed.iter().flat_map(|it| it.iter().take(count)).map(|id| id.0));
+        (Vec::from_iter(ids(1)), Vec::from_iter(ids(4)))
+    };
+    fixture.set_config(None, balancer::MAINTENANCE, Some("3"));
+    assert_eq!(used(&fixture, 2), (vec![1, 2], vec![1, 2]));
+    assert_eq!(used(&fixture, 3), (vec![1, 2], vec![1, 2, 3]));
+    fixture.set_config(None, balancer::MAINTENANCE, Some("1,2,3"));
+    assert_eq!(used(&fixture, 1), (vec![1, 2, 3], vec![1, 2, 3]));
+}
