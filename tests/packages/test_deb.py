@@ -70,7 +70,7 @@ class Packages(unittest.TestCase):
         machine.directory = "/run"
         for name in ["swarm", "power_loss_under_load"]:
             self.assertEqual(json.loads(machine.run("tidemark-sim", "print", name, "--seed", "1"))["name"], name)
-        regression = "scenarios/regressions/torn_indexes_believed.json"
+        regression = "scenarios/regressions/sealed_indexes_not_fsynced.json"
         machine.run("tidemark-sim", "report", regression, "--out", "report.html")
         self.assertIn(f"tidemark-sim run {regression}", machine.run("cat", "report.html"))
         self.assertIn("hash", machine.run("tidemark-sim", "run", regression))

@@ -117,16 +117,11 @@ fn load_sets(root: &Path, options: &Options) -> Result<Vec<Mutant>, String> {
 
 /// The mutants with these ids, or all if there are no ids.
 fn select<'a>(mutants: &'a [Mutant], ids: &[String]) -> Result<Vec<&'a Mutant>, String> {
-    if let Some(unknown) =
-        ids.iter().find(|id| !mutants.iter().any(|mutant| mutant.names().any(|name| name == *id)))
-    {
+    if let Some(unknown) = ids.iter().find(|id| !mutants.iter().any(|mutant| mutant.id == **id)) {
         let ids: Vec<&str> = mutants.iter().map(|mutant| mutant.id.as_str()).collect();
         return Err(format!("unknown mutant {unknown}; mutants: {}", ids.join(", ")));
     }
-    Ok(mutants
-        .iter()
-        .filter(|mutant| ids.is_empty() || mutant.names().any(|name| ids.contains(name)))
-        .collect())
+    Ok(mutants.iter().filter(|mutant| ids.is_empty() || ids.contains(&mutant.id)).collect())
 }
 
 #[cfg(test)]

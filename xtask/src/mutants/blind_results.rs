@@ -46,7 +46,7 @@ fn with_result(before: &str, all: &[Mutant], mutant: &Mutant, result: &str) -> S
     }
     let (mut rows, mut found, mut total) = (String::new(), [0, 0], 0);
     for other in all {
-        let recorded = other.names().find_map(|name| results.get(name.as_str())).copied();
+        let recorded = results.get(other.id.as_str()).copied();
         let cells = match recorded {
             _ if other.id == mutant.id => [recorded.map_or(result, |[first, _]| first), result],
             Some(cells) => cells,

@@ -21,10 +21,6 @@ fn first_result_is_kept() {
     let scores = "* First results: 1 of 2 found, 50 %.\n* Latest results: 2 of 2 found, 100 %.\n\
                   * Mutants without a result: 1.\n";
     assert!(table.contains(scores), "{table}");
-
-    let renamed = [Mutant { former_name: Some("a".to_string()), ..mutant("d") }];
-    let table = with_result(&table, &renamed, &renamed[0], "found 5");
-    assert!(table.ends_with("|-|\n| d | x y | missed 1 | found 5 |\n"), "{table}");
 }
 
 #[test]

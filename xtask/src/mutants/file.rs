@@ -27,8 +27,6 @@ pub(crate) enum Keys {
 pub(crate) struct Mutant {
     /// The file's name without `.toml`.
     pub(crate) id: String,
-    /// The id that an earlier release used. Commands accept it, and a stored regression may have it.
-    pub(crate) former_name: Option<String>,
     /// The origin of the bug: an issue, a paper or other reference, or `own` if it comes from this project.
     pub(crate) source: String,
     /// The file to edit, relative to the root.
@@ -48,11 +46,6 @@ pub(crate) struct Mutant {
 }
 
 impl Mutant {
-    /// The id, then the former name.
-    pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
-        std::iter::once(&self.id).chain(&self.former_name)
-    }
-
     /// Returns `text` with the edit applied.
     pub(crate) fn apply(&self, text: &str) -> Result<String, String> {
         match text.matches(self.find.as_str()).count() {
@@ -90,7 +83,6 @@ pub(super) fn all_sets(root: &Path) -> Result<Vec<Mutant>, String> {
 pub(crate) fn parse(id: &str, text: &str, required: Keys) -> Result<Mutant, String> {
     let mut keys = keys(text)?;
     let not_applicable = keys.remove("not_applicable");
-    let former_name = keys.remove("former_name");
     let optional = not_applicable.is_some();
     let mut take = |key: &str| match keys.remove(key) {
         Some(value) => Ok(value),
@@ -102,12 +94,11 @@ pub(crate) fn parse(id: &str, text: &str, required: Keys) -> Result<Mutant, Stri
     };
     let mutant = Mutant {
         id: id.to_string(),
-        former_name,
         source: take("source")?,
         file: take("file")?,
         find: take("find")?,
         replace: take("replace")?,
-        invariant: current_name(take("invariant")?),
+        invariant: take("invariant")?,
         scenario: take("scenario")?,
         seeds_max: match take("seeds_max")?.as_str() {
             "" => 0,
@@ -130,14 +121,6 @@ fn keys(text: &str) -> Result<BTreeMap<String, String>, String> {
         _ => Err(format!("{key} must be a string or an integer")),
     };
     table.into_iter().map(entry).collect()
-}
-
-/// The current name of a checker that may have been renamed.
-pub(super) fn current_name(checker: String) -> String {
-    // A symbolic link to the simulator's list, so that `cargo package` includes it.
-    let lines = include_str!("released_names.txt").lines();
-    let renamed = lines.filter_map(|line| line.split_once(' ')).find(|(_, released)| *released == checker);
-    renamed.map_or(checker, |(current, _)| current.to_string())
 }
 
 #[cfg(test)]

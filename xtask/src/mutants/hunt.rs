@@ -1,7 +1,7 @@
 //! Runs one hunt of the simulator with one worker, and reads its results.
 
 use super::binaries::Simulator;
-use super::file::{CORE_PREFIX, current_name};
+use super::file::CORE_PREFIX;
 use serde_json::{Value, json};
 use std::fs::File;
 use std::io::Write;
@@ -91,7 +91,7 @@ impl Simulator<'_> {
             let text = std::fs::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
             serde_json::from_slice(&text).map_err(|error| format!("{}: {error}", path.display()))?
         };
-        let checker = failed_checker(result, &input).map(current_name);
+        let checker = failed_checker(result, &input);
         Ok(checker.map(|checker| Failure { name: name.to_string(), seed, checker, input }))
     }
 

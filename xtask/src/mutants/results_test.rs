@@ -4,7 +4,6 @@ use super::*;
 
 fn mutant(id: &str) -> Mutant {
     Mutant {
-        former_name: None,
         id: id.to_string(),
         source: "own".to_string(),
         file: "x.rs".to_string(),

@@ -97,8 +97,8 @@ impl Runs<'_> {
             let why = format!("seed {seed} of {} also fails without the mutant", mutant.scenario);
             return Ok(MutantResult::Survived(why));
         }
-        let mut paths = mutant.names().map(|name| self.regressions.join(format!("{name}.json")));
-        let regression = paths.find(|path| path.is_file()).map(|path| detects(mutant, simulator, &path));
+        let path = self.regressions.join(format!("{}.json", mutant.id));
+        let regression = path.is_file().then(|| detects(mutant, simulator, &path));
         Ok(MutantResult::Killed { seed, seeds, regression: regression.transpose()? })
     }
 }

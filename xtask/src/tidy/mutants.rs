@@ -54,7 +54,7 @@ pub(super) fn check(files: &[File]) -> Vec<Violation> {
     }
     for file in files {
         if let Some(regression) = file.path.strip_prefix(REGRESSIONS)
-            && !applicable.iter().flat_map(Mutant::names).any(|name| regression == format!("{name}.json"))
+            && !applicable.iter().any(|mutant| regression == format!("{}.json", mutant.id))
         {
             violations.push(Violation::new(&file.path, 0, UNNAMED_REGRESSION));
         }

@@ -109,7 +109,6 @@ fn regression_needs_an_applicable_targeted_mutant_of_its_name() {
     };
     let mutant = MUTANT.replace("storm", "swarm").replace("acked", "panic");
     assert_eq!(flagged("scenarios/mutants/lost.toml", &mutant), [""; 0]);
-    assert_eq!(flagged("scenarios/mutants/m.toml", &format!("{mutant}former_name = 'lost'")), [""; 0]);
     let missing = [UNNAMED_REGRESSION];
     assert_eq!(flagged("scenarios/mutants/m.toml", &mutant), missing);
     assert_eq!(flagged("scenarios/mutants/lost.toml", &format!("{mutant}not_applicable = 'later'")), missing);

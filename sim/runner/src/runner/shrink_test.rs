@@ -83,7 +83,7 @@ fn description_is_wrapped_in_comment_lines() {
 
 #[test]
 fn regression_name_must_be_new_and_plain() {
-    assert!(regression_path("torn_indexes_believed").is_err());
+    assert!(regression_path("sealed_indexes_not_fsynced").is_err());
     for name in ["", "../elsewhere", "a b", "a.json"] {
         assert!(regression_path(name).is_err(), "{name}");
     }
