@@ -1,11 +1,10 @@
-//! The simulator's binary: see `runner`.
+//! The simulator's binary: `sim_runner` with the production broker.
 
 // The simulator itself runs outside the simulation, so it uses real threads, files and time.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
+use sim_harness::memory::Counting;
 use std::process::ExitCode;
-use tidemark_sim::memory::Counting;
-use tidemark_sim::runner;
 
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
@@ -15,7 +14,7 @@ const CLOSED_OUTPUT: i32 = 141;
 
 fn main() -> ExitCode {
     abort_on_panic();
-    runner::main()
+    sim_runner::main(tidemark_sim::system::run_broker)
 }
 
 /// Aborts the process when a broker panics, as in production. The parent process knows which scenario this

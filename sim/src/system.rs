@@ -12,20 +12,8 @@ use sim_harness::harness::{BrokerSpec, Format, Stop};
 use sim_runtime::runtime::{Boxed, SimRuntime};
 use sim_scenario::ports::CONTROLLER_PORT;
 use sim_scenario::scenario::security::{NODE, STATIC_PASSWORD, listener_name, scram_between_nodes};
-use std::future::Future;
-use std::pin::Pin;
 
 /// Runs a broker process from start to exit, with the same calls that the `tidemark` binary makes.
-pub fn broker(
-    runtime: SimRuntime,
-    spec: crate::harness::BrokerSpec,
-    stop: Stop,
-) -> Pin<Box<dyn Future<Output = Result<(), String>> + Send>> {
-    run_broker(runtime, spec.into_inner(), stop)
-}
-
-/// [`broker`] for the inner crates.
-#[doc(hidden)]
 #[inline(never)]
 pub fn run_broker(runtime: SimRuntime, spec: BrokerSpec, stop: Stop) -> Boxed<Result<(), String>> {
     match spec.log_commands.is_empty() {
@@ -35,7 +23,6 @@ pub fn run_broker(runtime: SimRuntime, spec: BrokerSpec, stop: Stop) -> Boxed<Re
 }
 
 /// [`Broker::start`] in a box, so that the system tests do not compile the generic broker again.
-#[doc(hidden)]
 #[inline(never)]
 pub fn start_broker(
     runtime: SimRuntime,

@@ -13,7 +13,7 @@
 
 // The host runs outside the simulation, so it uses real threads, sockets, files and time.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
-#![doc(hidden)]
+#![allow(missing_docs, reason = "the names of most fields and variants say all")]
 
 mod bridge;
 mod cluster;

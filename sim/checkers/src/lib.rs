@@ -4,9 +4,9 @@
 
 // The simulator itself runs outside the simulation, so it uses real threads, files and time.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
+#![allow(missing_docs, reason = "the names of most fields, variants and rules say all")]
 
 pub mod checkers;
-mod deprecated;
 pub mod history;
 pub mod oracle;
 pub mod time;

@@ -6,9 +6,7 @@
 // The simulator itself runs outside the simulation, so it uses real threads, files and time.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
-#[doc(hidden)]
 pub mod counts;
-mod deprecated;
 pub mod harness;
 pub mod memory;
 mod recorder;

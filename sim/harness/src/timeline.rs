@@ -12,7 +12,6 @@
 
 mod classify;
 mod field_list;
-#[doc(hidden)]
 pub mod line;
 mod messages;
 
@@ -336,7 +335,7 @@ impl Timeline {
 
 /// The event that stands for a violation among the other events.
 pub fn violation_event(violation: &Violation) -> TraceEvent {
-    let (Violation { invariant, time, what, .. }, checker) = (violation, violation.checker_name());
+    let Violation { invariant, checker, time, what, .. } = violation;
     let text =
         if checker == "panic" { what.clone() } else { format!("{invariant} ({checker}) violated: {what}") };
     let event = TraceEvent::new(Kind::Violation, text);

@@ -11,10 +11,8 @@ compile_error!(
      .cargo/config.toml. An environment RUSTFLAGS, even an empty one, replaces that and needs the flag too."
 );
 
-#[doc(hidden)]
 pub mod bucket;
 pub mod clock;
-mod deprecated;
 pub mod disk;
 pub mod net;
 pub mod random;

@@ -1,6 +1,6 @@
 //! The reasons why a [`Simulation`](super::Simulation) does not pass.
 
-use crate::checkers::Violation;
+use sim_checkers::checkers::Violation;
 use sim_runner::printable;
 use std::fmt;
 use std::path::PathBuf;

@@ -12,6 +12,8 @@ pub use ::client;
 pub use ::runtime::Runtime;
 pub use error::{Error, Failure};
 pub use process::{Outcome, Process};
+pub use sim_checkers::checkers::Violation;
+pub use sim_runtime::runtime::SimRuntime;
 
 use process::Main;
 use std::ops::Range;

@@ -1,12 +1,11 @@
 //! What one of the user's clients or checks can use in a run.
 
-use crate::runtime::SimRuntime;
 use client::consumer::{Consumed, Consumer, ConsumerConfig, IsolationLevel, Start};
 use client::{ClusterConfig, Endpoint, Security};
 use runtime::Runtime;
 use sim_harness::harness::extension::Program;
 use sim_harness::workload::Client;
-use sim_runtime::runtime::{Boxed, message_of};
+use sim_runtime::runtime::{Boxed, SimRuntime, message_of};
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError, TryLockError};

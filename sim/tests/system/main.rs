@@ -43,8 +43,6 @@ mod reassignment_copies;
 mod reassignments;
 mod recoveries;
 mod recovery_cost;
-mod released_scenario;
-mod released_swarm;
 mod restricted_disk;
 mod retention;
 mod rollbacks;

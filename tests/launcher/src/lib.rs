@@ -4,8 +4,6 @@
 //! [`storage`], and starts it as a [`Process`]. The caller supplies the command, so the node may run in a JVM
 //! or in another network namespace.
 
-// Only the crates of this workspace use this API.
-#![doc(hidden)]
 // The launcher uses real processes, files, sockets and the wall clock.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 

@@ -143,7 +143,7 @@ fn report(state: &State, outcome: &Outcome, logs: &Logs, ended: u64) -> Value {
         })
     };
     let violations = outcome.violations.iter().map(|it| {
-        let (name, what) = (format!("{} ({})", it.invariant, it.checker_name()), it.what.clone());
+        let (name, what) = (format!("{} ({})", it.invariant, it.checker), it.what.clone());
         let remedy = "This is a bug in Tidemark. Report it with the input log of this run.".into();
         cause(&Finding { name, what, remedy, at: it.time, ..Finding::default() }, "broker")
     });

@@ -36,19 +36,16 @@ impl Checkers {
     }
 
     /// No checker.
-    #[doc(hidden)]
     pub fn none() -> Checkers {
         Checkers::with(Vec::new())
     }
 
     /// Whether there is no checker.
-    #[doc(hidden)]
     pub fn is_empty(&self) -> bool {
         self.checkers.is_empty()
     }
 
     /// Stops the checkers that do not apply to the damage phase.
-    #[doc(hidden)]
     pub fn begin_damage_phase(&mut self) {
         for registered in &mut self.checkers {
             registered.has_stopped = !durability::damage::CHECKERS.contains(&registered.checker.name());
@@ -56,7 +53,6 @@ impl Checkers {
     }
 
     /// Stops the checkers that do not apply to the degraded phase.
-    #[doc(hidden)]
     pub fn begin_degraded_phase(&mut self) {
         for registered in &mut self.checkers {
             registered.has_stopped = !audits::degraded_service::CHECKERS.contains(&registered.checker.name());
@@ -65,7 +61,6 @@ impl Checkers {
 
     /// The checkers of a simulation whose clients write no history, and so may have deleted any record or
     /// topic.
-    #[doc(hidden)]
     pub fn of_unknown_clients(voters: usize) -> Checkers {
         let mut all = Checkers::of_simulation(&Expected {
             budget: Default::default(),

@@ -10,36 +10,23 @@
 #[macro_use]
 mod rule;
 
-#[doc(hidden)]
 pub mod admin;
-#[doc(hidden)]
 pub mod audits;
 pub(crate) mod context;
 pub mod durability;
-#[doc(hidden)]
 pub mod groups;
 mod list;
 pub(crate) mod liveness;
 pub(crate) mod log;
-#[doc(hidden)]
 pub mod log_dirs;
-#[doc(hidden)]
 pub mod membership;
-#[doc(hidden)]
 pub mod quorum;
-#[doc(hidden)]
 pub mod registry;
-mod released_names;
 pub(crate) mod replication;
-#[doc(hidden)]
 pub mod security;
-#[doc(hidden)]
 pub mod share;
-#[doc(hidden)]
 pub mod support;
-#[doc(hidden)]
 pub mod tiers;
-#[doc(hidden)]
 pub mod transactions;
 
 pub use audits::Audited;
@@ -210,12 +197,19 @@ impl Operation {
 pub struct Violation {
     /// The invariant's ID, such as `I1`.
     pub invariant: String,
-    /// The checker's name at its release. See [`Violation::checker_name`].
+    /// The checker's name.
     pub checker: String,
     /// Time of detection, in nanoseconds.
     pub time: u64,
     /// A description of the violation.
     pub what: String,
+}
+
+impl Violation {
+    /// Whether `name` is the invariant's ID or the checker's name.
+    pub fn is_of(&self, name: &str) -> bool {
+        self.invariant == name || self.checker == name
+    }
 }
 
 /// Collects violations, keeping the first few of each checker.
@@ -252,7 +246,6 @@ impl Report {
 
     /// Labels the pending violations with the checker that has just run.
     fn attribute(&mut self, invariant: &str, checker: &str) {
-        let checker = released_names::released_name(checker);
         for what in self.pending.drain(..) {
             if self.violations.iter().filter(|v| v.checker == checker).count() < VIOLATIONS_PER_CHECKER_MAX {
                 self.violations.push(Violation {

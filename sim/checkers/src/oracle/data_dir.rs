@@ -1,17 +1,12 @@
 //! The simulator's independent parser for a data directory, written from Kafka's file formats without the
 //! broker's code. It computes what a broker should recover.
 
-#[doc(hidden)]
 pub mod journal_frames;
-#[doc(hidden)]
 pub mod power_loss;
-#[doc(hidden)]
 pub mod reports;
 mod scrub;
 
-pub use scrub::scrub;
-#[doc(hidden)]
-pub use scrub::{EARLY_INDEX_ENTRY, scrub_at};
+pub use scrub::{EARLY_INDEX_ENTRY, scrub};
 
 use super::cleanup::{LogSummary, SegmentSummary};
 use super::journal::Journal;
@@ -29,7 +24,6 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 /// The checkpoint file of log start offsets.
-#[doc(hidden)]
 pub const LOG_STARTS: &str = "log-start-offset-checkpoint";
 /// The prefix of the directories of the offsets topic.
 const OFFSETS: &str = "__consumer_offsets-";
@@ -103,14 +97,10 @@ pub struct Replay {
 }
 
 /// Computes the state that a broker should recover from these files.
-pub fn replay(files: &Files) -> Replay {
-    replay_with_topics(files, &BTreeMap::new())
-}
-
-/// As [`replay`]. A directory with records but without `partition.metadata` belongs to the topic of its name
-/// in `topics`, as in Kafka. A disk that ignores fsync can lose that file.
-#[doc(hidden)]
-pub fn replay_with_topics(files: &Files, topics: &BTreeMap<String, TopicId>) -> Replay {
+///
+/// A directory with records but without `partition.metadata` belongs to the topic of its name in `topics`,
+/// as in Kafka. A disk that ignores fsync can lose that file.
+pub fn replay(files: &Files, topics: &BTreeMap<String, TopicId>) -> Replay {
     let starts = checkpoint(files, LOG_STARTS);
     let mut replay = Replay::default();
     let journal = Journal::read(files);
@@ -133,7 +123,6 @@ pub fn replay_with_topics(files: &Files, topics: &BTreeMap<String, TopicId>) -> 
 }
 
 /// The checkpointed log start offsets. That of a tiered log may be below its first segment.
-#[doc(hidden)]
 pub fn checkpointed_starts(files: &Files) -> impl Iterator<Item = (PartitionKey, Offset)> {
     checkpoint(files, LOG_STARTS)
         .into_iter()
@@ -171,7 +160,6 @@ pub fn stored(files: &Files) -> Vec<Stored> {
 
 /// The segments of every log in these files. `cleaned` gives the offset up to which a log is compacted, for
 /// which the checkpoint file is only a lower bound.
-#[doc(hidden)]
 pub fn summaries(files: &Files, cleaned: impl Fn(PartitionKey) -> Offset) -> Vec<LogSummary> {
     let segment = |segment: &Segment<'_>| SegmentSummary {
         base: segment.base,

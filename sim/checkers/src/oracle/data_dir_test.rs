@@ -36,7 +36,7 @@ fn valid() -> Files {
 }
 
 fn end(files: &Files) -> i64 {
-    let replayed = replay(files).logs;
+    let replayed = replay(files, &BTreeMap::new()).logs;
     assert_eq!(replayed.len(), 1);
     let (key, log) = replayed.first_key_value().unwrap();
     assert_eq!(key.topic.0.to_string(), ID);
@@ -47,7 +47,7 @@ fn end(files: &Files) -> i64 {
 fn valid_directory_replays_fully_and_scrubs_clean() {
     let files = valid();
     assert_eq!(end(&files), 7);
-    assert_eq!(scrub(&files), []);
+    assert_eq!(scrub(&files, 0), []);
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn directory_without_a_topic_id_belongs_to_the_topic_of_its_name() {
     let mut files = valid();
     files.remove("t-0/partition.metadata");
     let topics = BTreeMap::from([("t".to_string(), TopicId(ID.parse().unwrap()))]);
-    assert_eq!(replay_with_topics(&files, &topics).logs, replay(&valid()).logs);
+    assert_eq!(replay(&files, &topics).logs, replay(&valid(), &BTreeMap::new()).logs);
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn torn_batch_ends_the_log() {
     bytes[last] ^= 1;
     files.insert(path.into(), bytes.into());
     assert_eq!(end(&files), 2);
-    let found = scrub(&files);
+    let found = scrub(&files, 0);
     assert!(found.iter().any(|r| r.path == path), "{found:?}");
     assert!(found.iter().any(|r| r.path.ends_with("4.log")), "{found:?}");
     assert!(found.iter().any(|r| r.path == "recovery-point-offset-checkpoint"), "{found:?}");
@@ -84,7 +84,7 @@ fn bytes_beyond_next_segment_base_are_stale() {
         let bytes = [batch(0, 2, 0, 10), batch(2, 2, 0, 20), moved[..left].to_vec()].concat();
         files.insert(path.into(), bytes.into());
         assert_eq!(end(&files), 7);
-        let found = scrub(&files);
+        let found = scrub(&files, 0);
         assert!(found.len() == 1 && found[0].path == path, "{found:?}");
     }
     // A batch that differs from the next segment's first batch is not a stale copy.
@@ -122,7 +122,7 @@ fn a_missing_segment_ends_the_log() {
 fn log_without_first_segment_starts_at_next_one() {
     let mut files = valid();
     files.remove("t-0/00000000000000000000.log");
-    let log = replay(&files).logs.pop_first().unwrap().1;
+    let log = replay(&files, &BTreeMap::new()).logs.pop_first().unwrap().1;
     assert_eq!((log.start.0, log.end.0.0), (4, 7));
 }
 
@@ -131,7 +131,7 @@ fn metadata_batches_are_listed_from_log_start_offset() {
     let metadata = |(path, bytes): (String, Bytes)| (path.replace("t-0/", "__cluster_metadata-0/"), bytes);
     let mut files: Files = valid().into_iter().map(metadata).collect();
     let listed = |files: &Files| -> Vec<(i64, i64, i32)> {
-        let batches = replay(files).metadata.batches;
+        let batches = replay(files, &BTreeMap::new()).metadata.batches;
         batches.iter().map(|batch| (batch.base.0, batch.end.0, batch.epoch.0)).collect()
     };
     assert_eq!(listed(&files), [(0, 2, 0), (2, 4, 0), (4, 7, 2)]);
@@ -158,7 +158,7 @@ fn only_checksummed_bytes_after_recovery_point_may_be_corrupted() {
 fn corrupt(path: &str, bytes: Vec<u8>) {
     let mut files = valid();
     files.insert(path.into(), bytes.into());
-    let found = scrub(&files);
+    let found = scrub(&files, 0);
     assert!(found.len() == 1 && found[0].path == path, "{found:?}");
 }
 
@@ -202,7 +202,7 @@ fn inconsistent_producer_snapshots_are_found() {
     let found = |at: i64, bytes: Vec<u8>| {
         let mut files = files.clone();
         files.insert(path(at), bytes.into());
-        scrub(&files).into_iter().map(|file| file.path).collect::<Vec<_>>()
+        scrub(&files, 0).into_iter().map(|file| file.path).collect::<Vec<_>>()
     };
     for (at, valid) in [(0, snapshot(&[])), (7, snapshot(&[])), (10, snapshot(&[(5, 1, 4, 9)]))] {
         assert_eq!(found(at, valid), Vec::<String>::new(), "at {at}");
@@ -225,7 +225,7 @@ fn inconsistent_producer_snapshots_are_found() {
     files.remove("t-0/00000000000000000000.timeindex");
     files.insert("t-0/leader-epoch-checkpoint".into(), Bytes::from_static(b"0\n1\n2 4\n"));
     files.insert(path(10), snapshot(&[(5, 1, 4, 9), (6, 1, 0, 3)]).into());
-    assert_eq!(scrub(&files), []);
+    assert_eq!(scrub(&files, 0), []);
 }
 
 #[test]
@@ -242,7 +242,7 @@ fn marker_sets_the_epoch_of_a_snapshot_entry() {
         }
         files.insert(second.into(), bytes.into());
         files.insert("t-0/00000000000000000009.snapshot".into(), snapshot(&[entry]).into());
-        scrub(&files).is_empty()
+        scrub(&files, 0).is_empty()
     };
     assert!(is_consistent(1, (5, 1, 0, 7)) && is_consistent(2, (5, 2, -1, -1)));
     assert!(!is_consistent(1, (5, 1, -1, -1)) && !is_consistent(2, (5, 1, 0, 7)));
@@ -252,7 +252,7 @@ fn marker_sets_the_epoch_of_a_snapshot_entry() {
 fn epoch_without_batches_passes() {
     let mut files = valid();
     files.insert("t-0/leader-epoch-checkpoint".into(), Bytes::from_static(b"0\n3\n0 0\n2 4\n3 7\n"));
-    assert_eq!(scrub(&files), []);
+    assert_eq!(scrub(&files, 0), []);
 }
 
 /// The valid directory as a metadata log whose start offset has advanced to a snapshot.
@@ -278,13 +278,13 @@ fn with_snapshot() -> Files {
 #[test]
 fn metadata_log_must_start_at_complete_snapshot() {
     let files = with_snapshot();
-    assert_eq!(scrub(&files), []);
+    assert_eq!(scrub(&files, 0), []);
     let path = files.keys().find(|path| path.ends_with(".checkpoint")).expect("the snapshot").clone();
     let whole = files[&path].clone();
     let found = |change: &dyn Fn(&mut Files)| {
         let mut files = files.clone();
         change(&mut files);
-        let found = scrub(&files);
+        let found = scrub(&files, 0);
         assert_eq!(found.len(), 1, "{found:?}");
         found[0].path.clone()
     };
@@ -305,9 +305,9 @@ fn start_over_marker_empties_log_and_fails_scrub() {
     let mut files = valid();
     let path = "t-0/00000000000000000009.start-over";
     files.insert(path.into(), Bytes::new());
-    let log = replay(&files).logs.pop_first().unwrap().1;
+    let log = replay(&files, &BTreeMap::new()).logs.pop_first().unwrap().1;
     assert_eq!((log.start.0, log.end.0.0), (9, 9));
-    assert!(scrub(&files).iter().any(|file| file.path == path));
+    assert!(scrub(&files, 0).iter().any(|file| file.path == path));
 }
 
 #[test]

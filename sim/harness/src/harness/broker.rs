@@ -143,7 +143,9 @@ impl Broker {
         let (metadata_disk, records_disk, voters_disk) = (node.disk(), node.disk(), node.disk());
         let log_node = node.clone();
         let inspector = MachineInspector {
-            metadata: Arc::new(move || replay(&files(&metadata_disk, is_metadata)).metadata),
+            metadata: Arc::new(move || {
+                replay(&files(&metadata_disk, is_metadata), &BTreeMap::new()).metadata
+            }),
             metadata_records: Arc::new(move |offsets| {
                 records_at(&files(&records_disk, |path| is_metadata(path) && path.ends_with(".log")), offsets)
             }),
@@ -285,7 +287,7 @@ impl Broker {
 
     /// The cluster metadata on its disk.
     pub(super) fn metadata(&self) -> Metadata {
-        replay(&files(&self.disks[0], is_metadata)).metadata
+        replay(&files(&self.disks[0], is_metadata), &BTreeMap::new()).metadata
     }
 
     /// Schedules a downtime of `down_ms`, or until `start` if `None`.

@@ -170,7 +170,7 @@ impl Run {
                 return Err(self.stuck(format!("broker {} did not shut down", broker.id)));
             }
             for files in broker.all_files() {
-                let inconsistent = data_dir::scrub_at(&files, broker.node.clock().wall_ms());
+                let inconsistent = data_dir::scrub(&files, broker.node.clock().wall_ms());
                 self.recorder.scrubbed(BrokerId(broker.id), &inconsistent);
             }
         }

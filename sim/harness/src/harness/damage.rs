@@ -304,7 +304,7 @@ impl DamagePhase<'_> {
 
     fn check_files(&self, broker: &Broker) -> Result<(), String> {
         let found = Vec::from_iter(
-            broker.all_files().flat_map(|files| data_dir::scrub_at(&files, broker.node.clock().wall_ms())),
+            broker.all_files().flat_map(|files| data_dir::scrub(&files, broker.node.clock().wall_ms())),
         );
         let active = files::list(&broker.disks, None, DamagedFile::ActiveSegment);
         // The manual lists the files that the scrub skips.

@@ -33,7 +33,6 @@ mod voters;
 pub use crate::recorder::triggers::Triggers;
 pub use crate::recorder::{Completions, MachineInspector, Recorder};
 pub use broker::{BrokerSpec, Format, LogCommand, Main, SharedMain, Stop};
-pub use sim_checkers::oracle::data_dir as replay;
 pub use sim_scenario::ports::{CONTROLLER_PORT, FORWARDED_PORT, PORT};
 
 use crate::counts::{Category, Effects};

@@ -421,7 +421,6 @@ impl Recorder {
     }
 
     /// All rules of the run's checkers, with their evaluations so far.
-    #[doc(hidden)]
     pub fn rule_counts(&self) -> Vec<sim_checkers::checkers::RuleCount> {
         self.lock().checkers.rule_counts()
     }

@@ -2,6 +2,8 @@
 //!
 //! Reports and comparisons read only this format, so they also work on a trace that another build wrote.
 
+#![allow(missing_docs, reason = "the names of most fields and variants say all")]
+
 use serde::{Deserialize, Serialize};
 use sim_checkers::checkers::Violation;
 

@@ -81,7 +81,7 @@ impl Clues {
                 }
             }
         }
-        if QUORUM_CHECKERS.contains(&found.violation.checker_name()) {
+        if QUORUM_CHECKERS.contains(&found.violation.checker.as_str()) {
             clues.subjects.insert(METADATA.to_string());
         }
         if found.violation.checker == "panic" {

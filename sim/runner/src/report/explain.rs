@@ -137,16 +137,16 @@ const EXACT_SENTENCES: &[(&str, &str, &str)] = &[
 
 /// The sentence for a violation.
 pub(super) fn sentence(violation: &Violation) -> String {
-    let (Violation { invariant, what, .. }, checker) = (violation, violation.checker_name());
+    let Violation { invariant, checker, what, .. } = violation;
     if invariant == "user" {
-        return format!("Your client or check {} failed.", violation.checker);
+        return format!("Your client or check {checker} failed.");
     }
     if let Some((.., sentence)) =
         EXACT_SENTENCES.iter().find(|(name, part, _)| *name == checker && what.contains(part))
     {
         return sentence.to_string();
     }
-    let sentence = match checker {
+    let sentence = match checker.as_str() {
         "panic" if what.starts_with("hangs") => "The run did not end within its real-time limit.",
         "panic" if what.starts_with("panicked at sim/") || what.contains("/madsim-") => {
             "The simulator panicked."

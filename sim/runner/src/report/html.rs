@@ -208,7 +208,7 @@ fn violation(run: &Recording, found: &Found) -> Value {
     };
     json!({
         "invariant": found.violation.invariant,
-        "checker": found.violation.checker_name(),
+        "checker": found.violation.checker,
         "what": what,
         "sentence": sentence,
         "index": found.index,

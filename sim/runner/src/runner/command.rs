@@ -13,10 +13,8 @@ use sim_scenario::scenario::swarm::SWARM;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-/// Runs the command that the process's arguments name. `broker` is the system under test, and `to_json`
-/// writes a scenario in the released format.
-pub fn main(broker: Main, to_json: fn(&super::Scenario) -> String) -> ExitCode {
-    super::TO_JSON.get_or_init(|| to_json);
+/// Runs the command that the process's arguments name. `broker` is the system under test.
+pub fn main(broker: Main) -> ExitCode {
     let result = match Command::try_parse() {
         Ok(Command::App(arguments)) => app::search::run(*arguments),
         Ok(Command::Serve(arguments)) => app::serve::run(&arguments),
@@ -105,7 +103,7 @@ fn print(arguments: Arguments) -> Result<(), String> {
     } else {
         Source::named(&arguments.name)?.sample(arguments.seed.ok_or("missing --seed S")?)?
     };
-    println!("{}", super::stored_json(&scenario));
+    println!("{}", scenario.to_json());
     Ok(())
 }
 

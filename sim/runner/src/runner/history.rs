@@ -21,13 +21,7 @@ pub fn check(path: &str) -> Result<(), String> {
     }
     println!("{path}: {invoked} operations, {ok} ok, {fail} fail, {info} info");
     for violation in checkers.violations() {
-        println!(
-            "{} ({}) at {}: {}",
-            violation.invariant,
-            violation.checker_name(),
-            violation.time,
-            violation.what
-        );
+        println!("{} ({}) at {}: {}", violation.invariant, violation.checker, violation.time, violation.what);
     }
     match checkers.violations().len() {
         0 => Ok(()),

@@ -119,7 +119,7 @@ impl Entry {
         if violations.is_empty() || !violations.iter().all(is_listed) {
             return false;
         }
-        let scenario = serde_json::from_str(&super::stored_json(scenario)).expect("a scenario is valid JSON");
+        let scenario = serde_json::from_str(&scenario.to_json()).expect("a scenario is valid JSON");
         self.conditions.iter().all(|condition| condition.holds(&scenario, &run.counts))
     }
 

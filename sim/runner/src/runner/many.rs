@@ -290,7 +290,7 @@ impl Progress<'_> {
 pub(super) fn keep(scenario: &Scenario, dir: &Path) -> Result<PathBuf, String> {
     let path = dir.join(format!("{}-{}.json", scenario.name, scenario.seed));
     std::fs::create_dir_all(dir)
-        .and_then(|()| std::fs::write(&path, super::stored_json(scenario)))
+        .and_then(|()| std::fs::write(&path, scenario.to_json()))
         .map_err(|e| format!("{}: {e}", path.display()))?;
     Ok(path)
 }

@@ -33,17 +33,8 @@ pub use regressions::read as read_scenario;
 pub use report::render_report;
 
 use checkout::scenarios_dir;
-use sim_scenario::scenario::Scenario;
 use sim_scenario::scenario::distribution::Distribution;
 use std::path::Path;
-use std::sync::OnceLock;
-
-static TO_JSON: OnceLock<fn(&Scenario) -> String> = OnceLock::new();
-
-/// A scenario as the commands print and store it. Other programs read that, so the facade decides its format.
-fn stored_json(scenario: &Scenario) -> String {
-    TO_JSON.get().map_or_else(|| scenario.to_json(), |to_json| to_json(scenario))
-}
 
 /// The distribution with this name or former name, or in the file with this path.
 fn distribution(name: &str) -> Result<Distribution, String> {

@@ -151,12 +151,8 @@ impl SeedResult {
         let mut text = format!("FAILED {} seed {}", printable(&self.name), self.seed);
         for violation in &self.violations {
             let at = violation.time as f64 / 1e9;
-            let line = format!(
-                "{} ({}) at {at:.6}: {}",
-                violation.invariant,
-                violation.checker_name(),
-                violation.what
-            );
+            let line =
+                format!("{} ({}) at {at:.6}: {}", violation.invariant, violation.checker, violation.what);
             text += &format!("\n  {}", printable(&line));
         }
         text

@@ -44,7 +44,7 @@ pub fn describe_failure(file: &Path, scenario: &Scenario, result: &SeedResult) -
 fn problems(scenario: &Scenario, result: &SeedResult) -> Vec<String> {
     let unexpected = result.violations.iter().filter(|v| !scenario.expected.contains(&v.invariant));
     let mut problems: Vec<String> = unexpected
-        .map(|v| format!("{} ({}) at {:.6}: {}", v.invariant, v.checker_name(), v.time as f64 / 1e9, v.what))
+        .map(|v| format!("{} ({}) at {:.6}: {}", v.invariant, v.checker, v.time as f64 / 1e9, v.what))
         .collect();
     let fixed = scenario.expected.iter().filter(|id| result.violations.iter().all(|v| v.invariant != **id));
     problems.extend(fixed.map(|id| format!("{id} is expected to be violated, but it holds")));

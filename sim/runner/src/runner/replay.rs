@@ -30,8 +30,7 @@ pub(super) fn run(scenario: &Scenario, broker: Main, whole: bool) -> Result<(), 
         print(&format!("hash {hash}\n"));
         print(&format!("{sim_s:.1} simulated s in {cpu_s:.2} CPU s; {ok} ok, {fail} fail, {info} info\n"));
     }
-    for violation @ Violation { invariant, time, what, .. } in &violations {
-        let checker = violation.checker_name();
+    for Violation { invariant, checker, time, what } in &violations {
         print(&format!("VIOLATED {invariant} ({checker}) at {:.6}: {what}\n", *time as f64 / 1e9));
     }
     if summary.is_none() && violations.last().is_some_and(|last| !last.what.starts_with(HANGS)) {

@@ -54,7 +54,7 @@ struct FailureSignature {
 
 impl FailureSignature {
     fn of(violation: &Violation) -> FailureSignature {
-        let (Violation { invariant, what, .. }, checker) = (violation, violation.checker_name());
+        let Violation { invariant, checker, what, .. } = violation;
         let location = (checker == "panic").then(|| match what.split_once("panicked at ") {
             Some((_, location)) => {
                 location.split_whitespace().next().unwrap_or_default().trim_end_matches(':')
@@ -130,7 +130,7 @@ pub fn run(task: &Task) -> Result<PathBuf, String> {
         return Err(format!("the shrunk scenario does not violate {broken} when it is rerun"));
     };
     let description = description(task, violation, &format!("from {size} to {small}"));
-    let text = format!("{description}{}\n", super::stored_json(&shrunk.scenario));
+    let text = format!("{description}{}\n", shrunk.scenario.to_json());
     let directory = path.parent().map_or(Ok(()), std::fs::create_dir_all);
     directory
         .and_then(|()| std::fs::write(&path, text))
@@ -181,7 +181,7 @@ fn broken(task: &Task, ran: &SeedResult) -> Result<FailureSignature, String> {
 
 /// The `//` comment lines that precede the scenario.
 fn description(task: &Task, violation: &Violation, sizes: &str) -> String {
-    let (Violation { invariant, what, .. }, checker) = (violation, violation.checker_name());
+    let Violation { invariant, checker, what, .. } = violation;
     let about = task.description.as_ref().unwrap_or(what);
     let Scenario { name, seed, .. } = &task.scenario;
     let paragraphs = [

@@ -68,7 +68,7 @@ pub(super) fn run(scenario: &Scenario) -> Result<Lines, String> {
     let mut stdin = process.child.stdin.take().expect("piped");
     let limit = if scenario.topology.brokers.len() > LIGHT_BROKERS_MAX { HEAVY_SEED_MAX } else { SEED_MAX };
     let running = Running { process, limit, began: Instant::now(), now: 0, ended: false };
-    let json = super::stored_json(scenario);
+    let json = scenario.to_json();
     stdin.write_all(json.as_bytes()).map_err(|e| format!("cannot start a worker: {e}"))?;
     let first = Line::Scenario(serde_json::from_str(&json).expect("`to_json` writes valid JSON"));
     Ok(Box::new(std::iter::once(Ok(first)).chain(running)))

@@ -202,7 +202,6 @@ pub struct BucketControl {
 
 impl World {
     /// The bucket of this name, created when there is none.
-    #[doc(hidden)]
     pub fn bucket(&self, name: &str) -> BucketControl {
         let random = self.stream(&format!("bucket/{name}"));
         let (params, objects, uploads, next_upload, requests, faults, observer, changed) = Default::default();

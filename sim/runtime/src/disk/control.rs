@@ -62,7 +62,6 @@ impl DiskControl {
     }
 
     /// Gives the file system a size, which limits its bytes and its inodes.
-    #[doc(hidden)]
     pub fn set_size(&self, bytes: u64) {
         self.world.shared.lock().disk_mut(self.id).size_bytes = Some(bytes);
     }
@@ -82,13 +81,11 @@ impl DiskControl {
     }
 
     /// Begins a restriction, or ends it with `None`.
-    #[doc(hidden)]
     pub fn restrict(&self, restriction: Option<Restriction>) {
         self.world.shared.lock().disk_mut(self.id).restriction = restriction;
     }
 
     /// Sets whether all operations hang, also reads and name operations. They resume when it is cleared.
-    #[doc(hidden)]
     pub fn set_hung(&self, is_hung: bool) {
         let mut state = self.world.shared.lock();
         state.disk_mut(self.id).is_hung = is_hung;
@@ -98,7 +95,6 @@ impl DiskControl {
 
     /// Drops some of the writes whose fsync has failed from the page cache. They then read as the old data or
     /// as zeros. This also happens when a process exits.
-    #[doc(hidden)]
     pub fn evict_failed_writes(&self) {
         let mut state = self.world.shared.lock();
         let disk = state.disk_mut(self.id);
@@ -131,7 +127,6 @@ impl DiskControl {
 
     /// Flips a bit back, as an operator does who restores the file from a copy. Does nothing if the file no
     /// longer exists.
-    #[doc(hidden)]
     pub fn restore(&self, rot: &Rot) {
         let mut state = self.world.shared.lock();
         let tree = &mut state.disk_mut(self.id).tree;
@@ -206,7 +201,6 @@ impl Snapshot {
     }
 
     /// Replaces all files. The directories stay, and must contain the new files.
-    #[doc(hidden)]
     pub fn set_files(&mut self, files: impl IntoIterator<Item = (String, Bytes)>) {
         let file = |(path, bytes): (String, Bytes)| {
             let mut image = Image::default();

@@ -8,7 +8,6 @@ use std::path::Path;
 
 impl DiskControl {
     /// Creates the file, or overwrites it in place, so that open handles see the new contents.
-    #[doc(hidden)]
     pub fn overwrite(&self, path: &Path, contents: Bytes) {
         self.change_durably(path, |tree| {
             let inode =
@@ -22,13 +21,11 @@ impl DiskControl {
     }
 
     /// Removes the file's name. Open handles keep working.
-    #[doc(hidden)]
     pub fn delete(&self, path: &Path) {
         self.change_durably(path, |tree| tree.remove_file(path).expect("the file exists"));
     }
 
     /// Fails the reads of the sector with the byte at `offset`, until it is overwritten or truncated.
-    #[doc(hidden)]
     pub fn make_unreadable(&self, path: &Path, offset: u64) {
         self.change_durably(path, |tree| {
             let inode = tree.find_file(path).expect("the file exists");

@@ -26,7 +26,6 @@ impl Mount {
 impl NodeHandle {
     /// Adds an empty disk with the world's disk parameters, which `Runtime::open_disk` finds at `path`.
     /// Panics if the path is in use, or if a disk of the machine has been absent.
-    #[doc(hidden)]
     pub fn add_disk(&self, path: impl Into<PathBuf>) -> DiskControl {
         let (path, mut state) = (path.into(), self.world.shared.lock());
         let machine = state.machine(self.id());
@@ -41,7 +40,6 @@ impl NodeHandle {
     }
 
     /// All disks: [`NodeHandle::disk`], and then the others in the order in which they were added.
-    #[doc(hidden)]
     pub fn disks(&self) -> Vec<DiskControl> {
         let state = self.world.shared.lock();
         let count = state.machine(self.id()).disks.iter().filter(|disk| !disk.mount.is_mount_point).count();
@@ -55,7 +53,6 @@ impl DiskControl {
     /// an empty directory at first. The disk keeps its files, and this handle still shows them.
     ///
     /// A process without the first disk has another history than the machine's, so it is not observed.
-    #[doc(hidden)]
     pub fn set_absent(&self, is_absent: bool) {
         let mut state = self.world.shared.lock();
         if is_absent && state.disk(self.id).mount.mount_point.is_none() {
@@ -74,13 +71,11 @@ impl DiskControl {
     }
 
     /// Whether the disk is absent.
-    #[doc(hidden)]
     pub fn is_absent(&self) -> bool {
         self.world.shared.lock().disk(self.id).mount.is_absent
     }
 
     /// The directory that processes have found in place of this disk; `None` if it was never absent.
-    #[doc(hidden)]
     pub fn mount_point(&self) -> Option<DiskControl> {
         let index = self.world.shared.lock().disk(self.id).mount.mount_point?;
         Some(DiskControl::new(self.world.clone(), DiskId { index, ..self.id }))

@@ -32,7 +32,6 @@ impl NetControl {
     }
 
     /// Sets the API keys whose responses from `from` to `to` are delayed, each with its milliseconds.
-    #[doc(hidden)]
     pub fn set_delayed_responses(&self, from: NodeId, to: NodeId, delays: &[(i16, u64)]) {
         self.world.shared.lock().link(from, to).delayed_responses = delays.to_vec();
     }
@@ -120,7 +119,6 @@ impl NetControl {
     }
 
     /// Undoes `forget` for the connections that have no lost data to retransmit.
-    #[doc(hidden)]
     pub fn restore_idle_connections(&self) {
         let mut state = self.world.shared.lock();
         let connections = &mut state.net.connections;
@@ -138,7 +136,6 @@ impl NetControl {
     }
 
     /// The number of sockets of established or attempted connections that each node's process holds.
-    #[doc(hidden)]
     pub fn sockets_by_node(&self) -> BTreeMap<NodeId, usize> {
         let (state, mut sockets) = (self.world.shared.lock(), BTreeMap::new());
         let ends = state.net.connections.iter().flat_map(|(_, connection)| &connection.ends);
@@ -148,7 +145,6 @@ impl NetControl {
     }
 
     /// The time of the last packet that was lost by chance since the previous call.
-    #[doc(hidden)]
     pub fn take_last_loss(&self) -> Option<u64> {
         self.world.shared.lock().net.last_loss.take()
     }

@@ -44,7 +44,6 @@ impl SimStream {
     }
 
     /// The number by which a tap knows the connection.
-    #[doc(hidden)]
     pub fn number(&self) -> u64 {
         self.reader.socket.connection
     }

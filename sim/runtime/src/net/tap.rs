@@ -8,7 +8,6 @@ use crate::runtime::{NodeId, State, World};
 pub(super) type Tap = Box<dyn FnMut(&SocketCall<'_>) + Send>;
 
 /// A successful call on one end of a connection.
-#[doc(hidden)]
 pub struct SocketCall<'a> {
     /// True simulated time.
     pub at_nanos: u64,
@@ -16,14 +15,21 @@ pub struct SocketCall<'a> {
     pub connection: u64,
     /// The calling end: 0 is the client, 1 the server.
     pub side: usize,
+    /// What the call did.
     pub transfer: Transfer<'a>,
 }
 
 /// What a socket call did.
-#[doc(hidden)]
 pub enum Transfer<'a> {
     /// The kernel accepted these bytes.
-    Written { from: NodeId, to: NodeId, data: &'a [u8] },
+    Written {
+        /// The calling machine.
+        from: NodeId,
+        /// Its peer.
+        to: NodeId,
+        /// The bytes.
+        data: &'a [u8],
+    },
     /// The process read this many bytes.
     Read(usize),
     /// The process dropped its reading half or its writing half.

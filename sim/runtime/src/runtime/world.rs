@@ -170,12 +170,6 @@ impl World {
         (1..=count).map(|id| NodeHandle { world: self.clone(), id: NodeId(id) }).collect()
     }
 
-    /// The machine of this number. Panics when there is none.
-    pub fn node_by_id(&self, id: NodeId) -> NodeHandle {
-        assert!(id.0 >= 1 && (id.0 as usize) <= self.shared.lock().machines.len(), "no such machine: {id:?}");
-        NodeHandle { world: self.clone(), id }
-    }
-
     /// The seed.
     pub fn seed(&self) -> u64 {
         self.shared.lock().seed
@@ -333,7 +327,6 @@ impl NodeHandle {
     }
 
     /// Sets the machine's observer, which turns on the replay checks. Call it before the first boot.
-    #[doc(hidden)]
     pub fn set_observer(&self, observer: impl MachineObserver + 'static) {
         self.world.shared.lock().machine_mut(self.id).observer = Some(Box::new(observer));
     }
@@ -354,7 +347,6 @@ impl NodeHandle {
     }
 
     /// Boots an idle process and returns its runtime.
-    #[doc(hidden)]
     pub fn boot_idle(&self) -> SimRuntime {
         let mut idle = None;
         self.boot(|runtime| {
@@ -511,7 +503,6 @@ impl ClockControl {
     }
 
     /// The machine's wall clock, not counting small steps back.
-    #[doc(hidden)]
     pub fn latest_wall_ms(&self) -> i64 {
         let state = self.world.shared.lock();
         state.machine(self.id).clock.latest_wall_ms(state.queue.now())

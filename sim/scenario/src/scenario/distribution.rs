@@ -230,7 +230,6 @@ impl Distribution {
     }
 
     /// Whether the file has a `[tiering]` table.
-    #[doc(hidden)]
     pub fn has_tiering(&self) -> bool {
         self.tiering.is_some()
     }

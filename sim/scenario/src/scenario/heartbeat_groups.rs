@@ -8,7 +8,6 @@ pub const MEMBER_SESSION_MS_MIN: u64 = 1_500;
 
 /// A group that all auditors of one kind share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Group {
     /// A consumer group of KIP-848.
     Consumer,
@@ -33,6 +32,7 @@ impl Group {
         MEMBERS.into_iter().find(|(member, _)| *member == audit).map(|(_, group)| group)
     }
 
+    /// The `group.id`.
     pub fn id(self) -> &'static str {
         match self {
             Group::Consumer => "consumers",

@@ -22,23 +22,19 @@ mod limits;
 pub mod liveness;
 pub(crate) mod load;
 pub mod log_dirs;
-pub mod old_keys;
+mod old_keys;
 pub mod partition;
 mod partition_shapes;
 mod quiet_period;
 mod schedulers;
-#[doc(hidden)]
 pub mod security;
-#[doc(hidden)]
 pub mod settings;
 mod stalls;
 pub mod swarm;
 mod swarm_aim;
 mod swarm_faults;
-#[doc(hidden)]
 pub mod tiering;
 pub mod transactions;
-#[doc(hidden)]
 pub mod variation;
 pub mod workload;
 

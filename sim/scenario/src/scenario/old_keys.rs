@@ -1,4 +1,4 @@
-//! Reads the `simulator.*` keys that older files and the released `Scenario` have among the broker configs.
+//! Reads the `simulator.*` keys that the scenario files of older releases have among the broker configs.
 
 use super::administrators::PER_MINUTE;
 use super::settings::{RunSettings, check_range};
@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 use std::error::Error;
 
 /// The start of every key. The key of a setting continues with its name, with dots for underscores.
-pub const PREFIX: &str = "simulator.";
+pub(super) const PREFIX: &str = "simulator.";
 /// The key that says whether the fault `rots` corrupts `segments` or the `journal`.
-pub const CORRUPTED_FILES: &str = "rot.files";
-/// With an index, the key of the JSON of a client that has no released form.
-pub const CLIENT: &str = "client.";
+const CORRUPTED_FILES: &str = "rot.files";
+/// With an index, the key of the JSON of a client.
+const CLIENT: &str = "client.";
 /// The same for a fault.
-pub const FAULT: &str = "fault.";
+const FAULT: &str = "fault.";
 
 /// The parsed keys.
 #[derive(Default)]
@@ -98,7 +98,7 @@ fn corrupt_journal_instead(scenario: &mut Scenario) {
 
 impl Scenario {
     /// Converts the keys to settings, clients and faults.
-    pub fn without_old_keys(mut self) -> Result<Scenario, String> {
+    pub(super) fn without_old_keys(mut self) -> Result<Scenario, String> {
         let keys = OldKeys::take(&mut self.brokers.configs, self.settings)?;
         self.settings = keys.settings;
         keys.add_to(&mut self);

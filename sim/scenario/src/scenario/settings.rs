@@ -1,7 +1,9 @@
 //! The settings of a run: the `[settings]` table of a scenario file.
 //!
-//! A new setting needs only a field, because the swarm, the shrinker and the facade find the fields through
-//! serde. Its default must have no effect, and a lower number must give a simpler run.
+//! A new setting needs only a field, because the swarm and the shrinker find the fields through serde.
+//! Its default must have no effect, and a lower number must give a simpler run.
+
+#![allow(missing_docs, reason = "the names of most fields and variants say all")]
 
 use super::Scenario;
 use super::log_dirs::LogDirCount;

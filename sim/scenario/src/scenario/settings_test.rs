@@ -47,3 +47,35 @@ fn quiet_period_has_its_restart_and_is_followed_by_writes() {
     let late = from + 4_000..from + 8_000;
     assert!(matches!(scenario.faults[0].trigger, Trigger::At(ms) if late.contains(&ms)));
 }
+
+#[test]
+fn old_keys_give_the_scenario_of_the_typed_settings() {
+    let old = "brokers.count = 3
+        faults = [{ action.rot.for_ms = 500, count = 1 }]
+        [brokers.configs]
+        'simulator.racks' = '2'
+        'simulator.vary.requests' = 'true'
+        'simulator.share.dead.letters' = 'copies'
+        'simulator.admin.reassign' = '70'
+        'simulator.admin.describe' = '300'
+        'simulator.rot.files' = 'journal'";
+    let typed = "brokers.count = 3
+        faults = [{ action.corrupt_journal.for_ms = 500, count = 1 }]
+        settings = { racks = 2, vary_requests = true, share_dead_letters = 'copies' }
+        administrators = { reassign = 70, describe = 300 }";
+    assert_eq!(sample(old).unwrap(), sample(typed).unwrap());
+}
+
+#[test]
+fn old_keys_in_json_add_settings_clients_and_faults() {
+    let keys = "brokers.count = 3\nsettings.racks = 2\nadministrators.describe = 300
+        faults = [{ action.corrupt_journal.for_ms = 500, count = 1 }]";
+    let typed = sample(keys).unwrap();
+    let mut old = Scenario { settings: RunSettings::default(), ..typed.clone() };
+    old.brokers.configs.extend([
+        ("simulator.racks".into(), "2".into()),
+        ("simulator.client.0".into(), serde_json::to_string(&old.clients.remove(0)).unwrap()),
+        ("simulator.fault.0".into(), serde_json::to_string(&old.faults.remove(0)).unwrap()),
+    ]);
+    assert_eq!(Scenario::from_json(&old.to_json()), Ok(typed));
+}

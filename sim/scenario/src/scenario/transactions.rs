@@ -10,15 +10,12 @@ use sim_runtime::random::Stream;
 use std::collections::BTreeMap;
 
 /// The topic that keeps everything. The name of every topic with transactions contains this text.
-#[doc(hidden)]
 pub const KEPT: &str = "transactional";
 /// The topic with retention and DeleteRecords.
-#[doc(hidden)]
 pub const RETAINED: &str = "transactional_retained";
 const COMPACTED: &str = "compacted_transactional";
 
 /// The `transaction.version` of a new cluster, which has the new protocol of KIP-890.
-#[doc(hidden)]
 pub const LATEST_VERSION: i16 = 2;
 /// The transactional clients' producer numbers begin here.
 const NUMBERS_FROM: u32 = 3_000;

@@ -20,12 +20,9 @@ use model::{BrokerId, Instant, Offset, PartitionKey};
 #[derive(Clone, Debug)]
 pub struct Audited<'a> {
     /// The observer's name.
-    #[doc(hidden)]
     pub client: &'a str,
     /// When the observed request, or the first of several, was sent.
-    #[doc(hidden)]
     pub began: Instant,
-    #[doc(hidden)]
     pub what: Observation,
 }
 

@@ -4,7 +4,6 @@ pub(crate) mod acked_durable;
 pub(crate) mod acked_offset;
 pub(crate) mod acked_synced;
 pub(crate) mod corrupt_journal;
-#[doc(hidden)]
 pub mod damage;
 pub(crate) mod definite_error;
 pub(crate) mod file_removals;

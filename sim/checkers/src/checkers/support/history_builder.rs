@@ -242,7 +242,7 @@ impl HistoryBuilder {
     /// Asserts that exactly the `expected` checkers reported violations.
     #[track_caller]
     pub fn assert_violations(self, expected: &[&str]) {
-        let mut fired: Vec<&str> = self.checkers.violations().iter().map(|v| v.checker_name()).collect();
+        let mut fired: Vec<&str> = self.checkers.violations().iter().map(|v| v.checker.as_str()).collect();
         fired.dedup();
         assert_eq!(fired, expected, "{:#?}", self.checkers.violations());
     }

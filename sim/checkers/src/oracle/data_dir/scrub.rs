@@ -11,13 +11,8 @@ use crate::oracle::{journal, metadata};
 use std::collections::BTreeMap;
 
 /// Finds the files that are inconsistent with the segments after a clean shutdown.
-pub fn scrub(files: &Files) -> Vec<InconsistentFile> {
-    scrub_at(files, 0)
-}
-
-/// Like [`scrub`], but producers may have expired by the wall clock time `now_ms`.
-#[doc(hidden)]
-pub fn scrub_at(files: &Files, now_ms: i64) -> Vec<InconsistentFile> {
+/// Producers may have expired by the wall clock time `now_ms`.
+pub fn scrub(files: &Files, now_ms: i64) -> Vec<InconsistentFile> {
     let mut found = Vec::new();
     let starts = checkpoint(files, LOG_STARTS);
     let logs = logs(files, &starts);

@@ -8,6 +8,7 @@ use model::time::Duration;
 use sim_checkers::checkers::Audited;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::oracle::data_dir::{journal_frames, replay, unproven};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 /// Time after which the operator restores a corrupt journal that a log still needs.
@@ -43,8 +44,8 @@ impl Broker {
         }
         let Some(rot) = disk.rot(&journal_frames::needed(&files)) else { return };
         self.lock().corrupt_journal = Some((index, rot));
-        let (after, began) = (replay(&used_files(disk)).logs, self.inner.world.now());
-        for (partition, before) in replay(&files).logs {
+        let (after, began) = (replay(&used_files(disk), &BTreeMap::new()).logs, self.inner.world.now());
+        for (partition, before) in replay(&files, &BTreeMap::new()).logs {
             if after[&partition].end != before.end {
                 let what =
                     Observation::JournalCorrupted { broker: BrokerId(self.id), partition, end: before.end.0 };

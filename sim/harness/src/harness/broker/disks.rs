@@ -8,7 +8,7 @@ use sim_checkers::checkers::log_dirs::Observed;
 use sim_checkers::checkers::quorum::committed::METADATA;
 use sim_checkers::checkers::tiers;
 use sim_checkers::history::Note;
-use sim_checkers::oracle::data_dir::{Files, Replay, checkpointed_starts, replay_with_topics, scrub_at};
+use sim_checkers::oracle::data_dir::{Files, Replay, checkpointed_starts, replay, scrub};
 use sim_checkers::oracle::replica_dirs::{FUTURE, Root, replica_of};
 use sim_checkers::oracle::voters::META_PROPERTIES;
 use sim_runtime::disk::DiskControl;
@@ -133,7 +133,7 @@ impl Broker {
     /// The logs on a disk, if the machine has several disks.
     pub(super) fn logs_on(&self, disk: usize) -> Option<BTreeSet<PartitionKey>> {
         self.has_several_disks().then(|| {
-            let replay = replay_with_topics(&used_files(&self.disks[disk]), &self.inner.recorder.topic_ids());
+            let replay = replay(&used_files(&self.disks[disk]), &self.inner.recorder.topic_ids());
             replay.logs.into_keys().chain((disk == 0).then_some(METADATA)).collect()
         })
     }
@@ -185,14 +185,14 @@ impl Broker {
         for (disk, files) in self.all_files().enumerate() {
             if files.contains_key(CLEAN_SHUTDOWN) {
                 // After a clean shutdown, every file must be consistent.
-                recorder.scrubbed(broker, &scrub_at(&files, self.node.clock().wall_ms()));
+                recorder.scrubbed(broker, &scrub(&files, self.node.clock().wall_ms()));
             }
             if recorder.conditions(|run| !run.tiered_topics.is_empty()) {
                 for (partition, start) in checkpointed_starts(&files) {
                     recorder.tiers(tiers::Observed::Checkpointed(partition, start));
                 }
             }
-            let replay = replay_with_topics(&files, &recorder.topic_ids());
+            let replay = replay(&files, &recorder.topic_ids());
             if disk == 0 {
                 all.metadata = replay.metadata;
             }

@@ -51,7 +51,7 @@ pub(super) fn print_failure(ended: &Ended, arguments: &ClusterArguments, why: &s
 
 pub(super) fn print_causes(outcome @ Outcome { findings, violations, .. }: &Outcome) {
     for violation in violations {
-        say!("  {} ({}): {}", violation.invariant, violation.checker_name(), violation.what);
+        say!("  {} ({}): {}", violation.invariant, violation.checker, violation.what);
     }
     findings.iter().take(FINDINGS_MAX).for_each(print_finding);
     if findings.len() > FINDINGS_MAX {

@@ -67,7 +67,7 @@ impl Pattern {
     pub(super) fn matches(&self, violation: &Violation) -> bool {
         let found = words(&violation.what);
         violation.invariant == self.invariant
-            && violation.checker_name() == self.checker
+            && violation.checker == self.checker
             // A wildcard could otherwise stand for the start of a message that is not allowed.
             && is_allowed(&self.checker, &violation.what)
             && found.len() == self.words.len()
