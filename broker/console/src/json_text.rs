@@ -1,4 +1,6 @@
 //! Indents JSON text. Unlike a parser's output, the result keeps the order of keys and every digit.
+//!
+//! `jsonc-parser` rejects a string that ends inside a surrogate pair, which a record may hold.
 
 use serde::de::IgnoredAny;
 
@@ -12,35 +14,27 @@ pub(crate) fn check(text: &str) -> serde_json::Result<()> {
 
 /// Puts each member and element of valid JSON on its own line. It stops once it has `bytes_max` bytes.
 pub(crate) fn indent(json: &str, bytes_max: usize) -> String {
-    let (mut out, mut depth, mut in_string, mut is_escaped) = (String::new(), 0_usize, false, false);
+    let (mut out, mut depth, mut has_opened) = (String::new(), 0_usize, false);
     let new_line = |out: &mut String, depth: usize| {
         out.push('\n');
         out.extend(std::iter::repeat_n("  ", depth.min(INDENTED_DEPTH_MAX)));
     };
-    let mut has_opened = false;
-    for c in json.chars() {
+    for (_, token) in formats::json_tokens(json) {
         if out.len() >= bytes_max {
             break;
-        } else if in_string {
-            (in_string, is_escaped) = (is_escaped || c != '"', !is_escaped && c == '\\');
-            out.push(c);
-            continue;
-        } else if c.is_ascii_whitespace() {
-            continue;
         }
-        let closes = matches!(c, '}' | ']');
+        let closes = matches!(token, "}" | "]");
         depth = depth.saturating_sub(closes.into());
         // An empty object or array stays on one line.
         if closes != has_opened {
             new_line(&mut out, depth);
         }
-        out.push(c);
-        has_opened = matches!(c, '{' | '[');
+        out.push_str(&token[..token.ceil_char_boundary(bytes_max)]);
+        has_opened = matches!(token, "{" | "[");
         depth += usize::from(has_opened);
-        match c {
-            '"' => in_string = true,
-            ':' => out.push(' '),
-            ',' => new_line(&mut out, depth),
+        match token {
+            ":" => out.push(' '),
+            "," => new_line(&mut out, depth),
             _ => {}
         }
     }

@@ -31,6 +31,11 @@ fn key_order_and_digits_are_kept() {
 }
 
 #[test]
+fn half_a_surrogate_pair_is_kept() {
+    assert_eq!(indent(r#"["cut \ud83d"]"#, usize::MAX), "[\n  \"cut \\ud83d\"\n]");
+}
+
+#[test]
 fn deep_nesting_stops_at_the_limit() {
     let json = "[".repeat(100_000) + &"]".repeat(100_000);
     assert!(check(&json).is_ok());

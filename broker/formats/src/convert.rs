@@ -2,10 +2,10 @@
 
 use crate::csv::date;
 use crate::error::{Cause, shorten};
+use crate::import::Record;
 use crate::import_options::ImportOptions;
 use crate::json::syntax;
 use crate::options::{Format, Registered};
-use crate::reader::Record;
 use bytes::Bytes;
 use schema::wire::{self, KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
 use schema::{DataError, FieldType, JsonForm, Temporal};
@@ -65,9 +65,9 @@ impl Converter {
         let encoder =
             |schema: &Option<Registered>, part| Some(Encoder::new(schema.clone()?, part, checks_dates));
         Converter {
-            key: encoder(&options.read.key_schema, "key"),
-            value: encoder(&options.read.value_schema, "value"),
-            key_field: options.read.key_field.clone(),
+            key: encoder(&options.key_schema, "key"),
+            value: encoder(&options.value_schema, "value"),
+            key_field: options.key_field.clone(),
             ignores_partitions: options.ignores_partitions,
             ignores_timestamps: options.ignores_timestamps,
             partition_count: options.partition_count,

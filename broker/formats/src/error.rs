@@ -14,9 +14,9 @@ pub struct Position {
     pub column: u64,
 }
 
-/// Why a reader stopped. It has returned all records before this position.
+/// Why an importer stopped. It has returned all records before this position.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub struct ReadError {
+pub struct ImportError {
     /// Where the problem is.
     pub position: Position,
     /// The name of the column or field, if the problem is in one.
@@ -25,7 +25,29 @@ pub struct ReadError {
     pub cause: Cause,
 }
 
-impl fmt::Display for ReadError {
+impl ImportError {
+    /// The message with the options that may resolve it. `spell` writes an option's name and its value.
+    pub fn explain(&self, spell: impl Fn(&str, &str) -> String) -> String {
+        let column = self.field.as_deref().map(shorten);
+        let option = |(name, value): &(&str, &str)| match *value {
+            "COLUMN" => Some(spell(name, column.as_deref()?)),
+            _ => Some(spell(name, value)),
+        };
+        let options: Vec<String> = self.cause.options().iter().filter_map(option).collect();
+        match (&self.cause, options.join(" or ")) {
+            (_, options) if options.is_empty() => self.to_string(),
+            (Cause::NumericDate(_), option) => {
+                format!("{self} (write it in ISO 8601, or use {option} if it is the number that Avro stores)")
+            }
+            (Cause::ShortRow { .. }, option) => {
+                format!("{self} (use {option} if the missing cells are empty)")
+            }
+            (_, options) => format!("{self} (use {options})"),
+        }
+    }
+}
+
+impl fmt::Display for ImportError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "line {}, column {}", self.position.line, self.position.column)?;
         if let Some(field) = &self.field {
@@ -102,17 +124,36 @@ pub enum Cause {
     MixedDecimals(String),
     #[error("{0:?} has leading zeros, which the schema's number would lose")]
     LeadingZeros(String),
-    #[error("{0:?} has leading zeros and so is text, but earlier cells of this column were read as numbers")]
-    LeadingZerosAfterNumbers(String),
     #[error("{0:?} may have lost digits in a spreadsheet: write the integer in full")]
     RoundedInteger(String),
-    #[error("{0:?} may count days since 1900, as in a spreadsheet, or since 1970: write it like 2024-01-31")]
-    SerialDate(String),
     #[error("the integer {0} would lose digits as a floating-point number")]
     InexactInteger(String),
+    #[error("the first row must name the columns, but it has values like the rows below it, such as {0:?}")]
+    RecordAsHeader(String),
+    #[error("the first row may be a record: nothing shows that {0:?} is the name of a column")]
+    UnprovenHeader(String),
+    #[error("{0:?} is ambiguous: the day or the month may come first")]
+    AmbiguousDate(String),
+    #[error("{0:?} has day and month in another order than the dates before it")]
+    MixedDateOrders(String),
+    #[error("{0:?} is ambiguous: its year has two digits")]
+    ShortYear(String),
+    #[error("{0:?} is ambiguous: it has no time zone")]
+    MissingZone(String),
+    #[error(
+        "{0:?} is ambiguous: it may count from 1900, as in a spreadsheet, or from 1970, in several units"
+    )]
+    NumericDate(String),
+    #[error("{0:?} changes the type of this column, but earlier records were already read")]
+    ChangedType(String),
+    #[error("{0:?} changes what the separators of numbers mean, but earlier records were already read")]
+    ChangedSeparator(String),
 
     #[error("invalid JSON: {0}")]
     Json(String),
+    /// An error in JSON Lines whose first line starts an array or a longer object.
+    #[error("{0}")]
+    NotJsonLines(Box<Cause>),
     #[error("the object has the key {0} twice")]
     DuplicateKey(String),
     #[error("{0}")]
@@ -123,30 +164,66 @@ pub enum Cause {
     MissingKey,
     #[error("the {part} does not fit schema {id}: {message}")]
     Schema { part: &'static str, id: i32, message: String },
+    #[error("the record needs {bytes} bytes, but max.message.bytes is {bytes_max}")]
+    ExceedsTopicLimit { bytes: usize, bytes_max: usize },
+    #[error("a record of a compacted topic needs a key")]
+    NeedsKey,
 }
 
 impl Cause {
-    /// The name of the option that may resolve the error: `delimiter`, `decimal`, `header-line` or
-    /// `text-column`.
-    pub fn option(&self) -> Option<&'static str> {
+    /// The options that may resolve the problem, each with a value. `COLUMN` stands for the column's name.
+    pub fn options(&self) -> &'static [(&'static str, &'static str)] {
         match self {
-            Cause::AmbiguousDelimiter(..) => Some("delimiter"),
-            Cause::AmbiguousNumber(_) | Cause::NumberOrList(_) | Cause::MixedDecimals(_) => Some("decimal"),
-            Cause::DelimiterNotInHeader { .. }
-            | Cause::NumberInHeader(_)
-            | Cause::NoKnownColumn(_)
-            | Cause::UnnamedColumn { .. } => Some("header-line"),
-            Cause::LeadingZerosAfterNumbers(_) => Some("text-column"),
-            _ => None,
+            Cause::NotJsonLines(_) | Cause::JsonAsCsv => &[("format", "json")],
+            Cause::AmbiguousDate(_) | Cause::MixedDateOrders(_) => {
+                &[("date-order", "dmy"), ("date-order", "mdy")]
+            }
+            Cause::ShortYear(_) => &[("date-order", "dmy"), ("date-order", "mdy"), ("date-order", "ymd")],
+            Cause::MissingZone(_) => &[("time-zone", "UTC"), ("time-zone", "+HH:MM")],
+            Cause::RecordAsHeader(_) | Cause::UnprovenHeader(_) => {
+                &[("columns", "A,B"), ("header-line", "N")]
+            }
+            Cause::NumericDate(_) => &[("numeric-dates", "")],
+            Cause::ChangedType(_) => &[("text-column", "COLUMN")],
+            Cause::Encoding(_) | Cause::Nul => &[("encoding", "NAME")],
+            Cause::AmbiguousDelimiter(..) => &[("delimiter", "CHARACTER")],
+            Cause::UnendedLine => &[("allow-unended-line", "")],
+            Cause::NoPartition { .. } => &[("ignore-partitions", "")],
+            Cause::NumberOrList(_) | Cause::ChangedSeparator(_) => {
+                &[("decimal", "point"), ("decimal", "comma"), ("text-column", "COLUMN")]
+            }
+            Cause::AmbiguousNumber(_) | Cause::MixedDecimals(_) => {
+                &[("decimal", "point"), ("decimal", "comma")]
+            }
+            Cause::NumberInHeader(_) | Cause::NoKnownColumn(_) => &[("header-line", "N"), ("columns", "A,B")],
+            Cause::DelimiterNotInHeader { .. } => &[("header-line", "N")],
+            Cause::UnnamedColumn { .. } => &[("header-line", "N"), ("skip-column", "COLUMN")],
+            Cause::ShortRow { .. } => &[("allow-short-rows", "")],
+            Cause::UnknownColumn(_) => &[("skip-column", "COLUMN")],
+            _ => &[],
         }
     }
 
-    pub(crate) fn at(self, position: Position) -> ReadError {
-        ReadError { position, field: None, cause: self }
+    /// Whether the cells of other rows can resolve the problem.
+    pub fn depends_on_other_rows(&self) -> bool {
+        matches!(
+            self,
+            Cause::AmbiguousDate(_)
+                | Cause::MixedDateOrders(_)
+                | Cause::ChangedType(_)
+                | Cause::ChangedSeparator(_)
+                | Cause::AmbiguousNumber(_)
+                | Cause::NumberOrList(_)
+                | Cause::MixedDecimals(_)
+        )
     }
 
-    pub(crate) fn in_field(self, position: Position, field: &str) -> ReadError {
-        ReadError { position, field: Some(field.to_owned()), cause: self }
+    pub(crate) fn at(self, position: Position) -> ImportError {
+        ImportError { position, field: None, cause: self }
+    }
+
+    pub(crate) fn in_field(self, position: Position, field: &str) -> ImportError {
+        ImportError { position, field: Some(field.to_owned()), cause: self }
     }
 
     pub(crate) fn wrong_type(text: &str, expected: &'static str) -> Cause {

@@ -1,8 +1,8 @@
 //! Schemas and shorthands for the tests.
 
 use crate::{
-    Exported, Field, Format, ImportError, ImportOptions, Importer, Metadata, ReadError, ReadOptions, Reader,
-    Record, Registered, Step, WriteOptions, Writer,
+    Exported, Field, Format, ImportError, ImportOptions, Importer, Metadata, Record, Registered, Step,
+    WriteOptions, Writer,
 };
 use schema::{JsonForm, Schema};
 
@@ -17,22 +17,22 @@ pub(crate) fn registered(format: schema::Format, text: &str) -> Registered {
     Registered { id: 7, schema: Schema::parse(format, text, &[]).unwrap() }
 }
 
-pub(crate) fn avro(text: &str) -> ReadOptions {
-    ReadOptions { value_schema: Some(registered(schema::Format::Avro, text)), ..ReadOptions::default() }
+pub(crate) fn avro(text: &str) -> ImportOptions {
+    ImportOptions { value_schema: Some(registered(schema::Format::Avro, text)), ..ImportOptions::default() }
 }
 
 /// An Avro record with the one field `a`.
-pub(crate) fn avro_field(field_type: &str) -> ReadOptions {
+pub(crate) fn avro_field(field_type: &str) -> ImportOptions {
     avro(&format!(r#"{{"type":"record","name":"R","fields":[{{"name":"a","type":{field_type}}}]}}"#))
 }
 
 /// The values of a file as JSON.
-pub(crate) fn values(format: Format, options: &ReadOptions, file: impl AsRef<[u8]>) -> Vec<String> {
-    let records = Reader::read_all(format, options.clone(), file.as_ref()).unwrap();
+pub(crate) fn values(format: Format, options: &ImportOptions, file: impl AsRef<[u8]>) -> Vec<String> {
+    let records = Importer::read_all(format, options.clone(), file.as_ref()).unwrap();
     records.into_iter().map(|record| value_json(options, record)).collect()
 }
 
-pub(crate) fn value_json(options: &ReadOptions, record: Record) -> String {
+pub(crate) fn value_json(options: &ImportOptions, record: Record) -> String {
     match (record.value, &options.value_schema) {
         (None, _) => "null".to_owned(),
         (Some(value), None) => String::from_utf8(value.to_vec()).unwrap(),
@@ -51,24 +51,12 @@ pub(crate) fn import(
     size: usize,
 ) -> (Result<Vec<Record>, ImportError>, Importer) {
     let (mut importer, mut records) = (Importer::new(format, options.clone()), Vec::new());
-    let mut pieces = file.chunks(size);
-    loop {
-        match importer.step() {
-            Ok(Step::Record(record)) => records.push(record),
-            Ok(Step::NeedsInput) => match pieces.next() {
-                Some(piece) => importer.push(piece),
-                None => importer.finish(),
-            },
-            Ok(Step::Restart) => (records, pieces) = (Vec::new(), file.chunks(size)),
-            Ok(Step::End) => return (Ok(records), importer),
-            Err(error) => return (Err(error), importer),
-        }
-    }
+    (feed(&mut importer, file, size, &mut records).map(|()| records), importer)
 }
 
 /// The options for a file that can be read again.
-pub(crate) fn stored(read: ReadOptions) -> ImportOptions {
-    ImportOptions { read, can_restart: true, ..ImportOptions::default() }
+pub(crate) fn stored(options: ImportOptions) -> ImportOptions {
+    ImportOptions { can_restart: true, ..options }
 }
 
 /// An option as the command line has it.
@@ -84,45 +72,54 @@ pub(crate) fn explained(
     let [whole, pieces] = [1 << 20, 1].map(|size| {
         let (records, importer) = import(Format::Csv, options, file.as_ref(), size);
         let records = records.map_err(|error| error.explain(spell))?.into_iter();
-        Ok((records.map(|record| value_json(&options.read, record)).collect(), importer.notices(spell)))
+        Ok((records.map(|record| value_json(options, record)).collect(), importer.notices(spell)))
     });
     assert_eq!(whole, pieces);
     whole
 }
 
 #[track_caller]
-pub(crate) fn assert_rejected(format: Format, options: &ReadOptions, file: impl AsRef<[u8]>, start: &str) {
-    let message = Reader::read_all(format, options.clone(), file.as_ref()).expect_err(start).to_string();
+pub(crate) fn assert_rejected(format: Format, options: &ImportOptions, file: impl AsRef<[u8]>, start: &str) {
+    let message = Importer::read_all(format, options.clone(), file.as_ref()).expect_err(start).to_string();
     assert!(message.starts_with(start), "{message}\ndoes not start with\n{start}");
 }
 
-/// Reads a file in pieces of `size` bytes.
+/// The records before the first error, and that error.
 pub(crate) fn read_pieces(
     format: Format,
-    options: &ReadOptions,
+    options: &ImportOptions,
     file: &[u8],
     size: usize,
-) -> (Vec<Record>, Option<ReadError>) {
-    let (mut reader, mut records) = (Reader::new(format, options.clone()), Vec::new());
-    for piece in file.chunks(size).map(Some).chain([None]) {
-        match piece {
-            Some(piece) => reader.push(piece),
-            None => reader.finish(),
-        }
-        while let Some(next) = reader.next_record().transpose() {
-            match next {
-                Ok(record) => records.push(record),
-                Err(error) => return (records, Some(error)),
-            }
+) -> (Vec<Record>, Option<ImportError>) {
+    let (mut importer, mut records) = (Importer::new(format, options.clone()), Vec::new());
+    let error = feed(&mut importer, file, size, &mut records).err();
+    (records, error)
+}
+
+fn feed(
+    importer: &mut Importer,
+    file: &[u8],
+    size: usize,
+    records: &mut Vec<Record>,
+) -> Result<(), ImportError> {
+    let mut pieces = file.chunks(size);
+    loop {
+        match importer.step()? {
+            Step::Record(record) => records.push(record),
+            Step::NeedsInput => match pieces.next() {
+                Some(piece) => importer.push(piece),
+                None => importer.finish(),
+            },
+            Step::Restart => (*records, pieces) = (Vec::new(), file.chunks(size)),
+            Step::End => return Ok(()),
         }
     }
-    (records, None)
 }
 
 /// Writes records that were read with `options`.
 pub(crate) fn export(
     format: Format,
-    options: &ReadOptions,
+    options: &ImportOptions,
     metadata: Metadata,
     records: &[Record],
 ) -> String {

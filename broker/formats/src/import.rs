@@ -3,19 +3,18 @@
 use crate::convert::Converter;
 use crate::csv::notices::Spell;
 use crate::csv::reader::CsvReader;
+use crate::error::{Cause, ImportError};
 use crate::import_options::ImportOptions;
 use crate::json::reader::JsonReader;
 use crate::options::Format;
-use crate::problem::{ImportError, Problem};
-use crate::reader::Record;
 use crate::text::Text;
+use bytes::Bytes;
 
 /// Converts the bytes of a file to records.
 ///
 /// The type and the format of a CSV column depend on all its cells. An importer decides them from the rows
 /// that it has. If later rows change the decision, it returns [`Step::Restart`] where the input
 /// [can be read again](ImportOptions::can_restart), and an error otherwise.
-#[doc(hidden)]
 pub struct Importer {
     format: Format,
     options: ImportOptions,
@@ -26,22 +25,40 @@ pub struct Importer {
     has_record: bool,
 }
 
+/// A record that was read from a file.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Record {
+    /// The line on which the record starts.
+    pub line: u64,
+    /// The partition of an exported record.
+    pub partition: Option<i32>,
+    /// The timestamp of an exported record, in milliseconds since the epoch.
+    pub timestamp: Option<i64>,
+    /// The key.
+    pub key: Option<Bytes>,
+    /// The value. `None` is a tombstone.
+    pub value: Option<Bytes>,
+    /// The headers, in order.
+    pub headers: Vec<(String, Option<Bytes>)>,
+}
+
 /// What an [`Importer`] returns next.
 #[derive(Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Step {
+    /// The next record.
     Record(Record),
     /// Call [`Importer::push`] or [`Importer::finish`].
     NeedsInput,
     /// Discard the records so far, and push the input again from its start. This happens at most once.
     Restart,
+    /// The file has no more records.
     End,
 }
 
 /// The row that was taken as the header of a CSV file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct HeaderReport {
+    /// The line, from 1.
     pub line: u64,
     /// The names as the file has them, shortened for a message.
     pub names: Vec<String>,
@@ -49,7 +66,6 @@ pub struct HeaderReport {
 
 /// How a CSV column is read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct ColumnReport {
     /// The name in the header.
     pub name: String,
@@ -79,10 +95,31 @@ impl Importer {
     pub fn new(format: Format, options: ImportOptions) -> Importer {
         let source = match format {
             Format::Csv => Source::Csv(Box::new(CsvReader::new(&options))),
-            Format::Json | Format::JsonLines => Source::Json(JsonReader::new(format, &options.read)),
+            Format::Json | Format::JsonLines => Source::Json(JsonReader::new(format, &options)),
         };
         let (text, converter) = (Text::new(format, &options), Converter::new(format, &options));
         Importer { format, options, text, source, converter, state: State::First, has_record: false }
+    }
+
+    /// All records of a complete file.
+    pub fn read_all(
+        format: Format,
+        options: ImportOptions,
+        bytes: &[u8],
+    ) -> Result<Vec<Record>, ImportError> {
+        let mut importer = Importer::new(format, ImportOptions { can_restart: true, ..options });
+        let mut records = Vec::new();
+        loop {
+            match importer.step()? {
+                Step::Record(record) => records.push(record),
+                Step::NeedsInput => {
+                    importer.push(bytes);
+                    importer.finish();
+                }
+                Step::Restart => records.clear(),
+                Step::End => return Ok(records),
+            }
+        }
     }
 
     /// Adds the next bytes of the file.
@@ -101,7 +138,7 @@ impl Importer {
     pub fn rewind(&mut self) {
         match &mut self.source {
             Source::Csv(csv) => csv.rewind(&self.options),
-            Source::Json(json) => *json = JsonReader::new(self.format, &self.options.read),
+            Source::Json(json) => *json = JsonReader::new(self.format, &self.options),
         }
         (self.text, self.state) = (Text::new(self.format, &self.options), State::Again);
     }
@@ -118,7 +155,7 @@ impl Importer {
                 return Ok(Step::Restart);
             }
             (_, Source::Csv(csv)) => csv.next(&mut self.text, &self.options, &self.converter),
-            (_, Source::Json(json)) => json.next(&mut self.text, &self.converter).map_err(ImportError::from),
+            (_, Source::Json(json)) => json.next(&mut self.text, &self.converter),
         };
         match next {
             Ok(Some(record)) => {
@@ -129,7 +166,7 @@ impl Importer {
             Ok(None) => Ok(Step::NeedsInput),
             Err(error) => {
                 let may_restart = self.options.can_restart && matches!(self.state, State::First);
-                self.state = match may_restart && error.problem.depends_on_other_rows() {
+                self.state = match may_restart && error.cause.depends_on_other_rows() {
                     true => State::Surveying,
                     false => State::Failed(self.with_format_hint(error)),
                 };
@@ -175,11 +212,9 @@ impl Importer {
     fn with_format_hint(&self, error: ImportError) -> ImportError {
         let line = self.text.rest().lines().next().unwrap_or_default();
         let is_document = line.starts_with('[') || line.trim_end() == "{";
-        match error.problem {
-            Problem::Basic(cause) if self.format == Format::JsonLines && !self.has_record && is_document => {
-                ImportError { problem: Problem::NotJsonLines(cause), ..error }
-            }
-            _ => error,
+        match self.format == Format::JsonLines && !self.has_record && is_document {
+            true => ImportError { cause: Cause::NotJsonLines(Box::new(error.cause)), ..error },
+            false => error,
         }
     }
 }
@@ -191,3 +226,7 @@ mod tests;
 #[cfg(test)]
 #[path = "import_prop.rs"]
 mod properties;
+
+#[cfg(test)]
+#[path = "pieces_prop.rs"]
+mod pieces;

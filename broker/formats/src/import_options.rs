@@ -1,8 +1,8 @@
 //! The options of an import, and the limits of its topic.
 
 use crate::csv::date;
-use crate::options::{Format, ReadOptions};
-use crate::problem::Problem;
+use crate::error::Cause;
+use crate::options::{Decimal, Format, Registered};
 use bytes::Bytes;
 use std::str::FromStr;
 
@@ -13,9 +13,28 @@ const HEADER_OVERHEAD_BYTES: usize = 10;
 
 /// Options of an [`Importer`](crate::Importer).
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
 pub struct ImportOptions {
-    pub read: ReadOptions,
+    /// The schema of the values. Without one, values are JSON text.
+    pub value_schema: Option<Registered>,
+    /// The schema of the keys. Without one, a key is the text of a string, or the JSON of any other value.
+    pub key_schema: Option<Registered>,
+    /// The top-level field or column that is also the record's key.
+    pub key_field: Option<String>,
+    /// JSON only: each element is an object with `value` and optionally its metadata, as a writer with
+    /// [`Metadata`](crate::Metadata) writes it.
+    pub envelope: bool,
+    /// CSV only: the delimiter, an ASCII character. By default the importer takes it from the header.
+    pub delimiter: Option<u8>,
+    /// CSV only: the decimal separator. By default a number that has two readings, like `1,234`, is text or
+    /// an error.
+    pub decimal: Option<Decimal>,
+    /// CSV only: the line of the header, from 1. The importer skips the lines above it.
+    pub header_line: Option<u64>,
+    /// CSV only: columns that are text whatever their cells look like. A schema's field types take
+    /// precedence.
+    pub text_columns: Vec<String>,
+    /// The maximum size of one record's text, which bounds the importer's memory. By default it is 1 MiB.
+    pub record_bytes_max: Option<usize>,
     /// The encoding of a file without a byte order mark. By default it is UTF-8.
     pub encoding: Option<Encoding>,
     /// CSV only: the order of day, month and year. By default each column's cells decide.
@@ -33,8 +52,6 @@ pub struct ImportOptions {
     /// CSV only: the cells that a row omits at its end are empty. By default such a row is an error, because
     /// the file may be truncated.
     pub allows_short_rows: bool,
-    /// CSV only: a repeated name in the header is an error. By default it gets a number, and a notice.
-    pub rejects_repeated_names: bool,
     /// Whether the input is complete and can be read again, as a regular file can and a pipe cannot.
     pub can_restart: bool,
     /// Whether input that ends inside a line is an error, because it may be truncated.
@@ -50,13 +67,16 @@ pub struct ImportOptions {
 impl ImportOptions {
     /// Whether records may have keys, so that the caller has to look up the key schema.
     pub fn may_have_keys(&self, format: Format) -> bool {
-        format == Format::Csv || self.read.envelope || self.read.key_field.is_some()
+        format == Format::Csv || self.envelope || self.key_field.is_some()
+    }
+
+    pub(crate) fn record_bytes_max(&self) -> usize {
+        self.record_bytes_max.unwrap_or(1 << 20)
     }
 }
 
 /// A character encoding of the WHATWG Encoding Standard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Encoding(pub(crate) &'static encoding_rs::Encoding);
 
 impl Encoding {
@@ -87,10 +107,12 @@ impl FromStr for Encoding {
 
 /// The order of the parts of a date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum DateOrder {
+    /// `31/01/2024`.
     DayFirst,
+    /// `01/31/2024`.
     MonthFirst,
+    /// `2024/01/31`.
     YearFirst,
 }
 
@@ -109,7 +131,6 @@ impl FromStr for DateOrder {
 
 /// The minutes by which a zone is ahead of UTC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct UtcOffset(pub(crate) i32);
 
 impl FromStr for UtcOffset {
@@ -122,7 +143,6 @@ impl FromStr for UtcOffset {
 
 /// What a topic requires of each record.
 #[derive(Clone, Copy, Debug, Default)]
-#[doc(hidden)]
 pub struct TopicLimits {
     /// `max.message.bytes`, if it is known and the records are not compressed.
     pub message_bytes_max: Option<usize>,
@@ -137,13 +157,13 @@ impl TopicLimits {
         key: &Option<Bytes>,
         value: &Option<Bytes>,
         headers: &[(String, Option<Bytes>)],
-    ) -> Result<(), Problem> {
+    ) -> Result<(), Cause> {
         let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
         let headers = headers.iter().map(|(name, value)| HEADER_OVERHEAD_BYTES + name.len() + length(value));
         let bytes = BATCH_OVERHEAD_BYTES + length(key) + length(value) + headers.sum::<usize>();
         match self.message_bytes_max {
-            Some(bytes_max) if bytes > bytes_max => Err(Problem::ExceedsTopicLimit { bytes, bytes_max }),
-            _ if self.needs_key && key.is_none() => Err(Problem::NeedsKey),
+            Some(bytes_max) if bytes > bytes_max => Err(Cause::ExceedsTopicLimit { bytes, bytes_max }),
+            _ if self.needs_key && key.is_none() => Err(Cause::NeedsKey),
             _ => Ok(()),
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::Format::Csv;
 use crate::fixture::{avro_field, explained, import, stored, value_json};
-use crate::{DateOrder, Decimal, ImportOptions, ReadOptions};
+use crate::{DateOrder, Decimal, ImportOptions};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -13,10 +13,8 @@ use std::collections::BTreeSet;
 fn read(options: &ImportOptions, delimiter: char, cells: &[String], size: usize) -> Option<Vec<Value>> {
     let rows: String = cells.iter().map(|cell| format!("\"{cell}\"{delimiter}\n")).collect();
     let records = import(Csv, options, format!("a{delimiter}\n{rows}").as_bytes(), size).0;
-    let records =
-        records.inspect_err(|error| assert!(!error.problem.options().is_empty(), "{error}")).ok()?;
-    let field =
-        |record| serde_json::from_str::<Value>(&value_json(&options.read, record)).unwrap()["a"].take();
+    let records = records.inspect_err(|error| assert!(!error.cause.options().is_empty(), "{error}")).ok()?;
+    let field = |record| serde_json::from_str::<Value>(&value_json(options, record)).unwrap()["a"].take();
     Some(records.into_iter().map(field).collect())
 }
 
@@ -45,11 +43,11 @@ proptest! {
         size in 1..40_usize,
     ) {
         let schema = avro_field(if places == 0 { "\"long\"" } else { "\"double\"" });
-        let read_options = ReadOptions {
+        let read_options = ImportOptions {
             decimal: is_declared.then_some(decimal),
-            ..if has_schema { schema } else { ReadOptions::default() }
+            ..if has_schema { schema } else { ImportOptions::default() }
         };
-        let options = ImportOptions { read: read_options, can_restart, ..ImportOptions::default() };
+        let options = ImportOptions { can_restart, ..read_options };
         let cells: Vec<String> = units.iter().map(|units| spell(*units, places, decimal, is_grouped)).collect();
         let Some(values) = read(&options, delimiter, &cells, size) else {
             prop_assert!(!is_declared || !(can_restart || has_schema));
@@ -72,7 +70,7 @@ proptest! {
         let read = |has_others: bool| {
             let row = |(a, b): &(&str, &str)| format!("\"{a}\"{delimiter}\"{}\"\n", if has_others { b } else { "" });
             let file = format!("a{delimiter}b\n{}", rows.iter().map(row).collect::<String>());
-            let values = explained(&stored(ReadOptions::default()), file).ok()?.0;
+            let values = explained(&stored(ImportOptions::default()), file).ok()?.0;
             let field = |value: &String| serde_json::from_str::<Value>(value).unwrap()["a"].take();
             Some(values.iter().map(field).collect::<Vec<_>>())
         };
@@ -97,7 +95,7 @@ proptest! {
         };
         let read_options = avro_field(r#"{"type":"int","logicalType":"date"}"#);
         let date_order = is_declared.then_some(order);
-        let options = ImportOptions { read: read_options, can_restart, date_order, ..ImportOptions::default() };
+        let options = ImportOptions { can_restart, date_order, ..read_options };
         let expected = dates.iter().map(|(year, month, day)| format!("{year}-{month:02}-{day:02}").into());
         match read(&options, ',', &dates.iter().map(cell).collect::<Vec<_>>(), size) {
             Some(values) => prop_assert_eq!(values, expected.collect::<Vec<Value>>()),
@@ -126,7 +124,7 @@ proptest! {
     fn any_text_in_a_date_field_is_read_or_rejected(text in "([0-9]{1,4}|[-/.: T+,é]|Jan|PM|UTC|20240131){1,12}", kind in 0..3_usize) {
         let (base, name) = [("int", "date"), ("int", "time-millis"), ("long", "timestamp-millis")][kind];
         let read = avro_field(&format!(r#"{{"type":"{base}","logicalType":"{name}"}}"#));
-        let options = ImportOptions { read, time_zone: "UTC".parse().ok(), ..ImportOptions::default() };
+        let options = ImportOptions { time_zone: "UTC".parse().ok(), ..read };
         match import(Csv, &options, format!("a\n\"{text}\"").as_bytes(), 99).0 {
             Ok(records) => prop_assert_eq!(records.len(), 1),
             Err(error) => prop_assert_eq!(error.field.as_deref(), Some("a")),

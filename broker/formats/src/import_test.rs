@@ -4,7 +4,7 @@ use crate::Format::{Csv, Json, JsonLines};
 use crate::fixture::{
     ORDER, assert_rejected, avro, avro_field, explained, import, registered, spell, stored, values,
 };
-use crate::{Cause, DateOrder, ImportOptions, Problem, ReadOptions, TopicLimits};
+use crate::{Cause, DateOrder, ImportOptions, TopicLimits};
 use serde_json::Value;
 
 const DATE: &str = r#"{"type":"int","logicalType":"date"}"#;
@@ -13,7 +13,7 @@ const TIMESTAMP: &str = r#"{"type":"long","logicalType":"timestamp-millis"}"#;
 const LOCAL: &str = r#"{"type":"long","logicalType":"local-timestamp-millis"}"#;
 
 fn plain() -> ImportOptions {
-    stored(ReadOptions::default())
+    stored(ImportOptions::default())
 }
 
 fn typed(field_type: &str) -> ImportOptions {
@@ -165,7 +165,7 @@ fn dates_with_two_meanings_need_an_option() {
 fn a_protobuf_timestamp_is_read_like_an_avro_timestamp() {
     let text = "syntax = \"proto3\"; import \"google/protobuf/timestamp.proto\"; message M { google.protobuf.Timestamp a = 1; }";
     let value_schema = Some(registered(schema::Format::Protobuf, text));
-    let options = stored(ReadOptions { value_schema, ..ReadOptions::default() });
+    let options = stored(ImportOptions { value_schema, ..ImportOptions::default() });
     assert_eq!(column(&options, ',', "31.01.2024 14:45 +01:00").unwrap(), "\"2024-01-31T13:45:00Z\"");
     assert_message(column(&options, ',', "2024-01-31 13:45:00"), "--time-zone");
 }
@@ -272,7 +272,7 @@ fn a_title_above_the_header_is_skipped() {
     assert_eq!(read(&stored(avro(ORDER)), wide), read(&stored(avro(ORDER)), table));
     let open =
         registered(schema::Format::Json, r#"{"type":"object","properties":{"id":{"type":"integer"}}}"#);
-    let options = stored(ReadOptions { value_schema: Some(open), ..ReadOptions::default() });
+    let options = stored(ImportOptions { value_schema: Some(open), ..ImportOptions::default() });
     assert_message(read(&options, "Ada,London\nBob,Paris\n"), "(use --header-line N or --columns A,B)");
 }
 
@@ -299,7 +299,7 @@ fn a_word_for_a_missing_value_does_not_replace_text_or_become_zero() {
     let with = |field: &str| {
         let text = format!("syntax = \"proto3\"; message M {{ {field} a = 1; }}");
         let value_schema = Some(registered(schema::Format::Protobuf, &text));
-        stored(ReadOptions { value_schema, ..ReadOptions::default() })
+        stored(ImportOptions { value_schema, ..ImportOptions::default() })
     };
     assert_message(column(&with("int32"), ',', "NA"), "\"NA\" is not an integer");
     assert_eq!(column(&with("optional int32"), ',', "NA | 0").unwrap(), "null 0");
@@ -343,7 +343,7 @@ fn a_last_line_without_its_end_is_no_record_if_the_input_may_be_truncated() {
     let options = ImportOptions { needs_line_end: true, ..ImportOptions::default() };
     for (format, file) in [(Csv, "id,n\n1,100\n2,12"), (JsonLines, "1\n2\n12"), (Json, "1\n2\n12")] {
         let error = import(format, &options, file.as_bytes(), 99).0.unwrap_err();
-        assert_eq!((error.position.line, error.problem), (3, Cause::UnendedLine.into()), "{file}");
+        assert_eq!((error.position.line, error.cause), (3, Cause::UnendedLine), "{file}");
     }
     for (format, file, count) in [(Csv, "id\r1\r", 1), (Csv, "", 0), (Json, "[1,2]", 2)] {
         assert_eq!(import(format, &options, file.as_bytes(), 1).0.unwrap().len(), count, "{file}");
@@ -352,7 +352,7 @@ fn a_last_line_without_its_end_is_no_record_if_the_input_may_be_truncated() {
 
 #[test]
 fn an_exported_record_keeps_its_partition_and_timestamp() {
-    let options = stored(ReadOptions { envelope: true, ..ReadOptions::default() });
+    let options = stored(ImportOptions { envelope: true, ..ImportOptions::default() });
     for (format, file) in [
         (JsonLines, r#"{"partition":2,"offset":9,"timestamp":5,"value":1}"#),
         (Csv, "kafka.partition,kafka.offset,kafka.timestamp,a\n2,9,5,1\n"),
@@ -377,7 +377,7 @@ fn a_pipe_stops_at_a_row_that_changes_earlier_records() {
     let piped = ImportOptions::default();
     let error = import(Csv, &piped, b"a,b\n1,2\n3,x\n", 1).0.unwrap_err();
     assert_eq!((error.position.line, error.field.as_deref()), (3, Some("b")));
-    assert_eq!(error.problem, Problem::ChangedType("x".to_owned()));
+    assert_eq!(error.cause, Cause::ChangedType("x".to_owned()));
 }
 
 #[test]
@@ -399,7 +399,7 @@ fn columns_and_notices_describe_the_decisions() {
 fn an_array_in_json_lines_suggests_the_other_format() {
     for (options, file) in [(plain(), "[\n{}\n]"), (plain(), "{\n}"), (typed("\"int\""), r#"[{"a":1}]"#)] {
         let error = import(JsonLines, &options, file.as_bytes(), 99).0.unwrap_err();
-        assert_eq!(error.problem.options(), [("format", "json")], "{file}");
+        assert_eq!(error.cause.options(), [("format", "json")], "{file}");
     }
 }
 
@@ -411,10 +411,10 @@ fn a_long_value_is_encoded_in_parts_or_rejected_by_its_memory() {
     assert_eq!(values(Json, &avro_field(items), &json), [json]);
     let text = "syntax = \"proto3\"; message M { repeated M a = 1; }";
     let value_schema = Some(registered(schema::Format::Protobuf, text));
-    let options = stored(ReadOptions { value_schema, ..ReadOptions::default() });
+    let options = stored(ImportOptions { value_schema, ..ImportOptions::default() });
     let json = format!(r#"{{"a":[{}{{}}]}}"#, "{},".repeat(200_000));
-    let problem = import(Json, &options, json.as_bytes(), 1 << 20).0.unwrap_err().problem;
-    assert!(matches!(problem, Problem::Basic(Cause::Schema { message, .. }) if message.contains("memory")));
+    let problem = import(Json, &options, json.as_bytes(), 1 << 20).0.unwrap_err().cause;
+    assert!(matches!(problem, Cause::Schema { message, .. } if message.contains("memory")));
 }
 
 #[test]
@@ -424,6 +424,6 @@ fn topic_limits_reject_long_records_and_missing_keys() {
         TopicLimits { message_bytes_max: Some(bytes_max), needs_key }.check(&None, &value, &[])
     };
     assert_eq!(check(182, false), Ok(()));
-    assert_eq!(check(181, false), Err(Problem::ExceedsTopicLimit { bytes: 182, bytes_max: 181 }));
-    assert_eq!(check(182, true), Err(Problem::NeedsKey));
+    assert_eq!(check(181, false), Err(Cause::ExceedsTopicLimit { bytes: 182, bytes_max: 181 }));
+    assert_eq!(check(182, true), Err(Cause::NeedsKey));
 }

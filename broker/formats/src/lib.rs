@@ -1,6 +1,6 @@
 //! CSV, JSON and JSON Lines as records, converted to and from a schema.
 //!
-//! A [`Reader`] takes the bytes of a file in pieces of any size and returns records. A [`Writer`] takes
+//! An [`Importer`] takes the bytes of a file in pieces of any size and returns records. A [`Writer`] takes
 //! records and returns the bytes of a file. Neither performs I/O: the caller looks up the schemas.
 //!
 //! ```text
@@ -22,19 +22,13 @@ mod import;
 mod import_options;
 mod json;
 mod options;
-mod problem;
-mod reader;
 mod text;
 mod writer;
 
-pub use error::{Cause, Position, ReadError, WriteError};
-#[doc(hidden)]
-pub use import::{ColumnReport, HeaderReport, Importer, Step};
-#[doc(hidden)]
+pub use error::{Cause, ImportError, Position, WriteError};
+pub use import::{ColumnReport, HeaderReport, Importer, Record, Step};
 pub use import_options::{DateOrder, Encoding, ImportOptions, TopicLimits, UtcOffset};
-pub use options::{Decimal, Format, Metadata, ReadOptions, Registered, WriteOptions};
-#[doc(hidden)]
-pub use problem::{ImportError, Problem};
-pub use reader::{Reader, Record};
+pub use json::syntax::tokens as json_tokens;
+pub use options::{Decimal, Format, Metadata, Registered, WriteOptions};
 pub use text::decode;
-pub use writer::{Exported, Field, Writer, schema_id};
+pub use writer::{Exported, Field, Writer};

@@ -1,4 +1,4 @@
-//! The options of readers and writers.
+//! The file formats, and the options of writers.
 
 use schema::Schema;
 
@@ -30,48 +30,6 @@ pub enum Decimal {
     Point,
     /// `1234,5` or `1.234,5`.
     Comma,
-}
-
-/// Options of a [`Reader`](crate::Reader).
-#[derive(Clone, Debug)]
-pub struct ReadOptions {
-    /// The schema of the values. Without one, values are JSON text.
-    pub value_schema: Option<Registered>,
-    /// The schema of the keys. Without one, a key is the text of a string, or the JSON of any other value.
-    pub key_schema: Option<Registered>,
-    /// The top-level field or column that is also the record's key.
-    pub key_field: Option<String>,
-    /// JSON only: each element is an object with `value` and optionally its metadata, as a writer with
-    /// [`Metadata`] writes it.
-    pub envelope: bool,
-    /// CSV only: the delimiter, an ASCII character. By default the reader takes it from the header.
-    pub delimiter: Option<u8>,
-    /// CSV only: the decimal separator. By default a number that has two readings, like `1,234`, is text or
-    /// an error.
-    pub decimal: Option<Decimal>,
-    /// CSV only: the line of the header, from 1. The reader skips the lines above it.
-    pub header_line: Option<u64>,
-    /// CSV only: columns that are text whatever their cells look like. A schema's field types take
-    /// precedence.
-    pub text_columns: Vec<String>,
-    /// The maximum size of one record's text, which bounds the reader's memory.
-    pub record_bytes_max: usize,
-}
-
-impl Default for ReadOptions {
-    fn default() -> ReadOptions {
-        ReadOptions {
-            value_schema: None,
-            key_schema: None,
-            key_field: None,
-            envelope: false,
-            delimiter: None,
-            decimal: None,
-            header_line: None,
-            text_columns: Vec::new(),
-            record_bytes_max: 1 << 20,
-        }
-    }
 }
 
 /// What a writer writes besides the value. With any of these, a JSON record is an object that has the value

@@ -1,6 +1,6 @@
 //! Decodes the bytes of a file as they arrive, and counts lines and columns.
 
-use crate::error::{Cause, Position, ReadError};
+use crate::error::{Cause, ImportError, Position};
 use crate::import_options::ImportOptions;
 use crate::options::Format;
 use encoding_rs::{Decoder, DecoderResult, UTF_8};
@@ -14,7 +14,7 @@ const SIGNATURES: [(&[u8], &str); 4] = [
 ];
 
 /// The text of a whole file, which has a byte order mark or is UTF-8.
-pub fn decode(bytes: &[u8]) -> Result<String, ReadError> {
+pub fn decode(bytes: &[u8]) -> Result<String, ImportError> {
     let mut text = Text::new(Format::Json, &ImportOptions::default());
     text.push(bytes);
     text.finish();

@@ -5,15 +5,6 @@ use crate::error::WriteError;
 use crate::json;
 use crate::options::{Format, Metadata, WriteOptions};
 use schema::Schema;
-use schema::wire::{self, SchemaKey};
-
-/// The schema id in the prefix of a key or value, if it has one.
-pub fn schema_id(bytes: &[u8]) -> Option<i32> {
-    match wire::split(bytes) {
-        Ok((SchemaKey::Id(id), _)) => Some(id),
-        _ => None,
-    }
-}
 
 /// A key or a value to write.
 #[derive(Clone, Copy, Debug, Default)]

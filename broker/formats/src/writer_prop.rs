@@ -2,7 +2,7 @@
 
 use crate::fixture::{ORDER, avro, export, registered, without_lines};
 use crate::json::syntax;
-use crate::{Format, Metadata, ReadOptions, Reader, Record};
+use crate::{Format, ImportOptions, Importer, Metadata, Record};
 use bytes::Bytes;
 use proptest::collection::{btree_map, vec};
 use proptest::option;
@@ -40,21 +40,21 @@ fn bytes() -> impl Strategy<Value = Option<Bytes>> {
     option::of(prop_oneof![text().prop_map(Bytes::from), vec(any::<u8>(), 0..6).prop_map(Bytes::from)])
 }
 
-fn read_values(options: &ReadOptions, values: &[Value]) -> Vec<Record> {
+fn read_values(options: &ImportOptions, values: &[Value]) -> Vec<Record> {
     without_lines(
-        Reader::read_all(Format::Json, options.clone(), json!(values).to_string().as_bytes()).unwrap(),
+        Importer::read_all(Format::Json, options.clone(), json!(values).to_string().as_bytes()).unwrap(),
     )
 }
 
 /// The records that an import of the export gives, for each format.
-fn reimported(options: &ReadOptions, metadata: Metadata, records: &[Record]) -> [Vec<Record>; 3] {
+fn reimported(options: &ImportOptions, metadata: Metadata, records: &[Record]) -> [Vec<Record>; 3] {
     [Format::Csv, Format::Json, Format::JsonLines].map(|format| {
         let file = export(format, options, metadata, records);
         // Without metadata and a schema, any text may be a name or a value.
         let envelope = metadata != Metadata::default();
         let header_line = (!envelope && options.value_schema.is_none()).then_some(1);
-        let options = ReadOptions { envelope, header_line, ..options.clone() };
-        let read = Reader::read_all(format, options, file.as_bytes());
+        let options = ImportOptions { envelope, header_line, ..options.clone() };
+        let read = Importer::read_all(format, options, file.as_bytes());
         without_lines(read.unwrap_or_else(|error| panic!("{error} in {file:?}")))
     })
 }
@@ -70,7 +70,7 @@ proptest! {
             });
         }
         objects.retain(|object| !object.is_empty());
-        let (options, objects) = (ReadOptions::default(), objects.iter().map(|object| json!(object)).collect::<Vec<_>>());
+        let (options, objects) = (ImportOptions::default(), objects.iter().map(|object| json!(object)).collect::<Vec<_>>());
         for records in reimported(&options, Metadata { offset, ..Metadata::default() }, &read_values(&options, &objects)) {
             // CSV has one order of fields for all records.
             let parse = |record: &Record| serde_json::from_slice::<Value>(record.value.as_ref().unwrap()).unwrap();
@@ -99,7 +99,7 @@ proptest! {
             true => (schema::Format::Avro, json!({"type": "record", "name": "R", "fields": [field("a"), field("b")]})),
             false => (schema::Format::Json, json!({"type": "object", "properties": {"a": {"type": nullable}, "b": {"type": nullable}}})),
         };
-        let options = ReadOptions { value_schema: Some(registered(format, &schema.to_string())), ..ReadOptions::default() };
+        let options = ImportOptions { value_schema: Some(registered(format, &schema.to_string())), ..ImportOptions::default() };
         let records = read_values(&options, &objects.iter().map(|object| json!(object)).collect::<Vec<_>>());
         for again in reimported(&options, Metadata::ALL, &records) {
             prop_assert_eq!(&again, &records);
@@ -114,14 +114,14 @@ proptest! {
         };
         let record = |(key, value, headers): (_, Option<Bytes>, _)| Record { key, value: value.map(compact), headers, ..Record::default() };
         let records: Vec<Record> = parts.into_iter().map(record).collect();
-        for again in reimported(&ReadOptions::default(), Metadata::ALL, &records) {
+        for again in reimported(&ImportOptions::default(), Metadata::ALL, &records) {
             prop_assert_eq!(&again, &records);
         }
     }
 
     #[test]
     fn no_exported_text_starts_a_formula_or_is_a_number(text in text()) {
-        let options = ReadOptions::default();
+        let options = ImportOptions::default();
         let file = export(Format::Csv, &options, Metadata::default(), &read_values(&options, &[json!({"a": text})]));
         let cell = file.strip_prefix("a\n").unwrap();
         let cell = cell.strip_prefix('"').map_or(cell, |quoted| quoted.strip_suffix("\"\n").unwrap()).trim();

@@ -2,10 +2,10 @@
 
 use super::*;
 use crate::fixture::{ORDER, avro, export};
-use crate::{ReadOptions, Reader};
+use crate::{ImportOptions, Importer};
 
-fn convert(options: &ReadOptions, json: &str, format: Format) -> String {
-    let records = Reader::read_all(Format::JsonLines, options.clone(), json.as_bytes()).unwrap();
+fn convert(options: &ImportOptions, json: &str, format: Format) -> String {
+    let records = Importer::read_all(Format::JsonLines, options.clone(), json.as_bytes()).unwrap();
     export(format, options, Metadata::default(), &records)
 }
 
@@ -15,7 +15,7 @@ fn value(bytes: &[u8]) -> Exported<'_> {
 
 #[test]
 fn csv_marks_text_that_a_spreadsheet_would_convert() {
-    let cell = |json: &str| convert(&ReadOptions::default(), &format!("{{\"a\":{json}}}"), Format::Csv);
+    let cell = |json: &str| convert(&ImportOptions::default(), &format!("{{\"a\":{json}}}"), Format::Csv);
     let marked = [
         "=1+1", "+49", "-x", "@SUM(A1)", " =1", "007", "12", "1e5", "50%", "1/2", "SEPT2", "TRUE", "#N/A",
         "'=1", "",
@@ -28,7 +28,7 @@ fn csv_marks_text_that_a_spreadsheet_would_convert() {
     }
     assert_eq!(cell("-1.5"), "a\n-1.5\n");
     assert_eq!(cell("\"x;=1\""), "a\n\"x;=1\"\n");
-    assert_eq!(convert(&ReadOptions::default(), "{\"=A1\":true}", Format::Csv), "'=A1\ntrue\n");
+    assert_eq!(convert(&ImportOptions::default(), "{\"=A1\":true}", Format::Csv), "'=A1\ntrue\n");
 }
 
 #[test]

@@ -55,12 +55,12 @@ impl DataError {
     }
 
     /// The same error, as seen from the record or map that holds the value under `name`.
-    pub fn in_field(self, name: &str) -> DataError {
+    pub(crate) fn in_field(self, name: &str) -> DataError {
         self.under(shorten(name).replace(char::is_control, "?"))
     }
 
     /// The same error, as seen from the array that holds the value at `index`.
-    pub fn in_item(self, index: usize) -> DataError {
+    pub(crate) fn in_item(self, index: usize) -> DataError {
         self.under(format!("[{index}]"))
     }
 

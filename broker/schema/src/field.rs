@@ -32,13 +32,20 @@ pub enum FieldType {
     Any,
 }
 
-/// A kind of date or time. `digits` is the number of decimal places of a second that the field holds.
-#[doc(hidden)]
+/// A kind of date or time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Temporal {
+    /// A day.
     Date,
+    /// A time of day.
     Time,
-    Timestamp { digits: u32, is_local: bool },
+    /// A day and a time.
+    Timestamp {
+        /// The number of decimal places of a second that the field holds.
+        digits: u32,
+        /// Whether the timestamp has no zone.
+        is_local: bool,
+    },
 }
 
 impl Temporal {
@@ -59,11 +66,13 @@ impl Temporal {
 }
 
 /// The value of one field in [plain JSON](crate::JsonForm::Plain), borrowed from a file.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FieldValue<'a> {
+    /// No value, so the field takes its default.
     Omitted,
+    /// `null`.
     Null,
+    /// `true` or `false`.
     Boolean(bool),
     /// A number in JSON's notation.
     Number(&'a str),

@@ -19,11 +19,7 @@ pub mod wire;
 
 pub use budget::BatchBudget;
 pub use error::{DataError, ParseError};
-pub use field::{Field, FieldType};
-#[doc(hidden)]
-pub use field::{FieldValue, Temporal};
+pub use field::{Field, FieldType, FieldValue, Temporal};
 pub use format::{Format, JsonForm, UnknownFormat};
 pub use incompatibility::Incompatibility;
-pub use schema::{Dependency, Schema, incompatibilities};
-#[doc(hidden)]
-pub use schema::{inline_avro_references, lenient_incompatibilities};
+pub use schema::{Dependency, Schema, incompatibilities, inline_avro_references, lenient_incompatibilities};

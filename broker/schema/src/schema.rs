@@ -98,7 +98,6 @@ impl Schema {
 
     /// Whether this schema was given as a Protobuf descriptor, and `stored` has the same descriptor. Their
     /// texts may still differ, because a descriptor has no undeclared options and no missing imports.
-    #[doc(hidden)]
     pub fn is_descriptor_of(&self, stored: &Schema) -> bool {
         matches!((&*self.0, &*stored.0), (Parsed::Protobuf(a), Parsed::Protobuf(b)) if a.is_descriptor_of(b))
     }
@@ -115,7 +114,6 @@ impl Schema {
     }
 
     /// The kind of date or time of each of the [fields](Schema::fields). It is empty for JSON Schema.
-    #[doc(hidden)]
     pub fn temporal_fields(&self) -> Vec<Option<Temporal>> {
         match &*self.0 {
             Parsed::Avro(schema) => schema.temporal_fields(),
@@ -125,7 +123,6 @@ impl Schema {
     }
 
     /// The indexes of the [fields](Schema::fields) in which a missing value reads as zero, in order.
-    #[doc(hidden)]
     pub fn fields_without_presence(&self) -> Vec<usize> {
         match &*self.0 {
             Parsed::Protobuf(schema) => schema.fields_without_presence(),
@@ -135,14 +132,12 @@ impl Schema {
 
     /// Appends one of the [fields](Schema::fields) of an Avro record to a payload. If this returns false,
     /// `out` is invalid, and [`Schema::encode`] either encodes the record or has the error.
-    #[doc(hidden)]
     pub fn encode_field(&self, index: usize, value: FieldValue<'_>, out: &mut Vec<u8>) -> bool {
         matches!(&*self.0, Parsed::Avro(schema) if schema.encode_field(index, value, out))
     }
 
     /// Converts valid plain JSON without white space to an Avro payload, with little memory besides the
     /// payload. Returns `None` for another format.
-    #[doc(hidden)]
     pub fn encode_avro_text(&self, json: &str) -> Option<Result<Vec<u8>, DataError>> {
         if let Parsed::Avro(schema) = &*self.0 { Some(schema.encode_text(json)) } else { None }
     }
@@ -202,7 +197,6 @@ pub fn incompatibilities(reader: &Schema, writer: &Schema) -> Vec<Incompatibilit
 
 /// As [`incompatibilities`], by Confluent's lenient policy. With it, a JSON Schema may add optional
 /// properties to an open object, remove properties from a closed one, and close an object.
-#[doc(hidden)]
 pub fn lenient_incompatibilities(reader: &Schema, writer: &Schema) -> Vec<Incompatibility> {
     match (&*reader.0, &*writer.0) {
         (Parsed::Json(reader), Parsed::Json(writer)) => reader.lenient_incompatibilities(writer),
@@ -212,7 +206,6 @@ pub fn lenient_incompatibilities(reader: &Schema, writer: &Schema) -> Vec<Incomp
 
 /// The canonical text of a stored Avro schema with the definitions from its references, for
 /// `format=resolved`.
-#[doc(hidden)]
 pub fn inline_avro_references(text: &str, dependencies: &[Dependency<'_>]) -> Result<String, ParseError> {
     check_sizes(text, dependencies)?;
     crate::avro::inline_references(text, dependencies)

@@ -15,7 +15,7 @@ pub const KEY_SCHEMA_HEADER: &str = "__key_schema_id";
 pub const VALUE_SCHEMA_HEADER: &str = "__value_schema_id";
 
 /// The length of the magic byte and the id.
-pub const PREFIX_BYTES: usize = 5;
+pub(crate) const PREFIX_BYTES: usize = 5;
 
 const MAGIC_ID: u8 = 0;
 const MAGIC_GUID: u8 = 1;

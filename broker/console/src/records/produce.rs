@@ -8,7 +8,7 @@ use crate::schemas::format_name;
 use bytes::Bytes;
 use client::ClusterConfig;
 use client::producer::{Producer, ProducerConfig, Record};
-use formats::{ReadOptions, Reader, Registered};
+use formats::{ImportOptions, Importer, Registered};
 use http::SubjectSchema;
 use model::time::Duration;
 
@@ -176,13 +176,11 @@ fn parse_hex(text: &str) -> Option<Bytes> {
 fn encode_json(text: &str, latest: &SubjectSchema) -> Result<Option<Bytes>, String> {
     json_text::check(text).map_err(|why| format!("expected JSON: {why}"))?;
     let value_schema = Some(Registered { id: latest.id, schema: latest.schema.clone() });
-    let mut reader =
-        Reader::new(formats::Format::JsonLines, ReadOptions { value_schema, ..ReadOptions::default() });
+    let options = ImportOptions { value_schema, ..ImportOptions::default() };
     // Valid JSON has line breaks only between tokens.
-    reader.push(text.replace(['\r', '\n'], " ").as_bytes());
-    reader.finish();
-    let record = reader.next_record().map_err(|why| why.cause.to_string())?;
-    Ok(record.and_then(|record| record.value))
+    let line = text.replace(['\r', '\n'], " ");
+    let records = Importer::read_all(formats::Format::JsonLines, options, line.as_bytes());
+    Ok(records.map_err(|why| why.cause.to_string())?.pop().and_then(|record| record.value))
 }
 
 #[cfg(test)]

@@ -11,7 +11,6 @@ use crate::error::{Cause, shorten};
 use crate::import_options::ImportOptions;
 use crate::json::syntax;
 use crate::options::Decimal;
-use crate::problem::Problem;
 use schema::{FieldType, FieldValue, Temporal};
 
 /// The words of a boolean field. They include those of Excel in German, French and Spanish.
@@ -36,7 +35,7 @@ impl CellReader<'_> {
         cell: &Cell,
         text: &'a str,
         scratch: &'a mut String,
-    ) -> Result<FieldValue<'a>, Problem> {
+    ) -> Result<FieldValue<'a>, Cause> {
         let (cell_type, reading) = (self.column.cell_type, self.readings.current[self.index]);
         if text.is_empty() {
             return self.empty();
@@ -61,17 +60,17 @@ impl CellReader<'_> {
         }
     }
 
-    fn empty(&self) -> Result<FieldValue<'static>, Problem> {
+    fn empty(&self) -> Result<FieldValue<'static>, Cause> {
         match self.column.cell_type.empty {
             Empty::Omitted => Ok(FieldValue::Omitted),
             Empty::Null => Ok(FieldValue::Null),
             Empty::Text if self.column.temporal.is_none() => Ok(FieldValue::Text("")),
-            Empty::Text | Empty::Invalid => Err(Cause::EmptyCell.into()),
+            Empty::Text | Empty::Invalid => Err(Cause::EmptyCell),
         }
     }
 
     #[inline]
-    fn text<'a>(&self, cell: &Cell, text: &'a str) -> Result<FieldValue<'a>, Problem> {
+    fn text<'a>(&self, cell: &Cell, text: &'a str) -> Result<FieldValue<'a>, Cause> {
         let is_missing = text == "\\N" || (self.quotes_text && text == "NA");
         match is_missing && !cell.is_quoted && self.column.may_be_missing {
             true => self.empty(),
@@ -86,7 +85,7 @@ impl CellReader<'_> {
         class: Class,
         text: &'a str,
         scratch: &'a mut String,
-    ) -> Result<FieldValue<'a>, Problem> {
+    ) -> Result<FieldValue<'a>, Cause> {
         if class.has(Class::JSON) && !text.starts_with('\'') {
             return self.number(class, text, scratch);
         }
@@ -100,7 +99,7 @@ impl CellReader<'_> {
             _ if text.is_empty() || (self.column.may_be_missing && is_missing_word(text)) => self.empty(),
             FieldType::Boolean if is_one_of(&TRUE_WORDS) => Ok(FieldValue::Boolean(true)),
             FieldType::Boolean if is_one_of(&FALSE_WORDS) => Ok(FieldValue::Boolean(false)),
-            FieldType::Boolean => Err(Cause::wrong_type(text, "true or false").into()),
+            FieldType::Boolean => Err(Cause::wrong_type(text, "true or false")),
             FieldType::Nested => nested(text, scratch),
             _ => match self.column.temporal {
                 Some(temporal) => self.temporal(temporal, class, text, scratch),
@@ -115,7 +114,7 @@ impl CellReader<'_> {
         class: Class,
         text: &'a str,
         scratch: &'a mut String,
-    ) -> Result<FieldValue<'a>, Problem> {
+    ) -> Result<FieldValue<'a>, Cause> {
         let kind = self.column.cell_type.kind;
         let decimal = self.decimal(class, text)?;
         if class.has(Class::JSON) && decimal == Decimal::Point {
@@ -133,14 +132,14 @@ impl CellReader<'_> {
         text: &str,
         decimal: Decimal,
         scratch: &'a mut String,
-    ) -> Result<FieldValue<'a>, Problem> {
+    ) -> Result<FieldValue<'a>, Cause> {
         let number = Number::parse(text, decimal).ok_or_else(|| self.not_a_number(text))?;
         let may_be_list = self.readings.may_be_lists(self.readings.evidence[self.index].seen);
         match self.column.cell_type.kind {
-            FieldType::Any if may_be_list => return Err(Cause::NumberOrList(shorten(text)).into()),
+            FieldType::Any if may_be_list => return Err(Cause::NumberOrList(shorten(text))),
             FieldType::Integer => number.write_integer(scratch).map_err(|why| match why {
                 NotInteger::Fraction => self.not_a_number(text),
-                NotInteger::Rounded => Cause::RoundedInteger(shorten(text)).into(),
+                NotInteger::Rounded => Cause::RoundedInteger(shorten(text)),
             })?,
             FieldType::Decimal => {
                 number.write_expanded(scratch).ok_or_else(|| self.not_a_number(text))?;
@@ -153,16 +152,14 @@ impl CellReader<'_> {
 
     /// The decimal separator of one number.
     #[inline]
-    fn decimal(&self, class: Class, text: &str) -> Result<Decimal, Problem> {
+    fn decimal(&self, class: Class, text: &str) -> Result<Decimal, Cause> {
         let first = self.readings.evidence[self.index].first_format;
         if class.has(Class::AMBIGUOUS) {
-            self.readings.current[self.index]
-                .decimal
-                .ok_or_else(|| Cause::AmbiguousNumber(shorten(text)).into())
+            self.readings.current[self.index].decimal.ok_or_else(|| Cause::AmbiguousNumber(shorten(text)))
         } else if !class.has(Class::POINT | Class::COMMA) {
             Ok(Decimal::Point)
         } else if class.has(Class::POINT) != first.has(Class::POINT) {
-            Err(Cause::MixedDecimals(shorten(text)).into())
+            Err(Cause::MixedDecimals(shorten(text)))
         } else {
             Ok(if class.has(Class::POINT) { Decimal::Point } else { Decimal::Comma })
         }
@@ -174,7 +171,7 @@ impl CellReader<'_> {
         class: Class,
         text: &'a str,
         scratch: &'a mut String,
-    ) -> Result<FieldValue<'a>, Problem> {
+    ) -> Result<FieldValue<'a>, Cause> {
         let ImportOptions { date_order, time_zone, numeric_dates, .. } = *self.options;
         let number = text.parse::<i64>().ok();
         if let Some(number) = number.filter(|number| numeric_dates || kind.is_usual_timestamp(*number)) {
@@ -186,24 +183,24 @@ impl CellReader<'_> {
             && class.has(Class::DAY_FIRST | Class::MONTH_FIRST)
             && class.has(Class::DAY_FIRST) != first.has(Class::DAY_FIRST)
         {
-            return Err(Problem::MixedDateOrders(shorten(text)));
+            return Err(Cause::MixedDateOrders(shorten(text)));
         }
         let order = self.readings.current[self.index].order;
         let conventions = Conventions { order, allows_short_years: date_order.is_some(), zone: time_zone };
         match date::write_iso(text, kind, conventions, scratch) {
             Ok(()) => Ok(FieldValue::Text(scratch)),
-            Err(Problem::Basic(_)) if number.is_some() => Err(Problem::NumericDate(shorten(text))),
-            Err(problem) => Err(problem),
+            Err(Cause::WrongType { .. }) if number.is_some() => Err(Cause::NumericDate(shorten(text))),
+            Err(cause) => Err(cause),
         }
     }
 
-    fn not_a_number(&self, text: &str) -> Problem {
+    fn not_a_number(&self, text: &str) -> Cause {
         let is_integer = self.column.cell_type.kind == FieldType::Integer;
-        Cause::wrong_type(text, if is_integer { "an integer" } else { "a number" }).into()
+        Cause::wrong_type(text, if is_integer { "an integer" } else { "a number" })
     }
 }
 
-fn nested<'a>(text: &str, scratch: &'a mut String) -> Result<FieldValue<'a>, Problem> {
+fn nested<'a>(text: &str, scratch: &'a mut String) -> Result<FieldValue<'a>, Cause> {
     *scratch = syntax::compact(text.trim()).map_err(|(_, cause)| cause)?;
     Ok(FieldValue::Nested(scratch))
 }

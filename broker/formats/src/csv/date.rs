@@ -5,7 +5,6 @@ use super::class::Class;
 use super::text_mark::MONTHS;
 use crate::error::{Cause, shorten};
 use crate::import_options::{DateOrder, UtcOffset};
-use crate::problem::Problem;
 use schema::Temporal;
 
 const WEEKDAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
@@ -108,9 +107,9 @@ pub(super) fn write_iso(
     kind: Temporal,
     conventions: Conventions,
     out: &mut String,
-) -> Result<(), Problem> {
+) -> Result<(), Cause> {
     let invalid = || {
-        Problem::from(Cause::wrong_type(
+        Cause::wrong_type(
             text,
             match kind {
                 Temporal::Date => "a date such as 2024-01-31",
@@ -118,7 +117,7 @@ pub(super) fn write_iso(
                 Temporal::Timestamp { is_local: true, .. } => "a local timestamp such as 2024-01-31 13:45:00",
                 Temporal::Timestamp { .. } => "a timestamp such as 2024-01-31 13:45:00+01:00",
             },
-        ))
+        )
     };
     let mut scanner = Scanner(text);
     if kind == Temporal::Time {
@@ -141,7 +140,7 @@ pub(super) fn write_iso(
     match (is_local, zone.or(conventions.zone)) {
         (true, _) if zone.is_some() => return Err(invalid()),
         (true, _) => {}
-        (false, None) => return Err(Problem::MissingZone(shorten(text))),
+        (false, None) => return Err(Cause::MissingZone(shorten(text))),
         (false, Some(UtcOffset(0))) => out.push('Z'),
         (false, Some(UtcOffset(offset))) => {
             let minutes = offset.unsigned_abs();
@@ -152,7 +151,7 @@ pub(super) fn write_iso(
 }
 
 /// The year, the month and the day.
-fn resolve(date: Date, conventions: Conventions, text: &str) -> Result<(u32, u32, u32), Problem> {
+fn resolve(date: Date, conventions: Conventions, text: &str) -> Result<(u32, u32, u32), Cause> {
     let century = |year: u32| year + if year < CENTURY_PIVOT { 2000 } else { 1900 };
     Ok(match (date, conventions.order) {
         (Date::Known { year, month, day }, _) => (year, month, day),
@@ -161,7 +160,7 @@ fn resolve(date: Date, conventions: Conventions, text: &str) -> Result<(u32, u32
         (Date::YearLast { first, second, year, .. }, _) if first == second || first.max(second) > 12 => {
             (year, first.min(second), first.max(second))
         }
-        (Date::YearLast { .. }, _) => return Err(Problem::AmbiguousDate(shorten(text))),
+        (Date::YearLast { .. }, _) => return Err(Cause::AmbiguousDate(shorten(text))),
         (Date::ShortYear { parts: [a, b, c], named_month }, Some(order))
             if conventions.allows_short_years =>
         {
@@ -171,7 +170,7 @@ fn resolve(date: Date, conventions: Conventions, text: &str) -> Result<(u32, u32
                 _ => (century(c), b, a),
             }
         }
-        (Date::ShortYear { .. }, _) => return Err(Problem::ShortYear(shorten(text))),
+        (Date::ShortYear { .. }, _) => return Err(Cause::ShortYear(shorten(text))),
     })
 }
 

@@ -1,11 +1,11 @@
 //! Tests files without a header, and headers that look like records.
 
 use crate::Format::Csv;
+use crate::ImportOptions;
 use crate::fixture::{assert_rejected, avro_field, explained, import, spell, stored};
-use crate::{ImportOptions, ReadOptions};
 
 fn plain() -> ImportOptions {
-    stored(ReadOptions::default())
+    stored(ImportOptions::default())
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn first_row_that_is_like_the_others_is_an_error_that_names_the_options() {
         assert!(message.ends_with(&end), "{file}: {message}");
     }
     let file = "alice,30\nbob,25\n";
-    assert_rejected(Csv, &ReadOptions::default(), file, "line 1, column 2: the first row must name");
+    assert_rejected(Csv, &ImportOptions::default(), file, "line 1, column 2: the first row must name");
     assert!(import(Csv, &ImportOptions::default(), file.as_bytes(), 1).0.is_err());
 }
 
@@ -50,8 +50,8 @@ fn options_say_whether_the_first_row_is_a_record() {
     assert_eq!(values, [r#"{"name":"alice","age":30}"#, r#"{"name":"bob","age":25}"#]);
     assert_eq!((notices.len(), import(Csv, &named, file.as_bytes(), 9).1.header()), (0, None));
     for read in [
-        ReadOptions { header_line: Some(1), ..ReadOptions::default() },
-        ReadOptions { key_field: Some("alice".to_owned()), ..ReadOptions::default() },
+        ImportOptions { header_line: Some(1), ..ImportOptions::default() },
+        ImportOptions { key_field: Some("alice".to_owned()), ..ImportOptions::default() },
     ] {
         let (values, notices) = explained(&stored(read), file).unwrap();
         assert_eq!((values, notices.len()), (vec![r#"{"alice":"bob","30":25}"#.to_owned()], 0));

@@ -3,9 +3,8 @@
 use super::layout::{Layout, Name};
 use super::reserved;
 use super::text_mark::unmark;
-use crate::error::{Cause, Position, ReadError, shorten};
+use crate::error::{Cause, ImportError, Position, shorten};
 use crate::import_options::ImportOptions;
-use crate::options::ReadOptions;
 use schema::{Field, FieldType, Format, Temporal};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -97,8 +96,8 @@ pub(super) struct Header {
 }
 
 impl Header {
-    pub(super) fn parse(layout: &Layout, options: &ImportOptions) -> Result<Header, ReadError> {
-        let schema = options.read.value_schema.as_ref().map(|registered| &registered.schema);
+    pub(super) fn parse(layout: &Layout, options: &ImportOptions) -> Result<Header, ImportError> {
+        let schema = options.value_schema.as_ref().map(|registered| &registered.schema);
         let format = schema.map(|schema| schema.format());
         let fields = schema.and_then(|schema| schema.fields());
         // JSON Schema may allow other fields, and its validation decides.
@@ -109,7 +108,7 @@ impl Header {
         let names: Vec<Option<&str>> = layout.names.iter().map(name).collect();
         let matcher = Matcher::new(&fields, &names);
         let has_match = names.iter().flatten().any(|name| matcher.find(name).is_some());
-        let text_columns: BTreeSet<&str> = options.read.text_columns.iter().map(String::as_str).collect();
+        let text_columns: BTreeSet<&str> = options.text_columns.iter().map(String::as_str).collect();
         let skipped: BTreeSet<&str> = options.skipped_columns.iter().map(String::as_str).collect();
         let numbered = numbered_names(&names, &matcher, &skipped, options);
         let position = |index: usize| Position { line: layout.line, column: index as u64 + 1 };
@@ -123,7 +122,7 @@ impl Header {
             let role = match given {
                 _ if skipped.contains(name.as_str()) => Role::Ignored,
                 None if field.is_none() && !fields.is_empty() => Role::Unnamed,
-                _ => role(&name, &options.read),
+                _ => role(&name, options),
             };
             let field = field.filter(|_| role == Role::Field);
             let (name, cell_type) = match field.zip(format) {
@@ -145,7 +144,7 @@ impl Header {
                 is_index: index == 0
                     && given.is_none()
                     && field.is_none()
-                    && options.read.key_field.as_ref() != Some(&name),
+                    && options.key_field.as_ref() != Some(&name),
                 name,
                 role,
                 cell_type,
@@ -158,7 +157,7 @@ impl Header {
         let has_whole_values = columns.iter().any(|column| matches!(column.role, Role::Value(_)));
         let required =
             fields.iter().filter(|field| !field.optional && !has_whole_values).map(|field| &field.name);
-        let named = options.read.key_field.iter().chain(&options.read.text_columns);
+        let named = options.key_field.iter().chain(&options.text_columns);
         if let Some(missing) =
             required.chain(named).chain(&options.skipped_columns).find(|name| !seen.contains_key(*name))
         {
@@ -184,7 +183,7 @@ fn numbered_names(
     options: &ImportOptions,
 ) -> BTreeMap<usize, String> {
     let mut numbered = BTreeMap::new();
-    if options.rejects_repeated_names || options.column_names.is_some() {
+    if options.column_names.is_some() {
         return numbered;
     }
     let taken: BTreeSet<&str> = names.iter().flatten().copied().collect();
@@ -222,7 +221,7 @@ fn name(cell: &Name) -> Option<&str> {
     unmark(&cell.text).or(Some(cell.text.trim()).filter(|name| !name.is_empty()))
 }
 
-fn role(name: &str, options: &ReadOptions) -> Role {
+fn role(name: &str, options: &ImportOptions) -> Role {
     let form = |has_schema: bool| if has_schema { Form::Typed } else { Form::Text };
     match name {
         reserved::PARTITION => Role::Partition,

@@ -8,10 +8,9 @@ use super::header::count_fields;
 use super::number::Number;
 use super::reserved;
 use super::rows::{Cell, Cells, DELIMITERS, Splitter, closing_quote};
-use crate::error::{Cause, Position, ReadError, shorten};
+use crate::error::{Cause, ImportError, Position, shorten};
 use crate::import_options::ImportOptions;
 use crate::options::Decimal;
-use crate::problem::{ImportError, Problem};
 use crate::text::Text;
 use schema::Field;
 use std::collections::BTreeSet;
@@ -88,11 +87,11 @@ pub(super) struct Search {
 
 impl Search {
     pub(super) fn new(options: &ImportOptions) -> Search {
-        let fields = options.read.value_schema.as_ref().and_then(|registered| registered.schema.fields());
-        let start = Splitter::new(options.read.record_bytes_max);
+        let fields = options.value_schema.as_ref().and_then(|registered| registered.schema.fields());
+        let start = Splitter::new(options.record_bytes_max());
         Search {
             start,
-            declared: options.read.delimiter,
+            declared: options.delimiter,
             fields: fields.unwrap_or_default(),
             allows_short_rows: options.allows_short_rows,
         }
@@ -112,13 +111,13 @@ impl Search {
         }
         let is_in_file = options.column_names.is_none();
         if is_in_file && !self.is_known_header(&layout, options) {
-            let rejected = |problem: fn(String) -> Problem, index: usize| {
-                Err(problem(shorten(&layout.names[index].text)).at(layout.position(index)))
+            let rejected = |cause: fn(String) -> Cause, index: usize| {
+                Err(cause(shorten(&layout.names[index].text)).at(layout.position(index)))
             };
             match first_row::classify(&layout.names, &below.rows) {
                 FirstRow::Header => {}
-                FirstRow::Record(index) => return rejected(Problem::RecordAsHeader, index),
-                FirstRow::Unknown => return rejected(Problem::UnprovenHeader, 0),
+                FirstRow::Record(index) => return rejected(Cause::RecordAsHeader, index),
+                FirstRow::Unknown => return rejected(Cause::UnprovenHeader, 0),
             }
         }
         let quotes_text = layout.quotes_all_names() && !below.has_unquoted_text;
@@ -127,15 +126,18 @@ impl Search {
 
     /// Whether an option or an export's column identifies the header, or a schema will check its names.
     fn is_known_header(&self, layout: &Layout, options: &ImportOptions) -> bool {
-        let named =
-            options.read.key_field.iter().chain(&options.read.text_columns).chain(&options.skipped_columns);
+        let named = options.key_field.iter().chain(&options.text_columns).chain(&options.skipped_columns);
         let known: BTreeSet<&str> = named.map(String::as_str).chain(reserved::ALL).collect();
-        options.read.header_line.is_some()
+        options.header_line.is_some()
             || !self.fields.is_empty()
             || layout.names.iter().any(|name| known.contains(name.text.as_str()))
     }
 
-    fn find_header(&mut self, text: &mut Text, options: &ImportOptions) -> Result<Option<Layout>, ReadError> {
+    fn find_header(
+        &mut self,
+        text: &mut Text,
+        options: &ImportOptions,
+    ) -> Result<Option<Layout>, ImportError> {
         let Some((mut first, before)) = self.first_row(text, options)? else { return Ok(None) };
         let needs_rows =
             |sample: &Sample| !sample.is_complete && (options.can_restart || sample.rows.is_empty());
@@ -160,7 +162,7 @@ impl Search {
         let names_no_field = !self.fields.is_empty() && count_fields(&self.fields, &first.names) == 0;
         let is_doubtful = below.has_misfit(self.allows_short_rows) || names_no_field;
         let (mut header, mut before) = (first, before);
-        if options.read.header_line.is_none() && (is_doubtful || header.width() == 1) {
+        if options.header_line.is_none() && (is_doubtful || header.width() == 1) {
             match self.below_title(text, &header, needs_rows) {
                 Some(Some((found, start)))
                     if is_doubtful || header.delimiter.is_none() || header.delimiter == found.delimiter =>
@@ -184,7 +186,7 @@ impl Search {
                 }
             }
         }
-        match header.number().filter(|_| options.read.header_line.is_none()) {
+        match header.number().filter(|_| options.header_line.is_none()) {
             Some(index) => {
                 Err(Cause::NumberInHeader(shorten(&header.names[index].text)).at(header.position(index)))
             }
@@ -197,12 +199,12 @@ impl Search {
         &mut self,
         text: &mut Text,
         options: &ImportOptions,
-    ) -> Result<Option<(Layout, Splitter)>, ReadError> {
+    ) -> Result<Option<(Layout, Splitter)>, ImportError> {
         let at = |start: &Splitter| Position { line: start.line, column: 1 };
         if let Some(byte) = self.declared.filter(|byte| !byte.is_ascii() || b"\"\r\n\0".contains(byte)) {
             return Err(Cause::InvalidDelimiter(byte.into()).at(at(&self.start)));
         }
-        let header_line = options.read.header_line.unwrap_or(1);
+        let header_line = options.header_line.unwrap_or(1);
         while self.start.line < header_line && self.start.skip_line(text) {}
         self.start.consume(text);
         while self.start.line >= header_line {
@@ -224,7 +226,7 @@ impl Search {
             self.start = first.body;
             self.start.consume(text);
         }
-        match (text.has_ended().map_err(|cause| cause.at(at(&self.start)))?, options.read.header_line) {
+        match (text.has_ended().map_err(|cause| cause.at(at(&self.start)))?, options.header_line) {
             (true, Some(line)) => Err(Cause::NoHeader(line).at(at(&self.start))),
             _ => Ok(None),
         }
@@ -293,7 +295,7 @@ impl Search {
 }
 
 /// The row at `place` as a header. Without a declared delimiter, the first one in the row applies.
-fn row(text: &Text, mut place: Splitter, declared: Option<u8>) -> Result<Option<Layout>, ReadError> {
+fn row(text: &Text, mut place: Splitter, declared: Option<u8>) -> Result<Option<Layout>, ImportError> {
     let delimiter = declared.or_else(|| first_delimiter(place.rest(text)));
     place.delimiter = delimiter.unwrap_or(b',');
     let (mut cells, line) = (Cells::default(), place.line);

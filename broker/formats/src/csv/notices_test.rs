@@ -1,10 +1,10 @@
 //! Tests that a format which a column's cells do not prove changes no value.
 
 use crate::fixture::{avro_field, explained, stored};
-use crate::{DateOrder, Decimal, ImportOptions, ReadOptions};
+use crate::{DateOrder, Decimal, ImportOptions};
 
 fn plain() -> ImportOptions {
-    stored(ReadOptions::default())
+    stored(ImportOptions::default())
 }
 
 #[test]
@@ -29,7 +29,7 @@ fn column_whose_cells_prove_no_reading_stays_text() {
 
 #[test]
 fn cells_or_an_option_that_prove_the_separator_give_no_notice() {
-    let declared = stored(ReadOptions { decimal: Some(Decimal::Comma), ..ReadOptions::default() });
+    let declared = stored(ImportOptions { decimal: Some(Decimal::Comma), ..ImportOptions::default() });
     for (options, file) in [
         (plain(), "a,b\n1.125,\"1,234\"\n0.5,\"1,234,567\"\n"),
         (plain(), "a;b\n1.200;1\n2,5;2\n"),

@@ -8,11 +8,9 @@ use super::report;
 use super::rows::{Cell, Cells};
 use super::table::{Buffers, Row, Table};
 use crate::convert::Converter;
-use crate::error::Position;
-use crate::import::{ColumnReport, HeaderReport};
+use crate::error::{ImportError, Position};
+use crate::import::{ColumnReport, HeaderReport, Record};
 use crate::import_options::ImportOptions;
-use crate::problem::ImportError;
-use crate::reader::Record;
 use crate::text::Text;
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -120,7 +118,7 @@ impl CsvReader {
             let mut range = match table.layout.body.next(text, &mut self.cells) {
                 Ok(Some(range)) => range,
                 Ok(None) => return,
-                Err(error) => return self.failed = Some(table.named(error.into())),
+                Err(error) => return self.failed = Some(table.named(error)),
             };
             if self.cells.all[range.clone()].iter().all(Cell::is_empty) {
                 self.cells.all.truncate(range.start);

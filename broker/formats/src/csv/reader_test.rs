@@ -2,13 +2,13 @@
 
 use crate::Format::Csv;
 use crate::fixture::{ORDER, assert_rejected, avro, avro_field, read_pieces, registered, utf16, values};
-use crate::{Cause, Decimal, ReadOptions, Reader};
+use crate::{Cause, Decimal, ImportOptions, Importer};
 
 const CLEAN: &str =
     "id,item,unit_price,paid,note\n1,Café,2.5,true,\"two\nlines\"\n2,\"a \"\"b\"\"\",1200.75,false,\n";
 
-fn plain() -> ReadOptions {
-    ReadOptions::default()
+fn plain() -> ImportOptions {
+    ImportOptions::default()
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn malformed_files_are_rejected_with_line_column_and_cause() {
         (b"{\"a\":1,\"b\":2}\n", "line 1, column 1: the file is JSON"),
         (b"a,b\n\"x\ny\",\"open\n3,4\n", "line 3, column 2 (\"b\"): the quote that opens"),
         (b"a,b\n1,\"5\" nail\"\n", "line 2, column 2 (\"b\"): text follows the closing quote"),
-        (b"a,b, a\n", "line 1, column 3 (\"a\"): column 1 has the same name"),
+        (b"kafka.key,b, kafka.key\n", "line 1, column 3 (\"kafka.key\"): column 1 has the same name"),
         (b"a;b,c\n", "line 1, column 2: the delimiter is ambiguous"),
         (b"a,b\r\n\r\n1,2,3\r\n", "line 3, column 3: the cell has a value, but the header on line 1"),
         (b"a,b,c\n1,2\n", "line 2, column 3 (\"c\"): the row ends after 2 of the 3 columns"),
@@ -88,7 +88,11 @@ fn values_that_do_not_fit_are_rejected() {
         ("\"long\"", "9223372036854775808", "the value does not fit schema 7"),
         ("\"int\"", "2147483648", "the value does not fit schema 7"),
         ("\"double\"", "9007199254740993", "the integer 9007199254740993 would lose digits"),
-        (r#"["null",{"type":"int","logicalType":"date"}]"#, "45365", "\"45365\" may count days since 1900"),
+        (
+            r#"["null",{"type":"int","logicalType":"date"}]"#,
+            "45365",
+            "\"45365\" is ambiguous: it may count from 1900",
+        ),
         ("\"boolean\"", "maybe", "\"maybe\" is not true or false"),
         (r#"{"type":"array","items":"int"}"#, "[1", "invalid JSON"),
     ] {
@@ -155,23 +159,23 @@ fn leading_zeros_make_a_column_text_unless_a_number_was_already_returned() {
     let expected = [r#"{"zip":"90210"}"#, r#"{"zip":"02134"}"#];
     assert_eq!(values(Csv, &plain(), file), expected);
     let (records, error) = read_pieces(Csv, &plain(), file.as_bytes(), 1);
-    assert_eq!((records.len(), error.unwrap().cause.option()), (1, Some("text-column")));
-    let options = ReadOptions { text_columns: vec!["zip".to_owned()], ..plain() };
+    assert_eq!((records.len(), error.unwrap().cause), (1, Cause::ChangedType("02134".to_owned())));
+    let options = ImportOptions { text_columns: vec!["zip".to_owned()], ..plain() };
     assert_eq!(values(Csv, &options, "zip\n90210\n"), expected[..1]);
 }
 
 #[test]
 fn other_numbers_or_an_option_resolve_an_ambiguous_number() {
     assert_eq!(values(Csv, &plain(), "a;b\n1,234;1.234\n0,5;0,5\n")[0], r#"{"a":1.234,"b":1234}"#);
-    let options = ReadOptions { decimal: Some(Decimal::Point), ..plain() };
+    let options = ImportOptions { decimal: Some(Decimal::Point), ..plain() };
     assert_eq!(values(Csv, &options, "a;b;c\n1,234;1.234;1,2\n"), [r#"{"a":1234,"b":1.234,"c":"1,2"}"#]);
     let (_, error) = read_pieces(Csv, &plain(), b"a,b\n1.234,\n\"0,5\",\n", 1);
-    assert_eq!(error.unwrap().cause, Cause::MixedDecimals("0,5".to_owned()));
+    assert_eq!(error.unwrap().cause, Cause::ChangedSeparator("0,5".to_owned()));
 }
 
 #[test]
 fn options_select_the_header_and_the_delimiter() {
-    let options = ReadOptions { header_line: Some(3), delimiter: Some(b';'), ..plain() };
+    let options = ImportOptions { header_line: Some(3), delimiter: Some(b';'), ..plain() };
     assert_eq!(
         values(Csv, &options, "A \"title\r\n\r\n2024;b, c\r\nx;y\r\n"),
         [r#"{"2024":"x","b, c":"y"}"#]
@@ -183,9 +187,9 @@ fn options_select_the_header_and_the_delimiter() {
 fn the_key_comes_from_the_named_column() {
     let key = |key_schema: Option<&str>| {
         let key_schema = key_schema.map(|text| registered(schema::Format::Avro, text));
-        let options = ReadOptions { key_field: Some("id".to_owned()), key_schema, ..plain() };
+        let options = ImportOptions { key_field: Some("id".to_owned()), key_schema, ..plain() };
         assert_rejected(Csv, &options, "a,id\nx,\n", "line 2, column 2 (\"id\"): the key field is missing");
-        Reader::read_all(Csv, options, b"a,id\nx,5\n").unwrap()[0].key.clone().unwrap()
+        Importer::read_all(Csv, options, b"a,id\nx,5\n").unwrap()[0].key.clone().unwrap()
     };
     assert_eq!(key(None), b"5"[..]);
     assert_eq!(key(Some("\"string\"")), b"\0\0\0\0\x07\x025"[..]);
@@ -197,7 +201,7 @@ fn the_key_comes_from_the_named_column() {
 
 #[test]
 fn records_before_an_error_are_returned_and_limits_apply() {
-    let options = ReadOptions { record_bytes_max: 8, ..plain() };
+    let options = ImportOptions { record_bytes_max: Some(8), ..plain() };
     let (records, error) = read_pieces(Csv, &options, b"a\nx\n\ny\n\"123456789", 100);
     assert_eq!(records.iter().map(|record| record.line).collect::<Vec<_>>(), [2, 4]);
     assert_eq!(error.unwrap().cause, Cause::TooLarge { bytes_max: 8 });

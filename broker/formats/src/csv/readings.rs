@@ -11,11 +11,10 @@ use super::text_mark::unmark;
 use crate::error::{Cause, shorten};
 use crate::import_options::{DateOrder, ImportOptions};
 use crate::options::Decimal;
-use crate::problem::Problem;
 use schema::FieldType;
 
 /// Makes the problem from the text of the cell that has changed a reading.
-type Conflict = fn(&str) -> Problem;
+type Conflict = fn(&str) -> Cause;
 
 /// The type of a column's values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,7 +76,7 @@ impl Readings {
         let mut readings = Readings {
             evidence,
             current: Vec::new(),
-            declared_decimal: options.read.decimal,
+            declared_decimal: options.decimal,
             declared_order: options.date_order,
             delimiter,
         };
@@ -129,13 +128,13 @@ impl Readings {
             let returned = self.evidence[index].returned;
             let problem: Conflict = if old.kind != new.kind && returned != Class::NONE {
                 match old.is_unproven || new.is_unproven {
-                    true => |text| Problem::ChangedSeparator(shorten(text)),
-                    false => |text| Problem::ChangedType(shorten(text)),
+                    true => |text| Cause::ChangedSeparator(shorten(text)),
+                    false => |text| Cause::ChangedType(shorten(text)),
                 }
             } else if old.decimal != new.decimal && new.kind != Kind::Text && returned.has(Class::AMBIGUOUS) {
-                |text| Cause::MixedDecimals(shorten(text)).into()
+                |text| Cause::MixedDecimals(shorten(text))
             } else if old.order != new.order && returned.has(Class::AMBIGUOUS_DATE | Class::DOTTED_DATE) {
-                |text| Problem::MixedDateOrders(shorten(text))
+                |text| Cause::MixedDateOrders(shorten(text))
             } else {
                 continue;
             };

@@ -1,11 +1,10 @@
 //! Splits text into rows and cells.
 //!
-//! The `csv` crates accept any input: an unclosed quote silently turns the rest of the file into one cell.
-//! They also do not report whether a cell was quoted, or on which line it starts.
+//! The `csv` crate reads R's text `"NA"` like its missing value `NA`, and `1, "Smith, John"` as three cells.
 
 use super::COLUMNS_MAX;
 use super::class::Class;
-use crate::error::{Cause, Position, ReadError};
+use crate::error::{Cause, ImportError, Position};
 use crate::text::Text;
 use std::ops::Range;
 
@@ -117,7 +116,11 @@ impl Splitter {
     }
 
     /// Appends the cells of the next row, which may all be empty. Returns `None` if no complete row is left.
-    pub(super) fn next(&mut self, text: &Text, cells: &mut Cells) -> Result<Option<Range<usize>>, ReadError> {
+    pub(super) fn next(
+        &mut self,
+        text: &Text,
+        cells: &mut Cells,
+    ) -> Result<Option<Range<usize>>, ImportError> {
         let (rest, first) = (self.rest(text).as_bytes(), cells.all.len());
         let (ended, is_cut) = (text.has_ended(), rest.len() > self.bytes_max);
         let has_no_end = || memchr::memchr2(b'\n', b'\r', &rest[self.searched..]).is_none();

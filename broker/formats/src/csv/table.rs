@@ -7,11 +7,10 @@ use super::readings::{Evidence, Readings};
 use super::rows::{Cell, Cells, DELIMITERS};
 use super::text_mark::unmark;
 use crate::convert::{Converter, Draft, Part};
-use crate::error::{Cause, Position};
+use crate::error::{Cause, ImportError, Position};
+use crate::import::Record;
 use crate::import_options::ImportOptions;
 use crate::json::{envelope, syntax};
-use crate::problem::{ImportError, Problem};
-use crate::reader::Record;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
@@ -78,8 +77,8 @@ impl Table {
             })
         };
         let member = |index: usize| (index, format!(",{}:", syntax::quote(&header.columns[index].name)));
-        let is_key = |index: &usize| options.read.key_field.as_ref() == Some(&header.columns[*index].name);
-        let avro = options.read.value_schema.as_ref().filter(|it| it.schema.format() == schema::Format::Avro);
+        let is_key = |index: &usize| options.key_field.as_ref() == Some(&header.columns[*index].name);
+        let avro = options.value_schema.as_ref().filter(|it| it.schema.format() == schema::Format::Avro);
         let avro = avro.and_then(|registered| {
             let mut columns = vec![None; registered.schema.fields()?.len()];
             for index in with_role(Role::Field) {
@@ -124,7 +123,7 @@ impl Table {
         self.add_metadata(row, options, &mut draft, &mut buffers.cell)?;
         converter.record(draft).map_err(|(field, cause)| {
             let index = self.header.columns.iter().position(|column| Some(&column.name) == field.as_ref());
-            ImportError { position: row.position(index.unwrap_or(0)), field, problem: cause.into() }
+            ImportError { position: row.position(index.unwrap_or(0)), field, cause }
         })
     }
 
@@ -148,7 +147,7 @@ impl Table {
         options: &ImportOptions,
         buffers: &mut Buffers,
     ) -> Result<Option<Bytes>, ImportError> {
-        if options.read.value_schema.is_none() {
+        if options.value_schema.is_none() {
             self.write_object(row, options, buffers)?;
             return Ok(Some(Bytes::copy_from_slice(buffers.json.as_bytes())));
         }
@@ -174,7 +173,7 @@ impl Table {
         converter: &Converter,
         buffers: &mut Buffers,
     ) -> Result<Option<Option<Bytes>>, ImportError> {
-        let Some(name) = &options.read.key_field else { return Ok(Some(None)) };
+        let Some(name) = &options.key_field else { return Ok(Some(None)) };
         let Some(index) = self.key_column else { return Ok(None) };
         buffers.json.clear();
         write_json(self.value(row, index, options, &mut buffers.cell)?, &mut buffers.json);
@@ -210,8 +209,7 @@ impl Table {
         scratch: &mut String,
     ) -> Result<(), ImportError> {
         for (index, column) in self.header.columns.iter().enumerate() {
-            let (cell, at_cell) =
-                (row.text(index), |cause: Cause| Problem::from(cause).at(row.position(index)));
+            let (cell, at_cell) = (row.text(index), |cause: Cause| cause.at(row.position(index)));
             let (part, form) = match column.role {
                 _ if cell.is_empty() => continue,
                 Role::Field | Role::Unnamed | Role::Ignored => continue,
@@ -253,7 +251,7 @@ impl Table {
     /// Checks that the row has a cell for each named column, and no other values.
     fn check_shape(&self, row: Row<'_>) -> Result<(), ImportError> {
         let (header_line, cells, columns) = (self.layout.line, row.cells.len(), self.header.columns.len());
-        let rejected = |cause: Cause, index: usize| Err(Problem::from(cause).at(row.position(index)));
+        let rejected = |cause: Cause, index: usize| Err(cause.at(row.position(index)));
         let has_value = |index: &usize| {
             let is_row_number = || *index == 0 && row.text(0).bytes().all(|byte| byte.is_ascii_digit());
             *index < cells && !row.cells[*index].is_empty() && !is_row_number()
@@ -263,7 +261,7 @@ impl Table {
         }
         if cells < columns {
             let position = Position { line: row.cells[cells - 1].line, column: cells as u64 + 1 };
-            return Err(Problem::from(Cause::ShortRow { cells, columns, header_line }).at(position));
+            return Err(Cause::ShortRow { cells, columns, header_line }.at(position));
         }
         if self.layout.delimiter.is_none()
             && !row.cells[0].is_quoted

@@ -3,9 +3,10 @@
 use super::envelope;
 use super::syntax::{self, SyntaxError};
 use crate::convert::{Converter, Draft, Part};
-use crate::error::{Cause, ReadError};
-use crate::options::{Format, ReadOptions};
-use crate::reader::Record;
+use crate::error::{Cause, ImportError};
+use crate::import::Record;
+use crate::import_options::ImportOptions;
+use crate::options::Format;
 use crate::text::{Cursor, Text};
 
 /// What the reader expects next, apart from white space.
@@ -39,13 +40,13 @@ pub(crate) struct JsonReader {
 }
 
 impl JsonReader {
-    pub(crate) fn new(format: Format, options: &ReadOptions) -> JsonReader {
+    pub(crate) fn new(format: Format, options: &ImportOptions) -> JsonReader {
         JsonReader {
             expect: if format == Format::JsonLines { Expect::Line } else { Expect::ArrayOrValue },
             cursor: Cursor::START,
             scan: Scan::default(),
             envelope: options.envelope,
-            bytes_max: options.record_bytes_max,
+            bytes_max: options.record_bytes_max(),
         }
     }
 
@@ -53,7 +54,7 @@ impl JsonReader {
         &mut self,
         text: &mut Text,
         converter: &Converter,
-    ) -> Result<Option<Record>, ReadError> {
+    ) -> Result<Option<Record>, ImportError> {
         if !self.skip_to_value(text).map_err(|cause| cause.at(self.cursor.position))? {
             return Ok(None);
         }
@@ -118,7 +119,7 @@ impl JsonReader {
         Ok((is_complete || text.has_ended().map_err(|cause| (length, cause))?).then_some(length))
     }
 
-    fn record(&self, source: &str, converter: &Converter) -> Result<Record, ReadError> {
+    fn record(&self, source: &str, converter: &Converter) -> Result<Record, ImportError> {
         let json = syntax::compact(source).map_err(|error| self.locate(source, error))?;
         let line = self.cursor.position.line;
         let draft = match self.envelope {
@@ -134,11 +135,11 @@ impl JsonReader {
                 };
                 (offset, json) = (offset + member.offset, member.json);
             }
-            ReadError { field, ..self.locate(source, (offset, cause)) }
+            ImportError { field, ..self.locate(source, (offset, cause)) }
         })
     }
 
-    fn locate(&self, source: &str, (offset, cause): SyntaxError) -> ReadError {
+    fn locate(&self, source: &str, (offset, cause): SyntaxError) -> ImportError {
         cause.at(self.cursor.after(&source.as_bytes()[..offset]).position)
     }
 

@@ -2,14 +2,14 @@
 
 use crate::Format::{Json, JsonLines};
 use crate::fixture::{ORDER, assert_rejected, avro, avro_field, registered, utf16, values};
-use crate::{ReadOptions, Reader};
+use crate::{ImportOptions, Importer};
 
 #[test]
 fn arrays_sequences_and_lines_give_the_same_compact_records() {
     let expected = [r#"{"b":"é😀","a":[1.10,{}]}"#, r#"{"n":123456789012345678901234567890}"#];
     let lines = "{\"b\": \"\\u00e9\\ud83d\\ude00\", \"a\": [1.10, {}]}\r\n \r\n{\"n\":123456789012345678901234567890}";
     let array = format!("\u{feff} [\n{}\n]\n", lines.replacen("\r\n", ",", 1));
-    let options = ReadOptions::default();
+    let options = ImportOptions::default();
     assert_eq!(values(JsonLines, &options, lines), expected);
     assert_eq!(values(JsonLines, &options, utf16(lines, u16::to_be_bytes)), expected);
     assert_eq!(values(Json, &options, lines.replace(", ", ",\r  ")), expected);
@@ -21,7 +21,7 @@ fn arrays_sequences_and_lines_give_the_same_compact_records() {
 
 #[test]
 fn invalid_json_is_rejected_with_line_column_and_cause() {
-    let options = ReadOptions { record_bytes_max: 300, ..ReadOptions::default() };
+    let options = ImportOptions { record_bytes_max: Some(300), ..ImportOptions::default() };
     for (file, start) in [
         ("[{},\n {\"é\": x}]", "line 2, column 8: invalid JSON: expected value"),
         ("[{},]", "line 1, column 5: invalid JSON: trailing comma"),
@@ -71,8 +71,8 @@ fn a_value_that_does_not_fit_is_reported_at_its_field() {
 fn json_schema_payloads_keep_their_order_and_digits() {
     let schema =
         registered(schema::Format::Json, r#"{"type":"object","properties":{"a":{"type":"number"}}}"#);
-    let options = ReadOptions { value_schema: Some(schema), ..ReadOptions::default() };
-    let records = Reader::read_all(Json, options.clone(), br#"{"b": 1, "a": 1.10}"#).unwrap();
+    let options = ImportOptions { value_schema: Some(schema), ..ImportOptions::default() };
+    let records = Importer::read_all(Json, options.clone(), br#"{"b": 1, "a": 1.10}"#).unwrap();
     assert_eq!(records[0].value.as_deref(), Some(&b"\0\0\0\0\x07{\"b\":1,\"a\":1.10}"[..]));
     assert_rejected(
         Json,
@@ -84,7 +84,7 @@ fn json_schema_payloads_keep_their_order_and_digits() {
 
 #[test]
 fn an_envelope_has_only_known_members_and_cannot_bypass_the_schema() {
-    let options = ReadOptions { envelope: true, ..avro("\"string\"") };
+    let options = ImportOptions { envelope: true, ..avro("\"string\"") };
     assert_rejected(
         Json,
         &options,
@@ -99,5 +99,5 @@ fn an_envelope_has_only_known_members_and_cannot_bypass_the_schema() {
     );
     let file =
         br#"{"headers":[{"key":"__value_schema_id","value":"old"},{"key":"a","value":null}],"value":"x"}"#;
-    assert_eq!(Reader::read_all(Json, options, file).unwrap()[0].headers, [("a".to_owned(), None)]);
+    assert_eq!(Importer::read_all(Json, options, file).unwrap()[0].headers, [("a".to_owned(), None)]);
 }

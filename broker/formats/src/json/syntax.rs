@@ -10,7 +10,7 @@ use std::ops::Range;
 pub(crate) type SyntaxError = (usize, Cause);
 
 /// The tokens of valid JSON, with their offsets.
-pub(crate) fn tokens(text: &str) -> impl Iterator<Item = (usize, &str)> {
+pub fn tokens(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let (bytes, mut end) = (text.as_bytes(), 0);
     std::iter::from_fn(move || {
         let start = end + bytes.get(end..)?.iter().position(|byte| !byte.is_ascii_whitespace())?;

@@ -128,15 +128,12 @@ fn not_a_number() -> ApiError {
 
 /// The body without a byte order mark. After that of UTF-16, which Windows tools write, it is converted.
 fn as_utf8(body: &[u8]) -> Result<Cow<'_, [u8]>, ApiError> {
-    let (unit, rest): (fn([u8; 2]) -> u16, _) = match body {
-        [0xff, 0xfe, rest @ ..] => (u16::from_le_bytes, rest),
-        [0xfe, 0xff, rest @ ..] => (u16::from_be_bytes, rest),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => return Ok(Cow::Borrowed(rest)),
-    };
-    let units = rest.chunks_exact(2).map(|pair| unit([pair[0], pair[1]]));
-    let text: Result<String, _> = char::decode_utf16(units).collect();
-    text.map(|text| Cow::Owned(text.into_bytes()))
-        .map_err(|_| ApiError::bad_request("The body is not UTF-16"))
+    if formats::Encoding::marked(body).is_none() {
+        return Ok(Cow::Borrowed(body));
+    }
+    let text =
+        formats::decode(body).map_err(|error| ApiError::bad_request(format!("Invalid body: {error}")))?;
+    Ok(Cow::Owned(text.into_bytes()))
 }
 
 /// An upper bound on the number of values inside a JSON text: each follows a comma or an opening bracket.

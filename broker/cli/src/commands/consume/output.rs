@@ -361,7 +361,7 @@ fn named_schema(record: &Consumed, bytes: &Option<Bytes>, header: &str) -> Optio
     let bytes = bytes.as_deref()?;
     match record.headers.iter().rfind(|(key, _)| key == header.as_bytes()) {
         Some((_, Some(value))) => wire::split(value).ok().map(|(name, _)| name),
-        _ => formats::schema_id(bytes).filter(|id| *id > 0).map(SchemaKey::Id),
+        _ => wire::split(bytes).ok().map(|(name, _)| name).filter(|name| matches!(name, SchemaKey::Id(1..))),
     }
 }
 

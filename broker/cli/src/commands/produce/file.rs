@@ -12,7 +12,7 @@ use crate::registry::{Registry, RegistryError};
 use crate::separator::Separator;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
-use formats::{DateOrder, Decimal, Encoding, ImportOptions, ReadOptions, Registered, UtcOffset};
+use formats::{DateOrder, Decimal, Encoding, ImportOptions, Registered, UtcOffset};
 use runtime_tokio::TokioRuntime;
 use std::io::{self, IsTerminal};
 
@@ -157,7 +157,7 @@ impl File {
     /// Standard input, for a topic that may accept records of `bytes_max` bytes and has this many partitions.
     pub fn open(mut self, bytes_max: usize, partition_count: Option<usize>) -> FileInput {
         self.options.partition_count = partition_count;
-        self.options.read.record_bytes_max = bytes_max.max(TEXT_BYTES_MIN);
+        self.options.record_bytes_max = Some(bytes_max.max(TEXT_BYTES_MIN));
         FileInput::new(self.format, self.options, self.skip_records)
     }
 }
@@ -205,7 +205,7 @@ impl FileOptions {
             Some(FileFormat::Json) => formats::Format::Json,
             Some(FileFormat::Jsonl) => formats::Format::JsonLines,
         };
-        let read = ReadOptions {
+        let mut options = ImportOptions {
             key_field: self.key_field.clone(),
             envelope: self.envelope,
             delimiter: self.delimiter,
@@ -215,10 +215,6 @@ impl FileOptions {
             }),
             header_line: self.header_line,
             text_columns: self.text_column.clone(),
-            ..ReadOptions::default()
-        };
-        let mut options = ImportOptions {
-            read,
             encoding: self.encoding,
             date_order: self.date_order,
             time_zone: self.time_zone,
@@ -236,8 +232,8 @@ impl FileOptions {
             let topic = &produce.topic;
             let mut registry = Registry::new(rt, target, self.schema_registry.as_deref()).await?;
             let subject = self.subject.clone().unwrap_or_else(|| format!("{topic}-value"));
-            options.read.value_schema = latest(&mut registry, &subject, "values").await?;
-            if options.read.value_schema.is_none() {
+            options.value_schema = latest(&mut registry, &subject, "values").await?;
+            if options.value_schema.is_none() {
                 if self.subject.is_some() {
                     return Err(Exit::Client(format!(
                         "subject {subject:?} does not exist; no records were written"
@@ -246,7 +242,7 @@ impl FileOptions {
                 eprintln_escaped!("subject {subject} has no schema: values are written as JSON");
             }
             if options.may_have_keys(format) {
-                options.read.key_schema = latest(&mut registry, &format!("{topic}-key"), "keys").await?;
+                options.key_schema = latest(&mut registry, &format!("{topic}-key"), "keys").await?;
             }
         }
         if io::stdin().is_terminal() {

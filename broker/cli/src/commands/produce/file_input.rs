@@ -6,7 +6,7 @@
 use super::stdin_lines::{self, Reservation};
 use crate::exit::Exit;
 use crate::output::eprintln_escaped;
-use formats::{Format, ImportError, ImportOptions, Importer, Problem, Record, Step, TopicLimits};
+use formats::{Cause, Format, ImportError, ImportOptions, Importer, Record, Step, TopicLimits};
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::os::fd::AsFd;
@@ -141,8 +141,7 @@ impl FileInput {
                 Ok(Step::Record(_)) if count < self.skip_records => Ok(1),
                 Ok(Step::Record(record)) => {
                     limits.check(&record.key, &record.value, &record.headers).map(|()| 1).map_err(|problem| {
-                        let remedy =
-                            if problem == Problem::NeedsKey { " (use --key-field NAME)" } else { "" };
+                        let remedy = if problem == Cause::NeedsKey { " (use --key-field NAME)" } else { "" };
                         format!("line {}: {problem}{remedy}", record.line)
                     })
                 }
@@ -173,7 +172,7 @@ impl FileInput {
     /// The message for `error`, with the options that may resolve it.
     fn explain(&self, error: &ImportError) -> String {
         let message = error.explain(spell);
-        match matches!(self.source, Source::Pipe(_)) && error.problem.depends_on_other_rows() {
+        match matches!(self.source, Source::Pipe(_)) && error.cause.depends_on_other_rows() {
             true => {
                 format!("{message}; with `< FILE` instead of a pipe, all rows decide how a column is read")
             }

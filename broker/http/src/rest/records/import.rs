@@ -22,8 +22,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use client::producer::Record;
 use formats::{
-    Cause, Decimal, Encoding, Format, ImportError, ImportOptions, Importer, Problem, ReadOptions, Registered,
-    Step, TopicLimits,
+    Cause, Decimal, Encoding, Format, ImportError, ImportOptions, Importer, Registered, Step, TopicLimits,
 };
 use records::batch::Compression;
 use records::compression;
@@ -56,17 +55,17 @@ pub(super) async fn import(
     let partition = parameters.parsed::<i32>("partition", "a number")?;
     let mut options = import_options(format, parameters)?;
     options.ignores_partitions |= partition.is_some();
-    options.read.delimiter = options.read.delimiter.or(is_tsv.then_some(b'\t'));
+    options.delimiter = options.delimiter.or(is_tsv.then_some(b'\t'));
     let (text, _lease) = decompressed(&headers, &body, limits.bytes_max, &memory)?;
     if options.encoding.is_none() {
         options.encoding = charset(&headers, &text)?;
     }
-    options.read.value_schema = latest_schema(&session, &topic, Side::Value).await?;
+    options.value_schema = latest_schema(&session, &topic, Side::Value).await?;
     if options.may_have_keys(format) {
-        options.read.key_schema = latest_schema(&session, &topic, Side::Key).await?;
+        options.key_schema = latest_schema(&session, &topic, Side::Key).await?;
     }
     let id = |schema: &Option<Registered>| schema.as_ref().map(|schema| schema.id);
-    let (key_schema_id, value_schema_id) = (id(&options.read.key_schema), id(&options.read.value_schema));
+    let (key_schema_id, value_schema_id) = (id(&options.key_schema), id(&options.value_schema));
     let mut importer = Importer::new(format, options);
     let (records, lines) = convert(&mut importer, &text, &mut memory, &topic, partition).await?;
     let (header, notices) = (importer.header(), importer.notices(spell));
@@ -103,9 +102,9 @@ pub(super) async fn import(
 }
 
 fn import_options(format: Format, mut parameters: Parameters) -> Result<ImportOptions, ApiError> {
-    let key_field = parameters.parsed("key", "a name")?;
     let mut options = ImportOptions {
-        read: ReadOptions { key_field, record_bytes_max: CONVERTED_TEXT_BYTES_MAX, ..ReadOptions::default() },
+        key_field: parameters.parsed("key", "a name")?,
+        record_bytes_max: Some(CONVERTED_TEXT_BYTES_MAX),
         encoding: parameters.parsed("encoding", "an encoding such as utf-8 or windows-1250")?,
         numeric_dates: parameters.flag("numeric-dates")?,
         ignores_partitions: parameters.flag("ignore-partitions")?,
@@ -114,7 +113,7 @@ fn import_options(format: Format, mut parameters: Parameters) -> Result<ImportOp
         ..ImportOptions::default()
     };
     if format == Format::Csv {
-        options.read.delimiter =
+        options.delimiter =
             parameters.take("delimiter", "one character, comma, semicolon or tab", |text| {
                 match text.as_bytes() {
                     b"comma" => Some(b','),
@@ -124,14 +123,14 @@ fn import_options(format: Format, mut parameters: Parameters) -> Result<ImportOp
                     _ => None,
                 }
             })?;
-        options.read.decimal = parameters.take("decimal", "point or comma", |text| match text {
+        options.decimal = parameters.take("decimal", "point or comma", |text| match text {
             "point" | "." => Some(Decimal::Point),
             "comma" | "," => Some(Decimal::Comma),
             _ => None,
         })?;
-        options.read.header_line =
+        options.header_line =
             parameters.parsed("header-line", "a number from 1")?.map(std::num::NonZeroU64::get);
-        options.read.text_columns = parameters.list("text-column").unwrap_or_default();
+        options.text_columns = parameters.list("text-column").unwrap_or_default();
         options.date_order = parameters.parsed("date-order", "dmy, mdy or ymd")?;
         // A plus sign in a query is a space.
         let zone = |text: &str| text.replace(' ', "+").parse().ok();
@@ -141,7 +140,7 @@ fn import_options(format: Format, mut parameters: Parameters) -> Result<ImportOp
         options.allows_short_rows = parameters.flag("allow-short-rows")?;
         options.null_marker = parameters.parsed("null-marker", "a text")?;
     } else {
-        options.read.envelope = parameters.flag("envelope")?;
+        options.envelope = parameters.flag("envelope")?;
     }
     parameters.finish().map(|()| options)
 }
@@ -243,13 +242,13 @@ fn spell(name: &str, value: &str) -> String {
 }
 
 fn unreadable(error: &ImportError) -> ApiError {
-    let code = if matches!(error.problem, Problem::Basic(Cause::TooLarge { .. })) { 413 } else { 42206 };
+    let code = if matches!(error.cause, Cause::TooLarge { .. }) { 413 } else { 42206 };
     ApiError::coded(code, format!("{}. Nothing was written.", error.explain(spell)))
 }
 
 fn check(record: &Record, line: u64, limits: TopicLimits) -> Result<(), ApiError> {
     limits.check(&record.key, &record.value, &record.headers).map_err(|problem| {
-        let (code, hint) = if problem == Problem::NeedsKey { (42206, " (see ?key=)") } else { (413, "") };
+        let (code, hint) = if problem == Cause::NeedsKey { (42206, " (see ?key=)") } else { (413, "") };
         ApiError::coded(code, format!("line {line}: {problem}{hint}. Nothing was written."))
     })
 }

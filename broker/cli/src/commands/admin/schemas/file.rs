@@ -1,6 +1,6 @@
 //! Reads a schema from a file, and finds its format.
 
-use formats::{ReadOptions, Reader};
+use formats::{ImportOptions, Importer};
 use schema::Format;
 use schema::limits::MAX_SCHEMA_BYTES;
 use serde_json::Value;
@@ -44,9 +44,9 @@ fn parse(bytes: &[u8], format: Option<Format>) -> Result<(Format, String), Strin
     if format == Some(Format::Protobuf) || (format.is_none() && is_protobuf()) {
         return Ok((Format::Protobuf, text));
     }
-    // This reader also rejects a key that an object has twice, of which a registry would keep one.
-    let options = ReadOptions { record_bytes_max: FILE_BYTES_MAX, ..ReadOptions::default() };
-    Reader::read_all(formats::Format::Json, options, text.as_bytes()).map_err(|error| error.to_string())?;
+    // The importer also rejects a key that an object has twice, of which a registry would keep one.
+    let options = ImportOptions { record_bytes_max: Some(FILE_BYTES_MAX), ..ImportOptions::default() };
+    Importer::read_all(formats::Format::Json, options, text.as_bytes()).map_err(|error| error.to_string())?;
     let json: Value = serde_json::from_str(&text).map_err(|error| format!("invalid JSON: {error}"))?;
     let ambiguous = "it may be an Avro schema or a JSON Schema: use --type avro or --type json";
     Ok((format.or_else(|| format_of(&json)).ok_or(ambiguous)?, text))

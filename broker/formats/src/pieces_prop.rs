@@ -1,7 +1,7 @@
-//! No input makes a reader panic, and neither the encoding nor the size of the pieces changes the records.
+//! No input makes an importer panic, and neither the encoding nor the size of the pieces changes the records.
 
 use crate::fixture::{avro_field, import, read_pieces, spell, utf16};
-use crate::{Cause, Format, ImportOptions, ReadError, ReadOptions, Reader};
+use crate::{Cause, Format, ImportError, ImportOptions, Importer};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -45,13 +45,13 @@ fn format() -> impl Strategy<Value = Format> {
     select(vec![Format::Csv, Format::Json, Format::JsonLines])
 }
 
-fn options() -> impl Strategy<Value = ReadOptions> {
-    let plain = ReadOptions::default;
+fn options() -> impl Strategy<Value = ImportOptions> {
+    let plain = ImportOptions::default;
     select(vec![
         plain(),
-        ReadOptions { record_bytes_max: 5, ..plain() },
-        ReadOptions { envelope: true, header_line: Some(2), ..plain() },
-        ReadOptions { key_field: Some("a".to_owned()), ..avro_field("\"long\"") },
+        ImportOptions { record_bytes_max: Some(5), ..plain() },
+        ImportOptions { envelope: true, header_line: Some(2), ..plain() },
+        ImportOptions { key_field: Some("a".to_owned()), ..avro_field("\"long\"") },
         avro_field(r#"{"type":"bytes","logicalType":"decimal","precision":9,"scale":3}"#),
     ])
 }
@@ -61,22 +61,22 @@ proptest! {
 
     #[test]
     fn pieces_and_encodings_give_the_same_records(text in text(), format in format(), options in options(), size in 1..8_usize) {
-        let whole = Reader::read_all(format, options.clone(), text.as_bytes());
+        let whole = Importer::read_all(format, options.clone(), text.as_bytes());
         for file in [text.clone().into_bytes(), utf16(&text, u16::to_le_bytes), utf16(&text, u16::to_be_bytes)] {
-            prop_assert_eq!(&Reader::read_all(format, options.clone(), &file), &whole);
-            let piped = super::import_options(options.clone(), false);
+            prop_assert_eq!(&Importer::read_all(format, options.clone(), &file), &whole);
+            let piped = options.clone();
             let stored = ImportOptions { can_restart: true, ..piped.clone() };
             let (records, importer) = import(format, &stored, &file, size);
             prop_assert_eq!(records.ok(), whole.clone().ok());
             match import(format, &piped, &file, size).0 {
                 // Later rows can show that the header is a record.
-                Ok(_) if matches!(&whole, Err(ReadError { cause: Cause::NumberInHeader(_), .. })) => {}
+                Ok(_) if matches!(&whole, Err(ImportError { cause: Cause::NumberInHeader(_) | Cause::RecordAsHeader(_) | Cause::UnprovenHeader(_), .. })) => {}
                 Ok(records) => prop_assert_eq!(&Ok(records), &whole),
                 // Only later rows can resolve an error. They show a title, or an option can resolve it too.
                 Err(error) => prop_assert!(
                     whole.is_err()
                         || importer.notices(spell).iter().any(|notice| notice.contains("skipped"))
-                        || !error.problem.options().is_empty(),
+                        || !error.cause.options().is_empty(),
                     "{}", error
                 ),
             }
@@ -96,7 +96,7 @@ proptest! {
     #[test]
     fn json_lines_accept_only_what_serde_json_reads_as_the_same_value(text in text()) {
         let line = text.replace(['\r', '\n'], " ");
-        for record in Reader::read_all(Format::JsonLines, ReadOptions::default(), line.as_bytes()).unwrap_or_default() {
+        for record in Importer::read_all(Format::JsonLines, ImportOptions::default(), line.as_bytes()).unwrap_or_default() {
             let parse = |bytes: &[u8]| serde_json::from_slice::<serde_json::Value>(bytes).ok();
             prop_assert_eq!(parse(&record.value.unwrap()), parse(line.as_bytes()));
         }
