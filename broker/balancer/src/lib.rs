@@ -12,6 +12,7 @@
 
 mod band;
 mod cluster;
+mod disk_state;
 mod disks;
 mod factors;
 #[cfg(test)]
@@ -35,6 +36,7 @@ pub use cluster::{
     Broker, Cluster, Directory, DirectoryState, DiskSize, Intent, Partition, Presence, Replica, Role,
     StoredLog, copy_headroom, has_future_name,
 };
+pub use disk_state::DiskState;
 pub use factors::{DEFAULT_FACTOR_MAX, factor_settings, growing_topics, growth_settings};
 pub use maintenance::{MinIsrViolation, min_isr_violations};
 pub use pace::{Pace, next_moves};

@@ -1,8 +1,10 @@
 //! Logging to standard error. The level is `info` unless `TIDEMARK_LOG` overrides it, and can be changed at
 //! run time through the broker's loggers.
 
+mod filter;
 mod old_names;
 
+use filter::Filter;
 use model::CollectByInsert;
 use model::text::escape;
 use runtime::{LogLevel, Loggers};
@@ -20,12 +22,12 @@ use tracing_subscriber::reload::{self, Handle};
 const TARGET_PREFIX: &str = "tidemark";
 
 /// A handle for reading and changing the log levels.
-pub struct Logging(Handle<Targets, Registry>);
+pub struct Logging(Handle<Filter, Registry>);
 
 impl Logging {
     /// Installs the global subscriber. Call it once per process.
     pub fn start(wanted: &str) -> Logging {
-        let (levels, handle) = reload::Layer::new(levels(wanted));
+        let (levels, handle) = reload::Layer::new(Filter(levels(wanted)));
         let lines = tracing_subscriber::fmt::layer()
             .fmt_fields(escaped_fields())
             .with_target(false)
@@ -56,12 +58,12 @@ fn escaped_fields() -> impl for<'writer> FormatFields<'writer> + 'static {
 impl Loggers for Logging {
     fn level(&self, name: &str) -> LogLevel {
         self.0
-            .with_current(|levels| level(levels, name))
+            .with_current(|Filter(levels)| level(levels, name))
             .expect("the subscriber lives as long as the process")
     }
 
     fn set(&self, wanted: &[(&str, Option<LogLevel>)]) {
-        let set = self.0.modify(|levels| *levels = changed(levels, wanted));
+        let set = self.0.modify(|Filter(levels)| *levels = changed(levels, wanted));
         set.expect("the subscriber lives as long as the process");
     }
 }

@@ -39,7 +39,7 @@ mod voters;
 
 pub use acls::AclFilter;
 #[doc(hidden)]
-pub use balancer::copy_headroom;
+pub use balancer::{DiskState, copy_headroom};
 #[doc(hidden)]
 pub use balancing::BalanceView;
 pub use brokers::{
@@ -53,7 +53,7 @@ pub use directories::{
     DirectoryAssignment, DirectoryMove, LogDirDescription, LogDirDescriptions, PerReplica,
 };
 #[doc(hidden)]
-pub use disks::{DiskState, RepairState, StorageStatus};
+pub use disks::{RepairState, StorageStatus};
 pub use factors::{FactorTooHigh, ShortTopic, plan_replication_factor};
 pub use group_offsets::{OffsetChange, ResetTarget, TopicSelection};
 pub use groups::{

@@ -81,7 +81,7 @@ pub use topics::default_min_isr::{default_min_isr, min_isr_is_outdated, shown_de
 pub use topics::delete_topics::{DeletedTopic, TopicToDelete};
 pub use topics::mutation_quota::Permits;
 pub use topics::protection;
-pub use topics::topic_name::{INTERNAL_TOPICS, METADATA_TOPIC, REMOTE_LOG_METADATA_TOPIC, check_topic_name};
+pub use topics::topic_name::{METADATA_TOPIC, check_topic_name};
 pub use update_features::{Direction, FeatureUpdate, UpdateFeatures};
 
 #[doc(hidden)]

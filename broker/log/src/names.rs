@@ -144,6 +144,11 @@ pub struct PartitionName {
 }
 
 impl PartitionName {
+    /// The name of the metadata log.
+    pub fn metadata() -> PartitionName {
+        PartitionName::new(crate::offline::METADATA_TOPIC, PartitionIndex(0))
+    }
+
     /// Creates a partition name.
     pub fn new(topic: impl Into<String>, index: PartitionIndex) -> PartitionName {
         PartitionName { topic: topic.into(), index }

@@ -15,6 +15,8 @@ pub mod security;
 mod snapshot_id;
 pub mod text;
 pub mod time;
+pub mod token_buckets;
+mod topic_names;
 
 #[doc(hidden)]
 pub use collect::CollectByInsert;
@@ -27,6 +29,7 @@ pub use offsets::{DurableEnd, LogEnd, Offset};
 pub use retention_clock::RetentionClock;
 pub use snapshot_id::SnapshotId;
 pub use time::{Instant, Timestamp};
+pub use topic_names::{INTERNAL_TOPICS, REMOTE_LOG_METADATA_TOPIC, SCHEMAS_TOPIC};
 
 #[doc(hidden)]
 pub use deprecated::*;

@@ -55,9 +55,6 @@ pub use response::{ContextId, Resolved, Response, SubjectVersion};
 pub use rules::{Rule, RuleSet};
 pub use state::{Registry, Settings};
 
-/// The topic that stores the registry. It has one partition and is compacted.
-pub const TOPIC: &str = "_schemas";
-
 #[cfg(test)]
 #[path = "fixture_test.rs"]
 mod fixture;

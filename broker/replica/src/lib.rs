@@ -32,3 +32,6 @@ pub use removed::RemovedComparison;
 
 #[doc(hidden)]
 pub use deprecated::*;
+
+/// Maximum time for which a planned change of leader waits for the followers.
+pub const DRAIN_MAX: model::time::Duration = model::time::Duration::from_secs(1);

@@ -12,7 +12,9 @@ mod fsync_results;
 mod loggers;
 mod metrics;
 mod net;
+pub mod replay_budget;
 mod replay_check;
+pub mod state_diff;
 #[doc(hidden)]
 pub mod store;
 mod task;

@@ -8,17 +8,12 @@ use crate::cluster::producer_id_manager::ProducerIds;
 use crate::cluster::remote_offsets::EndOffsetLookup;
 use crate::diagnostics::Diagnostics;
 use crate::groups::Coordinators;
-use crate::kraft;
-use crate::kraft::QuorumMembers;
 use crate::quotas::Quotas;
 use crate::registry::SchemaRegistry;
-use crate::remote_tier::RemoteReads;
 use crate::replication::suspect_leaders::SuspectLeaders;
 use crate::security::logins::Logins;
 use crate::security::{Audit, Authorizer};
-use crate::shard::handle::Shards;
 use crate::share::Shares;
-use crate::storage::log_dirs::LogDirs;
 use crate::support::client_pools::Pools;
 use crate::support::decompression::DecompressionPool;
 use crate::support::frame_pool::FrameMemory;
@@ -26,15 +21,19 @@ use crate::support::incidents::Incidents;
 use crate::support::request_memory::{REQUEST_BYTES_MAX, RequestMemory};
 use crate::transactions::{AddPartitionsClient, TransactionCoordinators};
 use controller::ClusterImage;
+use kraft::QuorumMembers;
 use model::config::{BrokerSettings, RequestSettings};
 use model::time::Duration;
 use model::{Instant, PartitionKey, Timestamp};
 use runtime::internal::Event;
 use runtime::{DiskMetrics, Loggers, Runtime};
+use shard::handle::Shards;
+use shard::remote_reads::RemoteReads;
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
+use storage::log_dirs::LogDirs;
 use sync::{Locked, Snapshot};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, SetOnce};
 
@@ -157,7 +156,25 @@ pub struct TaskHandles {
     pub remote: Option<Arc<dyn RemoteReads>>,
 }
 
+/// The number of replicas without an open log, by role.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct UnopenedCounts {
+    pub leaders: usize,
+    pub followers: usize,
+}
+
 impl Context {
+    /// Counts the replicas without an open log. The shards open a new partition before it is published, so
+    /// only those of the image count.
+    pub fn unopened(&self) -> UnopenedCounts {
+        let (image, mut counts) = (self.image(), UnopenedCounts::default());
+        for partition in self.dirs.unopened().filter_map(|key| image.partition(key)) {
+            let leads = partition.leader == Some(self.settings.node_id);
+            *if leads { &mut counts.leaders } else { &mut counts.followers } += 1;
+        }
+        counts
+    }
+
     /// Creates the context from the handles of the started tasks.
     pub fn new(
         settings: BrokerSettings,

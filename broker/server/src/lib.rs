@@ -1,5 +1,5 @@
-//! The broker's I/O: connections, handlers, shards and background tasks, around the I/O-free state machines
-//! of the lower crates.
+//! The broker's I/O: connections, handlers and background tasks. It starts the tasks of `storage`, `shard`
+//! and `kraft`, and connects them.
 //!
 //! A module imports only modules that are below it in this list. `cargo xtask tidy` checks that.
 //!
@@ -7,6 +7,7 @@
 //! broker/               startup and shutdown order; the only place that connects the tasks
 //! startup_checks.rs     the checks that reject a start before anything is written
 //! network/              acceptors, connection limits, framing, the connection task
+//! remote_log_manager/   copies segments to the object store, and applies the retention of both tiers
 //! handlers/             the API table, the dispatcher, one file per API
 //! inspection/           the console's queries of history, replicas, connections and the timeline
 //! metrics/              Prometheus metrics
@@ -19,13 +20,10 @@
 //! coordinator_runtime/  runs a coordinator on each led partition of an internal topic
 //! replication/          replica fetchers, AlterPartition, repair of corrupt replicas
 //! cluster/              broker lifecycle, metadata publishing, forwarding, producer ids
-//! kraft/                the Raft driver, controller writes, snapshots, failure detection
-//! shard/                the tasks that own partitions: append, fsync, fetch, purgatory, cleanup
-//! storage/              the log directories: format, checkpoints, deletion, disk failures
-//! quotas/               token buckets and quota accounting
+//! remote_tier/          the catalog of remote segments, and reads from the object store
+//! quotas/               quota accounting
 //! diagnostics/          what a node records for the console: samples, connections, the timeline
-//! support/              memory pools, descriptor budget, timers, counters, the client to other nodes
-//! error.rs              StartError
+//! support/              memory pools, the descriptor budget, principals
 //! ```
 //!
 //! Tasks are generic over [`runtime::Runtime`]. Handlers are not.
@@ -35,11 +33,9 @@ mod cluster;
 mod context;
 mod coordinator_runtime;
 mod diagnostics;
-mod error;
 mod groups;
 mod handlers;
 mod inspection;
-mod kraft;
 mod metrics;
 mod network;
 mod quotas;
@@ -48,20 +44,18 @@ mod remote_log_manager;
 mod remote_tier;
 mod replication;
 mod security;
-mod shard;
 mod share;
 mod startup_checks;
-mod storage;
 mod support;
 mod transactions;
 
 pub use broker::{Broker, Stopped};
-pub use error::StartError;
-pub use storage::format::{
+pub use formatter::StartError;
+pub use formatter::format::{
     Formatted, Formatting, format, format_with_quorum, format_with_users, identity, random_cluster_id,
 };
-pub use storage::initial_voters::{InitialController, InitialControllers};
+pub use formatter::initial_voters::{InitialController, InitialControllers};
 #[doc(hidden)]
-pub use storage::{
+pub use formatter::{
     format::format_with_features, format_all::format_directories, initial_features::InitialFeatures,
 };

@@ -1,13 +1,12 @@
 //! Startup checks. They run before anything is written, so a rejected start leaves the data directory
 //! unchanged, and its error lists every reason.
 
-use crate::error::StartError;
-use crate::kraft;
-use crate::kraft::Inspection;
 use crate::network::listeners;
-use crate::storage::dir_survey::{self, Surveyed};
-use crate::storage::format;
-use crate::support::node_security::NodeSecurity;
+use formatter::StartError;
+use formatter::dir_survey::{self, Surveyed};
+use formatter::format;
+use kraft::Inspection;
+use kraft::node_security::NodeSecurity;
 use model::config::BrokerSettings;
 use runtime::Runtime;
 

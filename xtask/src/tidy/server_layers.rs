@@ -1,5 +1,4 @@
-//! The order of the modules in `broker/server`: a module imports only those that come before it, and only
-//! the upper modules import the HTTP crates.
+//! The order of the modules in `broker/server`: a module imports only those that come before it.
 
 use super::{File, Violation};
 
@@ -7,14 +6,10 @@ const SOURCE: &str = "broker/server/src/";
 
 /// The top-level modules, lowest first. `broker/server/src/lib.rs` describes each.
 const LAYERS: &[&str] = &[
-    "error",
     "support",
     "diagnostics",
     "quotas",
-    "storage",
     "remote_tier",
-    "shard",
-    "kraft",
     "cluster",
     "replication",
     "coordinator_runtime",
@@ -33,12 +28,7 @@ const LAYERS: &[&str] = &[
     "broker",
 ];
 
-/// The crates that serve HTTP.
-const HTTP_CRATES: &[&str] = &["http", "console"];
-/// The lowest module that may import [`HTTP_CRATES`].
-const HTTP_FROM: &str = "metrics";
-
-/// Reports each path in `file` that leads to a higher module, or to a crate that its module may not import.
+/// Reports each path in `file` that leads to a higher module.
 pub(super) fn check(file: &File) -> Vec<Violation> {
     let Some(path) = file.path.strip_prefix(SOURCE).and_then(|path| path.strip_suffix(".rs")) else {
         return Vec::new();
@@ -60,15 +50,10 @@ pub(super) fn check(file: &File) -> Vec<Violation> {
     // A test file is a child module of the file that it tests.
     let depth = path.trim_end_matches("/mod").split('/').count() + usize::from(is_test);
     let roots = ["crate::".to_owned(), "super::".repeat(depth)];
-    let may_import_http = LAYERS[..=layer].contains(&HTTP_FROM);
     let mut violations = Vec::new();
     for (index, line) in
         file.text.lines().enumerate().filter(|(_, line)| !line.trim_start().starts_with("//"))
     {
-        if !may_import_http && let Some(name) = HTTP_CRATES.iter().find(|name| uses_crate(line, name)) {
-            let why = format!("`{module}` imports `{name}`: move the shared type to a lower crate");
-            violations.push(Violation::new(&file.path, index + 1, why));
-        }
         for rest in roots.iter().flat_map(|root| line.split(root.as_str()).skip(1)) {
             let target = rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default();
             let why = match LAYERS.iter().position(|name| *name == target) {
@@ -81,14 +66,6 @@ pub(super) fn check(file: &File) -> Vec<Violation> {
         }
     }
     violations
-}
-
-/// Whether `line` imports the crate `name`, or has a path that starts with it.
-fn uses_crate(line: &str, name: &str) -> bool {
-    let is_import = line.trim_start().starts_with("use ");
-    line.split(|c: char| !c.is_alphanumeric() && c != '_' && c != ':')
-        .filter_map(|path| path.trim_start_matches("::").strip_prefix(name))
-        .any(|rest| rest.starts_with("::") || (is_import && rest.is_empty()))
 }
 
 #[cfg(test)]

@@ -10,24 +10,16 @@ fn violations(path: &str, text: &str) -> Vec<usize> {
 #[test]
 fn import_of_a_lower_or_the_same_layer_is_accepted() {
     let text =
-        "use crate::storage::format;\nuse crate::shard::handle;\nuse super::partition;\n// crate::broker";
-    assert_eq!(violations("shard/fetch/read.rs", text), [0; 0]);
+        "use crate::quotas::Limit;\nuse crate::cluster::handle;\nuse super::partition;\n// crate::broker";
+    assert_eq!(violations("cluster/fetch/read.rs", text), [0; 0]);
 }
 
 #[test]
 fn import_of_a_higher_layer_is_rejected_in_every_form() {
-    let text = "use crate::handlers::Outcome;\nlet x = crate::context::new();\nuse super::super::network;\nuse crate::{broker, error};";
-    assert_eq!(violations("shard/handle.rs", text), [1, 2, 3, 4]);
-    assert_eq!(violations("shard/mod.rs", "use super::network;"), [1]);
+    let text = "use crate::handlers::Outcome;\nlet x = crate::context::new();\nuse super::super::network;\nuse crate::{broker, support};";
+    assert_eq!(violations("cluster/handle.rs", text), [1, 2, 3, 4]);
+    assert_eq!(violations("cluster/mod.rs", "use super::network;"), [1]);
     assert_eq!(violations("context_test.rs", "use super::*;\nuse crate::handlers;"), [2]);
-}
-
-#[test]
-fn only_the_upper_modules_may_import_the_http_crates() {
-    let text = "use http::Stats;\nfn f(_: &::http::Stats) {}\nuse console as pages;\nuse client::http::Url;";
-    assert_eq!(violations("shard/messages.rs", text), [1, 2, 3]);
-    assert_eq!(violations("diagnostics/timeline.rs", text), [1, 2, 3]);
-    assert_eq!(violations("metrics/http.rs", text), [0; 0]);
 }
 
 #[test]

@@ -75,7 +75,7 @@ async fn overview(cx: Context) -> Result<Page> {
 
 /// Why the schema registry cannot use its topic, if that is so.
 async fn registry_failure(cx: &Context, topics: &[TopicDescription]) -> Option<String> {
-    topics.iter().find(|topic| topic.name == registry::TOPIC)?;
+    topics.iter().find(|topic| topic.name == model::SCHEMAS_TOPIC)?;
     let request = registry::Request::GetMode { subject: None, default_to_global: true };
     match partial::in_time(cx, cx.session.registry(request)).await? {
         Err(registry::Error::Store(why)) => Some(format!("The schema registry does not work. {why}")),

@@ -101,7 +101,7 @@ pub(super) async fn confirm_deletion(cx: Context, Path(name): Path<String>) -> R
         size.extend(remote.map(|bytes| format!(" ({})", format::bytes(bytes))));
     }
     let consequence = match name.as_str() {
-        registry::TOPIC => {
+        model::SCHEMAS_TOPIC => {
             "This topic stores the schema registry. Deleting it deletes every schema.".to_owned()
         }
         tiers::METADATA_TOPIC => {

@@ -122,7 +122,7 @@ fn replication_factor(topic: &MetadataResponseTopic, moves: &Moves) -> usize {
 
 /// Whether the cluster keeps its own state in the topic. Metadata marks only the coordinators' topics.
 fn is_internal(topic: &MetadataResponseTopic) -> bool {
-    topic.is_internal || [registry::TOPIC, tiers::METADATA_TOPIC].contains(&name_of(topic))
+    topic.is_internal || [model::SCHEMAS_TOPIC, tiers::METADATA_TOPIC].contains(&name_of(topic))
 }
 
 fn name_of(topic: &MetadataResponseTopic) -> &str {

@@ -4,13 +4,12 @@
 //! deletes its records or changes its cleanup. The brokers [keep its records](keep_records) whatever its
 //! configs say, because another controller or a broker default may have changed those.
 
-use super::topic_name::{INTERNAL_TOPICS, REMOTE_LOG_METADATA_TOPIC};
 use crate::ConfigResource;
 use crate::decision::{ApiError, Reason};
 use crate::image::ClusterImage;
 use crate::settings::Settings;
-use model::BrokerId;
 use model::config::{Cleanup, Layers, Overrides, TieredTopic, TopicConfig};
+use model::{BrokerId, INTERNAL_TOPICS, REMOTE_LOG_METADATA_TOPIC};
 
 const SCHEMAS_TOPIC: &str = "_schemas";
 const SHARE_STATE_TOPIC: &str = "__share_group_state";

@@ -5,13 +5,6 @@ use crate::decision::{ApiError, Reason};
 /// The topic that the metadata quorum replicates. It is in no image and can't be created.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";
 
-/// The topics that Metadata marks as internal. Coordinators store their state in them.
-pub const INTERNAL_TOPICS: &[&str] = &["__consumer_offsets", "__share_group_state", "__transaction_state"];
-
-/// The topic that lists the remote segments of all tiered topics.
-#[doc(hidden)]
-pub const REMOTE_LOG_METADATA_TOPIC: &str = "__remote_log_metadata";
-
 /// Maximum name length. The name, a partition index and a suffix must fit into a file name.
 const LENGTH_MAX: usize = 249;
 

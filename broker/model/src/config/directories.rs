@@ -1,9 +1,17 @@
 //! The directories that a node uses, from `log.dirs` and `metadata.log.dir`.
 
 use super::BrokerSettings;
+use crate::time::Duration;
 use std::path::{Path, PathBuf};
 
 impl BrokerSettings {
+    /// `log.dir.failure.timeout.ms`.
+    pub fn log_dir_failure_timeout(&self) -> Duration {
+        let configured = self.given.get("log.dir.failure.timeout.ms").and_then(|it| it.trim().parse().ok());
+        // A year is as good as no limit, and cannot overflow the clock.
+        Duration::from_millis(configured.unwrap_or(30_000_u64).min(365 * 86_400_000))
+    }
+
     /// The directory with the metadata log: `metadata.log.dir`, or else the first of `log.dirs`.
     #[doc(hidden)]
     pub fn metadata_dir(&self) -> &Path {

@@ -1,9 +1,9 @@
 //! Binds a node's listeners, before the start writes anything.
 
-use crate::error::StartError;
 use crate::handlers::ListenerType;
 use crate::network::connection::Port;
 use crate::network::listeners;
+use formatter::StartError;
 use model::config::{BrokerSettings, Endpoint};
 use runtime::{Listener, Runtime};
 use std::net::SocketAddr;

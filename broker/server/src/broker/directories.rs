@@ -3,20 +3,20 @@
 //! An error in the metadata directory ends the start. Any other directory stays offline instead.
 
 use crate::cluster::broker_lifecycle::PreviousRun;
-use crate::error::StartError;
-use crate::storage::dir_failure::LogDirFailure;
-use crate::storage::dir_survey::{DirState, Surveyed, within_timeout};
-use crate::storage::disk_space::DiskSpaceMonitor;
-use crate::storage::format::identify;
-use crate::storage::format_all::format_new_node;
-use crate::storage::log_dir::OpenDirectory;
-use crate::storage::log_dirs::absolute;
+use formatter::StartError;
+use formatter::dir_survey::{DirState, Surveyed, within_timeout};
+use formatter::format::identify;
+use formatter::format_all::format_new_node;
 use log::{Directory, IncompleteReplicas, MetaProperties, Predecessor, Registrations};
 use model::Uuid;
 use model::config::BrokerSettings;
 use runtime::internal::Event;
 use runtime::{Disk, DiskError, OfflineReason, Runtime};
 use std::path::{Path, PathBuf};
+use storage::dir_failure::LogDirFailure;
+use storage::disk_space::DiskSpaceMonitor;
+use storage::log_dir::OpenDirectory;
+use storage::log_dirs::absolute;
 use tracing::{error, warn};
 
 /// This run of the node on its log directories.

@@ -7,13 +7,13 @@ use crate::cluster::log_dirs::mover::{Movers, MoversStop};
 use crate::cluster::log_dirs::{DirsHandles, ReplicaDirs};
 use crate::cluster::metadata_publisher::MetadataPublisher;
 use crate::diagnostics::Diagnostics;
-use crate::kraft::{Handle, QuorumMembers, RecoveredQuorum, committed_image};
-use crate::storage::log_dirs::DirHandles;
-use crate::support::topic_stats::TopicStatsRegistry;
 use controller::ClusterImage;
+use kraft::{Handle, QuorumMembers, RecoveredQuorum, committed_image};
 use model::config::{BrokerSettings, RequestSettings};
 use runtime::Runtime;
+use shard::topic_stats::TopicStatsRegistry;
 use std::sync::Arc;
+use storage::log_dirs::DirHandles;
 use sync::Snapshot;
 use tokio::sync::Notify;
 
@@ -68,8 +68,12 @@ impl MetadataTasks {
             diagnostics.timeline.clone(),
             set_aside.accepted_losses.clone(),
         );
-        let mut publisher =
-            MetadataPublisher::new(settings.node_id, ReplicaDirs::new(rt, settings, handles), images);
+        let mut publisher = MetadataPublisher::new(
+            settings.node_id,
+            ReplicaDirs::new(rt, settings, handles),
+            images,
+            diagnostics.timeline.clone(),
+        );
         let (image, request_settings) = (publisher.published(), publisher.request_settings());
         let image_changed = ImageSubscribers {
             groups: publisher.image_changed(),

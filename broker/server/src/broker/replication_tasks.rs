@@ -12,11 +12,13 @@ use crate::context::Context;
 use crate::network::listeners;
 use crate::replication::fetcher::Cluster;
 use crate::replication::{alter_partition, fetcher, removed_replicas, replica_repair, segment_repair};
-use crate::shard::cleanup::log_cleaner::{self, AllInSyncAt};
-use crate::shard::scrub;
+use controller::ClusterImage;
 use model::BrokerEpoch;
+use model::config::{BrokerSettings, CleanerSettings};
 use model::time::Duration;
 use runtime::Runtime;
+use shard::cleanup::log_cleaner::{self, AllInSyncAt};
+use shard::scrub;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use sync::Snapshot;
@@ -96,7 +98,13 @@ impl<R: Runtime> Startup<R> {
         let (image, for_cleaner) = (metadata.image.clone(), context.clone());
         let all_in_sync_at: AllInSyncAt =
             Box::new(move |key| Box::pin(for_cleaner.clone().all_in_sync_at(key)));
-        log_cleaner::start(rt, settings, image.clone(), shards.clone(), corruption.clone(), all_in_sync_at);
+        log_cleaner::start(
+            rt,
+            cleaner_settings(settings, image.clone()),
+            shards.clone(),
+            corruption.clone(),
+            all_in_sync_at,
+        );
         scrub::start(rt, dir, settings, shards.clone(), corruption.clone());
         if storage.dirs.are_several() {
             health::watch(rt, settings, storage.dirs.clone(), (index, dir.clone()), image.clone());
@@ -134,4 +142,16 @@ impl<R: Runtime> Startup<R> {
             pauses.watch(&rt, |since| context.is_current(since), context.closing()).await;
         });
     }
+}
+
+fn cleaner_settings(
+    settings: &BrokerSettings,
+    image: Arc<Snapshot<ClusterImage>>,
+) -> log_cleaner::CurrentSettings {
+    let (me, given) = (settings.node_id, settings.given.clone());
+    Arc::new(move || {
+        let image = image.load();
+        let layers = image.layers_below(me, &given);
+        (CleanerSettings::resolve(&layers), CleanerSettings::threads(&layers))
+    })
 }

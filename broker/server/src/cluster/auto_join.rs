@@ -9,8 +9,8 @@
 //! joins again. A decommissioned node does not.
 
 use super::controller_channel::{ControllerChannel, ControllerTarget};
-use crate::kraft::wire::LocalReplica;
-use crate::kraft::{Handle, QuorumMembers};
+use kraft::wire::LocalReplica;
+use kraft::{Handle, QuorumMembers};
 use model::Uuid;
 use model::config::BrokerSettings;
 use model::time::Duration;

@@ -1,8 +1,8 @@
 //! Channel to the active controller, which may be this node or another.
 
-use crate::kraft::{Handle, QuorumMembers};
-use crate::support::known_history::Mismatch;
-use crate::support::node_client::NodeClient;
+use kraft::known_history::Mismatch;
+use kraft::node_client::NodeClient;
+use kraft::{Handle, QuorumMembers};
 use model::BrokerId;
 use runtime::Runtime;
 

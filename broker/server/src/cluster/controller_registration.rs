@@ -6,9 +6,9 @@
 //! record, or an operator has unregistered it.
 
 use super::controller_channel::{ControllerChannel, ControllerTarget};
-use crate::kraft::{ChangeVoters, Handle, QuorumMembers, SecurityImage};
-use crate::support::node_client::NodeClientError;
 use controller::{ClusterImage, ControllerRegistration, NodeEndpoint, features};
+use kraft::node_client::NodeClientError;
+use kraft::{ChangeVoters, Handle, QuorumMembers, SecurityImage};
 use model::Uuid;
 use model::config::BrokerSettings;
 use model::time::Duration;

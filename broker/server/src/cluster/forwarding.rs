@@ -5,13 +5,13 @@
 //! then never sent. For a request in flight the connection is closed, so a late response cannot reach another
 //! caller.
 
-use crate::kraft::{Handle, QuorumMembers};
-use crate::support::capabilities::Capability;
-use crate::support::known_history::Mismatch;
-use crate::support::node_client::{NodeClient, NodeClientError};
 use crate::support::principal::Principal;
 use bytes::Bytes;
 use controller::METADATA_TOPIC;
+use kraft::capabilities::Capability;
+use kraft::known_history::Mismatch;
+use kraft::node_client::{NodeClient, NodeClientError};
+use kraft::{Handle, QuorumMembers};
 use model::time::Duration;
 use model::{BrokerId, Instant, Offset};
 use protocol::messages::create_topics::CreateTopicsRequest;

@@ -1,7 +1,7 @@
 //! Classifies the failures of BrokerRegistration and BrokerHeartbeat requests by whether a retry can succeed.
 
-use crate::support::node_client::NodeClientError;
 use controller::ApiError;
+use kraft::node_client::NodeClientError;
 use protocol::ErrorCode;
 
 /// Why a registration or heartbeat failed.
@@ -31,7 +31,7 @@ pub(crate) fn no_controller() -> AttemptError {
 }
 
 pub(crate) fn from_rejection(rejection: ApiError) -> AttemptError {
-    let code = crate::kraft::error_codes::controller(rejection.reason);
+    let code = kraft::error_codes::controller(rejection.reason);
     classify(code, rejection.message)
 }
 

@@ -7,8 +7,8 @@
 use super::local_replicas::ShardStopped;
 use super::log_dirs::ReplicaDirs;
 use crate::diagnostics::timeline::TimelineRecorder;
-use crate::kraft::committed_image::{CommittedImages, INBOX_MAX, PublisherMessage};
 use controller::ClusterImage;
+use kraft::committed_image::{CommittedImages, INBOX_MAX, PublisherMessage};
 use model::config::{BrokerSettings, RequestSettings};
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Offset};
@@ -56,8 +56,13 @@ pub struct MetadataPublisher<R: Runtime> {
 impl<R: Runtime> MetadataPublisher<R> {
     /// Creates the task. It publishes the channel's first image, which is empty, until the driver commits
     /// one.
-    pub fn new(me: BrokerId, replica_dirs: ReplicaDirs<R>, images: CommittedImages) -> MetadataPublisher<R> {
-        let CommittedImages { messages, latest: committed, timeline } = images;
+    pub fn new(
+        me: BrokerId,
+        replica_dirs: ReplicaDirs<R>,
+        images: CommittedImages,
+        timeline: Arc<TimelineRecorder>,
+    ) -> MetadataPublisher<R> {
+        let CommittedImages { messages, latest: committed } = images;
         let empty = ClusterImage::clone(&committed.load());
         let request_settings = Arc::new(Snapshot::new(request_settings(&empty, &replica_dirs.settings)));
         MetadataPublisher {

@@ -7,6 +7,7 @@ pub(crate) mod broker_lifecycle;
 pub(crate) mod catch_up;
 pub(crate) mod controller_channel;
 pub(crate) mod controller_registration;
+pub(crate) mod disk_fencing;
 pub(crate) mod forwarding;
 pub(crate) mod ignored_configs;
 pub(crate) mod lifecycle_error;

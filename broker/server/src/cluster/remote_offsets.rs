@@ -1,9 +1,9 @@
 //! Lookup of the high watermarks of partitions that have no local replica. Their leaders are queried on
 //! demand, typically a few times a minute for consumer lag monitoring.
 
-use crate::support::node_client::NodeClient;
-use crate::support::node_security::NodeSecurity;
 use controller::ClusterImage;
+use kraft::node_client::NodeClient;
+use kraft::node_security::NodeSecurity;
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerId, Instant, Offset, PartitionIndex, PartitionKey};

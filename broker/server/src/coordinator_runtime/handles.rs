@@ -1,8 +1,8 @@
 //! What a coordinator needs from its node, kept until the first request starts it.
 
-use crate::shard::handle::Shards;
-use crate::support::node_security::NodeSecurity;
 use controller::ClusterImage;
+use kraft::node_security::NodeSecurity;
+use shard::handle::Shards;
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::Notify;

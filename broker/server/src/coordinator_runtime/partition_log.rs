@@ -8,15 +8,6 @@
 
 use super::coordinator::Loader;
 use super::txn_writes::TxnBatch;
-use crate::shard::fetch::messages::{
-    DelayFetch, Fetch, FetchPart, Fetched, PartitionRead, Records, ServingReplicas, Wake,
-};
-use crate::shard::fetch::offset_messages::{
-    ListOffsets, Listed, Listing, OffsetQuery, OffsetRequester, Target,
-};
-use crate::shard::handle::Shards;
-use crate::shard::messages::{Message, Produce, ProducePart, Produced, TransactionCheck};
-use crate::shard::purgatory::WatchedOffset;
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, Offset, PartitionKey, Timestamp};
@@ -24,6 +15,13 @@ use protocol::ErrorCode;
 use records::RecordBytes;
 use records::batch::{BatchBuilder, BatchHeader, Compression, split};
 use runtime::{Acks, Runtime};
+use shard::fetch::messages::{
+    DelayFetch, Fetch, FetchPart, Fetched, PartitionRead, Records, ServingReplicas, Wake,
+};
+use shard::fetch::offset_messages::{ListOffsets, Listed, Listing, OffsetQuery, OffsetRequester, Target};
+use shard::handle::Shards;
+use shard::messages::{Message, Produce, ProducePart, Produced, TransactionCheck};
+use shard::purgatory::WatchedOffset;
 use std::future::Future;
 use std::pin::Pin;
 use tokio::sync::oneshot::error::TryRecvError;

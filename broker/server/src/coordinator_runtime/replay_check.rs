@@ -7,9 +7,9 @@
 
 use super::coordinator::{Coordinator, Time};
 use super::log_copy::{LogCopy, Tombstones};
-use crate::support::replay_budget::ReplayBudget;
 use model::PartitionKey;
 use runtime::internal::Event;
+use runtime::replay_budget::ReplayBudget;
 use runtime::{ReplayCheck, ReplaySource, Runtime};
 
 /// Records that the checks may replay for each new record.

@@ -4,11 +4,11 @@
 //! has ended since it was verified. That is a client's error, so it must not cause a reload. The coordinator
 //! therefore applies the batch only after the shard has appended it.
 
-use crate::shard::messages::TransactionCheck;
 use bytes::Bytes;
 use model::{ProducerId, Timestamp};
 use records::batch::{BatchBuilder, Compression};
 use records::control::TransactionMarker;
+use shard::messages::TransactionCheck;
 
 /// A batch that the coordinator has not applied yet, and the response to the request that it is for.
 pub struct TxnWrite<Response> {

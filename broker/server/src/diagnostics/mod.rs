@@ -11,12 +11,12 @@ pub(crate) mod ring;
 pub(crate) mod samples;
 pub(crate) mod timeline;
 
-use crate::support::topic_requests::RequestTable;
-use crate::support::topic_stats::{ClientTraffic, TopicStatsRegistry};
 use connections::ConnectionTable;
 use counts::{ListenerConnections, RequestErrors};
 use runtime::Runtime;
 use samples::Samples;
+use shard::topic_requests::RequestTable;
+use shard::topic_stats::{ClientTraffic, TopicStatsRegistry};
 use std::sync::Arc;
 use sync::Snapshot;
 use timeline::TimelineRecorder;

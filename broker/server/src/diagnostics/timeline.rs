@@ -10,6 +10,7 @@ use super::truncated;
 use controller::ClusterImage;
 use coordinator::Rebalance;
 use inspection::{Change, EventKind, FenceCause, GroupMember, RebalanceCause};
+use kraft::committed_image::Timeline;
 use model::{BrokerId, LeaderEpoch};
 use runtime::FencingReason;
 use serde::{Deserialize, Serialize};
@@ -96,22 +97,6 @@ impl TimelineRecorder {
         });
     }
 
-    /// Records why this node has fenced a broker.
-    pub fn fenced(&self, broker: BrokerId, reason: FencingReason) {
-        let cause = match reason {
-            FencingReason::Refused => FenceCause::ConnectionRefused,
-            FencingReason::Unanswered => FenceCause::ProbeTimeout,
-            FencingReason::Silent => FenceCause::SessionTimeout,
-        };
-        let fencing = Fencing { time_ms: (self.wall_ms)(), broker: broker.0, cause };
-        self.rings.with(|rings| rings.fencings.push(fencing, 1));
-    }
-
-    /// Records that this node has become the active controller.
-    pub fn elected(&self, me: BrokerId, epoch: LeaderEpoch) {
-        self.record(Change::ControllerElected { node: me.0, epoch: epoch.0 });
-    }
-
     /// Records a rebalance of a group that this node coordinates, with the reason that the client gave.
     pub fn rebalanced(
         &self,
@@ -147,6 +132,22 @@ impl TimelineRecorder {
         });
         recorded.entries.sort_by_key(|entry| std::cmp::Reverse(entry.sequence));
         recorded
+    }
+}
+
+impl Timeline for TimelineRecorder {
+    fn fenced(&self, broker: BrokerId, reason: FencingReason) {
+        let cause = match reason {
+            FencingReason::Refused => FenceCause::ConnectionRefused,
+            FencingReason::Unanswered => FenceCause::ProbeTimeout,
+            FencingReason::Silent => FenceCause::SessionTimeout,
+        };
+        let fencing = Fencing { time_ms: (self.wall_ms)(), broker: broker.0, cause };
+        self.rings.with(|rings| rings.fencings.push(fencing, 1));
+    }
+
+    fn elected(&self, me: BrokerId, epoch: LeaderEpoch) {
+        self.record(Change::ControllerElected { node: me.0, epoch: epoch.0 });
     }
 }
 

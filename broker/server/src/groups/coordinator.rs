@@ -9,7 +9,6 @@ use crate::coordinator_runtime::{
     Coordinator, LogCopy, Output, Release, RequestClass, Time, Token, TxnBatch, TxnWrite,
 };
 use crate::diagnostics::timeline::TimelineRecorder;
-use crate::support::state_diff;
 use ::coordinator::consumer_group::ConsumerRequest;
 use ::coordinator::streams_group::StreamsRequest;
 use ::coordinator::{Effects, GroupError, GroupRequest, GroupResponse, Groups, Settings, Topics, When};
@@ -18,6 +17,7 @@ use controller::ClusterImage;
 use model::{Instant, PartitionKey, Uuid};
 use records::batch::BatchHeader;
 use records::group::GroupRecord;
+use runtime::state_diff;
 use runtime::{Runtime, StateOwner};
 use std::sync::Arc;
 use sync::Snapshot;

@@ -1,10 +1,10 @@
 //! The requests that a group coordinator's event loop receives, and its responses.
 
-use crate::shard::messages::TransactionCheck;
 use ::coordinator::{Commit, GroupRequest, GroupResponse};
 use coordinator::streams_group::MemberSettings;
 use model::{PartitionIndex, ProducerId};
 use records::control::TransactionMarker;
+use shard::messages::TransactionCheck;
 use std::collections::BTreeSet;
 
 /// A request to a group coordinator.

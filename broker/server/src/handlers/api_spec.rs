@@ -5,9 +5,9 @@ use super::common::{ListenerType, Outcome, RequestContext, RequestError, Respons
 use super::connection_state::ConnectionState;
 use super::rejections::Rejectable;
 use crate::context::Context;
-use crate::kraft::Handle;
 use crate::support::request_memory::RequestKind;
 use bytes::Bytes;
+use kraft::Handle;
 use model::security::AclOperation;
 use protocol::{ApiKey, ErrorCode};
 use std::pin::Pin;

@@ -7,11 +7,12 @@
 use super::common::{Outcome, RequestContext, RequestError, check_entry_count, decode, encode};
 use super::registry::peer::check_sender;
 use crate::context::Context;
-use crate::kraft::handovers::HandoverRequest;
-use crate::shard::produce::handover::{DRAIN_MAX, PlannedChange};
 use bytes::Bytes;
+use kraft::handovers::HandoverRequest;
 use protocol::ErrorCode;
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
+use replica::DRAIN_MAX;
+use shard::produce::handover::PlannedChange;
 use std::sync::Arc;
 
 /// Whether the body of an Envelope request is this request.

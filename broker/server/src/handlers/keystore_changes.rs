@@ -15,7 +15,6 @@ use super::forward;
 use super::parsed_request::Request;
 use crate::context::Context;
 use crate::security::reload::StoreChange;
-use crate::storage::log_dirs::DataDir;
 use controller::{AlterConfigs, AlteredConfig, AlteredResource, ConfigResource, ResourceKind};
 use model::config::{BrokerSettings, Change, Overrides, listener_entry};
 use model::security::AclOperation;
@@ -23,6 +22,7 @@ use model::time::Duration;
 use protocol::messages::{alter_configs as replacing, incremental_alter_configs as incremental};
 use protocol::{ApiKey, ErrorCode};
 use std::sync::Arc;
+use storage::log_dirs::DataDir;
 
 /// Maximum wait for the controller to learn of changed cordons.
 const CORDONS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -92,7 +92,10 @@ async fn cordons_registered(context: &Context) {
         let (image, dirs) = (context.image(), &context.dirs);
         let registered = image.broker(context.settings.node_id).and_then(|broker| broker.cordoned.clone());
         let is_registered = |dir: &DataDir| registered.iter().flatten().any(|id| dir.id() == Some(*id));
-        let mut all = dirs.data.iter().zip(dirs.cordons(&image, &context.settings));
+        let mut all = dirs
+            .data
+            .iter()
+            .zip(dirs.cordons(&image.layers_below(context.settings.node_id, &context.settings.given)));
         if all.all(|(dir, is_cordoned)| dir.online().is_none() || is_registered(dir) == is_cordoned) {
             return;
         }

@@ -7,9 +7,9 @@ use super::common::{Outcome, RequestContext, RequestError, check_entry_count, de
 use super::controller::delete_topics;
 use super::parsed_request::Request;
 use crate::context::Context;
-use crate::kraft::error_codes;
 use controller::protection::{self, Change};
 use controller::{ApiError, Settings, TopicToDelete};
+use kraft::error_codes;
 use model::security::AclOperation;
 use protocol::messages::create_partitions::{
     CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitionsTopicResult,

@@ -1,10 +1,10 @@
 //! Tests of the ACL that each call needs.
 
 use super::*;
-use crate::kraft::SecurityImage;
 use crate::security::{Audit, Authorizer};
 use crate::support::principal::Principal;
 use crate::support::test_image::{add, image};
+use kraft::SecurityImage;
 use model::config::AuthorizerSettings;
 use model::security::{AclOperation, KafkaPrincipal, PatternType, Permission};
 use model::{Instant, Uuid};

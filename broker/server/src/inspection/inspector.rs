@@ -7,7 +7,6 @@ use super::{connections, history, replicas, respond, timeline};
 use crate::context::Context;
 use crate::registry::Caller;
 use crate::security::Access;
-use crate::support::node_security::NodeSecurity;
 use crate::support::principal::Principal;
 use http::Identity;
 use http::inspection::{DroppedDeadLetters, Inspected, Inspection, InspectionError};
@@ -15,6 +14,7 @@ use inspection::{
     ConnectionQuery, Connections, DiskChange, History, PartitionReplicas, ShareGroupInFlight, Timeline,
     TimelineQuery,
 };
+use kraft::node_security::NodeSecurity;
 use model::{BrokerId, CollectByInsert, PartitionIndex};
 use protocol::ApiKey;
 use runtime::Runtime;

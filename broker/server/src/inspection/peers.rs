@@ -3,8 +3,8 @@
 use super::messages::{Query, Reply};
 use crate::context::Context;
 use crate::registry::Caller;
-use crate::support::node_client::NodeClient;
-use crate::support::node_security::NodeSecurity;
+use kraft::node_client::NodeClient;
+use kraft::node_security::NodeSecurity;
 use model::time::Duration;
 use model::{BrokerId, Instant, Uuid};
 use protocol::messages::envelope::EnvelopeRequest;

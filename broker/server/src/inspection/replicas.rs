@@ -1,10 +1,10 @@
 //! The replicas of one partition: this broker's log, and the logs of all brokers beside the metadata.
 
 use crate::context::Context;
-use crate::shard::messages::Message;
 use controller::{ClusterImage, Partition, Topic};
 use inspection::{PartitionReplicas, Replica, ReplicaLog, ReplicaState};
 use model::{BrokerId, PartitionIndex, PartitionKey, TopicId, Uuid};
+use shard::messages::Message;
 use std::collections::BTreeMap;
 use tokio::sync::oneshot;
 

@@ -6,6 +6,7 @@ use crate::inspection::authorization::tests::{CLUSTER, user_with};
 use crate::support::test_cluster::*;
 use controller::ClusterImage;
 use coordinator::{Client, Rebalance, RebalanceCause};
+use kraft::committed_image::Timeline as _;
 use model::{BrokerId, LeaderEpoch};
 use runtime::FencingReason;
 use std::sync::Arc;

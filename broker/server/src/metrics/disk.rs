@@ -3,10 +3,10 @@
 use super::prometheus::{MetricType, MetricsWriter};
 use crate::context::Context;
 use crate::replication::fetcher::copy_space::copying;
-use crate::storage::log_dirs::DirHandles;
 use client::admin::DiskState;
 use model::PartitionKey;
 use runtime::DiskMetrics;
+use storage::log_dirs::DirHandles;
 
 /// The figures of all directories that are online together.
 pub(super) fn write_space(text: &mut MetricsWriter, context: &Context) {
@@ -14,7 +14,7 @@ pub(super) fn write_space(text: &mut MetricsWriter, context: &Context) {
     let sum = |value: &dyn Fn(&DirHandles) -> u64| {
         dirs.online().map(|(_, dir)| value(dir)).fold(0, u64::saturating_add)
     };
-    let (disk, unopened) = (dirs.disk_state(), dirs.unopened(&image, me));
+    let (disk, unopened) = (dirs.disk_state(), context.unopened());
     let is_paused = |key: &PartitionKey| {
         let dir = dirs.placements.dir_of(*key).and_then(|index| dirs.data[index].online());
         dir.is_some_and(|dir| !dir.space.state().admits_copy(0, 0))

@@ -4,7 +4,6 @@
 //! the group has no members, and after a restart or a failover.
 
 use crate::context::Context;
-use crate::shard::messages::LogStats;
 use controller::ClusterImage;
 use coordinator::share_group::{ShareRequest, ShareResponse};
 use coordinator::share_state::v2::{SharePartitionKey, StateOperation, StoredState};
@@ -12,6 +11,7 @@ use coordinator::{GroupRequest, GroupResponse, GroupSummary, List};
 use model::time::Duration;
 use model::{BrokerId, CollectByInsert, Offset, PartitionIndex, PartitionKey};
 use protocol::ErrorCode;
+use shard::messages::LogStats;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

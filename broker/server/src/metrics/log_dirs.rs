@@ -2,13 +2,15 @@
 
 use super::prometheus::{MetricType, MetricsWriter};
 use crate::context::Context;
-use crate::storage::log_dirs::DirHandles;
 use client::admin::DiskState;
+use storage::log_dirs::DirHandles;
 
 pub(super) fn write(text: &mut MetricsWriter, context: &Context) {
     let (dirs, image, now) = (&context.dirs, context.image(), context.now());
-    let (cordons, mut replicas) =
-        (dirs.cordons(&image, &context.settings), dirs.placements.load().counts(dirs.data.len()));
+    let (cordons, mut replicas) = (
+        dirs.cordons(&image.layers_below(context.settings.node_id, &context.settings.given)),
+        dirs.placements.load().counts(dirs.data.len()),
+    );
     if let [only] = &mut replicas[..] {
         let partitions = image.topics().flat_map(|topic| topic.partitions.values());
         *only = partitions.filter(|partition| partition.is_replica(context.settings.node_id)).count();

@@ -3,12 +3,12 @@
 use super::lag::{Group, Position};
 use super::*;
 use crate::support::test_image::{image, with_move};
-use crate::support::topic_stats::TopicStats;
 use coordinator::GroupSummary;
 use coordinator::share_state::v2::StoredState;
 use model::{LogEnd, Offset, PartitionIndex};
 use protocol::ErrorCode;
 use runtime::{CounterSample, LatencyHistogram, Process};
+use shard::topic_stats::TopicStats;
 
 fn log(image: &ClusterImage, topic: &str, index: i32, high_watermark: i64) -> (PartitionKey, LogStats) {
     let partition = image.topic_named(topic).unwrap().key(PartitionIndex(index));

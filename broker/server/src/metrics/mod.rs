@@ -29,12 +29,12 @@ mod transactions;
 
 use crate::context::Context;
 use crate::security::Access;
-use crate::shard::messages::LogStats;
 use controller::ClusterImage;
 use model::config::Overrides;
 use model::{BrokerId, PartitionKey};
 use prometheus::MetricsWriter;
 use runtime::RuntimeMetrics;
+use shard::messages::LogStats;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

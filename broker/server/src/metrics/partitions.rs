@@ -3,9 +3,9 @@
 
 use super::MetricsInputs;
 use super::prometheus::{MetricType, MetricsWriter};
-use crate::shard::messages::LogStats;
 use controller::{Partition, Topic};
 use model::config::ElectionConfig;
+use shard::messages::LogStats;
 use std::collections::BTreeMap;
 
 /// A partition that this broker leads.

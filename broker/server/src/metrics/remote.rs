@@ -4,7 +4,7 @@ use super::prometheus::MetricType::{Counter, Gauge};
 use super::prometheus::MetricsWriter;
 use super::tier_usage;
 use crate::context::Context;
-use crate::remote_tier::RemoteStats;
+use shard::remote_reads::RemoteStats;
 use std::collections::BTreeMap;
 
 pub(super) fn write(text: &mut MetricsWriter, context: &Context) {

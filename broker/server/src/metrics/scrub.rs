@@ -1,7 +1,7 @@
 //! Metrics for the scrub and the repair of closed segments.
 
 use super::prometheus::{MetricType, MetricsWriter};
-use crate::shard::scrub::ScrubStats;
+use shard::scrub::ScrubStats;
 
 pub(super) fn write(text: &mut MetricsWriter, stats: &ScrubStats) {
     let counters = [

@@ -3,13 +3,13 @@
 //! The work grows with the local segments, and not with the remote ones.
 
 use crate::context::Context;
-use crate::remote_tier::ReplicaView;
-use crate::remote_tier::usage::{RemoteUsage, Segments};
-use crate::shard::messages::Message;
-use crate::shard::tiered::TierRequest;
-use crate::storage::tiered_topics::is_tiered;
+use kraft::tiered_topics::is_tiered;
 use model::config::{BrokerSettings, TieredTopic};
 use model::{CollectByInsert, TopicId};
+use shard::messages::Message;
+use shard::remote_reads::ReplicaView;
+use shard::remote_reads::usage::{RemoteUsage, Segments};
+use shard::tiered::TierRequest;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::oneshot;

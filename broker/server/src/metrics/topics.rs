@@ -2,7 +2,7 @@
 
 use super::MetricsInputs;
 use super::prometheus::{MetricType, MetricsWriter};
-use crate::support::topic_stats::TopicStats;
+use shard::topic_stats::TopicStats;
 use std::collections::BTreeMap;
 
 /// The names of a metric family, its help text, and the function that reads a topic's counter.

@@ -1,8 +1,7 @@
 //! Limits on the rate of new connections, for one address, for one listener and for the broker (KIP-612).
 
 use crate::context::Context;
-use crate::quotas::QuotaType;
-use crate::quotas::buckets::BucketKey;
+use crate::quotas::{BucketKey, QuotaType};
 use model::time::Duration;
 use std::net::IpAddr;
 

@@ -8,12 +8,12 @@
 //! therefore does not count its own delays against the client.
 
 use crate::support::client_pools::{Class, pool_time};
-use crate::support::deadline_timer::DeadlineTimer;
 use crate::support::incidents::Incidents;
 use model::Instant;
 use model::time::Duration;
 use runtime::Runtime;
 use std::net::SocketAddr;
+use storage::deadline_timer::DeadlineTimer;
 use sync::{Holder, Lease, Usage};
 use tracing::info;
 

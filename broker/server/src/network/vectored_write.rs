@@ -1,9 +1,9 @@
 //! The unwritten part of a response: a list of buffers and file ranges, written in as few system calls as the
 //! socket allows.
 
-use crate::support::file_records::FileRecords;
 use bytes::{Buf, Bytes};
 use runtime::Stream;
+use shard::file_records::FileRecords;
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
 use std::pin::Pin;

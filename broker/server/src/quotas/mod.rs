@@ -10,19 +10,17 @@
 //!
 //! One task owns the buckets. Handlers contact it only for clients that have a quota, and by default none
 //! has. Followers are charged only for throttled replicas that are out of sync (`replication`). The active
-//! controller charges metadata changes (`mutations`).
+//! controller charges metadata changes (`kraft::mutation_quotas`).
 
-pub(crate) mod buckets;
-mod mutations;
 mod replication;
 
-pub use mutations::{Mutations, Mutator};
 pub use replication::{Limit, Throttle};
 
-use buckets::{BucketKey, Buckets};
 use model::Instant;
 use model::time::Duration;
+use model::token_buckets::Buckets;
 use runtime::Runtime;
+use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 
 /// Maximum charges queued for the task.
@@ -56,8 +54,6 @@ pub enum QuotaType {
     Request,
     /// New connections, from one address or in total.
     ConnectionCreation,
-    /// Partitions created and deleted.
-    ControllerMutation,
 }
 
 impl QuotaType {
@@ -67,12 +63,20 @@ impl QuotaType {
             QuotaType::Produce => Some("producer_byte_rate"),
             QuotaType::Fetch => Some("consumer_byte_rate"),
             QuotaType::Request => Some("request_percentage"),
-            QuotaType::ControllerMutation => Some("controller_mutation_rate"),
             QuotaType::LeaderReplication | QuotaType::FollowerReplication | QuotaType::ConnectionCreation => {
                 None
             }
         }
     }
+}
+
+/// Identifies a bucket: the quota type and the entity that is charged.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct BucketKey {
+    pub(crate) quota_type: QuotaType,
+    pub(crate) user: Option<Arc<str>>,
+    /// The client ID, or the IP address for a connection quota.
+    pub(crate) client: Option<Arc<str>>,
 }
 
 /// The quota windows: for how long unused quota accumulates.

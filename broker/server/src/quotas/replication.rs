@@ -16,7 +16,7 @@
 //! The balancer's moves have their own rate and bucket, and need no lists (`balancer::RunningMove`).
 
 use super::{QuotaType, Quotas};
-use crate::quotas::buckets::BucketKey;
+use crate::quotas::BucketKey;
 use controller::{ClusterImage, Topic};
 use model::config::{Overrides, ThrottledReplicas};
 use model::time::Duration;

@@ -6,13 +6,13 @@
 use super::acls::Rights;
 use super::messages::Generation;
 use crate::coordinator_runtime::{Coordinator, Loader, LogCopy, Output, Release, RequestClass, Time, Token};
-use crate::support::state_diff;
-use ::registry::{Check, Checked, Error, Outcome, Registry, Request, Response, Step, TOPIC};
+use ::registry::{Check, Checked, Error, Outcome, Registry, Request, Response, Step};
 use bytes::Bytes;
-use model::Instant;
 use model::time::Duration;
+use model::{Instant, SCHEMAS_TOPIC};
 use records::batch::{BatchError, BatchHeader, records};
 use runtime::StateOwner;
+use runtime::state_diff;
 use tracing::warn;
 
 /// Maximum log messages about skipped records after one load.
@@ -112,7 +112,7 @@ impl Loader for RegistryState {
             if let Err(why) = self.registry.replay(offset, record.timestamp.0, key, value) {
                 self.skipped += 1;
                 if self.skipped <= SKIPPED_LOGGED_MAX {
-                    warn!(topic = TOPIC, offset, %why, "the schema registry skipped a record");
+                    warn!(topic = SCHEMAS_TOPIC, offset, %why, "the schema registry skipped a record");
                 }
             }
             self.count_change(schemas, 1);

@@ -5,16 +5,16 @@
 
 use super::coordinator::{Command, RegistryCoordinator, Reply};
 use crate::coordinator_runtime::{CoordinatorHandles, CoordinatorLog, EventLoop, Router};
-use crate::shard::handle::Shards;
-use crate::support::node_client::NodeClient;
-use crate::support::node_security::NodeSecurity;
 use controller::ClusterImage;
+use kraft::node_client::NodeClient;
+use kraft::node_security::NodeSecurity;
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerId, Instant, Uuid};
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use records::batch::Compression;
 use runtime::Runtime;
+use shard::handle::Shards;
 use std::collections::VecDeque;
 use std::future::Future;
 use std::pin::Pin;

@@ -86,7 +86,7 @@ impl SchemaRegistry {
             cache: Locked::new(Cache::default()),
             cache_refresh: Semaphore::new(1),
             write_turn: Semaphore::new(1),
-            router: Arc::new(Router::new(::registry::TOPIC)),
+            router: Arc::new(Router::new(model::SCHEMAS_TOPIC)),
             host: Box::new(RuntimeHost::new(rt.clone(), settings, handles)),
             started: OnceCell::new(),
             work_slots: std::array::from_fn(|_| Arc::new(Semaphore::new(WORK_SLOTS))),

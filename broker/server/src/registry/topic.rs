@@ -1,9 +1,9 @@
 //! What a node's metadata says about `_schemas`.
 
-use ::registry::{Error, TOPIC};
+use ::registry::Error;
 use controller::ClusterImage;
 use model::config::RequestSettings;
-use model::{BrokerId, PartitionIndex};
+use model::{BrokerId, PartitionIndex, SCHEMAS_TOPIC};
 use serde::{Deserialize, Serialize};
 
 /// The leader of the topic's partition in one epoch.
@@ -33,7 +33,7 @@ pub struct TopicView {
 impl TopicView {
     /// The view of the node that has published `image`.
     pub fn of(image: &ClusterImage) -> TopicView {
-        let leadership = image.topic_named(TOPIC).and_then(|topic| {
+        let leadership = image.topic_named(SCHEMAS_TOPIC).and_then(|topic| {
             let partition = topic.partition(PartitionIndex(0))?;
             let leader = partition.leader.map(|leader| leader.0);
             Some(Leadership { topic_id: topic.id.0.0, epoch: partition.leader_epoch.0, leader })
@@ -50,7 +50,7 @@ impl TopicView {
     /// only from the ISR and the ELR, and a replica joins the ISR only while it is unfenced. Any unfenced
     /// broker can lead a new topic.
     pub fn possible_successors(image: &ClusterImage, me: BrokerId) -> Vec<BrokerId> {
-        let partition = image.topic_named(TOPIC).and_then(|topic| topic.partition(PartitionIndex(0)));
+        let partition = image.topic_named(SCHEMAS_TOPIC).and_then(|topic| topic.partition(PartitionIndex(0)));
         let others = image.brokers().filter(|broker| broker.id != me);
         let possible = others.filter(|broker| match partition {
             None => !broker.fenced,
@@ -65,17 +65,17 @@ impl TopicView {
 
 /// Fails if the topic exists and cannot store a registry.
 pub fn check_topic(image: &ClusterImage, settings: &RequestSettings) -> Result<(), Error> {
-    let Some(topic) = image.topic_named(TOPIC) else { return Ok(()) };
+    let Some(topic) = image.topic_named(SCHEMAS_TOPIC) else { return Ok(()) };
     let (partitions, cleanup) = (topic.partitions.len(), settings.cleanup(image.overrides_of(topic)));
     if partitions != 1 {
         return Err(Error::Store(format!(
-            "The topic {TOPIC} has {partitions} partitions, but the schema registry needs exactly one. Delete \
+            "The topic {SCHEMAS_TOPIC} has {partitions} partitions, but the schema registry needs exactly one. Delete \
              the topic if it holds no schemas."
         )));
     }
     if !cleanup.compact || cleanup.delete {
         return Err(Error::Store(format!(
-            "The topic {TOPIC} must have cleanup.policy=compact, so that retention deletes no schemas. Change \
+            "The topic {SCHEMAS_TOPIC} must have cleanup.policy=compact, so that retention deletes no schemas. Change \
              the topic's config."
         )));
     }

@@ -2,12 +2,12 @@
 
 use super::schedule::Next;
 use super::{JobError, Manager, retention};
-use crate::shard::tiered::TieredLog;
-use crate::storage::tiered_topics;
+use kraft::tiered_topics;
 use log::{AbortedTransaction, ExportedSegment};
 use model::{EpochStart, Instant, PartitionKey};
 use remote::{ReadAt, RemoteError};
 use runtime::{DiskError, DiskErrorKind, Runtime};
+use shard::tiered::TieredLog;
 use tiering::{
     Abort, Author, CopyLag, LocalSegment, RemoteSegment, SegmentFacts, SegmentState, TopicPartition,
 };

@@ -4,8 +4,8 @@
 use super::schedule::Next;
 use super::{JobError, Manager};
 use crate::remote_tier::Pace;
-use crate::shard::tiered::TieredLog;
 use runtime::Runtime;
+use shard::tiered::TieredLog;
 use tiering::LocalSegment;
 use tokio::sync::{Notify, Semaphore};
 

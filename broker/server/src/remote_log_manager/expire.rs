@@ -4,11 +4,11 @@
 
 use super::schedule::Next;
 use super::{JobError, Manager, retention};
-use crate::shard::tiered::{TierChange, TieredLog};
 use model::{Instant, Offset, PartitionKey};
 use remote::RemoteError;
 use runtime::Runtime;
 use runtime::store::StoreErrorKind;
+use shard::tiered::{TierChange, TieredLog};
 use tiering::{RemoteSegment, Retention, SegmentState, TopicPartition, deletion_batch};
 
 /// The intervals between two searches for stray objects, each of which lists the partition's objects.

@@ -3,19 +3,19 @@
 
 use super::JobError;
 use crate::context::Context;
-use crate::shard::fetch::messages::{Fetch, FetchPart, Records, ServingReplicas};
-use crate::shard::fetch::offset_messages::{ListOffsets, Listing, OffsetQuery, OffsetRequester, Target};
-use crate::shard::messages::Message;
 use crate::share::LocalHandlers;
-use crate::support::node_client::NodeClient;
-use crate::support::node_security::NodeSecurity;
 use bytes::Bytes;
 use client::single::{self, FetchLimits, Topic};
+use kraft::node_client::NodeClient;
+use kraft::node_security::NodeSecurity;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionKey};
 use protocol::{ErrorCode, Request};
 use records::RecordBytes;
 use runtime::Runtime;
+use shard::fetch::messages::{Fetch, FetchPart, Records, ServingReplicas};
+use shard::fetch::offset_messages::{ListOffsets, Listing, OffsetQuery, OffsetRequester, Target};
+use shard::messages::Message;
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;

@@ -5,9 +5,9 @@
 //! delete their copies of those records, so the leader first asks them and its store.
 
 use super::{JobError, Manager};
-use crate::shard::tiered::TieredLog;
 use model::Offset;
 use runtime::Runtime;
+use shard::tiered::TieredLog;
 use tiering::SegmentState;
 
 impl<R: Runtime> Manager<R> {

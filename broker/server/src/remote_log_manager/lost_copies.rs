@@ -5,11 +5,11 @@
 
 use super::schedule::{Job, Next};
 use super::{JobError, Manager};
-use crate::shard::tiered::TieredLog;
 use model::Offset;
 use model::time::Duration;
 use remote::RemoteError;
 use runtime::Runtime;
+use shard::tiered::TieredLog;
 use tiering::{RemoteSegment, SegmentState};
 use tracing::warn;
 

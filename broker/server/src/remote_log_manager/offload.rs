@@ -2,10 +2,10 @@
 
 use super::schedule::Next;
 use super::{JobError, Manager, retention};
-use crate::remote_tier::ReplicaView;
-use crate::shard::tiered::{TierChange, TieredLog};
 use model::{Instant, Offset, PartitionKey, Timestamp};
 use runtime::Runtime;
+use shard::remote_reads::ReplicaView;
+use shard::tiered::{TierChange, TieredLog};
 use std::ops::Range;
 use tiering::{LocalSegment, Retention};
 

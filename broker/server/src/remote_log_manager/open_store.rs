@@ -7,14 +7,15 @@
 //! used a store before claims no empty one, since the right volume may return.
 
 use super::{JobError, Manager, TICK};
-use crate::remote_tier::{METADATA_TOPIC, Operation};
-use crate::storage::tiered_topics;
+use crate::remote_tier::METADATA_TOPIC;
+use kraft::tiered_topics;
 use model::config::StoreSettings;
 use model::security::Secret;
 use model::time::Duration;
 use remote::{RESERVE_OPTION, ReadSettings, RemoteError, RemoteStore, StoreEvent};
 use runtime::Runtime;
 use runtime::store::{StoreErrorKind, StoreUrl};
+use shard::remote_reads::failures::Operation;
 use std::cmp::Reverse;
 use std::convert::Infallible;
 use std::sync::Arc;

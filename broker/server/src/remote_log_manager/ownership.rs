@@ -2,7 +2,7 @@
 //! requests. Reads need no ownership.
 
 use super::{JobError, Manager, TICK};
-use crate::remote_tier::{METADATA_TOPIC, Operation};
+use crate::remote_tier::METADATA_TOPIC;
 use model::config::{BrokerSettings, StoreSettings};
 use model::time::Duration;
 use model::{Descent, History, Instant, PartitionIndex, PartitionKey, Uuid};
@@ -10,6 +10,7 @@ use records::batch::crc32c;
 use remote::{RemoteError, RemoteStore};
 use runtime::Runtime;
 use runtime::store::StoreErrorKind;
+use shard::remote_reads::failures::Operation;
 use tiering::{CLAIM_TIME, Candidate, OwnerEntries, OwnerEntry, Place, Standing, TopicPartition};
 use tracing::{error, info};
 

@@ -7,12 +7,12 @@ use super::schedule::Job;
 use super::sweep::Strays;
 use super::{JobError, Manager};
 use crate::remote_tier::METADATA_TOPIC;
-use crate::shard::tiered::TieredLog;
 use bytes::Bytes;
 use model::{Offset, PartitionKey};
 use records::batch::{BatchHeader, split};
 use remote::RemoteError;
 use runtime::Runtime;
+use shard::tiered::TieredLog;
 use tiering::{Fit, Gap, Layout, Piece, RemoteSegment, SegmentState};
 use tracing::{error, warn};
 

@@ -5,12 +5,13 @@
 
 use super::schedule::Next;
 use super::{JobError, Manager, TICK};
-use crate::remote_tier::{METADATA_TOPIC, MovedFetch};
-use crate::shard::replica::messages::ReplicatedPayload;
-use crate::shard::tiered::{TierChange, TieredLog};
+use crate::remote_tier::METADATA_TOPIC;
 use model::{Instant, LeaderEpoch, Offset, PartitionIndex, PartitionKey, Timestamp};
 use remote::SegmentEnd;
 use runtime::Runtime;
+use shard::remote_reads::MovedFetch;
+use shard::replica::messages::ReplicatedPayload;
+use shard::tiered::{TierChange, TieredLog};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use tiering::{RemoteSegment, SegmentState};

@@ -1,8 +1,8 @@
 //! Decides when each job of each partition runs.
 
-use crate::shard::tiered::LogSummary;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
+use shard::tiered::LogSummary;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The backoff after a job's first failure. It doubles up to the maximum.

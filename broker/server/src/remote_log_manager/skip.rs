@@ -9,16 +9,14 @@
 use super::links::{EARLIEST, EARLIEST_LOCAL, LATEST_TIERED};
 use super::schedule::Next;
 use super::{JobError, Manager};
-use crate::remote_tier::{MovedFetch, ReplicaView};
-use crate::shard::messages::Message;
-use crate::shard::replica::messages::{
-    ContinuationSender, ReplicatedData, ReplicatedPart, ReplicatedPayload,
-};
 use bytes::Bytes;
 use log::RemoteEnd;
 use model::{EpochEnd, EpochStart, Offset, PartitionKey};
 use remote::SegmentEnd;
 use runtime::Runtime;
+use shard::messages::Message;
+use shard::remote_reads::{MovedFetch, ReplicaView};
+use shard::replica::messages::{ContinuationSender, ReplicatedData, ReplicatedPart, ReplicatedPayload};
 use std::ops::Range;
 use tiering::{Gap, RemoteSegment};
 

@@ -7,9 +7,9 @@
 use super::links::EARLIEST_LOCAL;
 use super::schedule::Next;
 use super::{JobError, Manager};
-use crate::shard::tiered::{TierChange, TieredLog};
 use model::PartitionKey;
 use runtime::Runtime;
+use shard::tiered::{TierChange, TieredLog};
 
 impl<R: Runtime> Manager<R> {
     pub(super) async fn untier(&self, key: PartitionKey) -> Result<Next, JobError> {

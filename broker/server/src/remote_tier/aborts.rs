@@ -4,10 +4,11 @@
 //! reader, until one shows that no earlier transaction was open. The reader's next fetch continues it, also
 //! after a timeout.
 
+use super::RemoteTier;
 use super::reads::ReadError;
-use super::{RemoteTier, ReplicaView};
 use model::{LeaderEpoch, Offset};
 use runtime::Runtime;
+use shard::remote_reads::ReplicaView;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use tiering::Abort;

@@ -10,7 +10,7 @@ use tiering::{InvalidRecord, Lineage, RemoteLogs, SegmentState, partitioning_key
 use tracing::{debug, warn};
 
 /// The topic that lists the remote segments of all partitions.
-pub const METADATA_TOPIC: &str = controller::REMOTE_LOG_METADATA_TOPIC;
+pub const METADATA_TOPIC: &str = model::REMOTE_LOG_METADATA_TOPIC;
 
 /// A broker reads only the partitions of the topic that it needs, and keeps all of their segments.
 #[derive(Default)]

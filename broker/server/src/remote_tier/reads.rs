@@ -1,12 +1,14 @@
 //! Serves fetches and offset lookups from the store, each within a time limit.
 
-use super::usage::RemoteUsage;
-use super::{MovedFetch, Operation, Pending, RemoteFetch, RemoteReads, RemoteStats, RemoteTier, ReplicaView};
+use super::RemoteTier;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey, Timestamp};
 use protocol::ErrorCode;
 use remote::{FoundRecord, RemoteError, RemoteRecords, RemoteStore};
 use runtime::Runtime;
+use shard::remote_reads::failures::Operation;
+use shard::remote_reads::usage::RemoteUsage;
+use shard::remote_reads::{MovedFetch, Pending, RemoteFetch, RemoteReads, RemoteStats, ReplicaView};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::ops::Range;

@@ -13,21 +13,21 @@
 //! A proposal that completes a reassignment can replace its own leader. A handover precedes that request.
 
 use crate::cluster::controller_channel::{ControllerChannel, ControllerTarget};
-use crate::kraft::Handle;
-use crate::shard::handle::Shards;
-use crate::shard::messages::Message;
-use crate::shard::outbox::ProposalReceiver;
-use crate::shard::produce::handover::{DRAIN_MAX, PlannedChange};
-use crate::shard::replica::messages::IsrChangeResult;
 use controller::{AlterOutcome, AlterPartition, AlterPartitions, LeaderRecovery, Reason};
+use kraft::Handle;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, BrokerState, RequestedPartitionData, RequestedTopicData,
 };
-use replica::{Proposal, ProposalResult};
+use replica::{DRAIN_MAX, Proposal, ProposalResult};
 use runtime::Runtime;
+use shard::handle::Shards;
+use shard::messages::Message;
+use shard::outbox::ProposalReceiver;
+use shard::produce::handover::PlannedChange;
+use shard::replica::messages::IsrChangeResult;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;

@@ -6,9 +6,9 @@
 //! replica ID of Kafka's debugging consumer, for which Tidemark reads its files and no cache.
 
 use super::fetcher::Cluster;
-use crate::support::node_client::NodeClient;
 use bytes::Bytes;
 use controller::ClusterImage;
+use kraft::node_client::NodeClient;
 use log::Replicas;
 use model::time::Duration;
 use model::{BrokerId, Offset, PartitionKey};

@@ -12,13 +12,8 @@
 use super::fetcher::Cluster;
 use super::peer_reads::PeerReads;
 use super::read_back::{Copies, ReadBack};
-use crate::storage::dir_failure::LogDirFailure;
-use crate::storage::dir_rename::DirOwner;
-use crate::storage::log_dir::LogDir;
-use crate::storage::set_aside::inventory::AsideDir;
-use crate::storage::set_aside::{LostRecords, SetAside};
-use crate::support::node_client::NodeClient;
 use controller::ClusterImage;
+use kraft::node_client::NodeClient;
 use log::set_aside::{AsideKind, AsideName, RemovedLog};
 use model::time::Duration;
 use model::{BrokerId, EpochEnd, Instant, LeaderEpoch, Offset, PartitionKey};
@@ -31,6 +26,11 @@ use runtime::{DiskError, DiskErrorKind, Runtime};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::Path;
+use storage::dir_failure::LogDirFailure;
+use storage::dir_rename::DirOwner;
+use storage::log_dir::LogDir;
+use storage::set_aside::inventory::AsideDir;
+use storage::set_aside::{LostRecords, SetAside};
 use tracing::{debug, info, warn};
 
 /// The first and the longest interval between rounds. A leader rejects the query until it knows its epoch.

@@ -25,17 +25,17 @@
 use super::fetcher::Cluster;
 use crate::cluster::controller_channel::ControllerChannel;
 use crate::cluster::lost_replicas::{self, REQUEST_PARTITIONS_MAX};
-use crate::shard::corruption::{CorruptLogStatus, CorruptionReceiver, CorruptionReport};
-use crate::shard::handle::Shards;
-use crate::shard::messages::Message;
-use crate::storage::dir_failure::LogDirFailure;
-use crate::storage::disk_space::DiskSpaceMonitor;
 use controller::ClusterImage;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 use runtime::internal::Event;
 use runtime::{OfflineReason, Runtime};
+use shard::corruption::{CorruptLogStatus, CorruptionReceiver, CorruptionReport};
+use shard::handle::Shards;
+use shard::messages::Message;
 use std::collections::{BTreeMap, BTreeSet};
+use storage::dir_failure::LogDirFailure;
+use storage::disk_space::DiskSpaceMonitor;
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, error, warn};
 

@@ -1,10 +1,10 @@
 //! Tests of which read errors count as local corruption.
 
-use crate::shard::corruption::suspected_segment;
 use log::{InvalidBatch, ReadError};
 use model::Offset;
 use records::batch::BatchError;
 use runtime::{DiskError, DiskErrorKind};
+use shard::corruption::suspected_segment;
 
 const SEGMENT: &str = "t-0/00000000000000000007.log";
 

@@ -10,9 +10,9 @@
 mod changes;
 mod losses;
 
-use crate::kraft::{ResultCallback, WriteObserver};
 use crate::support::principal::Principal;
 use controller::{ClusterImage, Reason};
+use kraft::{ResultCallback, WriteObserver};
 use model::Instant;
 use model::security::{AclOperation, ResourceType};
 use model::time::Duration;

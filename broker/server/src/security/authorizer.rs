@@ -17,9 +17,9 @@
 //! Each decision uses the ACLs that are committed at that moment, as far as this node knows.
 
 use super::audit::{Action, Audit};
-use crate::kraft::SecurityImage;
 use crate::support::principal::Principal;
 use controller::{AclVerdict, ClusterImage};
+use kraft::SecurityImage;
 use model::config::{AuthorizerSettings, BrokerSettings};
 use model::security::{AclBinding, AclOperation, CLUSTER_NAME, PatternType, ResourceType};
 use protocol::ApiKey;
@@ -200,7 +200,7 @@ impl Access {
     /// Whether [`Access::cluster_right_covers`] holds for every topic.
     #[must_use]
     pub fn cluster_right_covers_all(&self, operation: AclOperation) -> bool {
-        self.cluster_right_covers(operation, registry::TOPIC)
+        self.cluster_right_covers(operation, model::SCHEMAS_TOPIC)
     }
 
     /// Whether the topic is in the lists from which a subscription by pattern selects. A consumer fails on a
@@ -211,7 +211,7 @@ impl Access {
         let image = client.rules.image.loaded();
         let rule = |operation| client.rule(image.as_deref(), operation, ResourceType::Topic, name);
         rule(AclOperation::Describe).allows()
-            && !(name == registry::TOPIC && matches!(rule(AclOperation::Read), Rule::RegistryTopic))
+            && !(name == model::SCHEMAS_TOPIC && matches!(rule(AclOperation::Read), Rule::RegistryTopic))
     }
 
     /// Whether the client may perform an operation. The audit log records nothing.
@@ -277,7 +277,7 @@ impl Rules {
         self.has_registry
             && resource_type == ResourceType::Topic
             && match name {
-                registry::TOPIC => {
+                model::SCHEMAS_TOPIC => {
                     !matches!(operation, AclOperation::Describe | AclOperation::DescribeConfigs)
                 }
                 COLLIDING_TOPIC => operation == AclOperation::Create,

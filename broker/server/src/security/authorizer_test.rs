@@ -150,19 +150,19 @@ fn access_that_no_handler_takes_counts_as_ignored() {
 /// The operations that the client may perform on the registry's topic.
 fn on_registry_topic(access: &Access) -> Vec<AclOperation> {
     let operations = [Read, Write, Create, Delete, Alter, AlterConfigs, Describe, DescribeConfigs];
-    operations.into_iter().filter(|it| access.authorize_topic(*it, registry::TOPIC)).collect()
+    operations.into_iter().filter(|it| access.authorize_topic(*it, model::SCHEMAS_TOPIC)).collect()
 }
 
 #[test]
 fn wildcard_prefix_and_default_allow_only_describing_the_registry_topic() {
     let (node, open) = (Node::loaded(false), Node::loaded(true));
     node.commit_acl(Permission::Allow, "wildcard", All, "*");
-    node.commit(Permission::Allow, "prefix", All, (Topic, PatternType::Prefixed, registry::TOPIC));
+    node.commit(Permission::Allow, "prefix", All, (Topic, PatternType::Prefixed, model::SCHEMAS_TOPIC));
     [Create, Delete, AlterConfigs, Describe].into_iter().for_each(|it| node.allow_on_cluster("wildcard", it));
     for access in [node.access("wildcard"), node.access("prefix"), open.access("default")] {
         assert_eq!(on_registry_topic(&access), [Describe, DescribeConfigs], "{access:?}");
         assert!(!access.authorize_topic(Create, COLLIDING_TOPIC) && !access.cluster_right_covers_all(Delete));
-        assert!(!access.lists_topic(registry::TOPIC));
+        assert!(!access.lists_topic(model::SCHEMAS_TOPIC));
         assert!(access.authorize_topic(Create, "_schemas2") && access.lists_topic("_schemas2"));
     }
 }
@@ -171,10 +171,10 @@ fn wildcard_prefix_and_default_allow_only_describing_the_registry_topic() {
 fn literal_acl_allows_its_operation_on_the_registry_topic() {
     let node = Node::loaded(false);
     node.commit_acl(Permission::Allow, "mirror", All, "*");
-    node.commit_acl(Permission::Allow, "mirror", Read, registry::TOPIC);
+    node.commit_acl(Permission::Allow, "mirror", Read, model::SCHEMAS_TOPIC);
     assert_eq!(on_registry_topic(&node.access("mirror")), [Read, Describe, DescribeConfigs]);
     node.commit_acl(Permission::Allow, "monitor", Describe, "*");
-    assert!(["mirror", "monitor"].iter().all(|user| node.access(user).lists_topic(registry::TOPIC)));
+    assert!(["mirror", "monitor"].iter().all(|user| node.access(user).lists_topic(model::SCHEMAS_TOPIC)));
     node.commit_acl(Permission::Deny, "mirror", Read, "*");
     assert_eq!(on_registry_topic(&node.access("mirror")), [Describe, DescribeConfigs]);
 }

@@ -5,8 +5,8 @@
 //! fail a check leave the previous ones in use, so a half-written file is harmless.
 
 use super::listener::tls_settings;
-use crate::support::node_security::NodeSecurity;
 use controller::{ClusterImage, ConfigResource};
+use kraft::node_security::NodeSecurity;
 use model::BrokerId;
 use model::config::{ListenerSecurity, Overrides};
 use model::time::Duration;

@@ -9,10 +9,6 @@
 
 use super::ShareService;
 use crate::coordinator_runtime::{Coordinator, Loader, LogCopy, Output, Release, RequestClass, Time, Token};
-use crate::shard::cleanup::messages::{DeletePart, DeleteRecords};
-use crate::shard::fetch::offset_messages::Target;
-use crate::shard::messages::Message;
-use crate::support::state_diff;
 use ::coordinator::share_state::v2::{
     SharePartitionKey, ShareStates, StateError, StateOperation, StoredState,
 };
@@ -23,6 +19,10 @@ use protocol::ErrorCode;
 use records::batch::{BatchError, BatchHeader, records};
 use records::share_state::ShareStateRecord;
 use runtime::StateOwner;
+use runtime::state_diff;
+use shard::cleanup::messages::{DeletePart, DeleteRecords};
+use shard::fetch::offset_messages::Target;
+use shard::messages::Message;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;

@@ -1,17 +1,17 @@
 //! A share-partition's reads from the shard that owns its partition.
 
 use super::ShareService;
-use crate::remote_tier::Receipt;
-use crate::shard::fetch::messages::{Fetch, FetchPart, Records, RemoteRead, ServingReplicas};
-use crate::shard::fetch::offset_messages::{ListOffsets, Listing, OffsetQuery, OffsetRequester, Target};
-use crate::shard::messages::Message;
-use crate::support::topic_stats::TopicStats;
 use ::coordinator::share_partition::LogBatch;
 use bytes::Bytes;
 use model::{Instant, LeaderEpoch, Offset, PartitionKey};
 use protocol::ErrorCode;
 use records::RecordBytes;
 use records::batch::{BatchHeader, split};
+use shard::fetch::messages::{Fetch, FetchPart, Records, RemoteRead, ServingReplicas};
+use shard::fetch::offset_messages::{ListOffsets, Listing, OffsetQuery, OffsetRequester, Target};
+use shard::messages::Message;
+use shard::remote_reads::Receipt;
+use shard::topic_stats::TopicStats;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 

@@ -4,12 +4,12 @@
 use super::leadership::{Leadership, Waiters};
 use super::partition::{PartitionMessage, ShareError};
 use super::{ShareService, truncation};
-use crate::shard::fetch::offset_messages::Target;
 use ::coordinator::share_state::v2::{SharePartitionKey, StateChanges, StateOperation};
 use model::config::ShareOffsetReset;
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, Timestamp};
 use protocol::ErrorCode;
+use shard::fetch::offset_messages::Target;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 use tracing::debug;

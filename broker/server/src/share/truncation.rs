@@ -5,13 +5,13 @@
 //! leader. So it extends beyond that epoch's end in the log only if the log has lost committed records.
 
 use super::ShareService;
-use crate::shard::fetch::offset_messages::Target;
 use ::coordinator::share_state::v2::{
     SharePartitionKey, StateBatch, StateChanges, StateOperation, StoredState,
 };
 use model::time::Duration;
 use model::{LeaderEpoch, Offset};
 use protocol::ErrorCode;
+use shard::fetch::offset_messages::Target;
 use std::sync::Arc;
 use tracing::warn;
 

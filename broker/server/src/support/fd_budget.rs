@@ -3,7 +3,7 @@
 //! Each connection uses one descriptor, and so does each log that is being written (`shard::open_files`).
 //! Index files and directories are open only while in use, and count against the reserve.
 
-use super::fd_permits::PER_SHARD_MAX;
+use storage::fd_permits::PER_SHARD_MAX;
 
 /// Descriptors that neither connections nor segment files may use. Half of them are for opens, closes, rolls
 /// and group commits (`fd_permits`). The others cover the process itself (listeners, lock, poll, metadata

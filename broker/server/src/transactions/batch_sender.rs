@@ -5,9 +5,9 @@
 //! requests are in flight, and otherwise with all that have accumulated. Slow requests do not count, so an
 //! entry that is stuck delays only those in its own request.
 
-use crate::support::node_client::NodeClient;
-use crate::support::node_security::NodeSecurity;
 use controller::{ClusterImage, NodeEndpoint};
+use kraft::node_client::NodeClient;
+use kraft::node_security::NodeSecurity;
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerId, Instant};

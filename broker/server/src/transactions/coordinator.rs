@@ -6,13 +6,13 @@ use super::loader::TransactionLoader;
 use super::markers::MarkerSender;
 use super::stats::MemoryShare;
 use crate::coordinator_runtime::{Coordinator, LogCopy, Output, Release, RequestClass, Time, Token};
-use crate::support::state_diff;
 use ::coordinator::When;
 use ::coordinator::transaction::{
     Effects, Environment, Markers, Operation, Request, Settings, Success, TransactionError, Transactions,
 };
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, PartitionKey};
+use runtime::state_diff;
 use runtime::{Runtime, StateOwner};
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -7,9 +7,9 @@
 use super::batch_sender::{BatchEntry, BatchSender};
 use super::stats::TransactionStats;
 use super::{BoxFuture, ImageWatch};
-use crate::support::node_security::NodeSecurity;
 use ::coordinator::transaction::Markers;
 use controller::ClusterImage;
+use kraft::node_security::NodeSecurity;
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionIndex};

@@ -3,8 +3,8 @@
 
 use super::handle::{PendingOperation, TransactionCoordinators};
 use ::coordinator::transaction::{Operation, Producer, Protocol, Success};
-use controller::{ClusterImage, INTERNAL_TOPICS};
-use model::{PartitionIndex, ProducerId};
+use controller::ClusterImage;
+use model::{INTERNAL_TOPICS, PartitionIndex, ProducerId};
 use protocol::ErrorCode;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnTopic, AddPartitionsToTxnTopicResult,

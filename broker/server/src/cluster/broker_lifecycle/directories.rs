@@ -27,7 +27,11 @@ impl<R: Runtime> Lifecycle<R> {
     pub(super) fn cordoned_directories(&self) -> Option<Vec<DirectoryId>> {
         let (image, epoch) = (self.published.load(), *self.epoch.load());
         let registered = image.broker(self.registration.id).filter(|broker| broker.epoch == epoch)?;
-        let cordoned = self.dirs.data.iter().zip(self.dirs.cordons(&image, &self.settings));
+        let cordoned = self
+            .dirs
+            .data
+            .iter()
+            .zip(self.dirs.cordons(&image.layers_below(self.settings.node_id, &self.settings.given)));
         let ids =
             Vec::from_iter(cordoned.filter(|(_, is_cordoned)| *is_cordoned).filter_map(|(dir, _)| dir.id()));
         (!ids.is_empty() || registered.cordoned.is_some()).then_some(ids)

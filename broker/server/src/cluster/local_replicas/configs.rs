@@ -1,12 +1,12 @@
 //! Sends the shards what has changed besides the partitions: configs, and the brokers eligible for an ISR.
 
 use super::{LocalReplicas, ShardStopped};
-use crate::shard::messages::Message;
-use crate::storage::tiered_topics::log_config;
 use controller::{Changes, ClusterImage, ConfigResource, ResourceKind};
+use kraft::tiered_topics::log_config;
 use model::PartitionKey;
 use model::config::{BrokerSettings, TopicConfig};
 use runtime::Runtime;
+use shard::messages::Message;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

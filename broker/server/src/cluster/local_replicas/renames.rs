@@ -1,14 +1,14 @@
 //! Renames the directories of removed replicas and of unknown topics, also on a full disk.
 
 use super::{LocalReplicas, RemovedDir, ShardStopped, key_of};
-use crate::storage::dir_rename::{self, DirOwner, RenameTo};
-use crate::storage::placements::Placed;
 use controller::{ClusterImage, METADATA_TOPIC};
 use log::PartitionName;
 use model::PartitionKey;
 use runtime::internal::Event;
 use runtime::{DiskError, DiskErrorKind, Runtime};
 use std::collections::BTreeMap;
+use storage::dir_rename::{self, DirOwner, RenameTo};
+use storage::placements::Placed;
 use tracing::{error, warn};
 
 impl<R: Runtime> LocalReplicas<R> {

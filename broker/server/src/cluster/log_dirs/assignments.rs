@@ -12,13 +12,13 @@
 use crate::cluster::controller_channel::{ControllerChannel, ControllerTarget};
 use crate::cluster::lifecycle_error::{AttemptError, from_rejection, no_controller};
 use crate::cluster::lost_replicas::{self, REQUEST_PARTITIONS_MAX};
-use crate::storage::log_dirs::LogDirs;
 use controller::{AssignDirectories, Changes, ClusterImage, Partition};
 use model::time::{Duration, controller_backoff};
 use model::{BrokerEpoch, BrokerId, ClusterId, DirectoryId, PartitionKey};
 use runtime::Runtime;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use storage::log_dirs::LogDirs;
 use sync::{Locked, Snapshot};
 use tokio::sync::Notify;
 use tracing::debug;

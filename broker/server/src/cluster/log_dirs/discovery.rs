@@ -3,9 +3,6 @@
 use super::ReplicaDirs;
 use super::placement::{Evidence, Loads, Recorded, Start, at_start};
 use crate::cluster::local_replicas::key_of;
-use crate::storage::dir_rename::{self, DirOwner};
-use crate::storage::log_dir::LogDir;
-use crate::storage::placements::PlacementTable;
 use controller::{ClusterImage, Partition};
 use log::set_aside::RemovedLog;
 use log::{PartitionName, RenameReason};
@@ -14,6 +11,9 @@ use runtime::internal::Event;
 use runtime::{Disk, DiskError, DiskErrorKind, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use storage::dir_rename::{self, DirOwner};
+use storage::log_dir::LogDir;
+use storage::placements::PlacementTable;
 use tracing::{error, info, warn};
 
 /// The directories of the copies in one log directory whose moves continue.

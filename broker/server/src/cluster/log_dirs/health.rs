@@ -8,10 +8,7 @@
 //! | stalled, and has the metadata log | asks to be fenced, because it no longer learns what it leads |
 //! | the last one or the metadata directory, and failed | exits |
 
-use crate::storage::disk_fencing::{DiskReplicas, coordinators_need, should_resign};
-use crate::storage::log_dir::LogDir;
-use crate::storage::log_dirs::{DirHandles, LogDirs, failure_timeout};
-use crate::support::deadline_timer::DeadlineTimer;
+use crate::cluster::disk_fencing::{DiskReplicas, coordinators_need, should_resign};
 use controller::ClusterImage;
 use model::config::{BrokerSettings, Overrides};
 use model::time::Duration;
@@ -20,6 +17,9 @@ use runtime::internal::Event;
 use runtime::{Disk, DiskErrorKind, OfflineReason, OpenMode, Runtime};
 use std::path::Path;
 use std::sync::Arc;
+use storage::deadline_timer::DeadlineTimer;
+use storage::log_dir::LogDir;
+use storage::log_dirs::{DirHandles, LogDirs};
 use sync::Snapshot;
 use tracing::error;
 
@@ -102,7 +102,7 @@ pub fn watch<R: Runtime>(
     (index, dir): (usize, Arc<LogDir<R::Disk>>),
     image: Arc<Snapshot<ClusterImage>>,
 ) {
-    let (me, timeout) = (settings.node_id, failure_timeout(settings));
+    let (me, timeout) = (settings.node_id, settings.log_dir_failure_timeout());
     rt.spawn_detached("dir-health", Watcher { rt: rt.clone(), me, timeout, dirs, index, dir, image }.run());
 }
 

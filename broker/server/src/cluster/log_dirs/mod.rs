@@ -22,13 +22,9 @@ mod placement;
 mod switch;
 
 use super::local_replicas::{LocalReplicas, ShardStopped};
-use crate::shard::handle::Shards;
-use crate::storage::log_dir::LogDir;
-use crate::storage::log_dirs::{DirHandles, LogDirs};
-use crate::storage::tiered_topics;
-use crate::support::topic_stats::TopicStatsRegistry;
 use assignments::Unreported;
 use controller::{Changes, ClusterImage, ReplicaChange};
+use kraft::tiered_topics;
 use model::Instant;
 use model::config::BrokerSettings;
 use model::time::Duration;
@@ -36,7 +32,11 @@ use mover::{MoverHandles, Movers};
 use placement::Loads;
 use runtime::internal::Event;
 use runtime::{OfflineReason, Runtime};
+use shard::handle::Shards;
+use shard::topic_stats::TopicStatsRegistry;
 use std::sync::Arc;
+use storage::log_dir::LogDir;
+use storage::log_dirs::{DirHandles, LogDirs};
 use switch::SwitchRequest;
 use sync::Locked;
 use tokio::sync::mpsc;
@@ -193,7 +193,7 @@ impl<R: Runtime> ReplicaDirs<R> {
             }
         }
         if !changes.topics_removed.is_empty() {
-            self.dirs.moves.forget_deleted(image);
+            self.dirs.moves.forget_deleted(|key| image.partition(key).is_some());
         }
         if gained.is_empty() && lost.is_empty() {
             return;

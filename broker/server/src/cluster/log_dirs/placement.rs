@@ -7,11 +7,11 @@
 //! replica that may be in an offline directory is not created elsewhere: its empty log could win an election
 //! or collide with the real one.
 
-use crate::storage::log_dirs::LogDirs;
-use crate::storage::placements::PlacementTable;
 use controller::ClusterImage;
 use model::Instant;
 use model::config::BrokerSettings;
+use storage::log_dirs::LogDirs;
+use storage::placements::PlacementTable;
 
 /// One directory that is online.
 #[derive(Clone, Copy, Debug)]
@@ -35,7 +35,10 @@ impl Loads {
         settings: &BrokerSettings,
         now: Instant,
     ) -> Loads {
-        let (mut loads, cordons) = (vec![None; dirs.data.len()], dirs.cordons(image, settings));
+        let (mut loads, cordons) = (
+            vec![None; dirs.data.len()],
+            dirs.cordons(&image.layers_below(settings.node_id, &settings.given)),
+        );
         for (index, dir) in dirs.online() {
             let (usable_bytes, takes_records) = (dir.space.usable_bytes(), dir.takes_records(now));
             loads[index] =

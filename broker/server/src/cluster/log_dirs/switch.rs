@@ -9,20 +9,20 @@
 //! original has its name. If a step fails before that, the original is opened again.
 
 use crate::cluster::local_replicas::LocalReplicas;
-use crate::shard::messages::Message;
-use crate::shard::replica::moving::{CloseRequest, MoveStep, Released};
-use crate::storage::checkpoints::ClosedLog;
-use crate::storage::dir_failure::dir_failed_error;
-use crate::storage::dir_rename;
-use crate::storage::log_dirs::{LogDirs, failure_timeout};
 use controller::{ClusterImage, PartitionChange};
 use log::{LogCopy, LogCopyError, PartitionName, RenameReason};
 use model::time::Duration;
 use model::{BrokerId, PartitionKey};
 use runtime::internal::Event;
 use runtime::{Disk, DiskError, DiskErrorKind, OfflineReason, Runtime};
+use shard::messages::Message;
+use shard::replica::moving::{CloseRequest, MoveStep, Released};
 use std::path::Path;
 use std::sync::Weak;
+use storage::checkpoints::ClosedLog;
+use storage::dir_failure::dir_failed_error;
+use storage::dir_rename;
+use storage::log_dirs::LogDirs;
 use tokio::sync::oneshot;
 use tracing::{error, info, warn};
 
@@ -126,7 +126,7 @@ pub(super) async fn run<R: Runtime>(
 
 /// Assigns the replica to a shard again, and waits until a leader's log is open.
 async fn reopen<R: Runtime>(owner: &mut LocalReplicas<R>, image: &ClusterImage, change: PartitionChange) {
-    let (rt, timeout, changes) = (owner.rt.clone(), failure_timeout(&owner.settings), [change]);
+    let (rt, timeout, changes) = (owner.rt.clone(), owner.settings.log_dir_failure_timeout(), [change]);
     tokio::select! { biased;
         // After an error the directory has failed, which its own task reports.
         _ = owner.assign(image, &changes) => {}
@@ -245,7 +245,7 @@ async fn guarded<R: Runtime, T>(
     let result = tokio::select! { biased;
         _ = replicas.dir.failure.wait() => return Err(dir_failed_error()),
         result = io => result,
-        () = rt.sleep_until(rt.now() + failure_timeout(&replicas.settings)) => Err(timed_out()),
+        () = rt.sleep_until(rt.now() + replicas.settings.log_dir_failure_timeout()) => Err(timed_out()),
     };
     result.inspect_err(|error| fail_unless_full(replicas, error))
 }

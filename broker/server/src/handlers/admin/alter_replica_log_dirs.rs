@@ -28,7 +28,7 @@ pub(crate) fn apply(
     let named = request.dirs.iter().flat_map(|dir| &dir.topics);
     check_entry_count(named.map(|topic| topic.partitions.len()))?;
     let (dirs, image, me) = (&context.dirs, context.image(), context.settings.node_id);
-    let cordons = dirs.cordons(&image, &context.settings);
+    let cordons = dirs.cordons(&image.layers_below(context.settings.node_id, &context.settings.given));
     let is_online = |index: usize| dirs.responsive(index, context.now()).is_some();
     let results = results(&request, |path, name| {
         let state = |index| Target { index, is_online: is_online(index), is_cordoned: cordons[index] };

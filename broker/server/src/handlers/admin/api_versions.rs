@@ -11,9 +11,9 @@
 use crate::context::Context;
 use crate::handlers::common::{RequestContext, ResponseResult, decode, encode};
 use crate::handlers::{ConnectionState, ListenerType};
-use crate::support::capabilities::{self, NODE_SOFTWARE};
 use bytes::Bytes;
 use controller::features;
+use kraft::capabilities::{self, NODE_SOFTWARE};
 use protocol::messages::api_versions::{
     ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
 };

@@ -33,8 +33,8 @@ pub(crate) const KIND: i8 = denial::LOGGERS;
 const SOURCE: i8 = 6;
 const ROOT: &str = "root";
 
-/// The logger names, sorted after the root: the binary, HTTP, this crate, its modules that log, and the audit
-/// log.
+/// The logger names, sorted after the root: the binary, HTTP, this crate, its modules that log, the crates
+/// below it, and the audit log.
 const NAMES: &[&str] = &[
     ROOT,
     "tidemark",

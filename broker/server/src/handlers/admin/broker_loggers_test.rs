@@ -116,9 +116,12 @@ fn loggers_are_the_modules_that_write_to_the_log() {
     let source = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let modules =
         include_str!("../../lib.rs").lines().filter_map(|line| line.strip_prefix("mod ")?.strip_suffix(';'));
-    let logging: Vec<&str> = modules
+    let mut logging: Vec<&str> = modules
         .filter(|name| writes_log(&source.join(name)) || writes_log(&source.join(format!("{name}.rs"))))
         .collect();
+    // The binary maps the modules of the crates below the server to these names.
+    logging.extend(["kraft", "shard", "storage", "support"]);
+    logging.sort_unstable();
     let named = NAMES.iter().filter_map(|name| name.strip_prefix("tidemark_server."));
     let named: Vec<&str> = named.filter(|name| *name != "security.audit").collect();
     assert!(!named.is_empty());

@@ -17,11 +17,6 @@ use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, encode};
 use crate::metrics::tier_usage::{self, TierUsage};
 use crate::registry::check_topic;
-use crate::shard::messages::LogStats;
-use crate::shard::repair::plan::Obstacle;
-use crate::storage::disk_state::Sample;
-use crate::storage::log_dirs::DirHandles;
-use crate::storage::moves::Move;
 use controller::ClusterImage;
 use controller::features::{METADATA_VERSION, METADATA_VERSION_4_3};
 use model::time::Duration;
@@ -34,8 +29,13 @@ use protocol::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResult,
     DescribeLogDirsTopic,
 };
+use shard::messages::LogStats;
+use shard::repair::plan::Obstacle;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use storage::disk_state::Sample;
+use storage::log_dirs::DirHandles;
+use storage::moves::Move;
 
 /// Maximum wait for a disk to report its size.
 const MEASURE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -56,7 +56,8 @@ pub(crate) async fn apply(
         measured.push(if is_online { context.shards.of_dir(index).measure().await } else { Vec::new() });
     }
     let (image, placed) = (context.image(), dirs.placements.load());
-    let (cordons, mut results) = (dirs.cordons(&image, &context.settings), Vec::new());
+    let (cordons, mut results) =
+        (dirs.cordons(&image.layers_below(context.settings.node_id, &context.settings.given)), Vec::new());
     let has_cordons = image.feature_level(METADATA_VERSION) >= METADATA_VERSION_4_3;
     let by_dir = logs_by_dir(&measured, &moves, |key| placed.dir_of(key));
     for (index, ((data, logs), is_cordoned)) in dirs.data.iter().zip(by_dir).zip(cordons).enumerate() {

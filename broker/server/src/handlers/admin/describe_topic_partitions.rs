@@ -19,9 +19,9 @@ use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, metadata_view, respond_lazily,
 };
 use crate::security::Access;
-use controller::{ClusterImage, INTERNAL_TOPICS, Partition, Topic, check_topic_name};
+use controller::{ClusterImage, Partition, Topic, check_topic_name};
 use model::security::{AclOperation, ResourceType};
-use model::{BrokerId, CollectByInsert, PartitionIndex};
+use model::{BrokerId, CollectByInsert, INTERNAL_TOPICS, PartitionIndex};
 use protocol::ErrorCode;
 use protocol::messages::describe_topic_partitions::{
     AnsweredCursor, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse,

@@ -40,12 +40,10 @@ use crate::handlers::group::find_coordinator;
 use crate::replication::suspect_leaders;
 use crate::share::SHARE_STATE_TOPIC;
 use crate::transactions::TRANSACTION_STATE_TOPIC;
-use controller::{
-    Broker, ClusterImage, INTERNAL_TOPICS, Partition, REMOTE_LOG_METADATA_TOPIC, Topic, check_topic_name,
-};
+use controller::{Broker, ClusterImage, Partition, Topic, check_topic_name};
 use model::config::BrokerSettings;
 use model::time::Duration;
-use model::{BrokerId, TopicId, Uuid};
+use model::{BrokerId, INTERNAL_TOPICS, REMOTE_LOG_METADATA_TOPIC, TopicId, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::metadata::{

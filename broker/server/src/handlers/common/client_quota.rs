@@ -2,8 +2,7 @@
 
 use super::request::RequestContext;
 use crate::context::Context;
-use crate::quotas::QuotaType;
-use crate::quotas::buckets::BucketKey;
+use crate::quotas::{BucketKey, QuotaType};
 use controller::Allowance;
 use model::Instant;
 use model::time::Duration;

@@ -6,11 +6,11 @@
 //! needs no request to the coordinator.
 
 use crate::context::Context;
-use crate::shard::messages::{TransactionCheck, VerificationStart};
 use crate::support::request_memory::Reservation;
 use crate::transactions::{AddPartitions, AddPartitionsMode};
 use model::{PartitionKey, ProducerId};
 use protocol::ErrorCode;
+use shard::messages::{TransactionCheck, VerificationStart};
 
 /// What the version of a request says about its client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,7 +5,7 @@
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode_controller_response};
-use crate::kraft::error_codes;
+use kraft::error_codes;
 use model::{BrokerEpoch, BrokerId};
 use protocol::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
 use std::sync::Arc;

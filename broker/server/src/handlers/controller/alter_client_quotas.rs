@@ -6,8 +6,8 @@
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
 };
-use crate::kraft::{Handle, error_codes};
 use controller::{AlterQuotas, AlteredQuotas};
+use kraft::{Handle, error_codes};
 use protocol::ErrorCode;
 use protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, AnsweredEntryData, EntityData, OpData,

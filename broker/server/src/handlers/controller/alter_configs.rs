@@ -12,9 +12,9 @@ use super::cordons;
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, denial, encode_controller_response,
 };
-use crate::kraft::{Handle, error_codes};
 use crate::security::Access;
 use controller::{AlterConfigs, AlteredConfig, AlteredResource, ResourceKind};
+use kraft::{Handle, error_codes};
 use model::security::{AclOperation, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::alter_configs::{

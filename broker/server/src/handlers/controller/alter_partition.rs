@@ -8,8 +8,8 @@ use crate::context::Context;
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
 };
-use crate::kraft::error_codes;
 use controller::{AlterOutcome, AlterPartition, AlterPartitions, LeaderRecovery};
+use kraft::error_codes;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, PartitionKey, TopicId};
 use protocol::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, AnsweredPartitionData, AnsweredTopicData,

@@ -9,8 +9,8 @@
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
 };
-use crate::kraft::{Handle, error_codes};
 use controller::{ApiError, ReassignPartitions, ReassignedPartition, ReassignmentOutcomes};
+use kraft::{Handle, error_codes};
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ReassignablePartition,

@@ -13,8 +13,8 @@ use crate::context::Context;
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
 };
-use crate::kraft::{Handle, error_codes};
 use controller::{ApiError, AssignDirectories, LoseReplicas, Reason};
+use kraft::{Handle, error_codes};
 use model::{
     BrokerEpoch, BrokerId, CollectByInsert, DirectoryId, PartitionIndex, PartitionKey, TopicId, Uuid,
 };

@@ -7,9 +7,9 @@
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode_controller_response};
-use crate::kraft::error_codes;
 use bytes::Bytes;
 use controller::BrokerHeartbeat;
+use kraft::error_codes;
 use model::{BrokerEpoch, BrokerId, DirectoryId, Offset, Uuid};
 use protocol::Request;
 use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};

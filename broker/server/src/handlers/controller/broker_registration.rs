@@ -9,8 +9,8 @@
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode_controller_response};
-use crate::kraft::error_codes;
 use controller::{BrokerRegistration, FeatureRange, NodeEndpoint};
+use kraft::error_codes;
 use model::{BrokerEpoch, BrokerId, ClusterId, CollectByInsert, DirectoryId};
 use protocol::messages::broker_registration::{
     BrokerRegistrationRequest, BrokerRegistrationResponse, Feature, Listener,

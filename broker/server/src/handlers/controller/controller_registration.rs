@@ -4,8 +4,8 @@ use crate::context::Context;
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
 };
-use crate::kraft::error_codes;
 use controller::{ApiError, ControllerRegistration, FeatureRange, NodeEndpoint, Reason};
+use kraft::error_codes;
 use model::{BrokerId, CollectByInsert};
 use protocol::messages::controller_registration::{
     ControllerRegistrationRequest, ControllerRegistrationResponse, Feature, Listener,

@@ -4,10 +4,10 @@
 //! accepts only the values that need no such check: `*`, or entries that are cordoned already. As in Kafka, a
 //! request to a controller listener may only keep or remove entries. That works while the broker is stopped.
 
-use crate::kraft::Handle;
 use controller::{
     AlterConfigs, AlteredResource, ApiError, ClusterImage, ConfigResource, Decision, Reason, ResourceKind,
 };
+use kraft::Handle;
 use model::BrokerId;
 use model::config::BrokerSettings;
 use std::path::{Path, PathBuf};

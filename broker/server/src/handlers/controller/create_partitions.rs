@@ -9,9 +9,10 @@
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, denial, encode_controller_response,
 };
-use crate::kraft::{Handle, error_codes};
-use crate::quotas::{Mutator, throttle_ms};
+use crate::quotas::throttle_ms;
 use controller::{ApiError, CreatePartitions, MorePartitions};
+use kraft::mutation_quotas::Mutator;
+use kraft::{Handle, error_codes};
 use model::security::AclOperation;
 use model::time::Duration;
 use protocol::ErrorCode;
@@ -37,7 +38,7 @@ pub(crate) async fn apply(
     let topics = request.topics.into_iter().map(new_partitions).collect();
     let requested = CreatePartitions { topics, validate_only: request.validate_only };
     let mutator = Mutator {
-        principal: request_ctx.principal.clone(),
+        user: request_ctx.principal.name().to_owned(),
         client: request_ctx.client_id.clone(),
         is_strict: request_ctx.version >= STRICT_FROM,
     };

@@ -11,11 +11,12 @@
 //!   is not charged; Apache Kafka charges it.
 
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial};
-use crate::kraft::{Handle, RANDOM_PLACEHOLDER, error_codes};
-use crate::quotas::{Mutator, throttle_ms};
+use crate::quotas::throttle_ms;
 use controller::{
     ApiError, CreateTopics, CreatedTopic, METADATA_TOPIC, NewTopic, ReplicaAssignment, TopicOutcome,
 };
+use kraft::mutation_quotas::Mutator;
+use kraft::{Handle, RANDOM_PLACEHOLDER, error_codes};
 use model::security::{AclOperation, ResourceType};
 use model::time::Duration;
 use protocol::ErrorCode;
@@ -44,7 +45,7 @@ pub(crate) async fn apply(
     let validate_only = request.validate_only;
     let topics = request.topics.into_iter().map(new_topic).collect();
     let mutator = Mutator {
-        principal: request_ctx.principal.clone(),
+        user: request_ctx.principal.name().to_owned(),
         client: request_ctx.client_id.clone(),
         is_strict: request_ctx.version >= STRICT_FROM,
     };

@@ -11,10 +11,11 @@
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, denial, encode_controller_response,
 };
-use crate::kraft::{Handle, error_codes};
-use crate::quotas::{Mutator, throttle_ms};
+use crate::quotas::throttle_ms;
 use crate::security::Access;
 use controller::{ApiError, ClusterImage, DeletedTopic, Reason, TopicToDelete};
+use kraft::mutation_quotas::Mutator;
+use kraft::{Handle, error_codes};
 use model::security::{AclOperation, ResourceType};
 use model::time::Duration;
 use model::{TopicId, Uuid};
@@ -45,7 +46,7 @@ pub(crate) async fn apply(
         denied = remove_denied(image.visible(), &access, &mut submitted);
     }
     let mutator = Mutator {
-        principal: request_ctx.principal.clone(),
+        user: request_ctx.principal.name().to_owned(),
         client: request_ctx.client_id.clone(),
         is_strict: request_ctx.version >= STRICT_FROM,
     };

@@ -10,8 +10,8 @@ use crate::context::Context;
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
 };
-use crate::kraft::QuorumView;
 use controller::METADATA_TOPIC;
+use kraft::QuorumView;
 use model::time::Duration;
 use model::{BrokerId, Instant, Uuid};
 use protocol::ErrorCode;

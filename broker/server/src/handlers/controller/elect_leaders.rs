@@ -8,8 +8,8 @@
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
 };
-use crate::kraft::{Handle, error_codes};
 use controller::{ApiError, ElectLeaders, ElectionKind, ElectionOutcomes, Reason};
+use kraft::{Handle, error_codes};
 use protocol::ErrorCode;
 use protocol::messages::elect_leaders::{
     ElectLeadersRequest, ElectLeadersResponse, PartitionResult, ReplicaElectionResult, TopicPartitions,

@@ -12,8 +12,8 @@ use super::alter_configs::{AlterConfigsOutcome, ResourceOutcome, submit};
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
 };
-use crate::kraft::Handle;
 use controller::{AlterConfigs, AlteredConfig, AlteredResource};
+use kraft::Handle;
 use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterConfigsResourceResponse, AlterableConfig, IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,

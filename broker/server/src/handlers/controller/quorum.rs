@@ -9,9 +9,9 @@
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode};
-use crate::kraft::wire::BYTES_MAX;
-use crate::kraft::{LeaderAddress, QuorumMembers, RaftReply, wire};
 use controller::NodeEndpoint;
+use kraft::wire::BYTES_MAX;
+use kraft::{LeaderAddress, QuorumMembers, RaftReply, wire};
 use model::config::Endpoint;
 use protocol::messages::begin_quorum_epoch::BeginQuorumEpochRequest;
 use protocol::messages::end_quorum_epoch::EndQuorumEpochRequest;

@@ -10,7 +10,7 @@
 
 use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode, encode_controller_response};
-use crate::kraft::{ChangeVoters, Handle, VoterError};
+use kraft::{ChangeVoters, Handle, VoterError};
 use model::BrokerId;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
 use protocol::messages::remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};

@@ -5,7 +5,7 @@
 //! * An unregistered broker ID gets BROKER_ID_NOT_REGISTERED.
 
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode_controller_response};
-use crate::kraft::{Handle, error_codes};
+use kraft::{Handle, error_codes};
 use model::BrokerId;
 use protocol::messages::unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse};
 

@@ -6,7 +6,7 @@
 //! * An ID without a registration gets CONTROLLER_ID_NOT_REGISTERED.
 
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode_controller_response};
-use crate::kraft::{Handle, error_codes};
+use kraft::{Handle, error_codes};
 use model::BrokerId;
 use protocol::ErrorCode;
 use protocol::messages::unregister_controller::{UnregisterControllerRequest, UnregisterControllerResponse};

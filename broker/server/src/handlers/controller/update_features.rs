@@ -8,8 +8,8 @@
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
 };
-use crate::kraft::{Handle, error_codes};
 use controller::{ApiError, Direction, FeatureUpdate, Reason, UpdateFeatures};
+use kraft::{Handle, error_codes};
 use protocol::messages::update_features::{
     FeatureUpdateKey, UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };

@@ -15,8 +15,6 @@ use crate::handlers::common::{
 };
 use crate::handlers::connection_state::ConnectionState;
 use crate::security::audit::Quoted;
-use crate::shard::cleanup::messages::{DeletePart, DeleteRecords, Deleted};
-use crate::shard::messages::Message;
 use bytes::Bytes;
 use controller::protection;
 use model::security::{AclOperation, ResourceType};
@@ -26,6 +24,8 @@ use protocol::messages::delete_records::{
     DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopicResult,
 };
 use protocol::{ApiKey, ErrorCode};
+use shard::cleanup::messages::{DeletePart, DeleteRecords, Deleted};
+use shard::messages::Message;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;

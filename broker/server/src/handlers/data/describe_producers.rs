@@ -12,8 +12,6 @@ use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, denial, encode, find_topic,
 };
 use crate::security::Access;
-use crate::shard::messages::Message;
-use crate::shard::produce::describe_producers::{ActiveProducer, DescribeProducers, Described};
 use controller::check_topic_name;
 use log::producers::PRODUCERS_MAX;
 use model::security::{AclOperation, ResourceType};
@@ -22,6 +20,8 @@ use protocol::ErrorCode;
 use protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, ProducerState, TopicResponse,
 };
+use shard::messages::Message;
+use shard::produce::describe_producers::{ActiveProducer, DescribeProducers, Described};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 

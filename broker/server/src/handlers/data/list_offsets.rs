@@ -21,11 +21,10 @@ use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, decode, encode, find_topic,
 };
 use crate::handlers::connection_state::ConnectionState;
-use crate::shard::fetch::offset_messages::{FoundOffset, Listing, OffsetRequester, OffsetSearch, Target};
-use crate::storage::tiered_topics;
 use crate::support::decompression::SizeClass;
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
+use kraft::tiered_topics;
 use model::security::{AclOperation, ResourceType};
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, PartitionIndex, PartitionKey, Timestamp};
@@ -34,6 +33,7 @@ use protocol::messages::list_offsets::{
     ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
     ListOffsetsTopicResponse,
 };
+use shard::fetch::offset_messages::{FoundOffset, Listing, OffsetRequester, OffsetSearch, Target};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::Arc;

@@ -19,7 +19,6 @@ use crate::context::Context;
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, ResponseResult, check_entry_count, encode, find_topic,
 };
-use crate::shard::fetch::offset_messages::{Listing, OffsetRequester, Target};
 use controller::{ClusterImage, Partition, Topic};
 use model::security::{AclOperation, ResourceType};
 use model::{LeaderEpoch, PartitionIndex, PartitionKey, Uuid};
@@ -28,6 +27,7 @@ use protocol::messages::offset_for_leader_epoch::{
     DEBUGGER, EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
     OffsetForLeaderPartition, OffsetForLeaderTopic, OffsetForLeaderTopicResult,
 };
+use shard::fetch::offset_messages::{Listing, OffsetRequester, Target};
 use std::sync::Arc;
 
 pub(crate) async fn apply(

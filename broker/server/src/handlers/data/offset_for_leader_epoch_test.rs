@@ -1,8 +1,8 @@
 //! Tests for the responses to a known epoch, an unknown epoch and a shard error.
 
 use super::*;
-use crate::shard::fetch::offset_messages::FoundOffset;
 use model::{Offset, Timestamp};
+use shard::fetch::offset_messages::FoundOffset;
 
 fn response_for(result: Result<Listing, ErrorCode>) -> (i16, i32, i64) {
     let initial = ErrorCode::KafkaStorageError as i16;

@@ -1,12 +1,10 @@
 //! Batches offset lookups by shard, and maps each result to its position in the response.
 
 use crate::context::Context;
-use crate::shard::fetch::offset_messages::{
-    ListOffsets, Listed, Listing, OffsetQuery, OffsetRequester, Target,
-};
-use crate::shard::messages::Message;
 use model::{LeaderEpoch, PartitionKey};
 use protocol::ErrorCode;
+use shard::fetch::offset_messages::{ListOffsets, Listed, Listing, OffsetQuery, OffsetRequester, Target};
+use shard::messages::Message;
 use tokio::sync::oneshot;
 
 /// The offset lookups of one request. `P` is a position in the response.

@@ -20,11 +20,10 @@ use crate::handlers::common::{
 };
 use crate::handlers::connection_state::ConnectionState;
 use crate::security::audit::Quoted;
-use crate::shard::messages::{Message, Produce, ProducePart, Produced, TransactionCheck};
 use bytes::Bytes;
-use controller::{ClusterImage, INTERNAL_TOPICS};
+use controller::ClusterImage;
 use model::time::Duration;
-use model::{BrokerId, PartitionIndex, PartitionKey, ProducerId};
+use model::{BrokerId, INTERNAL_TOPICS, PartitionIndex, PartitionKey, ProducerId};
 use protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult,
     WritableTxnMarkerTopicResult, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
@@ -32,6 +31,7 @@ use protocol::messages::write_txn_markers::{
 use protocol::{ApiKey, ErrorCode};
 use records::control::TransactionMarker;
 use runtime::Acks;
+use shard::messages::{Message, Produce, ProducePart, Produced, TransactionCheck};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::oneshot;

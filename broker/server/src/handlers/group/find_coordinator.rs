@@ -201,7 +201,7 @@ fn internal_topic(
         configs.push(("segment.bytes", share.topic_segment_bytes.to_string()));
         configs.push(("unclean.leader.election.enable", "false".to_owned()));
         (share.topic_partitions, replicas)
-    } else if name == registry::TOPIC {
+    } else if name == model::SCHEMAS_TOPIC {
         // An unclean election could lose a schema, and the registry would then give its id to another.
         configs.push(("unclean.leader.election.enable", "false".to_owned()));
         (1, groups.topic_replication_factor.or(default_replicas).ok_or("offsets.topic.replication.factor")?)

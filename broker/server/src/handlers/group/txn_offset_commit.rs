@@ -18,7 +18,6 @@ use crate::groups::{OFFSETS_TOPIC, TxnCommit, partition_of};
 use crate::handlers::common::transaction_verification::{self, ClientProtocol, Transaction};
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial, encode};
 use crate::security::Access;
-use crate::shard::messages::TransactionCheck;
 use controller::ClusterImage;
 use coordinator::{Commit, CommitOffset, GroupError, GroupResponse};
 use model::security::AclOperation;
@@ -28,6 +27,7 @@ use protocol::messages::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestTopic, TxnOffsetCommitResponse,
     TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
 };
+use shard::messages::TransactionCheck;
 use std::sync::Arc;
 
 /// The first version whose clients retry after COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296).

@@ -9,7 +9,8 @@ use crate::context::Context;
 use crate::registry::{
     Caller, Command, Failure, Generation, Query, Reply, Rights, Served, TopicView, Work, check_topic,
 };
-use ::registry::{Outcome, Registry, Request, Response, Step, TOPIC};
+use ::registry::{Outcome, Registry, Request, Response, Step};
+use model::SCHEMAS_TOPIC;
 use protocol::ErrorCode;
 
 pub(super) async fn serve(
@@ -103,8 +104,8 @@ fn subjects_for_cache(registry: &Registry, rights: &Rights, request: &Request) -
 
 fn cause(code: ErrorCode) -> String {
     match code {
-        ErrorCode::CoordinatorLoadInProgress => format!("the leader is loading {TOPIC}"),
-        ErrorCode::CoordinatorNotAvailable => format!("the leader cannot commit records to {TOPIC}"),
-        _ => format!("the leader of {TOPIC} has changed, or has to load the topic again"),
+        ErrorCode::CoordinatorLoadInProgress => format!("the leader is loading {SCHEMAS_TOPIC}"),
+        ErrorCode::CoordinatorNotAvailable => format!("the leader cannot commit records to {SCHEMAS_TOPIC}"),
+        _ => format!("the leader of {SCHEMAS_TOPIC} has changed, or has to load the topic again"),
     }
 }

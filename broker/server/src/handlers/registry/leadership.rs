@@ -7,9 +7,8 @@
 
 use crate::context::Context;
 use crate::registry::{Failure, Lane, PeerRequest, PeerResponse, TopicView};
-use ::registry::TOPIC;
-use model::BrokerId;
 use model::time::Duration;
+use model::{BrokerId, SCHEMAS_TOPIC};
 use std::future::{pending, poll_fn};
 use std::task::Poll;
 
@@ -34,7 +33,9 @@ pub(super) async fn confirm(context: &Context, view: TopicView) -> Result<(), Fa
         return Ok(());
     }
     let me = context.settings.node_id;
-    Err(Failure::NotApplied(format!("broker {me} cannot confirm that its metadata of {TOPIC} is current")))
+    Err(Failure::NotApplied(format!(
+        "broker {me} cannot confirm that its metadata of {SCHEMAS_TOPIC} is current"
+    )))
 }
 
 /// Asks all brokers at once. Does not complete while one of them has not responded, unless another objects.

@@ -11,9 +11,9 @@ use crate::registry::{
     Caller, Failure, Generation, Lane, PeerFailure, PeerRequest, PeerResponse, Query, Rights, Served,
     TopicView, check_topic,
 };
-use ::registry::{Error, Registry, TOPIC};
+use ::registry::{Error, Registry};
 use model::time::Duration;
-use model::{BrokerId, Instant};
+use model::{BrokerId, Instant, SCHEMAS_TOPIC};
 use std::sync::Arc;
 
 /// The backoff after the first failed attempt. It doubles each time.
@@ -99,14 +99,14 @@ async fn attempt(
         None => without_topic(context, caller, query, view).await,
         Some(None) => {
             check_topic(&context.image(), &context.request_settings()).map_err(Failure::Final)?;
-            Err(Failure::NotApplied(format!("{TOPIC} has no leader")))
+            Err(Failure::NotApplied(format!("{SCHEMAS_TOPIC} has no leader")))
         }
         Some(Some(leader)) if leader == context.settings.node_id => {
             leader::serve(context, caller, query.clone()).await
         }
         Some(Some(leader)) => tokio::select! { biased;
             result = forward(context, leader, caller, query, deadline) => result,
-            () = leader_changed(context, view) => Err(Failure::Unknown(format!("{TOPIC} has a new leader"))),
+            () = leader_changed(context, view) => Err(Failure::Unknown(format!("{SCHEMAS_TOPIC} has a new leader"))),
         },
     }
 }
@@ -125,13 +125,13 @@ async fn without_topic(
         return Ok(served);
     }
     let again = context.now() + CREATE_BACKOFF;
-    find_coordinator::create(context, TOPIC).await;
+    find_coordinator::create(context, SCHEMAS_TOPIC).await;
     tokio::select! { biased;
         () = leader_changed(context, view) => {}
         () = context.sleep_until(again) => {}
     }
     Err(Failure::NotApplied(format!(
-        "{TOPIC} is not created yet; that needs an active controller, as many brokers as \
+        "{SCHEMAS_TOPIC} is not created yet; that needs an active controller, as many brokers as \
          offsets.topic.replication.factor, and the broker's right to create it"
     )))
 }
@@ -147,14 +147,14 @@ async fn forward(
     let lane = if query.is_point_read() { Lane::PointRead } else { Lane::Other };
     match context.registry.call(leader, lane, caller, &PeerRequest::Query(query.clone()), deadline).await {
         Ok(PeerResponse::Query(result)) => result,
-        Err(PeerFailure::NotConnected) => {
-            Err(Failure::NotApplied(format!("broker {leader}, the leader of {TOPIC}, is unreachable")))
-        }
+        Err(PeerFailure::NotConnected) => Err(Failure::NotApplied(format!(
+            "broker {leader}, the leader of {SCHEMAS_TOPIC}, is unreachable"
+        ))),
         Ok(PeerResponse::View(_)) | Err(PeerFailure::NoResponse) => {
-            Err(Failure::Unknown(format!("broker {leader}, the leader of {TOPIC}, did not respond")))
+            Err(Failure::Unknown(format!("broker {leader}, the leader of {SCHEMAS_TOPIC}, did not respond")))
         }
         Err(PeerFailure::Denied) => Err(Failure::Final(Error::Forwarding(format!(
-            "Broker {leader}, the leader of {TOPIC}, rejected the forwarded request. Brokers need ClusterAction \
+            "Broker {leader}, the leader of {SCHEMAS_TOPIC}, rejected the forwarded request. Brokers need ClusterAction \
              on the cluster."
         )))),
     }

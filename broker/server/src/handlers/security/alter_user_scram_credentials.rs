@@ -10,8 +10,8 @@ use crate::handlers::common::{
 };
 use crate::handlers::parsed_request::Request;
 use crate::handlers::rejections::Rejectable;
-use crate::kraft::{Handle, error_codes};
 use controller::AlteredCredential;
+use kraft::{Handle, error_codes};
 use model::CollectByInsert;
 use model::security::{AclOperation, ScramCredential, ScramMechanism, Secret};
 use protocol::messages::alter_user_scram_credentials::{

@@ -5,7 +5,7 @@ use super::{acl_fields, error_fields};
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
 };
-use crate::kraft::{Handle, error_codes};
+use kraft::{Handle, error_codes};
 use protocol::messages::create_acls::{AclCreationResult, CreateAclsRequest, CreateAclsResponse};
 
 pub(crate) async fn apply(

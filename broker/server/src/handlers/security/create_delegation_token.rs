@@ -6,7 +6,7 @@
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
 };
-use crate::kraft::{Handle, error_codes};
+use kraft::{Handle, error_codes};
 use model::security::{AclOperation, KafkaPrincipal, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::create_delegation_token::{

@@ -5,7 +5,7 @@ use super::{acl_fields, error_fields};
 use crate::handlers::common::{
     Outcome, RequestContext, RequestError, check_entry_count, encode_controller_response,
 };
-use crate::kraft::{Handle, error_codes};
+use kraft::{Handle, error_codes};
 use model::security::AclBinding;
 use protocol::ErrorCode;
 use protocol::messages::delete_acls::{

@@ -13,8 +13,8 @@ pub(crate) mod describe_delegation_token;
 pub(crate) mod describe_user_scram_credentials;
 pub(crate) mod token_expiry;
 
-use crate::kraft::error_codes;
 use controller::ApiError;
+use kraft::error_codes;
 use protocol::ErrorCode;
 
 /// The error code and the error message for one entry of a response.

@@ -2,8 +2,8 @@
 //! controller. They need no ACL: the client must be the token's owner or one of its renewers.
 
 use crate::handlers::common::{Outcome, RequestContext, RequestError, encode_controller_response};
-use crate::kraft::{Handle, error_codes};
 use controller::ApiError;
+use kraft::{Handle, error_codes};
 use protocol::ErrorCode;
 use protocol::messages::expire_delegation_token::{
     ExpireDelegationTokenRequest, ExpireDelegationTokenResponse,

@@ -10,13 +10,14 @@ use crate::context::Context;
 use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry_count, denial, encode};
 use crate::handlers::group::{error_codes, routing};
 use crate::security::Access;
+use controller::check_topic_name;
 use controller::features::STREAMS_VERSION;
-use controller::{INTERNAL_TOPICS, check_topic_name};
 use coordinator::streams_group::{
     EndpointPartitions, Heartbeat, HeartbeatReply, ID_BYTES_MAX, MemberSettings, Role, Status,
     StreamsRequest, StreamsResponse, TaskId, TaskOffsets, Tasks, tasks_of, topic_names,
 };
 use coordinator::{Client, GroupRequest, GroupResponse};
+use model::INTERNAL_TOPICS;
 use model::security::{AclOperation, ResourceType};
 use protocol::ErrorCode;
 use protocol::messages::streams_group_heartbeat::{

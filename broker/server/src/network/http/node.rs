@@ -5,9 +5,9 @@ use super::sessions::Sessions;
 use crate::cluster::catch_up::CatchUp;
 use crate::context::Context;
 use crate::inspection::Inspector;
-use crate::support::node_security::NodeSecurity;
 use http::inspection::Inspection;
 use http::{BoxFuture, Duplex, Identity, Readiness, RegistryService, StorageHealth};
+use kraft::node_security::NodeSecurity;
 use model::time::Duration;
 use model::{BrokerId, Instant};
 use runtime::internal::Event;
@@ -114,7 +114,7 @@ impl<R: Runtime> http::Node for HttpNode<R> {
 
     fn storage_health(&self) -> StorageHealth {
         let context = &self.context;
-        let unopened = context.dirs.unopened(&context.image(), context.settings.node_id);
+        let unopened = context.unopened();
         StorageHealth {
             disk: Some(context.dirs.disk_state()),
             leaders_not_open: unopened.leaders,

@@ -6,11 +6,11 @@
 
 use super::Cluster;
 use super::session::FollowerSession;
-use crate::shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
-use crate::storage::disk_space::DiskSpaceMonitor;
 use controller::ClusterImage;
 use model::time::Duration;
 use model::{BrokerId, Instant, PartitionKey};
+use shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
+use storage::disk_space::DiskSpaceMonitor;
 use tracing::{info, warn};
 
 /// Interval between checks of the space while the copies are paused.

@@ -5,13 +5,13 @@
 //! position, and after a small append the position arrives as an assignment.
 
 use super::session::FollowerSession;
-use crate::shard::handle::Shards;
-use crate::shard::messages::Message;
-use crate::shard::replica::messages::{
+use model::PartitionKey;
+use shard::handle::Shards;
+use shard::messages::Message;
+use shard::replica::messages::{
     ContinuationSender, Continuations, FetchContinuation, FetchPosition, ReplicatedData, ReplicatedPart,
     ReplicatedPayload,
 };
-use model::PartitionKey;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::{Semaphore, mpsc};

@@ -19,21 +19,21 @@ mod throttle;
 
 use super::suspect_leaders::SuspectLeaders;
 use crate::quotas::Quotas;
-use crate::shard::handle::Shards;
-use crate::shard::messages::Message;
-use crate::shard::outbox::AssignmentReceiver;
-use crate::shard::replica::messages::{FetchAssignment, FetchPosition};
-use crate::storage::disk_space::DiskSpaceMonitor;
-use crate::support::node_client::NodeClient;
-use crate::support::node_security::NodeSecurity;
 use controller::ClusterImage;
+use kraft::node_client::NodeClient;
+use kraft::node_security::NodeSecurity;
 use model::config::{BrokerSettings, RequestSettings};
 use model::{BrokerEpoch, BrokerId, DirectoryId, PartitionKey};
 use replica_fetcher::{PositionUpdate, ReplicaFetcher};
 use routes::{FetcherId, Routes};
 use runtime::Runtime;
+use shard::handle::Shards;
+use shard::messages::Message;
+use shard::outbox::AssignmentReceiver;
+use shard::replica::messages::{FetchAssignment, FetchPosition};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use storage::disk_space::DiskSpaceMonitor;
 use sync::Snapshot;
 use tokio::sync::{Notify, mpsc};
 
@@ -58,7 +58,7 @@ pub struct Cluster {
     /// The id of that directory.
     pub directory: Option<DirectoryId>,
     /// The object store, if the broker has one.
-    pub remote: Option<Arc<dyn crate::remote_tier::RemoteReads>>,
+    pub remote: Option<Arc<dyn shard::remote_reads::RemoteReads>>,
 }
 
 impl Cluster {

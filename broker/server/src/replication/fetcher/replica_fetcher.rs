@@ -21,15 +21,10 @@ use super::session::{FollowerSession, SessionRequest};
 use super::throttle::FollowerThrottle;
 use super::{Cluster, link};
 use crate::quotas::Quotas;
-use crate::remote_tier::MovedFetch;
 use crate::replication::suspect_leaders::ContactLostAt;
-use crate::shard::handle::Shards;
-use crate::shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
-use crate::support::capabilities::Capability;
-use crate::support::deadline_timer::DeadlineTimer;
-use crate::support::idle_fetch_wait::idle_fetch_wait;
-use crate::support::node_client::{NodeClient, NodeClientError};
 use client::CallError;
+use kraft::capabilities::Capability;
+use kraft::node_client::{NodeClient, NodeClientError};
 use model::time::Duration;
 use model::{
     BrokerEpoch, BrokerId, EpochEnd, Instant, LeaderEpoch, Offset, PartitionIndex, PartitionKey, TopicId,
@@ -40,10 +35,15 @@ use protocol::messages::fetch::{
 };
 use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use runtime::Runtime;
+use shard::handle::Shards;
+use shard::idle_fetch_wait::idle_fetch_wait;
+use shard::remote_reads::MovedFetch;
+use shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
 use std::collections::VecDeque;
 use std::future::Future;
 use std::ops::RangeInclusive;
 use std::pin::Pin;
+use storage::deadline_timer::DeadlineTimer;
 use tokio::sync::mpsc;
 use tracing::{debug, warn};
 

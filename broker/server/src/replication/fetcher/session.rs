@@ -11,8 +11,8 @@
 //! A partition leaves the session while its shard processes a response, or the leader would send the same
 //! data again. The type is pure: the caller reports requests and responses.
 
-use crate::shard::replica::messages::FetchPosition;
 use model::{Instant, PartitionKey};
+use shard::replica::messages::FetchPosition;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The session fields and partitions of one fetch request.

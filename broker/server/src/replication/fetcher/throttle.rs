@@ -4,9 +4,9 @@
 use super::Cluster;
 use super::session::FollowerSession;
 use crate::quotas::{Limit, QuotaType, Quotas, Throttle};
-use crate::shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
+use shard::replica::messages::{FetchPosition, ReplicatedPart, ReplicatedPayload};
 use std::collections::BTreeMap;
 
 /// Maximum delay before the throttle is checked again, since it may have been lifted.

@@ -4,11 +4,11 @@ use super::session::FetchSession;
 use super::slots::{CountedRead, FetchSlot};
 use crate::context::{ColdReads, Context};
 use crate::quotas::{Limit, QuotaType, Throttle};
-use crate::shard::fetch::messages::{DelayFetch, FetchPart, PartitionRead, Records, Wake};
-use crate::shard::messages::Message;
-use crate::shard::purgatory::WatchedOffset;
 use model::{BrokerEpoch, BrokerId, Instant, Offset, PartitionKey};
 use protocol::ErrorCode;
+use shard::fetch::messages::{DelayFetch, FetchPart, PartitionRead, Records, Wake};
+use shard::messages::Message;
+use shard::purgatory::WatchedOffset;
 use tokio::sync::mpsc;
 
 /// The throttle of the followers that fetch from this broker, if a limit is in use.

@@ -3,10 +3,10 @@
 
 use super::slots::{CountedRead, FetchSlot, query_shards};
 use crate::context::Context;
-use crate::shard::fetch::messages::{PartitionRead, Records};
-use crate::shard::fetch::watchers::Watcher;
 use crate::support::client_pools::{ReadHistory, UNPOOLED_BYTES};
 use protocol::ErrorCode;
+use shard::fetch::messages::{PartitionRead, Records};
+use shard::fetch::watchers::Watcher;
 use sync::{Lease, Pool};
 use tokio::sync::OwnedSemaphorePermit;
 

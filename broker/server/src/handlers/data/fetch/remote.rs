@@ -1,11 +1,11 @@
 //! Reads the partitions of a fetch that are in the object store, side by side.
 
 use crate::context::Context;
-use crate::remote_tier::{Pending, Receipt};
-use crate::shard::fetch::messages::{PartitionRead, Records, RemoteRead};
 use model::Instant;
 use model::time::Duration;
 use protocol::ErrorCode;
+use shard::fetch::messages::{PartitionRead, Records, RemoteRead};
+use shard::remote_reads::{Pending, Receipt};
 use std::collections::btree_map::OccupiedEntry;
 use std::collections::{BTreeMap, VecDeque};
 use std::future::poll_fn;

@@ -4,13 +4,13 @@ use super::follower;
 use super::slots::FetchSlot;
 use crate::context::Context;
 use crate::handlers::common::{RequestContext, metadata_view};
-use crate::shard::fetch::messages::{PartitionRead, Records, ServingReplicas};
 use controller::ClusterImage;
 use model::time::Duration;
 use model::{BrokerId, Offset, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::offset_for_leader_epoch::DEBUGGER;
+use shard::fetch::messages::{PartitionRead, Records, ServingReplicas};
 use std::cmp::Reverse;
 
 /// The first version in which a consumer can fetch from a follower (KIP-392).

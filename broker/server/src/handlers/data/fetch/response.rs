@@ -9,10 +9,7 @@ use crate::handlers::common::{EncodedResponse, RequestContext, ResponseResult, e
 use crate::handlers::data::leader_hints::{LeaderEndpoint, LeaderHints};
 use crate::quotas;
 use crate::quotas::Throttle;
-use crate::shard::fetch::messages::{LogDivergence, PartitionRead, Records};
 use crate::support::client_pools::UNPOOLED_BYTES;
-use crate::support::file_records::FileRecords;
-use crate::support::topic_stats::TopicStats;
 use bytes::Bytes;
 use model::time::Duration;
 use model::{BrokerId, EpochEnd, Offset};
@@ -23,6 +20,9 @@ use protocol::messages::fetch::{
 };
 use records::RecordBytes;
 use runtime::internal::Event;
+use shard::fetch::messages::{LogDivergence, PartitionRead, Records};
+use shard::file_records::FileRecords;
+use shard::topic_stats::TopicStats;
 use std::sync::Arc;
 use sync::{Lease, Pool};
 

@@ -12,13 +12,13 @@ use crate::context::Context;
 use crate::handlers::common::client_quota::ClientQuota;
 use crate::handlers::common::{RequestContext, ResponseResult, encode};
 use crate::quotas::Throttle;
-use crate::shard::fetch::messages::{PartitionRead, Records, Wake};
-use crate::shard::purgatory::WatchedOffset;
 use crate::support::client_pools::ReadHistory;
 use model::BrokerId;
 use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse};
+use shard::fetch::messages::{PartitionRead, Records, Wake};
+use shard::purgatory::WatchedOffset;
 use tokio::sync::oneshot;
 
 /// Maximum bytes of records in one response, regardless of the request and `fetch.max.bytes`. It bounds a

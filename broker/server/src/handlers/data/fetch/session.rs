@@ -22,11 +22,11 @@
 //! does neither was sent before that response arrived. It skips the partition, instead of getting the same
 //! records again.
 
-use crate::shard::fetch::watchers::{Subscription, Watcher};
 use model::time::Duration;
 use model::{Instant, Offset, Uuid};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, PartitionData};
+use shard::fetch::watchers::{Subscription, Watcher};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::mpsc;

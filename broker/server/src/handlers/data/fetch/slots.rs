@@ -4,16 +4,14 @@ use super::session::TopicName;
 use crate::context::Context;
 use crate::handlers::common::{RequestContext, denial, find_topic};
 use crate::security::Access;
-use crate::shard::fetch::messages::{
-    Fetch, FetchPart, Fetched, PartitionRead, ReplicaFetch, ServingReplicas,
-};
-use crate::shard::fetch::watchers::Watcher;
-use crate::shard::messages::Message;
 use controller::Topic;
 use model::security::AclOperation;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionIndex, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::fetch::FetchPartition;
+use shard::fetch::messages::{Fetch, FetchPart, Fetched, PartitionRead, ReplicaFetch, ServingReplicas};
+use shard::fetch::watchers::Watcher;
+use shard::messages::Message;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 

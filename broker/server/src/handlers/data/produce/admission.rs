@@ -5,15 +5,15 @@ use super::validation::Validator;
 use crate::context::Context;
 use crate::handlers::common::{RequestContext, denial, find_topic};
 use crate::security::Access;
-use crate::shard::messages::{AppendRejection, ProducePart};
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
-use controller::{ClusterImage, INTERNAL_TOPICS, Topic};
+use controller::{ClusterImage, Topic};
 use model::security::AclOperation;
-use model::{PartitionKey, ProducerId};
+use model::{INTERNAL_TOPICS, PartitionKey, ProducerId};
 use protocol::ErrorCode;
 use protocol::messages::produce::ProduceRequest;
 use runtime::Acks;
+use shard::messages::{AppendRejection, ProducePart};
 use std::collections::BTreeSet;
 
 /// The first version that allows zstd (KIP-110).

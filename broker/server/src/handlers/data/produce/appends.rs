@@ -6,14 +6,14 @@ use super::unknown_topics::{RequestedPartition, UnknownTopics};
 use super::validation::{Held, Validator};
 use crate::context::Context;
 use crate::handlers::common::find_topic;
-use crate::shard::messages::{
-    AppendRejection, AppendedBatch, Message, Produce, ProducePart, Produced, TransactionCheck,
-};
 use model::time::Duration;
 use model::{Instant, PartitionIndex, PartitionKey};
 use protocol::ErrorCode;
 use protocol::messages::produce::{TopicProduceData, TopicProduceResponse};
 use runtime::Acks;
+use shard::messages::{
+    AppendRejection, AppendedBatch, Message, Produce, ProducePart, Produced, TransactionCheck,
+};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 

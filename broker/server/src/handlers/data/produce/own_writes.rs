@@ -6,11 +6,11 @@
 //! followers.
 
 use crate::context::Context;
-use crate::shard::fetch::messages::DelayFetch;
-use crate::shard::messages::Message;
-use crate::shard::purgatory::WatchedOffset;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
+use shard::fetch::messages::DelayFetch;
+use shard::messages::Message;
+use shard::purgatory::WatchedOffset;
 use std::collections::BTreeMap;
 use tokio::sync::mpsc;
 

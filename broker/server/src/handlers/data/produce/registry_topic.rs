@@ -6,14 +6,14 @@
 use super::schema_scan::SchemaFault;
 use crate::context::Context;
 use crate::registry::{Command, Reply, TopicView, Work};
-use crate::shard::error_codes;
-use crate::shard::messages::AppendRejection;
 use crate::support::decompression::SizeClass;
 use ::registry::Registry;
 use bytes::Bytes;
 use model::time::Duration;
 use protocol::ErrorCode;
 use records::batch::for_each_record;
+use shard::error_codes;
+use shard::messages::AppendRejection;
 use tokio::sync::SemaphorePermit;
 
 /// How long a batch waits for the registry, which may have to load the topic.

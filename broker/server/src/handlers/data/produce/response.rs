@@ -5,8 +5,6 @@ use super::schema_scan::SchemaFault;
 use crate::context::Context;
 use crate::handlers::common::RequestContext;
 use crate::handlers::data::leader_hints::{LeaderEndpoint, LeaderHints};
-use crate::shard::error_codes;
-use crate::shard::messages::AppendedBatch;
 use protocol::ErrorCode;
 use protocol::messages::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, ProduceResponse,
@@ -15,6 +13,8 @@ use protocol::messages::produce::{
 use records::batch::ProduceValidationError;
 use runtime::Acks;
 use runtime::internal::Event;
+use shard::error_codes;
+use shard::messages::AppendedBatch;
 
 /// The first version with leader hints (KIP-951).
 const HINTS_FROM: i16 = 10;

@@ -10,8 +10,6 @@ use super::schema_scan::{Decoder, Field, SchemaFault, SchemaScan, Verdict, Verdi
 use crate::context::Context;
 use crate::handlers::registry::{cached_schema, parse, resolve};
 use crate::registry::{CachedSchema, Rights, Work};
-use crate::shard::error_codes;
-use crate::shard::messages::AppendRejection;
 use crate::support::decompression::SizeClass;
 use crate::support::request_memory::Reservation;
 use ::registry::Error;
@@ -22,6 +20,8 @@ use protocol::ErrorCode;
 use records::batch::BatchError;
 use schema::Schema;
 use schema::wire::SchemaKey;
+use shard::error_codes;
+use shard::messages::AppendRejection;
 use std::sync::Arc;
 use tracing::debug;
 

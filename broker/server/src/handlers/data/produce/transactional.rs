@@ -7,14 +7,14 @@ use crate::context::Context;
 use crate::handlers::common::transaction_verification::{ClientProtocol, Transaction, verify};
 use crate::handlers::common::{denial, find_topic};
 use crate::security::Access;
-use crate::shard::messages::TransactionCheck;
 use crate::support::request_memory::Reservation;
-use controller::{ClusterImage, INTERNAL_TOPICS};
+use controller::ClusterImage;
 use model::security::AclOperation;
-use model::{PartitionIndex, ProducerId};
+use model::{INTERNAL_TOPICS, PartitionIndex, ProducerId};
 use protocol::ErrorCode;
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest};
 use records::batch::BatchHeader;
+use shard::messages::TransactionCheck;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The checks of a request's transactional batches, by their positions among the request's partitions.

@@ -9,13 +9,11 @@ use super::schema_scan::{SchemaFault, SchemaScan};
 use super::schemas::{SchemaBatch, SchemaCheck};
 use crate::context::Context;
 use crate::security::Access;
-use crate::shard::messages::{AppendRejection, ProducePart};
-use crate::shard::{error_codes, produce_rules};
-use crate::storage::tiered_topics;
 use crate::support::decompression::SizeClass;
 use crate::support::request_memory::Reservation;
 use bytes::Bytes;
 use controller::{ClusterImage, Topic};
+use kraft::tiered_topics;
 use model::config::{BrokerSettings, CompressionType, SchemaValidation};
 use model::{Offset, Timestamp, TopicId};
 use protocol::ErrorCode;
@@ -25,6 +23,8 @@ use records::batch::{
 };
 use records::compression::CompressionError;
 use runtime::{YIELD_BYTES, yield_now};
+use shard::messages::{AppendRejection, ProducePart};
+use shard::{error_codes, produce_rules};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::SemaphorePermit;
@@ -137,7 +137,7 @@ impl<'a> Validator<'a> {
         let (settings, overrides) = (self.context.request_settings(), self.image.overrides_of(topic));
         let requested = settings.compression(overrides);
         let to = codec(requested).unwrap_or(sent);
-        let contents = if &*topic.name == ::registry::TOPIC
+        let contents = if &*topic.name == model::SCHEMAS_TOPIC
             && self.context.registry.is_enabled
             && part.partition.index.0 == 0
         {

@@ -1,0 +1,44 @@
+//! Record batches that a response to a follower sends straight from a segment file.
+
+use runtime::FileRange;
+use std::sync::{Arc, Weak};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// Maximum number of file ranges in all responses, since each keeps a file descriptor. Further reads are
+/// copied, so no client waits for another.
+const RANGES_MAX: usize = 64;
+
+/// Whole batches in a file.
+#[derive(Debug)]
+pub struct FileRecords {
+    /// The bytes that are not sent yet.
+    pub range: FileRange,
+    /// A token that expires before the log is truncated.
+    pub log: Weak<()>,
+    /// From [`FileRangeLimit::try_acquire`].
+    pub _permit: OwnedSemaphorePermit,
+}
+
+impl FileRecords {
+    /// Whether the range may have other bytes than when it was read.
+    pub fn may_have_changed(&self) -> bool {
+        self.log.strong_count() == 0
+    }
+}
+
+/// The broker's limit on [`FileRecords`]. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct FileRangeLimit(Arc<Semaphore>);
+
+impl Default for FileRangeLimit {
+    fn default() -> FileRangeLimit {
+        FileRangeLimit(Arc::new(Semaphore::new(RANGES_MAX)))
+    }
+}
+
+impl FileRangeLimit {
+    /// Returns a permit for one range, unless the limit is reached.
+    pub(crate) fn try_acquire(&self) -> Option<OwnedSemaphorePermit> {
+        self.0.clone().try_acquire_owned().ok()
+    }
+}

@@ -1,0 +1,400 @@
+//! The task that owns the log directory's write-ahead journal (`log::JournalWriter`).
+//!
+//! Shards send tickets at any time. Each round writes all waiting tickets as one frame and fsyncs it, so the
+//! number of fsyncs depends on neither the partitions nor the shards. Another task writes the manifest and
+//! prepares the next file meanwhile, so that a round waits for one fsync.
+//!
+//! The journal is only a faster way to durability. While it has its maximum size or the disk is full, it
+//! declines tickets, and the shards fsync the segments. It gives up its disk space when the disk is full, and
+//! all but one small file when it is idle.
+
+use super::dir_failure::LogDirFailure;
+use super::disk_space::DiskSpaceMonitor;
+use super::disk_stall::StallWatch;
+use crate::deadline_timer::DeadlineTimer;
+use log::{JournalDone, JournalPin, JournalTicket, JournalWriter, UpkeepDone};
+use model::config::BrokerSettings;
+use model::time::Duration;
+use model::{Instant, PartitionKey};
+use runtime::internal::Event;
+use runtime::{DiskError, OfflineReason, Runtime};
+use scheduler::{DeviceLoad, JOURNAL_FILES, JournalStatus, Linger, Wait};
+use std::sync::Arc;
+use sync::Snapshot;
+use tokio::sync::{Notify, mpsc, oneshot};
+use tracing::error;
+
+/// A round takes no further requests once it has this many bytes.
+const ROUND_BYTES: usize = 4 << 20;
+/// Time without a write after which unneeded files are removed.
+const IDLE_AFTER: Duration = Duration::from_secs(10);
+/// Interval between updates of the manifest and checks for unneeded files. After a write has found no space,
+/// tickets are declined for twice as long.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The results of one request. After an error the log directory has failed.
+pub type JournalOutcome = Result<Vec<(PartitionKey, JournalDone)>, DiskError>;
+
+/// A handle to the task. Cheap to clone.
+#[derive(Clone)]
+pub struct Journal {
+    /// Size limit: each shard limits the bytes of its outstanding tickets.
+    requests: mpsc::UnboundedSender<Request>,
+    status: Arc<SharedStatus>,
+    /// The status when `changed` last returned.
+    seen: JournalStatus,
+    file_bytes: u64,
+}
+
+/// The status and its notification. tokio's `watch` wakes its receivers in a random order, which a simulation
+/// cannot replay.
+struct SharedStatus {
+    current: Snapshot<JournalStatus>,
+    changed: Notify,
+}
+
+impl SharedStatus {
+    fn publish(&self, status: JournalStatus) {
+        if *self.current.load() != status {
+            self.current.publish(status);
+            self.changed.notify_waiters();
+        }
+    }
+}
+
+enum Request {
+    Write(Write),
+    Close(oneshot::Sender<bool>),
+}
+
+struct Write {
+    keys: Vec<PartitionKey>,
+    tickets: Vec<JournalTicket>,
+    reply: mpsc::UnboundedSender<JournalOutcome>,
+}
+
+/// The disk's monitors.
+pub struct DiskHealth {
+    /// Set after an I/O error.
+    pub failure: LogDirFailure,
+    /// Whether the disk is full.
+    pub space: DiskSpaceMonitor,
+    /// Reports overdue fsyncs.
+    pub stall: StallWatch,
+}
+
+impl Journal {
+    /// Starts the task. Its files have numbers from `first_file` on.
+    pub fn start<R: Runtime>(
+        rt: &R,
+        disk: R::Disk,
+        first_file: u64,
+        settings: &BrokerSettings,
+        health: DiskHealth,
+    ) -> Journal {
+        let (requests, inbox) = mpsc::unbounded_channel();
+        let seen = JournalStatus { next_file: first_file, ..JournalStatus::default() };
+        let status = Arc::new(SharedStatus { current: Snapshot::new(seen), changed: Notify::new() });
+        let file_bytes = settings.journal_bytes.div_ceil(JOURNAL_FILES);
+        let writer = JournalWriter::new(disk, first_file, file_bytes, JOURNAL_FILES as usize);
+        let task = JournalTask {
+            rt: rt.clone(),
+            is_enabled: file_bytes > 0,
+            writer,
+            health,
+            status: status.clone(),
+            declines_until: None,
+            upkeep: None,
+            linger: Linger::new(Duration::from_millis(settings.journal_linger_ms()), rt.now()),
+            device: DeviceLoad::default(),
+            written_at: rt.now(),
+        };
+        rt.spawn_detached("journal", task.run(inbox));
+        Journal { requests, status, seen, file_bytes }
+    }
+
+    /// The size of one file; 0 if the journal is turned off.
+    pub fn file_bytes(&self) -> u64 {
+        self.file_bytes
+    }
+
+    /// Queues tickets. The outcomes of one sender arrive in the order of its requests.
+    pub fn write(
+        &self,
+        keys: Vec<PartitionKey>,
+        tickets: Vec<JournalTicket>,
+        reply: mpsc::UnboundedSender<JournalOutcome>,
+    ) {
+        // The task ends only after the shards have stopped.
+        let _ = self.requests.send(Request::Write(Write { keys, tickets, reply }));
+    }
+
+    /// The current status.
+    pub fn status(&self) -> JournalStatus {
+        *self.status.current.load()
+    }
+
+    /// Waits until the status changes. Cancel-safe.
+    pub async fn changed(&mut self) {
+        let changed = self.status.changed.notified();
+        if *self.status.current.load() == self.seen {
+            changed.await;
+        }
+        self.seen = *self.status.current.load();
+    }
+
+    /// Removes all files, after every log was closed cleanly. Returns whether that succeeded.
+    pub async fn close(&self) -> bool {
+        let (reply, closed) = oneshot::channel();
+        let _ = self.requests.send(Request::Close(reply));
+        closed.await.unwrap_or(false)
+    }
+}
+
+struct JournalTask<R: Runtime> {
+    rt: R,
+    is_enabled: bool,
+    writer: JournalWriter<R::Disk>,
+    health: DiskHealth,
+    status: Arc<SharedStatus>,
+    /// Set when a write has found no space.
+    declines_until: Option<Instant>,
+    linger: Linger,
+    device: DeviceLoad,
+    /// The end of the last round.
+    written_at: Instant,
+    /// The running upkeep.
+    upkeep: Option<R::Task<UpkeepOutcome<R>>>,
+}
+
+type UpkeepOutcome<R> = Result<UpkeepDone<<R as Runtime>::Disk>, DiskError>;
+
+/// Waits for the upkeep, if one is running. Cancel-safe.
+async fn upkeep_outcome<R: Runtime>(
+    upkeep: &mut Option<R::Task<UpkeepOutcome<R>>>,
+) -> Option<UpkeepOutcome<R>> {
+    let outcome = upkeep.as_mut()?.await.expect("the upkeep is never aborted");
+    *upkeep = None;
+    Some(outcome)
+}
+
+impl<R: Runtime> JournalTask<R> {
+    async fn run(mut self, mut inbox: mpsc::UnboundedReceiver<Request>) {
+        let rt = self.rt.clone();
+        let (mut timer, mut stall_timer) = (DeadlineTimer::new(&rt), DeadlineTimer::new(&rt));
+        let (mut check_at, mut linger_timer) = (rt.now(), DeadlineTimer::new(&rt));
+        self.prepare_first_file();
+        loop {
+            let request = tokio::select! { biased;
+                Some(outcome) = upkeep_outcome::<R>(&mut self.upkeep) => {
+                    self.finish_upkeep(outcome);
+                    continue;
+                }
+                () = timer.until(check_at), if self.writer.takes_space() => {
+                    check_at = rt.now() + CHECK_INTERVAL;
+                    // The next round waits for this.
+                    let stall = self.health.stall.clone();
+                    stall.watch(&rt, &mut stall_timer, self.check_files()).await;
+                    continue;
+                }
+                request = inbox.recv() => match request {
+                    Some(request) => request,
+                    None => return,
+                },
+            };
+            let round = match self.collect_round(request, &mut inbox, &mut linger_timer).await {
+                Ok(round) => round,
+                Err(closed) => {
+                    self.remove_spares(false).await;
+                    let _ = closed.send(self.writer.is_empty() && !self.health.failure.has_failed());
+                    return;
+                }
+            };
+            self.write_round(round, &mut stall_timer).await;
+            self.written_at = rt.now();
+            self.start_upkeep(false);
+        }
+    }
+
+    /// Updates the manifest, and removes the files that a full disk needs or an idle journal does not.
+    async fn check_files(&mut self) {
+        let now = self.rt.now();
+        if self.health.space.must_free_space() {
+            self.release_all(now);
+        }
+        if now >= self.written_at + CHECK_INTERVAL {
+            self.device.idled();
+            self.publish_status();
+        }
+        let lacks_space = self.declines_until.is_some_and(|until| now < until + CHECK_INTERVAL);
+        if lacks_space || (now >= self.written_at + IDLE_AFTER && self.writer.has_frames()) {
+            self.remove_spares(!lacks_space).await;
+            self.update_zeroing();
+            self.prepare_first_file();
+        }
+        self.start_upkeep(true);
+    }
+
+    /// Returns the writes of the round that begins with `first`, or the reply channel of a request to close.
+    async fn collect_round(
+        &mut self,
+        first: Request,
+        inbox: &mut mpsc::UnboundedReceiver<Request>,
+        timer: &mut DeadlineTimer<'_, R>,
+    ) -> Result<Vec<Write>, oneshot::Sender<bool>> {
+        let (mut round, mut bytes, mut wait, mut request) = (Vec::new(), 0, None, Some(first));
+        while let Some(next) = request {
+            match next {
+                Request::Write(write) => {
+                    bytes += write.tickets.iter().map(JournalTicket::bytes).sum::<usize>();
+                    round.push(write);
+                }
+                Request::Close(reply) => return Err(reply),
+            }
+            request = if bytes < ROUND_BYTES { inbox.try_recv().ok() } else { None };
+            if request.is_some() {
+                continue;
+            }
+            let now = self.rt.now();
+            wait = wait.map(|wait| Wait { last_arrival: now, ..wait });
+            if let Some(deadline) = self.linger.deadline(bytes, now) {
+                wait.get_or_insert(Wait { began: now, last_arrival: now });
+                request = tokio::select! { biased;
+                    request = inbox.recv() => request,
+                    () = timer.until(deadline) => None,
+                };
+            }
+        }
+        self.linger.round_began(bytes, wait, self.rt.now());
+        Ok(round)
+    }
+
+    async fn write_round(&mut self, mut round: Vec<Write>, timer: &mut DeadlineTimer<'_, R>) {
+        let tickets: Vec<JournalTicket> =
+            round.iter_mut().flat_map(|write| write.tickets.drain(..)).collect();
+        let written = self.write_frame(&tickets, timer).await;
+        let mut tickets = tickets.into_iter();
+        for Write { keys, reply, .. } in round {
+            let done = |pin: Option<JournalPin>| {
+                keys.into_iter()
+                    .zip(tickets.by_ref())
+                    .map(|(key, ticket)| (key, ticket.done(pin.clone())))
+                    .collect()
+            };
+            let _ = reply.send(written.clone().map(done));
+        }
+    }
+
+    async fn write_frame(
+        &mut self,
+        tickets: &[JournalTicket],
+        timer: &mut DeadlineTimer<'_, R>,
+    ) -> Result<Option<JournalPin>, DiskError> {
+        if !self.writer.has_file() {
+            self.writer.set_zeroing(false);
+            let upkeep = upkeep_outcome::<R>(&mut self.upkeep);
+            if let Some(outcome) = self.health.stall.watch(&self.rt, timer, upkeep).await {
+                self.finish_upkeep(outcome);
+            }
+        }
+        let declines = self.declines_until.is_some_and(|until| self.rt.now() < until);
+        if declines || self.health.space.must_free_space() || self.health.failure.has_failed() {
+            return Ok(None);
+        }
+        let began = self.rt.now();
+        let write = self.writer.write(tickets, || self.rt.draw());
+        let written = self.health.stall.watch(&self.rt, timer, write).await;
+        match &written {
+            Ok(Some(_)) => {
+                let bytes = tickets.iter().map(|ticket| ticket.bytes() as u64).sum();
+                if self.device.written(bytes, self.rt.now().since(began)) {
+                    self.linger.round_was_delayed();
+                }
+                self.publish_status();
+            }
+            Ok(None) => self.release_all(self.rt.now()),
+            Err(error) => self.fail(error, OfflineReason::SyncFailed),
+        }
+        written
+    }
+
+    fn publish_status(&self) {
+        let (next_file, lacks_bandwidth) = (self.writer.next_number(), self.device.lacks_bandwidth());
+        self.status.publish(JournalStatus { next_file, lacks_bandwidth, ..*self.status.current.load() });
+    }
+
+    /// Zeros are a third write of each byte, which pays only for small frames and needs free space.
+    fn update_zeroing(&mut self) {
+        let has_space = self.declines_until.is_none_or(|until| self.rt.now() >= until + CHECK_INTERVAL);
+        self.writer.set_zeroing(has_space && !self.device.has_large_writes());
+    }
+
+    /// Asks the shards to fsync all logs that need the journal, and declines tickets meanwhile.
+    fn release_all(&mut self, now: Instant) {
+        self.declines_until = Some(now + 2 * CHECK_INTERVAL);
+        let next_file = self.writer.next_number();
+        self.status.publish(JournalStatus { next_file, release_below: next_file, lacks_bandwidth: false });
+    }
+
+    /// With `keeps_next`, the prepared file stays while another one does. A rare record would otherwise cost
+    /// a file of zeros each time.
+    async fn remove_spares(&mut self, keeps_next: bool) {
+        self.writer.set_zeroing(false);
+        if let Some(outcome) = upkeep_outcome::<R>(&mut self.upkeep).await {
+            self.finish_upkeep(outcome);
+        }
+        // After a failure, a log that was dropped may still need its entries.
+        while !self.health.failure.has_failed() {
+            let removed = match keeps_next && self.writer.has_frames() {
+                true => self.writer.remove_oldest().await,
+                false => self.writer.remove_spare().await,
+            };
+            match removed {
+                Ok(true) => {}
+                Ok(false) => return,
+                Err(error) => self.fail(&error, OfflineReason::WriteFailed),
+            }
+        }
+    }
+
+    fn start_upkeep(&mut self, is_manifest_due: bool) {
+        self.update_zeroing();
+        if !self.health.failure.has_failed()
+            && let Some(upkeep) =
+                self.writer.begin_upkeep(is_manifest_due, self.may_grow(), || self.rt.draw())
+        {
+            self.upkeep = Some(self.rt.spawn("journal upkeep", upkeep.run()));
+        }
+    }
+
+    /// Creates a file if the journal has none. It takes no space until the node has had a record.
+    fn prepare_first_file(&mut self) {
+        if self.is_enabled
+            && !self.health.failure.has_failed()
+            && let Some(upkeep) = self.writer.begin_first_file(|| self.rt.draw())
+        {
+            self.upkeep = Some(self.rt.spawn("journal upkeep", upkeep.run()));
+        }
+    }
+
+    /// Whether a next file is worth its space: not while the journal is idle or gives up its files.
+    fn may_grow(&self) -> bool {
+        let now = self.rt.now();
+        now < self.written_at + CHECK_INTERVAL && self.declines_until.is_none_or(|until| now >= until)
+    }
+
+    fn finish_upkeep(&mut self, outcome: UpkeepOutcome<R>) {
+        match outcome.map(|done| self.writer.finish_upkeep(done)) {
+            Ok(true) => {}
+            Ok(false) => self.release_all(self.rt.now()),
+            Err(error) => self.fail(&error, OfflineReason::WriteFailed),
+        }
+    }
+
+    fn fail(&self, error: &DiskError, why: OfflineReason) {
+        error!(%error, "the journal has failed");
+        if self.health.failure.fail(why) {
+            self.rt.report(Event::Fenced(why));
+        }
+    }
+}
