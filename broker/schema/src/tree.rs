@@ -1,11 +1,13 @@
 //! The JSON of a schema's text.
 //!
 //! Confluent's canonical string keeps the order of keys and the digits of numbers, and Java's Avro parser
-//! accepts comments. `serde_json::Value` does none of the three.
+//! accepts comments. `serde_json::Value` does none of the three, so `jsonc-parser` reads the text.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
+use std::fmt::{Display, Write};
 
+use jsonc_parser::errors::ParseErrorKind;
+use jsonc_parser::{CollectOptions, ParseOptions, ast, parse_to_ast};
 use serde_json::{Number, Value};
 
 use crate::ParseError;
@@ -38,10 +40,24 @@ pub(crate) struct Style {
 
 impl Tree {
     pub(crate) fn parse(text: &str, allow_comments: bool) -> Result<Tree, ParseError> {
-        let mut parser = Parser { text, rest: text, allow_comments };
-        let tree = parser.value(0)?;
-        parser.skip_space();
-        if parser.rest.is_empty() { Ok(tree) } else { Err(parser.expected("the end of the text")) }
+        let options = ParseOptions {
+            allow_comments,
+            allow_loose_object_property_names: false,
+            allow_trailing_commas: false,
+            allow_missing_commas: false,
+            allow_single_quoted_strings: false,
+            allow_hexadecimal_numbers: false,
+            allow_unary_plus_numbers: false,
+            allow_bare_decimal_point_numbers: false,
+            allow_non_finite_numbers: false,
+            allow_extended_string_escapes: false,
+        };
+        let parsed =
+            parse_to_ast(text, &CollectOptions::default(), &options).map_err(|error| match error.kind() {
+                ParseErrorKind::NestingDepthExceeded => TOO_DEEP,
+                kind => invalid(text, error.range().start, kind),
+            })?;
+        convert(parsed.value.ok_or_else(|| invalid(text, text.len(), "expected a value"))?, text, 0)
     }
 
     pub(crate) fn get(&self, key: &str) -> Option<&Tree> {
@@ -169,100 +185,40 @@ pub(crate) fn java_double(value: f64) -> String {
     if text.contains('.') { text } else { text.replace('E', ".0E") }
 }
 
-struct Parser<'a> {
-    text: &'a str,
-    rest: &'a str,
-    allow_comments: bool,
-}
-
-impl Parser<'_> {
-    fn value(&mut self, depth: usize) -> Result<Tree, ParseError> {
-        self.skip_space();
-        if depth == MAX_SCHEMA_DEPTH && self.rest.starts_with(['[', '{']) {
-            return Err(TOO_DEEP);
+/// Converts a value that has `depth` arrays and objects around it in `text`.
+fn convert(value: ast::Value<'_>, text: &str, depth: usize) -> Result<Tree, ParseError> {
+    Ok(match value {
+        ast::Value::Array(_) | ast::Value::Object(_) if depth == MAX_SCHEMA_DEPTH => return Err(TOO_DEEP),
+        ast::Value::NullKeyword(_) => Tree::Null,
+        ast::Value::BooleanLit(literal) => Tree::Boolean(literal.value),
+        ast::Value::StringLit(literal) => Tree::Text(literal.value.into_owned()),
+        ast::Value::NumberLit(ast::NumberLit { value, range }) => {
+            let number =
+                value.parse().map_err(|_| invalid(text, range.start, "the number is out of range"))?;
+            Tree::Number(number, value.to_owned())
         }
-        if self.accept("[") {
-            let mut items = Vec::new();
-            while self.has_next(items.is_empty(), "]")? {
-                items.push(self.value(depth + 1)?);
-            }
-            Ok(Tree::Array(items))
-        } else if self.accept("{") {
+        ast::Value::Array(array) => {
+            let items = array.elements.into_iter().map(|item| convert(item, text, depth + 1));
+            Tree::Array(items.collect::<Result<_, _>>()?)
+        }
+        ast::Value::Object(object) => {
             let mut members = BTreeMap::new();
-            while self.has_next(members.is_empty(), "}")? {
-                let key = self.string()?;
-                if !self.accept(":") {
-                    return Err(self.expected("a colon"));
-                }
+            for ast::ObjectProp { name, value, .. } in object.properties {
                 // A repeated key keeps its first position and takes its last value.
                 let position = members.len();
-                members.entry(key).or_insert((position, Tree::Null)).1 = self.value(depth + 1)?;
+                members.entry(name.into_string()).or_insert((position, Tree::Null)).1 =
+                    convert(value, text, depth + 1)?;
             }
-            Ok(Tree::Object(members))
-        } else {
-            self.scalar()
+            Tree::Object(members)
         }
-    }
+    })
+}
 
-    fn has_next(&mut self, is_first: bool, close: &str) -> Result<bool, ParseError> {
-        if self.accept(close) {
-            Ok(false)
-        } else if is_first || self.accept(",") {
-            Ok(true)
-        } else {
-            Err(self.expected(&format!("a comma or {close}")))
-        }
-    }
-
-    fn scalar(&mut self) -> Result<Tree, ParseError> {
-        if self.rest.starts_with('"') {
-            return self.string().map(Tree::Text);
-        }
-        let after = self.rest.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || "+-.".contains(c));
-        let tree = match &self.rest[..self.rest.len() - after.len()] {
-            "null" => Tree::Null,
-            "true" => Tree::Boolean(true),
-            "false" => Tree::Boolean(false),
-            word => Tree::Number(word.parse().map_err(|_| self.expected("a value"))?, word.to_owned()),
-        };
-        self.rest = after;
-        Ok(tree)
-    }
-
-    fn string(&mut self) -> Result<String, ParseError> {
-        self.skip_space();
-        let mut strings = serde_json::Deserializer::from_str(self.rest).into_iter::<String>();
-        let Some(Ok(text)) = strings.next() else { return Err(self.expected("a valid string")) };
-        self.rest = &self.rest[strings.byte_offset()..];
-        Ok(text)
-    }
-
-    fn accept(&mut self, token: &str) -> bool {
-        self.skip_space();
-        self.rest.strip_prefix(token).map(|rest| self.rest = rest).is_some()
-    }
-
-    fn skip_space(&mut self) {
-        loop {
-            self.rest = self.rest.trim_start_matches([' ', '\t', '\n', '\r']);
-            let after_comment = match self.rest.split_at_checked(2) {
-                Some(("//", rest)) => Some(rest.trim_start_matches(|c| c != '\n' && c != '\r')),
-                Some(("/*", rest)) => rest.split_once("*/").map(|(_, after)| after),
-                _ => None,
-            };
-            match after_comment {
-                Some(rest) if self.allow_comments => self.rest = rest,
-                _ => return,
-            }
-        }
-    }
-
-    fn expected(&self, what: &str) -> ParseError {
-        let before = &self.text[..self.text.len() - self.rest.len()];
-        let line = before.split('\n').count();
-        let column = before.chars().rev().take_while(|&c| c != '\n').count() + 1;
-        ParseError::Invalid(format!("invalid JSON at line {line}, column {column}: expected {what}"))
-    }
+fn invalid(text: &str, offset: usize, cause: impl Display) -> ParseError {
+    let before = &text[..text.floor_char_boundary(offset)];
+    let line = before.split('\n').count();
+    let column = before.chars().rev().take_while(|&c| c != '\n').count() + 1;
+    ParseError::Invalid(format!("invalid JSON at line {line}, column {column}: {cause}"))
 }
 
 #[cfg(test)]

@@ -21,14 +21,21 @@ fn keys_keep_their_order_and_numbers_their_digits() {
 #[test]
 fn an_error_names_line_and_column() {
     let error = Tree::parse("{\n  \"é\" 1}", false).unwrap_err();
-    assert_eq!(error.to_string(), "invalid JSON at line 2, column 7: expected a colon");
+    assert_eq!(
+        error.to_string(),
+        "invalid JSON at line 2, column 7: Expected colon after the string or word in object property"
+    );
+    let error = Tree::parse("[1,\n 1e999]", false).unwrap_err();
+    assert_eq!(error.to_string(), "invalid JSON at line 2, column 2: the number is out of range");
 }
 
 #[test]
 fn nesting_is_limited() {
     let nested = |depth| "[".repeat(depth) + &"]".repeat(depth);
     assert!(Tree::parse(&nested(MAX_SCHEMA_DEPTH), false).is_ok());
-    assert_eq!(Tree::parse(&nested(MAX_SCHEMA_DEPTH + 1), false).unwrap_err(), TOO_DEEP);
+    for text in [nested(MAX_SCHEMA_DEPTH + 1), nested(100_000), "{\"a\":".repeat(100_000)] {
+        assert_eq!(Tree::parse(&text, false).unwrap_err(), TOO_DEEP);
+    }
 }
 
 #[test]
@@ -42,9 +49,10 @@ proptest! {
 
     #[test]
     fn the_parser_agrees_with_serde_json(
-        tokens in prop::collection::vec(prop::sample::select(
-            &["[", "]", "{", "}", ",", ":", "\"a\"", "\"a\":", "\"\\é", "1", "-", "0.5", "e", "null", " ", "/"][..]
-        ), 0..7)
+        tokens in prop::collection::vec(prop::sample::select(&[
+            "[", "]", "{", "}", ",", ":", "\"a\"", "\"a\":", "\"\\é", "1", "-", "0.5", "e", "null", " ", "/",
+            "0", "+", ".", "'a'", "\"", "\\ud83d", "\\ude00", "\\/", "\n", "/**/",
+        ][..]), 0..7)
     ) {
         let text = tokens.concat();
         let ours = Tree::parse(&text, false).ok().map(|tree| tree.to_value());

@@ -365,6 +365,7 @@ const CORE_LIBRARIES: &[&str] = &[
     "encoding_rs",
     "flate2",
     "imbl",
+    "jsonc-parser",
     "jsonschema",
     "lz4",
     "lz4_flex",

@@ -1,4 +1,6 @@
 //! Converts a payload to JSON text.
+//!
+//! `apache-avro` fails at a NaN or an empty UUID, and by default allocates 224 MB for four damaged bytes.
 
 use std::fmt::{Debug, Write};
 

@@ -1,4 +1,6 @@
 //! Converts a JSON value to a payload.
+//!
+//! `apache-avro` writes the decimal "12.50" as 2112952865.76, and drops fields in a union of records.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

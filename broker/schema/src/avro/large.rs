@@ -1,6 +1,6 @@
 //! Converts plain JSON text to a payload, with a JSON value for only a small part of it at a time.
 //!
-//! A `serde_json::Value` takes up to a hundred times the memory of its text.
+//! A `serde_json::Value`, or one of `apache-avro`, takes up to a hundred times the memory of its text.
 
 use std::collections::BTreeMap;
 

@@ -2,6 +2,8 @@
 //!
 //! As in Confluent's REST proxy, a field without presence is written even if it is zero or empty, and unknown
 //! fields are left out. The plain form has the schema's field names and writes 64-bit integers as numbers.
+//!
+//! `DynamicMessage` takes 129 MB for 1 MB of small messages, and a deeply nested `Any` overflows its stack.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

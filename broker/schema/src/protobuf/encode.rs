@@ -2,6 +2,8 @@
 //!
 //! A field may have the schema's name or its JSON name, and a number may be a string. Fields are written in
 //! the order of their numbers and map entries in the order of their keys, so one value has one encoding.
+//!
+//! `DynamicMessage` rejects the largest float, and writes `null` in a repeated `Value` as one element.
 
 use std::collections::BTreeMap;
 

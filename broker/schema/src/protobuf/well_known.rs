@@ -1,4 +1,6 @@
 //! The types of `google/protobuf` that have a JSON form of their own.
+//!
+//! `DynamicMessage` turns a `DoubleValue` that is NaN or infinite into null, and rejects an empty `Any`.
 
 use prost::Message;
 use prost_reflect::prost_types::{Duration, FieldMask, Timestamp};

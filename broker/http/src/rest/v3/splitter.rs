@@ -1,6 +1,8 @@
 //! Splits a stream of concatenated JSON objects, which arrives in pieces of any size.
 //!
 //! It only counts brackets. The parser of each object finds any other error.
+//!
+//! `StreamDeserializer` stops at a malformed record, and parses an incomplete one again for each piece.
 
 use crate::error::ApiError;
 use crate::rest::{error, json};
