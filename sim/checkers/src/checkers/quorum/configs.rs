@@ -2,7 +2,8 @@
 //! acknowledged changes never returns a value that a later acknowledged change replaced.
 //!
 //! The checker does not know a topic's initial configs, so it accepts any value until a change is
-//! acknowledged.
+//! acknowledged. In a cluster without settings for replication, the controller gives a topic with two
+//! replicas its own `min.insync.replicas=1`, also after a client has deleted that config.
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
@@ -35,7 +36,7 @@ pub struct Configs {
 impl Checker for Configs {
     identify!("configs", "I29", [LAST_VALUE]);
 
-    fn see(&mut self, seen: &Seen<'_>, _: &Context, report: &mut Report) {
+    fn see(&mut self, seen: &Seen<'_>, context: &Context, report: &mut Report) {
         self.clock += 1;
         match seen {
             Seen::Invoked(operation) => match &operation.call {
@@ -67,7 +68,7 @@ impl Checker for Configs {
                 (Call::Configs { topic }, outcome) => {
                     let started = self.describe_starts.remove(&operation.id).unwrap_or_default();
                     if let Outcome::Ok(Reply::Configs { configs }) = outcome {
-                        self.check_response(topic, configs, started, report);
+                        self.check_response(topic, configs, started, context, report);
                     }
                 }
                 _ => {}
@@ -79,7 +80,14 @@ impl Checker for Configs {
 
 impl Configs {
     /// Checks the response to a describe request that was sent at `started`.
-    fn check_response(&self, topic: &str, described: &[(String, String)], started: u64, report: &mut Report) {
+    fn check_response(
+        &self,
+        topic: &str,
+        described: &[(String, String)],
+        started: u64,
+        context: &Context,
+        report: &mut Report,
+    ) {
         for ((_, name), changes) in
             self.changes.iter().filter(|((changed_topic, _), _)| changed_topic == topic)
         {
@@ -91,8 +99,14 @@ impl Configs {
                 visible.iter().any(|later| later.started > ended)
             };
             report.evaluated_if(!visible.is_empty(), LAST_VALUE);
-            let explained = visible.is_empty()
-                || changes.iter().any(|change| change.value.as_ref() == value && !replaced(change));
+            let may_be_default = context.conditions.settings.grows
+                && name == "min.insync.replicas"
+                && value.is_some_and(|value| value == "1");
+            let explains = |change: &Change| {
+                change.value.as_ref() == value || (change.value.is_none() && may_be_default)
+            };
+            let explained =
+                visible.is_empty() || changes.iter().any(|change| explains(change) && !replaced(change));
             if !explained {
                 let value = value.map_or("unset".to_owned(), |value| format!("{value:?}"));
                 let last = visible.last().and_then(|change| change.value.clone());

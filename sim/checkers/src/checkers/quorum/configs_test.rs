@@ -65,3 +65,23 @@ fn concurrent_changes_may_apply_in_either_order() {
     described(both(), Some("1")).assert_violations(&[]);
     described(both(), Some("2")).assert_violations(&[]);
 }
+
+#[test]
+fn deleted_min_isr_may_return_as_the_default_of_a_growing_cluster() {
+    let history = |grows: bool, name: &str, last: Option<&str>, shown: &str| {
+        let change = Call::SetConfig { topic: "t".into(), name: name.into(), value: last.map(str::to_owned) };
+        let reply = Reply::Configs { configs: vec![(name.into(), shown.into())] };
+        let builder = HistoryBuilder::topic(true).under(|run| run.settings.grows = grows);
+        builder.done("t1", change, done()).done(
+            "reader",
+            Call::Configs { topic: "t".into() },
+            Step::Ok { reply },
+        )
+    };
+    let min_isr = "min.insync.replicas";
+    history(true, min_isr, None, "1").assert_violations(&[]);
+    history(true, min_isr, None, "2").assert_violations(&["configs"]);
+    history(true, min_isr, Some("2"), "1").assert_violations(&["configs"]);
+    history(true, NAME, None, "1").assert_violations(&["configs"]);
+    history(false, min_isr, None, "1").assert_violations(&["configs"]);
+}
