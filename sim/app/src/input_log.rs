@@ -9,7 +9,6 @@ use records::batch::crc32c_append;
 use serde::{Deserialize, Serialize};
 use sim_harness::harness::Main;
 use sim_harness::timeline::Timeline;
-use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::Path;
 
@@ -146,8 +145,9 @@ impl<R: BufRead + Send> Inputs for Replay<R> {
     }
 }
 
-fn open(path: &Path) -> Result<(Setup, Reader<BufReader<File>>), String> {
-    let file = File::open(path).map_err(|why| why.to_string());
+#[allow(clippy::disallowed_types, reason = "the log is a file of the host")]
+fn open(path: &Path) -> Result<(Setup, Reader<BufReader<std::fs::File>>), String> {
+    let file = std::fs::File::open(path).map_err(|why| why.to_string());
     file.and_then(|file| Reader::new(BufReader::new(file)))
         .map_err(|why| format!("{}: {why}", path.display()))
 }

@@ -11,8 +11,6 @@
 //! The cluster depends only on its [`Setup`], its inputs and the ticks at which they arrive. So the input log
 //! replays it exactly. Programs use this crate through the commands of `tidemark-sim`.
 
-// The host runs outside the simulation, so it uses real threads, sockets, files and time.
-#![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 #![allow(missing_docs, reason = "the names of most fields and variants say all")]
 
 mod bridge;

@@ -18,6 +18,7 @@ mod relay;
 mod result;
 mod schedule;
 mod security;
+mod shared;
 mod suite;
 mod topics;
 mod visitor;
@@ -35,13 +36,14 @@ use operator::Operator;
 use processes::Processes;
 use schedule::Schedule;
 use serde::{Deserialize, Serialize};
+use shared::Shared;
 use sim_checkers::checkers::Violation;
 use sim_harness::harness::external::Nodes;
 use sim_harness::harness::{Main, world_params};
 use sim_harness::timeline::Timeline;
 use sim_runtime::runtime::{SimRuntime, World, WorldParams, run_seed};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 use tokio::sync::{Notify, Semaphore, oneshot};
 
@@ -126,7 +128,7 @@ struct Cluster {
     healing: Notify,
     /// A fault that kills or pauses the application holds the one permit.
     process: Arc<Semaphore>,
-    state: Mutex<State>,
+    state: Shared<State>,
 }
 
 #[derive(Default)]
@@ -187,7 +189,7 @@ pub(crate) fn run(
             outage: Arc::new(Semaphore::new(1)),
             healing: Notify::new(),
             process: Arc::new(Semaphore::new(1)),
-            state: Mutex::new(State { analysis, signals: Some(VecDeque::new()), ..State::default() }),
+            state: Shared::new(State { analysis, signals: Some(VecDeque::new()), ..State::default() }),
             setup,
             world,
             nodes,
@@ -255,6 +257,6 @@ impl Cluster {
 
     /// The world calls the cluster with each event, so the holder must not cause one.
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }

@@ -4,6 +4,7 @@ use super::Cluster;
 use super::connection::{Incoming, Outgoing};
 use super::inject::Verdict;
 use super::occasion::{self, Occasion};
+use super::shared::Shared;
 use crate::bridge::Closing;
 use crate::fault::Trigger;
 use crate::findings::Sent;
@@ -12,7 +13,7 @@ use protocol::{ApiKey, Frame, RequestHeader};
 use runtime::Stream;
 use sim_runtime::net::{SimReader, SimWriter};
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// A frame starts with its size.
@@ -30,12 +31,12 @@ pub(super) struct Relay<'a> {
     connection: u32,
     broker: i32,
     /// The requests that await a response. The simulated connection's window bounds them.
-    pending: Mutex<VecDeque<(Sent, Option<Occasion>)>>,
+    pending: Shared<VecDeque<(Sent, Option<Occasion>)>>,
 }
 
 impl<'a> Relay<'a> {
     pub(super) fn new(cluster: &'a Arc<Cluster>, connection: u32, broker: i32) -> Relay<'a> {
-        Relay { cluster, connection, broker, pending: Mutex::default() }
+        Relay { cluster, connection, broker, pending: Shared::default() }
     }
 
     pub(super) async fn run(self, incoming: Incoming<'_>, outgoing: Outgoing<'_>) -> Closing {
@@ -133,7 +134,7 @@ impl<'a> Relay<'a> {
         sent.at = self.cluster.world.now_nanos();
         self.cluster.state().analysis.request(&sent);
         if occasion.as_ref().is_none_or(|occasion| occasion.has_response) {
-            self.pending().push_back((sent, occasion));
+            self.pending.lock().push_back((sent, occasion));
         }
         Some(frame)
     }
@@ -147,7 +148,7 @@ impl<'a> Relay<'a> {
                 Ok(_) => {}
                 Err(_) => return Closing::Reset,
             }
-            if self.pending().is_empty() {
+            if self.pending.lock().is_empty() {
                 // Only HTTP has responses without a pending request.
                 outgoing.send(buffer.split().freeze()).await;
             }
@@ -168,7 +169,7 @@ impl<'a> Relay<'a> {
     /// Injects the fault that a response triggers, and returns whether the application gets the response.
     async fn response(&self, frame: Bytes) -> bool {
         let is_next = |(sent, _): &mut (Sent, _)| Frame::correlation_id(&frame) == Ok(sent.correlation_id);
-        let Some((sent, request)) = self.pending().pop_front_if(is_next) else { return true };
+        let Some((sent, request)) = self.pending.lock().pop_front_if(is_next) else { return true };
         let occasion = occasion::of_response(&sent, request, self.broker, &frame, &|id| self.topic_name(id));
         let mut response = HeldResponse { cluster: self.cluster, sent, frame, is_delivered: false };
         let is_relayed = self.cluster.trigger(occasion.as_ref()).await != Verdict::Drop;
@@ -183,15 +184,11 @@ impl<'a> Relay<'a> {
         let state = self.cluster.state();
         state.analysis.topic_name(id).or(state.topics.get(&id).map(String::as_str)).unwrap_or_default().into()
     }
-
-    fn pending(&self) -> MutexGuard<'_, VecDeque<(Sent, Option<Occasion>)>> {
-        self.pending.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl Drop for Relay<'_> {
     fn drop(&mut self) {
-        for (sent, _) in self.pending().drain(..) {
+        for (sent, _) in self.pending.lock().drain(..) {
             self.cluster.state().analysis.no_response(&sent);
         }
     }

@@ -1,6 +1,9 @@
 //! The real side of a run. Its threads start before the simulation, in which madsim forbids new threads and
 //! replaces the clock.
 
+// The host runs outside the simulation, so it uses real threads, sockets, files and time.
+#![allow(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod control;
 mod inbox;
 mod ports;
