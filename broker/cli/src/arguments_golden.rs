@@ -7,8 +7,9 @@ const INTRODUCTION: &str = "\
 
 <!-- Generated from broker/cli/src/arguments.rs by `cargo xtask docs`. -->
 
-This page lists every command and option, as `--help` does. An option that a command shares with its
-subcommands is listed once, with the command. [Command line](../use/command-line.md) and
+This page lists every command and option, as `--help` does, and also the names that other tools give an
+option. An option that a command shares with its subcommands is listed once, with the command.
+[Command line](../use/command-line.md) and
 [Administration](../operate/administration.md) have examples. See also [Exit codes](exit-codes.md).
 ";
 
@@ -44,7 +45,7 @@ fn row(argument: &Arg) -> String {
     // An option without a long name displays its short name.
     let short =
         argument.get_short().filter(|_| argument.get_long().is_some()).map(|letter| format!("-{letter}"));
-    let aliases = argument.get_visible_aliases().into_iter().flatten().map(|alias| format!("--{alias}"));
+    let aliases = argument.get_all_aliases().into_iter().flatten().map(|alias| format!("--{alias}"));
     let names = code_list(short.into_iter().chain([argument.to_string()]).chain(aliases));
     let help = argument.get_long_help().or(argument.get_help()).map(ToString::to_string).unwrap_or_default();
     let mut meaning = sentence(&help.split_whitespace().collect::<Vec<_>>().join(" "));
