@@ -18,7 +18,7 @@ mod summary;
 mod tally;
 
 use crate::cargo::command_line;
-use crate::{Outcome, last_passed, licences, lint, tidy};
+use crate::{Outcome, last_passed, licences, lint, released, tidy};
 use builds::Part;
 pub(crate) use builds::{PROFILE, compile, first_selection};
 pub(crate) use effects::list as list_effects;
@@ -48,9 +48,12 @@ const STAGES: &[Stage] = &[
     Stage::new("differential", Jvm, programs::compare_with_kafka).needs(&["broker"]),
     Stage::new("cores", Processes, |checks| programs::test(Part::Cores, checks)).needs(&["build-cores"]),
     Stage::new("lint", Processes, |checks| lint::run(|why| checks.skips.push(why))),
+    Stage::new("names", Processes, |_| released::names::check()),
     Stage::new("unit", Processes, |checks| programs::test(Part::Broker, checks)).needs(&["broker"]),
     Stage::new("parallel", Processes, programs::parallel_clients).needs(&["broker", "downloads"]),
     Stage::new("console", Processes, programs::test_console).needs(&["broker", "downloads"]),
+    Stage::new("programs", Processes, |_| released::programs::check(&Part::Simulator.messages()?))
+        .needs(&["build"]),
     Stage::new("system", Processes, |checks| programs::test(Part::Simulator, checks))
         .needs(&["build", "downloads"]),
     Stage::new("kill", Processes, programs::kill_loop).needs(&["build", "downloads"]),

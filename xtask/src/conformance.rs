@@ -55,7 +55,7 @@ pub(crate) fn run(args: &[String]) -> Outcome {
         Some((name, rest)) if name == "kafka" => return kafka::run(rest),
         Some((name, rest)) if name == "tiered" => return tiered::run(rest),
         Some((name, rest)) if name == "avro" => return avro::run(rest),
-        Some((name, rest)) if name == "upgrade" => return crate::released::upgrade(rest, build_release),
+        Some((name, rest)) if name == "upgrade" => return crate::released::upgrade::run(rest, build_release),
         Some((name, rest)) if name == "applications" => return applications::run(rest),
         _ if args.iter().any(|arg| arg == "--help" || arg == "-h") => {
             println!("{USAGE}");

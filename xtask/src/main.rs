@@ -91,11 +91,6 @@ const COMMANDS: &[Command] = &[
         run: conformance::run,
     },
     Command {
-        name: "record-interfaces",
-        help: "records a release's flags, JSON fields, routes, metrics and settings",
-        run: released::record_interfaces,
-    },
-    Command {
         name: "differential",
         help: "sends the same requests to Apache Kafka and to Tidemark and compares the responses",
         run: differential::run,

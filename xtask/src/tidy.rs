@@ -6,7 +6,7 @@
 //! Banned functions and types are in `clippy.toml`, because clippy finds them more reliably than a text
 //! search. tidy checks that those lints are not disabled.
 
-mod docs;
+pub(crate) mod docs;
 mod features;
 pub(crate) mod layers;
 mod long_functions;

@@ -23,7 +23,7 @@ pub(crate) struct Options {
     #[arg(long, value_name = "N", default_value_t = 3)]
     pub(crate) rounds: u32,
     /// Discard the saved Apache Kafka results
-    #[arg(long, alias = "anew")]
+    #[arg(long)]
     pub(crate) discard_saved: bool,
     /// The commit of the binary under test, which is saved with the results
     #[arg(long, default_value = "?", hide_default_value = true)]

@@ -1,16 +1,6 @@
 //! Tests for parsing the command line of the suites.
 
 use super::*;
-use clap::CommandFactory;
-
-#[test]
-fn old_flag_is_a_hidden_alias() {
-    let old = "--anew";
-    for flag in [old, "--discard-saved"] {
-        assert!(Options::parse_from(["suites", flag]).discard_saved, "{flag}");
-    }
-    assert!(!Options::command().render_long_help().to_string().contains(old));
-}
 
 #[test]
 fn names_select_suites() {

@@ -4,7 +4,7 @@
 //! select the tests with special needs:
 //!
 //! * `::serial_`: the tests that start a JVM or have a short time limit. See [`serial`].
-//! * `kill::` and `released::simulator_`: the tests that need the simulator binary.
+//! * `kill::`: the tests that need the simulator binary.
 //! * `--ignored`: the tests of `cargo xtask conformance` and of `cargo xtask ci buckets`.
 
 // These tests use real processes, files, sockets and the wall clock.
@@ -38,7 +38,6 @@ mod process;
 mod python;
 mod quotas;
 mod registry_nodes;
-mod released;
 mod rest;
 mod roles;
 mod secure_local;

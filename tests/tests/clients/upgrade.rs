@@ -34,7 +34,8 @@ fn start(format: &str, data: &Path, count: usize) -> Option<Vec<Broker>> {
 
 /// A `verify.py` command that compares the nodes with a manifest.
 fn verify(python: &Path, manifest: &Path, nodes: &[Broker]) -> Command {
-    let mut command = crate::released::script(python, "verify.py");
+    let mut command = Command::new(python);
+    command.arg("-B").arg(root().join("tests/released/verify.py"));
     command.arg(manifest).args(nodes.iter().map(Broker::address));
     command
 }

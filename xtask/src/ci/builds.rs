@@ -69,11 +69,15 @@ impl Part {
 
     /// The test programs of this part, once it is built.
     pub(super) fn test_programs(self, packages: &[Package]) -> Result<Vec<TestProgram<'_>>, String> {
-        let path = self.messages_path();
-        let messages = std::fs::read_to_string(&path).map_err(|why| format!("{}: {why}", path.display()))?;
-        let mut programs = workspace::test_programs(packages, &messages)?;
+        let mut programs = workspace::test_programs(packages, &self.messages()?)?;
         programs.retain(|program| Part::of(program.package) == self);
-        if programs.is_empty() { Err(format!("{} lists no test", path.display())) } else { Ok(programs) }
+        if programs.is_empty() { Err(format!("the part {self:?} has no test")) } else { Ok(programs) }
+    }
+
+    /// Cargo's JSON messages from the build of this part.
+    pub(super) fn messages(self) -> Result<String, String> {
+        let path = self.messages_path();
+        std::fs::read_to_string(&path).map_err(|why| format!("{}: {why}", path.display()))
     }
 
     fn messages_path(self) -> PathBuf {

@@ -34,8 +34,6 @@ const DIFFERENTIAL_SECURED: [&str; 6] = ["--secured", "--seed", "0", "--cases", 
 const SERIAL: &str = "::serial_";
 /// Selects the client tests that need the simulator's checkers.
 const KILL: &str = "kill::";
-/// Selects the tests of the simulator's released interfaces.
-const SIMULATOR: &str = "released::simulator_";
 /// Select the client tests on real file systems, whose timing other stages would disturb.
 const DISKS: [&str; 2] = ["file_systems::", "full_disk::"];
 /// Selects the client tests on the servers of [`bucket_servers`].
@@ -75,7 +73,7 @@ pub(super) fn test_drivers(checks: &mut Checks) -> Outcome {
 
 /// The arguments that leave out the client tests of the stages `kill` and `disks`.
 fn without_later_clients() -> Vec<&'static str> {
-    [KILL, SIMULATOR].into_iter().chain(DISKS).flat_map(|name| ["--skip", name]).collect()
+    [KILL].into_iter().chain(DISKS).flat_map(|name| ["--skip", name]).collect()
 }
 
 pub(super) fn serial_clients(checks: &mut Checks) -> Outcome {
@@ -91,7 +89,7 @@ pub(super) fn disks(checks: &mut Checks) -> Outcome {
 }
 
 pub(super) fn kill_loop(checks: &mut Checks) -> Outcome {
-    clients(checks, &[KILL, SIMULATOR, "--test-threads=1"])
+    clients(checks, &[KILL, "--test-threads=1"])
 }
 
 /// Tests the stores, and then the broker, on MinIO, Azurite and fake-gcs-server.

@@ -3,7 +3,7 @@
 mod architecture;
 mod index;
 mod links;
-mod markdown;
+pub(crate) mod markdown;
 mod messages;
 mod paths;
 

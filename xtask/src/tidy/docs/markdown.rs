@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 /// The lines outside fenced code blocks, with their numbers from 1.
-pub(super) fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
+pub(crate) fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let mut in_block = false;
     (1..).zip(text.lines()).filter(move |(_, line)| {
         let is_fence = line.trim_start().starts_with("```");
@@ -13,19 +13,19 @@ pub(super) fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
 }
 
 /// The texts between backticks.
-pub(super) fn code_spans(line: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn code_spans(line: &str) -> impl Iterator<Item = &str> {
     line.split('`').skip(1).step_by(2)
 }
 
 /// The targets of the links and images that have no URL scheme.
-pub(super) fn relative_links(line: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn relative_links(line: &str) -> impl Iterator<Item = &str> {
     let outside_code = line.split('`').step_by(2);
     let targets = outside_code.flat_map(|text| text.split("](").skip(1));
     targets.filter_map(|rest| Some(rest.split_once(')')?.0)).filter(|target| !target.contains(':'))
 }
 
 /// The cells of a table row. Any other line has none.
-pub(super) fn cells(line: &str) -> Vec<&str> {
+pub(crate) fn cells(line: &str) -> Vec<&str> {
     let inner = line.strip_prefix("| ").and_then(|line| line.strip_suffix(" |"));
     inner.map(|inner| inner.split(" | ").collect()).unwrap_or_default()
 }

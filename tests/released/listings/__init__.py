@@ -1,1 +1,0 @@
-"""Lists the interfaces of a binary as lines of text, with one module for each kind."""
