@@ -36,7 +36,7 @@ fn options_of_another_mode_are_rejected() {
         "--cpu-seconds 9",
         "--check --cpu-seconds 9",
         "--check --ledger",
-        "--check --profile sim",
+        "--check --profile replay",
         "--set x",
         "--plant a b",
         "--plant a --unplant a",
