@@ -1,5 +1,5 @@
-//! Plans the moves that repair, drain and balance a cluster. It performs no I/O, and is not meant for other
-//! programs. The controller's balancer, the command line and the console all use it.
+//! Plans the moves that repair, drain and balance a cluster. It performs no I/O.
+//! The controller's balancer, the command line and the console all use it.
 //!
 //! ```text
 //! metadata + DescribeLogDirs ─▶ Cluster ─plan─▶ Plan: all moves, in order ─next_moves─▶ the few to start now
@@ -8,7 +8,7 @@
 //! A plan depends only on the cluster's present state. The balancer therefore plans again after each few
 //! moves, and a new controller needs nothing from its predecessor.
 
-#![doc(hidden)]
+#![allow(missing_docs, reason = "only crates of this workspace use it")]
 
 mod band;
 mod cluster;
@@ -44,6 +44,4 @@ pub use plan::{Action, Blocked, Cause, Goal, Load, Move, Notice, Plan, Reason, S
 pub use resize::{Host, Resizer};
 pub use running::{RunningMove, obsolete_moves};
 pub use settings::{ENABLE, EXCLUDE, PREFIX, Settings, is_excluded};
-pub use state::{
-    DECOMMISSIONED, MAINTENANCE, NO_BALANCER, RUN_ONCE, RUNNING_MOVES, STATE_CONFIGS, State, broker_ids,
-};
+pub use state::{DECOMMISSIONED, MAINTENANCE, NO_BALANCER, RUN_ONCE, RUNNING_MOVES, State, broker_ids};

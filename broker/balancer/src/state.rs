@@ -18,8 +18,6 @@ pub const MAINTENANCE: &str = "tidemark.balancer.maintenance.brokers";
 pub const RUN_ONCE: &str = "tidemark.balancer.run.once";
 /// The moves that the balancer has started. Only the controller writes it.
 pub const RUNNING_MOVES: &str = "tidemark.balancer.running.moves";
-/// The configs of a [`State`].
-pub const STATE_CONFIGS: [&str; 4] = [DECOMMISSIONED, MAINTENANCE, RUN_ONCE, RUNNING_MOVES];
 
 /// What a client reports if nothing would carry out its request.
 pub const NO_BALANCER: &str = "the active controller has no balancer: move replicas with `tidemark reassign`";

@@ -7,5 +7,5 @@ use std::process::ExitCode;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    cli::main_with_version(node::run, env!("TIDEMARK_VERSION"))
+    cli::main(node::run, env!("TIDEMARK_VERSION"))
 }

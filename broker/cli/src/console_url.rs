@@ -4,7 +4,6 @@ use model::config::BrokerSettings;
 use std::net::SocketAddr;
 
 /// The console's URL on a node whose first listener is bound to `address`, if the node serves the console.
-#[doc(hidden)]
 pub fn console_url(settings: &BrokerSettings, address: SocketAddr) -> Option<String> {
     let http = settings.http();
     let listener = settings.listeners.first().filter(|_| settings.roles.broker)?;

@@ -34,7 +34,6 @@ use tracing::{Level, enabled, error, info, warn};
 
 pub use commands::format::FormatNotes;
 pub use commands::local::node::READY;
-#[doc(hidden)]
 pub use console_url::console_url;
 pub use exit::Exit;
 pub use signals::Signals;
@@ -54,15 +53,10 @@ pub struct Node {
 /// Runs a node until it stops.
 pub type RunNode = fn(Node) -> Result<(), Exit>;
 
-/// Like [`main`], with the text that `--version` prints.
-#[doc(hidden)]
-pub fn main_with_version(run_node: RunNode, version: &'static str) -> ExitCode {
+/// Runs the command in the process's arguments, or calls `run_node` if there is none. `--version` prints
+/// `version`.
+pub fn main(run_node: RunNode, version: &'static str) -> ExitCode {
     arguments::LONG_VERSION.get_or_init(|| version);
-    main(run_node)
-}
-
-/// Runs the command in the process's arguments, or calls `run_node` if there is none.
-pub fn main(run_node: RunNode) -> ExitCode {
     abort_on_panic();
     let arguments = match Arguments::read() {
         Ok(arguments) => arguments,

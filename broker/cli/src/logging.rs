@@ -2,7 +2,6 @@
 //! run time through the broker's loggers.
 
 mod filter;
-mod old_names;
 
 use filter::Filter;
 use model::CollectByInsert;
@@ -79,15 +78,7 @@ fn levels(wanted: &str) -> Targets {
         }
         levels.extend(part);
     }
-    let mut named: Vec<(&str, LevelFilter)> = levels.iter().collect();
-    // Where two names lead to one module, the longer name comes last and wins.
-    named.sort_by_key(|(name, _)| name.len());
-    let moved =
-        named.iter().flat_map(|(name, level)| old_names::moved_modules(name).map(|module| (module, *level)));
-    Targets::new()
-        .with_targets(moved)
-        .with_targets(levels.clone())
-        .with_default(levels.default_level().unwrap_or(LevelFilter::INFO))
+    levels
 }
 
 /// The directives in `wanted` that have no effect, because the level or the target does not exist. A bare
@@ -110,22 +101,10 @@ fn changed(levels: &Targets, wanted: &[(&str, Option<LogLevel>)]) -> Targets {
     let mut named: BTreeMap<String, LevelFilter> =
         levels.iter().map(|(name, level)| (name.to_owned(), level)).collect_by_insert();
     for (name, level) in wanted {
-        // Drop the levels that an old name has set below this one, so that the latest change applies.
-        let is_implied = |named: &BTreeMap<String, LevelFilter>, module: &str| {
-            named.keys().any(|old| old_names::moved_modules(old).any(|moved| moved == module))
-        };
-        let implied: Vec<String> = named
-            .keys()
-            .filter(|module| !name.is_empty() && module.starts_with(name) && is_implied(&named, module))
-            .cloned()
-            .collect();
-        named.retain(|module, _| !implied.contains(module));
-        for name in old_names::moved_modules(name).chain([(*name).to_owned()]) {
-            match level.map(filter) {
-                level if name.is_empty() => root = level.unwrap_or(root),
-                Some(level) => _ = named.insert(name, level),
-                None => _ = named.remove(&name),
-            }
+        match level.map(filter) {
+            level if name.is_empty() => root = level.unwrap_or(root),
+            Some(level) => _ = named.insert((*name).to_owned(), level),
+            None => _ = named.remove(*name),
         }
     }
     named.into_iter().collect::<Targets>().with_default(root)

@@ -38,52 +38,38 @@ mod users;
 mod voters;
 
 pub use acls::AclFilter;
-#[doc(hidden)]
 pub use balancer::{DiskState, copy_headroom};
-#[doc(hidden)]
 pub use balancing::BalanceView;
 pub use brokers::{
     BrokerDescription, Feature, LogDir, LogDirsByBroker, QuorumDescription, QuorumReplica, ReplicaLog,
 };
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource, ConfigSource};
-#[doc(hidden)]
 pub use dead_letters::DEAD_LETTER_TOPIC_CONFIG;
-#[doc(hidden)]
 pub use directories::{
     DirectoryAssignment, DirectoryMove, LogDirDescription, LogDirDescriptions, PerReplica,
 };
-#[doc(hidden)]
 pub use disks::{RepairState, StorageStatus};
 pub use factors::{FactorTooHigh, ShortTopic, plan_replication_factor};
 pub use group_offsets::{OffsetChange, ResetTarget, TopicSelection};
 pub use groups::{
     ConsumerMember, GroupDescription, GroupEpochs, GroupList, GroupListing, GroupMember, PerGroup,
 };
-#[doc(hidden)]
-pub use lag::TotalLag;
-pub use lag::{GroupLag, LAG_TIMES_MAX, PartitionLag};
-#[doc(hidden)]
+pub use lag::{GroupLag, LAG_TIMES_MAX, PartitionLag, TotalLag};
 pub use move_blockers::{Blocker, MoveSample};
-#[doc(hidden)]
 pub use moves::{Moves, may_be_moving};
 pub use partitions::{ListedOffset, OffsetRange, OffsetSpec, PerPartition, TopicPartition};
-pub use planner::{Assignment, PlanError, PlanGoal, assignment_of, plan_reassignment};
-#[doc(hidden)]
-pub use planner::{PlanFacts, plan_with_facts};
+pub use planner::{Assignment, PlanError, PlanFacts, PlanGoal, assignment_of, plan_reassignment};
 pub use producers::{ActiveProducer, HangingSearch, HangingTransaction};
 pub use quotas::{Quota, QuotaEntity, QuotaName};
 pub use reassignments::{CopyProgress, Election, Reassignment};
 pub use share_groups::{ShareOffset, ShareOffsets};
 pub use streams_groups::{StreamsMember, StreamsTasks, Subtopology};
-#[doc(hidden)]
 pub use throttles::{RemainingRates, ReplacedRates};
-#[doc(hidden)]
 pub use tiers::{CopyLag, PartitionTiers, TIERED_CONFIG, TierReport, enables_tiering};
 pub use transactions::{
     OPEN_TRANSACTION_STATES, TransactionDescription, TransactionList, TransactionListing,
 };
 pub use users::ScramUser;
-#[doc(hidden)]
 pub use voters::{QuorumNode, QuorumNodes, REGISTERED_LISTENERS};
 
 use crate::cluster::ClusterConfig;

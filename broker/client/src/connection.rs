@@ -81,7 +81,6 @@ impl<R: Runtime> Connection<R> {
     }
 
     /// Opens only the TCP stream.
-    #[doc(hidden)]
     pub async fn connect(
         runtime: &R,
         addr: SocketAddr,
@@ -121,7 +120,6 @@ impl<R: Runtime> Connection<R> {
     }
 
     /// Sets the client ID of later requests, which the protocol allows to be null.
-    #[doc(hidden)]
     pub fn set_client_id(&mut self, client_id: Option<&str>) {
         self.client_id = client_id.map(String::from);
     }

@@ -73,7 +73,6 @@ pub enum HttpError {
 
 impl HttpError {
     /// The message for an OAuth endpoint, whose TLS settings are not those of the listener or the client.
-    #[doc(hidden)]
     pub fn for_oauth(&self) -> String {
         match self {
             HttpError::Config(why) if !why.contains("ssl.") => why.clone(),
@@ -115,7 +114,6 @@ impl HttpEndpoint {
     }
 
     /// Whether the URL is `https://`.
-    #[doc(hidden)]
     pub fn uses_tls(&self) -> bool {
         self.tls.is_some()
     }

@@ -25,7 +25,6 @@ mod cluster;
 mod connection;
 pub mod consumer;
 mod coordinator;
-mod deprecated;
 mod endpoint;
 mod error;
 pub mod group;
@@ -56,6 +55,3 @@ pub use error::{CallError, ConnectError, Ending};
 pub use link::{Link, LinkError, SecuredLinkError};
 pub use metadata::{Freshness, Leader, Metadata, TOPICS_MAX, Topic};
 pub use security::{AuthenticationError, Lookup, OpenError, Security, SecurityConfigError};
-
-#[doc(hidden)]
-pub use deprecated::*;

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use model::time::{Duration, Instant};
 use protocol::messages::api_versions::{ApiVersion, ApiVersionsResponse};
 use protocol::{ApiKey, Frame, RequestHeader, Response};
+use runtime::store::{Bucket, BucketOptions, ObjectStore, StoreError};
 use runtime::{
     Aborted, Disk, DiskError, Entry, Event, File, Listener, OpenMode, Runtime, RuntimeMetrics, Stream, Task,
 };
@@ -188,7 +189,7 @@ impl Runtime for MockRuntime {
         Ok(files.get(path).ok_or(io::ErrorKind::NotFound)?.clone().into_bytes())
     }
 
-    fn boot(&self) -> Option<String> {
+    fn boot(&self, _: &Unsupported) -> Option<String> {
         None
     }
 
@@ -196,7 +197,15 @@ impl Runtime for MockRuntime {
         unimplemented!("clients have no disk")
     }
 
-    fn observe(&self, _: Event) {}
+    async fn open_disk(&self, _: &Path, _: bool) -> io::Result<Unsupported> {
+        unreachable!("Kafka clients use no disk")
+    }
+
+    async fn open_bucket(&self, _: &Bucket, _: &BucketOptions) -> Result<Arc<dyn ObjectStore>, StoreError> {
+        unreachable!("Kafka clients use no bucket")
+    }
+
+    fn report(&self, _: Event) {}
 
     fn figures(&self) -> RuntimeMetrics {
         RuntimeMetrics::default()
@@ -330,6 +339,18 @@ impl Disk for Unsupported {
 }
 
 impl File for Unsupported {
+    async fn start_writeback(&self, _: std::ops::Range<u64>) {
+        match *self {}
+    }
+
+    async fn write_zeros(&self, _: std::ops::Range<u64>) -> Result<(), DiskError> {
+        match *self {}
+    }
+
+    async fn allocate(&self, _: u64) {
+        match *self {}
+    }
+
     async fn write_at(&self, _: u64, _: Vec<Bytes>) -> Result<(), DiskError> {
         match *self {}
     }

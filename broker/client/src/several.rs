@@ -3,8 +3,6 @@
 //! Adjacent partitions of the same topic share one topic entry. Results are looked up by topic and partition,
 //! because a broker may return them in any order.
 
-#[doc(hidden)]
-pub use crate::deprecated::several::*;
 use crate::single::{FetchLimits, Topic};
 use bytes::Bytes;
 use model::{Offset, PartitionIndex};

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const MIN_IN_SYNC: &str = "min.insync.replicas";
 
 /// The current state of a cluster.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct ClusterStatus {
     /// The cluster ID, if the broker reported one.
     pub cluster_id: Option<String>,
@@ -36,6 +36,10 @@ pub struct ClusterStatus {
     pub min_in_sync: BTreeMap<String, usize>,
     /// All groups, sorted by name.
     pub groups: Vec<GroupStatus>,
+    /// The log directories of the live brokers.
+    pub directories: LogDirDescriptions,
+    /// The number of partitions that are being reassigned.
+    pub moving_partitions: usize,
 }
 
 /// The current state of a broker.
@@ -59,26 +63,8 @@ pub struct GroupStatus {
     /// The number of members.
     pub members: usize,
     /// The total lag in records, over all partitions with a committed offset or, in a share group, a start
-    /// offset. It leaves out the partitions whose lag is unknown.
-    pub lag: u64,
-}
-
-/// What is known of the lag of each group, by group ID.
-#[doc(hidden)]
-pub type GroupLags = BTreeMap<String, TotalLag>;
-
-/// A cluster's status, and what else the client has learned while it collected it.
-#[derive(Clone, Debug)]
-#[doc(hidden)]
-pub struct StatusDetails {
-    /// The status.
-    pub status: ClusterStatus,
-    /// Which lags are unknown or incomplete.
-    pub lags: GroupLags,
-    /// The log directories of the live brokers.
-    pub directories: LogDirDescriptions,
-    /// The number of partitions that are being reassigned.
-    pub moving_partitions: usize,
+    /// offset.
+    pub lag: TotalLag,
 }
 
 impl ClusterStatus {
@@ -101,18 +87,12 @@ impl ClusterStatus {
 impl<R: Runtime> Admin<R> {
     /// Collects the cluster's status, querying every broker. The client needs Describe on the cluster.
     pub async fn status(&mut self) -> Result<ClusterStatus, AdminError> {
-        Ok(self.status_details().await?.status)
-    }
-
-    /// Like [`Admin::status`], with further details.
-    #[doc(hidden)]
-    pub async fn status_details(&mut self) -> Result<StatusDetails, AdminError> {
         let metadata = self.metadata(Some(Vec::new()), false).await?;
         // A broker handles the requests of one connection in order, so each query has its own client.
         let mut for_sizes = self.connect_again().await?;
         let (quorum, logs, topics_and_groups) =
             join3(self.quorum(), for_sizes.log_dirs_of(None), self.topics_and_groups()).await;
-        let (logs, (topics, moving_partitions, groups, lags)) = (logs?, topics_and_groups?);
+        let (logs, (topics, moving_partitions, groups)) = (logs?, topics_and_groups?);
         let quorum = match quorum {
             Ok(quorum) => quorum,
             Err(error) if error.is_denied() => return Err(error),
@@ -135,7 +115,7 @@ impl<R: Runtime> Admin<R> {
             BrokerStatus { id, endpoint, bytes }
         });
         let brokers = brokers.collect();
-        let status = ClusterStatus {
+        Ok(ClusterStatus {
             cluster_id: metadata.cluster_id,
             controller: quorum.leader,
             behind: quorum.lagging_voters(),
@@ -143,8 +123,9 @@ impl<R: Runtime> Admin<R> {
             min_in_sync: self.min_in_sync(&topics).await,
             topics,
             groups,
-        };
-        Ok(StatusDetails { status, lags, directories: logs, moving_partitions })
+            directories: logs,
+            moving_partitions,
+        })
     }
 
     /// Fetches `min.insync.replicas` for topics with offline or under-replicated partitions.
@@ -164,7 +145,7 @@ impl<R: Runtime> Admin<R> {
     /// The topics, the number of their moving partitions, and the groups.
     async fn topics_and_groups(
         &mut self,
-    ) -> Result<(Vec<TopicDescription>, usize, Vec<GroupStatus>, GroupLags), AdminError> {
+    ) -> Result<(Vec<TopicDescription>, usize, Vec<GroupStatus>), AdminError> {
         let (mut topics, moves) = self.topics_and_moves().await?;
         let moving_partitions = moves.exclude_adding(&mut topics);
         let listed = self.list_groups().await?.groups;
@@ -176,14 +157,15 @@ impl<R: Runtime> Admin<R> {
             let description = described.get(&group.id).and_then(|group| group.as_ref().ok());
             GroupStatus {
                 members: description.map_or(0, |group| group.members.len()),
-                lag: lags.get(&group.id).and_then(|lag| lag.as_ref().ok()).map_or(0, |lag| lag.records()),
+                lag: lags
+                    .get(&group.id)
+                    .and_then(|lag| lag.as_ref().ok())
+                    .map_or(TotalLag::Unknown, |lag| lag.total()),
                 state: description.map_or(group.state, |group| group.state.clone()),
                 name: group.id,
             }
         });
-        let groups = groups.collect();
-        let totals = lags.into_iter().map(|(id, lag)| (id, lag.map_or(TotalLag::Unknown, |lag| lag.total())));
-        Ok((topics, moving_partitions, groups, totals.collect()))
+        Ok((topics, moving_partitions, groups.collect()))
     }
 }
 

@@ -75,7 +75,6 @@ impl AlteredConfig {
 
     /// The value of a broker's config after this change to its `current` configs. `None` if that leaves it
     /// unset, or if the change is invalid.
-    #[doc(hidden)]
     pub fn broker_value_after(&self, current: &Overrides) -> Option<Arc<str>> {
         let mut configs = current.clone();
         apply(self, Scope::Broker, &mut configs).ok()?;

@@ -369,24 +369,14 @@ impl Controller {
         alter_partition::alter_partitions(self.ready()?, &self.sessions, request, &self.settings)
     }
 
-    /// Handles a broker's report that it has lost replicas. The caller must know that the other available
-    /// members of each partition's ISR and ELR have opened their logs.
-    pub fn lose_replicas(&self, request: &LoseReplicas) -> Result<Decision<Vec<LossOutcome>>, ApiError> {
-        let mut open = self.open_log_queries(request);
-        open.retain(|query| query.closed_in.is_none());
-        self.lose_replicas_with(request, &open)
-    }
-
-    /// The replicas to query before [`Controller::lose_replicas_with`]. Empty on a standby.
-    #[doc(hidden)]
+    /// The replicas to query before [`Controller::lose_replicas`]. Empty on a standby.
     pub fn open_log_queries(&self, request: &LoseReplicas) -> Vec<OpenLogQuery> {
         self.ready().map_or(Vec::new(), |image| lost_replicas::queries(image, request))
     }
 
     /// Handles a broker's report that it has lost replicas. `confirmed` has those results of
     /// [`Controller::open_log_queries`] that the brokers have confirmed.
-    #[doc(hidden)]
-    pub fn lose_replicas_with(
+    pub fn lose_replicas(
         &self,
         request: &LoseReplicas,
         confirmed: &[OpenLogQuery],
@@ -395,7 +385,6 @@ impl Controller {
     }
 
     /// Handles a broker's report of the directories that its replicas are in.
-    #[doc(hidden)]
     pub fn assign_directories(
         &self,
         request: &AssignDirectories,
@@ -404,13 +393,11 @@ impl Controller {
     }
 
     /// Handles a round of the balancer. The reply has the partitions whose change was made.
-    #[doc(hidden)]
     pub fn balance(&self, request: &BalancerRound) -> Result<Decision<Vec<PartitionKey>>, ApiError> {
         Ok(round::decide(self.ready()?, request, &self.settings))
     }
 
     /// Moves leaderships away from the brokers in maintenance. The reply is their number.
-    #[doc(hidden)]
     pub fn relieve_maintenance(&self) -> Result<Decision<usize>, ApiError> {
         Ok(round::relieve_maintenance(self.ready()?, &self.settings))
     }

@@ -3,8 +3,6 @@
 //! A feature is listed only once it is implemented, because clients rely on advertised and finalized
 //! features. With `transaction.version` 2, for example, producers stop sending AddPartitionsToTxn.
 
-#[doc(hidden)]
-pub use crate::deprecated::features::*;
 use crate::image::broker::FeatureRange;
 use std::collections::BTreeMap;
 

@@ -285,7 +285,7 @@ impl Fixture {
             cordoned_directories: None,
         };
         change(&mut request);
-        let decision = self.controller.broker_heartbeat(self.now, &request).unwrap();
+        let decision = self.controller.heartbeat(self.now, &request).unwrap();
         self.append(decision)
     }
 

@@ -35,7 +35,6 @@ mod balancing;
 mod brokers;
 mod controller;
 mod decision;
-mod deprecated;
 pub mod features;
 #[cfg(test)]
 #[path = "fixture_test.rs"]
@@ -50,11 +49,16 @@ mod update_features;
 
 pub use alter_configs::{AlterConfigs, AlteredConfig, AlteredResource};
 pub use alter_quotas::{AlterQuotas, AlteredQuotas};
-pub use brokers::heartbeat::HeartbeatReply;
+pub use balancing::{
+    BalancerMemory, BalancerRound, BalancerStatus, DirectoryReport, DirectoryRequest, PlannedChange,
+    RoundInput, RoundOutcome, plan_round,
+};
+pub use brokers::directories::marks_incomplete_replica;
+pub use brokers::heartbeat::{BrokerHeartbeat, HeartbeatReply};
 pub use brokers::registration::{BrokerRegistration, ControllerRegistration};
 pub use controller::{Controller, TimedAction};
 pub use decision::{ApiError, Atomicity, Decision, RECORDS_MAX, Reason};
-pub use image::acls::{AclFilter, AclVerdict, Acls, PatternFilter, host_address};
+pub use image::acls::{AclFilter, AclVerdict, Acls, PatternFilter};
 pub use image::broker::{Broker, ControllerNode, FeatureRange, NodeEndpoint};
 pub use image::config_copies::is_config_copy;
 pub use image::configs::{ConfigResource, ResourceKind};
@@ -65,8 +69,9 @@ pub use image::replay::ReplayError;
 pub use image::topic::{LeaderRecovery, Partition, Topic};
 pub use image::{ClusterImage, Transaction};
 pub use partitions::alter_partition::{AlterOutcome, AlterPartition, AlterPartitions, AlteredPartition};
+pub use partitions::assign_directories::AssignDirectories;
 pub use partitions::elect_leaders::{BALANCE_MAX, ElectLeaders, ElectionKind, ElectionOutcomes};
-pub use partitions::lost_replicas::{LoseReplicas, LossOutcome};
+pub use partitions::lost_replicas::{LoseReplicas, LossOutcome, OpenLogQuery};
 pub use partitions::reassign_partitions::{ReassignPartitions, ReassignedPartition, ReassignmentOutcomes};
 pub use partitions::unclean_recovery::Recovery;
 pub use producer_ids::{PRODUCER_ID_BLOCK_SIZE, ProducerIdBlock};
@@ -83,17 +88,3 @@ pub use topics::mutation_quota::Permits;
 pub use topics::protection;
 pub use topics::topic_name::{METADATA_TOPIC, check_topic_name};
 pub use update_features::{Direction, FeatureUpdate, UpdateFeatures};
-
-#[doc(hidden)]
-pub use balancing::{
-    BalancerMemory, BalancerRound, BalancerStatus, DirectoryReport, DirectoryRequest, PlannedChange,
-    RoundInput, RoundOutcome, plan_round,
-};
-#[doc(hidden)]
-pub use brokers::{directories::marks_incomplete_replica, heartbeat::BrokerHeartbeat};
-#[doc(hidden)]
-pub use deprecated::*;
-#[doc(hidden)]
-pub use partitions::assign_directories::AssignDirectories;
-#[doc(hidden)]
-pub use partitions::lost_replicas::OpenLogQuery;

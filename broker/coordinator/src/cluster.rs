@@ -49,7 +49,6 @@ pub trait ClusterView: Debug + Send + Sync {
     }
 
     /// `max.message.bytes` of `__consumer_offsets`, which limits the records of one offset commit.
-    #[doc(hidden)]
     fn commit_bytes_max(&self) -> usize {
         self.broker_config("message.max.bytes").number() as usize
     }

@@ -45,7 +45,6 @@ struct ClassicMember<'a> {
 impl Groups {
     /// The durable state of these groups and of `loaded`, which has loaded their records. The two are equal
     /// unless there is a bug.
-    #[doc(hidden)]
     pub fn durable_states<'a>(&'a self, loaded: &'a Groups) -> [impl Debug + PartialEq + 'a; 2] {
         let is_rebalancing =
             |id: &str| self.by_id.get(id).is_some_and(|it| !matches!(it.state, State::Empty | State::Stable));

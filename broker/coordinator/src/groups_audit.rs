@@ -4,7 +4,6 @@ use super::Groups;
 
 impl Groups {
     /// Checks all invariants, including those that are too expensive to check after each request.
-    #[doc(hidden)]
     pub fn audit(&self) {
         let mut timers = 0;
         for (id, group) in &self.by_id {

@@ -23,7 +23,6 @@ mod classic;
 mod cluster;
 pub mod consumer_group;
 mod counts;
-mod deprecated;
 mod describe;
 mod durable;
 mod expiry;
@@ -53,9 +52,6 @@ pub use messages::*;
 pub use rebalance::{Rebalance, RebalanceCause};
 pub use settings::Settings;
 pub use txn_offsets::TxnCommitDecision;
-
-#[doc(hidden)]
-pub use deprecated::*;
 
 #[cfg(test)]
 #[path = "cluster_fixture_test.rs"]

@@ -54,7 +54,6 @@ impl Groups {
 
     /// As [`Groups::decide_txn_commit`], from version 6 on. An unknown group and a stale member epoch then
     /// have their own errors instead of `IllegalGeneration` (KIP-1319).
-    #[doc(hidden)]
     pub fn decide_current_txn_commit(
         &self,
         producer: ProducerId,

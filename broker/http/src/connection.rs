@@ -52,8 +52,7 @@ impl Drop for Open<'_> {
 
 impl Service {
     /// Serves a connection until it ends. `ahead` are the bytes that the caller has already read.
-    #[doc(hidden)]
-    pub async fn serve_socket(self: &Arc<Self>, socket: Socket, ahead: Vec<u8>, client: Arc<dyn Client>) {
+    pub async fn serve(self: &Arc<Self>, socket: Socket, ahead: Vec<u8>, client: Arc<dyn Client>) {
         self.stats.opened.add(1);
         let _open = Open(&self.stats.closed);
         let watch = Watch::new(self.node.clone(), self.stats.response_memory.clone(), self.config.idle_max);

@@ -106,6 +106,18 @@ impl Node for MockNode {
         Readiness { is_broker: true, has_controller: true, is_open: self.is_open, is_active: true }
     }
 
+    fn storage_health(&self) -> crate::StorageHealth {
+        crate::StorageHealth::default()
+    }
+
+    fn compute(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'_, ()> {
+        Box::pin(async move { work() })
+    }
+
+    fn catching_up(&self) -> BoxFuture<'_, Option<String>> {
+        Box::pin(std::future::ready(None))
+    }
+
     fn observe_response(&self, _: Duration) {}
 
     fn broker_at(&self, _: &str, _: &str, port: u16) -> Option<i32> {
@@ -254,10 +266,7 @@ impl Fixture {
 
     /// Opens a connection on which `Authorization: USER` logs in.
     pub fn connect(&self) -> DuplexStream {
-        let (client, server) = tokio::io::duplex(64 << 10);
-        let (service, mock) = (self.service.clone(), Arc::new(MockClient(self.login.clone())));
-        tokio::spawn(async move { service.serve(duplex(server), Vec::new(), mock).await });
-        client
+        self.connect_resettable().0
     }
 
     /// Like [`Fixture::connect`], but one read fails with `error` after the node has read `bytes`.
@@ -266,7 +275,8 @@ impl Fixture {
         let Duplex { reader, writer } = duplex(server);
         let reader = Box::new(FailsOnce { reader, bytes_left: Some(bytes), error });
         let (service, mock) = (self.service.clone(), Arc::new(MockClient(self.login.clone())));
-        tokio::spawn(async move { service.serve(Duplex { reader, writer }, Vec::new(), mock).await });
+        let writer = Box::new(Resettable { writer, resets: Arc::new(Locked::new(false)) });
+        tokio::spawn(async move { service.serve(Socket { reader, writer }, Vec::new(), mock).await });
         client
     }
 
@@ -276,7 +286,7 @@ impl Fixture {
         let Duplex { reader, writer } = duplex(server);
         let socket = Socket { reader, writer: Box::new(Resettable { writer, resets: resets.clone() }) };
         let (service, mock) = (self.service.clone(), Arc::new(MockClient(self.login.clone())));
-        tokio::spawn(async move { service.serve_socket(socket, Vec::new(), mock).await });
+        tokio::spawn(async move { service.serve(socket, Vec::new(), mock).await });
         (client, resets)
     }
 
@@ -338,16 +348,12 @@ impl Client for MockClient {
         true
     }
 
-    fn log_in<'a>(&'a self, header: Option<&'a [u8]>) -> BoxFuture<'a, Result<Arc<Identity>, Challenges>> {
-        let user = header.map(|name| identity(&String::from_utf8_lossy(name)));
-        Box::pin(std::future::ready(user.ok_or(vec!["Basic"])))
-    }
-
-    fn start_login<'a>(
+    fn log_in<'a>(
         &'a self,
         header: Option<&'a [u8]>,
     ) -> BoxFuture<'a, Result<(Arc<Identity>, Login), Challenges>> {
-        Box::pin(async move { Ok((self.log_in(header).await?, self.0.clone())) })
+        let login = header.map(|name| (identity(&String::from_utf8_lossy(name)), self.0.clone()));
+        Box::pin(std::future::ready(login.ok_or(vec!["Basic"])))
     }
 
     fn metrics<'a>(&'a self, identity: &'a Identity) -> BoxFuture<'a, Option<String>> {

@@ -60,24 +60,15 @@ impl Gateway {
         self.service.check_open()
     }
 
-    /// Logs in a request with these `headers`, as if it had this `Authorization` header.
+    /// Logs in a request with these `headers`, as if it had this `Authorization` header. The login also ends
+    /// with `outer`, such as a session of the frontend.
     pub async fn log_in(
-        &self,
-        headers: &HeaderMap,
-        authorization: Option<&[u8]>,
-    ) -> Result<Session, Challenges> {
-        self.log_in_during(headers, authorization, Login::default()).await
-    }
-
-    /// Like [`Gateway::log_in`], but the login also ends with `outer`, such as a session of the frontend.
-    #[doc(hidden)]
-    pub async fn log_in_during(
         &self,
         headers: &HeaderMap,
         authorization: Option<&[u8]>,
         outer: Login,
     ) -> Result<Session, Challenges> {
-        let (identity, login) = self.client.start_login(authorization).await?;
+        let (identity, login) = self.client.log_in(authorization).await?;
         let login = login.and(outer);
         self.login.set(login.clone());
         Ok(Session::new(self.node().clone(), identity, login, self.uses_tls(), headers.get(HOST).cloned()))

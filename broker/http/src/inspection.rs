@@ -1,7 +1,5 @@
 //! The queries of what the nodes know and the Kafka protocol does not carry. The server implements them.
 
-#[doc(hidden)]
-pub use inspection::DiskChange;
 pub use inspection::{
     CONNECTIONS_LISTED_MAX, Change, Connection, ConnectionOrder, ConnectionQuery, Connections, EpochStart,
     EventKind, FenceCause, GroupMember, History, HistoryPoint, PartitionCause, PartitionInFlight,
@@ -44,35 +42,19 @@ pub trait Inspection: Send + Sync {
     /// cluster. Other events are left out.
     fn timeline<'a>(&'a self, identity: &'a Identity, query: TimelineQuery) -> Inspected<'a, Timeline>;
 
-    /// As [`Inspection::history`], with the brokers whose disk was at a limit in their latest interval.
-    #[doc(hidden)]
-    fn history_and_congestion<'a>(&'a self, identity: &'a Identity) -> Inspected<'a, (History, Vec<i32>)> {
-        Box::pin(async move { Ok((self.history(identity).await?, Vec::new())) })
-    }
-
-    /// When the disks of the responding brokers became full or had space again. Needs Describe on the
-    /// cluster.
-    #[doc(hidden)]
-    fn disk_changes<'a>(&'a self, _identity: &'a Identity) -> Inspected<'a, Vec<DiskChange>> {
-        Box::pin(std::future::ready(Ok(Vec::new())))
-    }
-
     /// The records of a share group that were archived without their dead letter. Needs Describe on the
     /// group.
-    #[doc(hidden)]
     fn dropped_dead_letters<'a>(
         &'a self,
-        _identity: &'a Identity,
-        _group: &'a str,
-    ) -> Inspected<'a, DroppedDeadLetters> {
-        Box::pin(std::future::ready(Ok(DroppedDeadLetters::default())))
-    }
+        identity: &'a Identity,
+        group: &'a str,
+    ) -> Inspected<'a, DroppedDeadLetters>;
 }
 
 /// The dead letters that the brokers have dropped since each of them started.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct DroppedDeadLetters {
+    /// The sum over the brokers that responded.
     pub count: u64,
     /// The brokers that did not respond, or whose release lacks this query.
     pub silent: Vec<i32>,

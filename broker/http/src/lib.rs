@@ -15,7 +15,6 @@
 
 mod body;
 mod connection;
-mod deprecated;
 mod error;
 mod extract;
 #[cfg(test)]
@@ -44,26 +43,17 @@ mod transport;
 
 pub use body::RequestBody;
 pub use connection::is_request;
-pub use deprecated::streamed;
 pub use error::ApiError;
 pub use frontend::{Frontend, Gateway};
-#[doc(hidden)]
 pub use login::Login;
-pub use monitoring::Readiness;
-#[doc(hidden)]
-pub use monitoring::StorageHealth;
-#[doc(hidden)]
-pub use monitoring::is_probe;
+pub use monitoring::{Readiness, StorageHealth, is_probe};
 pub use node::{BoxFuture, Challenges, Client, Duplex, Identity, Node, Reader, Writer};
 pub use origin::AllowedHosts;
 pub use registry_service::{RegistryService, SubjectSchema};
-#[doc(hidden)]
-pub use response::stream;
-pub use response::{BodySender, Closed};
+pub use response::{BodySender, Closed, stream};
 pub use rest::{Framed, InvalidTimestamp, Millis, ReadLimit, ReadPermit, SchemaCache, Side};
 pub use service::{Config, Service};
 pub use session::Session;
 pub use session_runtime::SessionRuntime;
-#[doc(hidden)]
 pub use socket::{Socket, SocketWriter};
 pub use stats::Stats;

@@ -37,7 +37,6 @@ const CHANGE_TIME_MAX: Duration = Duration::from_secs(35);
 const ENDED: &str = "the login has ended: its token has expired, or its credentials are no longer valid";
 
 /// Whether the credentials of a request are still valid. The default never ends.
-#[doc(hidden)]
 #[derive(Clone, Default)]
 pub struct Login(Option<Arc<dyn Fn() -> bool + Send + Sync>>);
 

@@ -147,7 +147,7 @@ fn probe(readiness: Readiness, storage: StorageHealth, if_ready: Result<&str, St
 
 async fn metrics(client: &dyn Client, authorization: Option<&[u8]>) -> Text {
     match client.log_in(authorization).await {
-        Ok(identity) => match client.metrics(&identity).await {
+        Ok((identity, _)) => match client.metrics(&identity).await {
             Some(page) => Text::new(StatusCode::OK, page),
             None => Text::new(StatusCode::FORBIDDEN, "/metrics needs Describe on the cluster\n"),
         },
@@ -177,7 +177,6 @@ fn route(method: &[u8], path: &[u8]) -> Result<Page, Text> {
 
 /// The state of a node's disk and logs.
 #[derive(Clone, Copy, Debug, Default)]
-#[doc(hidden)]
 pub struct StorageHealth {
     /// How full the disk is, if that is known.
     pub disk: Option<DiskState>,

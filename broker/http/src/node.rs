@@ -72,22 +72,13 @@ pub trait Node: Send + Sync + 'static {
     fn readiness(&self) -> Readiness;
 
     /// The state of the node's disk and logs, for `/ready`.
-    #[doc(hidden)]
-    fn storage_health(&self) -> StorageHealth {
-        StorageHealth::default()
-    }
+    fn storage_health(&self) -> StorageHealth;
 
     /// Runs CPU-bound `work` on a thread that serves no requests, after the work of earlier calls.
-    #[doc(hidden)]
-    fn compute(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'_, ()> {
-        Box::pin(async move { work() })
-    }
+    fn compute(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'_, ()>;
 
     /// What the node has yet to fetch since its start, for `/caught-up`. The text names no topic.
-    #[doc(hidden)]
-    fn catching_up(&self) -> BoxFuture<'_, Option<String>> {
-        Box::pin(std::future::ready(None))
-    }
+    fn catching_up(&self) -> BoxFuture<'_, Option<String>>;
 
     /// Records the time from a request's head until its response began.
     fn observe_response(&self, elapsed: Duration);
@@ -116,20 +107,12 @@ pub trait Client: Send + Sync + 'static {
     /// Whether the listener is a broker's. A controller listener has only the monitoring pages.
     fn is_on_broker_listener(&self) -> bool;
 
-    /// Authenticates a request that has this `Authorization` header.
+    /// Authenticates a request that has this `Authorization` header. The [`Login`] checks whether the
+    /// credentials are still valid.
     fn log_in<'a>(
         &'a self,
         authorization: Option<&'a [u8]>,
-    ) -> BoxFuture<'a, Result<Arc<Identity>, Challenges>>;
-
-    /// Like [`Client::log_in`], and also returns the check of whether the credentials are still valid.
-    #[doc(hidden)]
-    fn start_login<'a>(
-        &'a self,
-        authorization: Option<&'a [u8]>,
-    ) -> BoxFuture<'a, Result<(Arc<Identity>, Login), Challenges>> {
-        Box::pin(async move { Ok((self.log_in(authorization).await?, Login::default())) })
-    }
+    ) -> BoxFuture<'a, Result<(Arc<Identity>, Login), Challenges>>;
 
     /// The page for `/metrics`, or `None` if `identity` may not read it.
     fn metrics<'a>(&'a self, identity: &'a Identity) -> BoxFuture<'a, Option<String>>;

@@ -9,7 +9,6 @@ use bytes::Bytes;
 use hyper::body::Frame;
 use serde::Serialize;
 use std::error::Error;
-use std::panic::AssertUnwindSafe;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tokio::sync::{mpsc, oneshot};
@@ -28,23 +27,11 @@ pub(crate) fn json(status: StatusCode, content_type: &'static str, value: &impl 
 
 /// A 200 response of unknown length, and the sender of its body. The body is complete only after
 /// [`BodySender::end`], so a task that is cancelled cannot leave a part that looks like the whole.
-#[doc(hidden)]
 pub fn stream(content_type: &'static str) -> (BodySender, Response) {
-    with_sender(content_type, Err(incomplete()))
-}
-
-/// `at_drop` is how the body ends if its sender is dropped.
-pub(crate) fn with_sender(
-    content_type: &'static str,
-    at_drop: Result<(), ApiError>,
-) -> (BodySender, Response) {
     // With room for one chunk, a client that reads slowly makes the sender wait and holds little memory.
     let ((chunk_sender, chunks), (end_sender, end)) = (mpsc::channel(1), oneshot::channel());
-    let body = Body::new(Streamed { chunks, end, at_drop: Some(at_drop) });
-    (
-        BodySender { chunks: chunk_sender, end: AssertUnwindSafe(end_sender) },
-        with_body(StatusCode::OK, content_type, body),
-    )
+    let body = Body::new(Streamed { chunks, end: Some(end) });
+    (BodySender { chunks: chunk_sender, end: end_sender }, with_body(StatusCode::OK, content_type, body))
 }
 
 fn incomplete() -> ApiError {
@@ -73,8 +60,7 @@ pub struct Closed;
 /// Writes the body of a streamed response.
 pub struct BodySender {
     chunks: mpsc::Sender<Bytes>,
-    /// The released type is unwind-safe, and a panic cannot leave this channel in a partial state.
-    end: AssertUnwindSafe<oneshot::Sender<Result<(), ApiError>>>,
+    end: oneshot::Sender<Result<(), ApiError>>,
 }
 
 impl BodySender {
@@ -89,23 +75,16 @@ impl BodySender {
     }
 
     /// Ends the body after the chunks that were sent. With an error, the client sees a failed transfer.
-    #[doc(hidden)]
     pub fn end(self, result: Result<(), ApiError>) {
         // The send fails if the connection has already closed. It precedes the drop of `chunks`.
-        let _ = self.end.0.send(result);
-    }
-
-    /// Closes the connection without ending the body, so that the client knows that it is incomplete.
-    pub async fn abort(self) {
-        self.end(Err(incomplete()));
+        let _ = self.end.send(result);
     }
 }
 
 struct Streamed {
     chunks: mpsc::Receiver<Bytes>,
-    end: oneshot::Receiver<Result<(), ApiError>>,
     /// `None` after the end.
-    at_drop: Option<Result<(), ApiError>>,
+    end: Option<oneshot::Receiver<Result<(), ApiError>>>,
 }
 
 impl hyper::body::Body for Streamed {
@@ -119,7 +98,7 @@ impl hyper::body::Body for Streamed {
         if let Some(chunk) = ready!(self.chunks.poll_recv(cx)) {
             return Poll::Ready(Some(Ok(Frame::data(chunk))));
         }
-        let end = self.at_drop.take().map(|at_drop| self.end.try_recv().unwrap_or(at_drop));
+        let end = self.end.take().map(|mut end| end.try_recv().unwrap_or_else(|_| Err(incomplete())));
         Poll::Ready(end.and_then(Result::err).map(Err))
     }
 }

@@ -129,7 +129,7 @@ impl Service {
         self.config.hosts.check(headers).map_err(reject)?;
         self.check_open().map_err(reject)?;
         let authorization = headers.get(AUTHORIZATION).map(HeaderValue::as_bytes);
-        client.start_login(authorization).await.map_err(|challenges| {
+        client.log_in(authorization).await.map_err(|challenges| {
             let message = "log in as a Kafka client of this listener would";
             let mut response = reject(ApiError::new(StatusCode::UNAUTHORIZED, message));
             for challenge in challenges {

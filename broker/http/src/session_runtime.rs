@@ -10,6 +10,7 @@ use crate::node::{Duplex, Identity, Node, Reader, Writer};
 use bytes::Bytes;
 use client::Endpoint;
 use model::time::Instant;
+use runtime::store::{Bucket, BucketOptions, ObjectStore, StoreError};
 use runtime::{Aborted, DiskError, Entry, Event, OpenMode, Runtime, RuntimeMetrics};
 use std::future::Future;
 use std::io::{self, IoSlice};
@@ -121,7 +122,7 @@ impl Runtime for SessionRuntime {
         Ok(vec![SocketAddr::new(Ipv4Addr::from_bits(broker.cast_unsigned()).into(), port)])
     }
 
-    fn boot(&self) -> Option<String> {
+    fn boot(&self, _: &Absent) -> Option<String> {
         None
     }
 
@@ -129,7 +130,15 @@ impl Runtime for SessionRuntime {
         unreachable!("Kafka clients use no disk")
     }
 
-    fn observe(&self, _: Event) {}
+    async fn open_disk(&self, _: &Path, _: bool) -> io::Result<Absent> {
+        unreachable!("Kafka clients use no disk")
+    }
+
+    async fn open_bucket(&self, _: &Bucket, _: &BucketOptions) -> Result<Arc<dyn ObjectStore>, StoreError> {
+        unreachable!("Kafka clients use no bucket")
+    }
+
+    fn report(&self, _: Event) {}
 
     fn figures(&self) -> RuntimeMetrics {
         RuntimeMetrics::default()
@@ -287,5 +296,8 @@ impl runtime::File for Absent {
         modified() -> Result<i64, DiskError>;
         set_len(u64) -> Result<(), DiskError>;
         sync() -> Result<(), DiskError>;
+        start_writeback(std::ops::Range<u64>) -> ();
+        write_zeros(std::ops::Range<u64>) -> Result<(), DiskError>;
+        allocate(u64) -> ();
     }
 }

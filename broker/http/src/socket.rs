@@ -5,7 +5,6 @@ use std::io;
 use tokio::io::AsyncWrite;
 
 /// Both halves of a client's connection.
-#[doc(hidden)]
 pub struct Socket {
     /// The read half.
     pub reader: Reader,
@@ -14,7 +13,6 @@ pub struct Socket {
 }
 
 /// The write half of a [`Socket`].
-#[doc(hidden)]
 pub trait SocketWriter: AsyncWrite + Send + Unpin {
     /// Chooses whether the client gets a reset instead of the end of the stream, when the socket is dropped
     /// or the process is killed.

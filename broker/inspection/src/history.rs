@@ -9,6 +9,8 @@ pub struct History {
     pub points: Vec<HistoryPoint>,
     /// The brokers that did not respond. Their share is missing from all points.
     pub silent: Vec<i32>,
+    /// The brokers whose disk was at a limit in their latest interval.
+    pub congested: Vec<i32>,
 }
 
 /// One interval. Throughput excludes replication and the topics whose names start with `__`.

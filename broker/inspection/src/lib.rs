@@ -13,8 +13,6 @@ pub use connections::{CONNECTIONS_LISTED_MAX, Connection, ConnectionOrder, Conne
 pub use history::{History, HistoryPoint};
 pub use replicas::{EpochStart, PartitionReplicas, Replica, ReplicaLog, ReplicaState};
 pub use share_groups::{PartitionInFlight, ShareGroupInFlight};
-#[doc(hidden)]
-pub use timeline::DiskChange;
 pub use timeline::{
     Change, EventKind, FenceCause, GroupMember, PartitionCause, RebalanceCause, Timeline, TimelineEvent,
     TimelineQuery,

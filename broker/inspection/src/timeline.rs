@@ -43,18 +43,6 @@ pub struct TimelineEvent {
     pub partition_count: usize,
 }
 
-/// A broker's disk became full, or had space again.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
-pub struct DiskChange {
-    /// The broker's wall clock, in milliseconds since the Unix epoch.
-    pub time_ms: i64,
-    /// The broker's ID.
-    pub broker: i32,
-    /// Whether the disk is full from then on.
-    pub is_full: bool,
-}
-
 /// A class of [`Change`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EventKind {
@@ -62,7 +50,7 @@ pub enum EventKind {
     Leader,
     /// A replica left or joined ISRs.
     Isr,
-    /// A broker's registration changed.
+    /// A broker's registration or the state of its disk changed.
     Broker,
     /// A controller became active.
     Controller,
@@ -83,6 +71,10 @@ pub enum Change {
     BrokerUnfenced(i32),
     /// An operator unregistered the broker.
     BrokerUnregistered(i32),
+    /// A disk of the broker became full.
+    DiskFull(i32),
+    /// A full disk of the broker had space again.
+    DiskFreed(i32),
     /// A controller became active.
     ControllerElected {
         /// The controller.
@@ -126,7 +118,9 @@ impl Change {
             | Change::BrokerShuttingDown(_)
             | Change::BrokerFenced(..)
             | Change::BrokerUnfenced(_)
-            | Change::BrokerUnregistered(_) => EventKind::Broker,
+            | Change::BrokerUnregistered(_)
+            | Change::DiskFull(_)
+            | Change::DiskFreed(_) => EventKind::Broker,
             Change::ControllerElected { .. } => EventKind::Controller,
             Change::IsrShrank(..) | Change::IsrExpanded(_) => EventKind::Isr,
             Change::LeaderChanged { .. } => EventKind::Leader,
@@ -146,6 +140,8 @@ pub enum FenceCause {
     SessionTimeout,
     /// It completed a controlled shutdown.
     ShutDown,
+    /// It asked for it, because its disk was full.
+    DiskFull,
     /// No responding controller has recorded a cause.
     Unknown,
 }

@@ -25,8 +25,7 @@ use model::{
 use raft::Input;
 use records::batch::BatchBuilder;
 use records::metadata::MetadataRecord;
-use runtime::internal::Event;
-use runtime::{FencingReason, Runtime};
+use runtime::{Event, FencingReason, Runtime};
 use std::collections::{BTreeMap, VecDeque};
 use storage::disk_full::client_message;
 use tracing::warn;

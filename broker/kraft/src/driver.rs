@@ -29,8 +29,7 @@ use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, PartitionKey, Timestamp, TopicId, Uuid};
 use raft::{Failure, Input, Quorum, RequestId, Response, Token};
-use runtime::internal::Event;
-use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
+use runtime::{DiskError, Event, OfflineReason, Runtime};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use storage::checkpoints::{Checkpoints, LogOffsets};
@@ -533,7 +532,7 @@ impl<R: Runtime> KraftDriver<R> {
                 checkpoints.record_closed(LogOffsets { name, recovery_point, log_start }).await;
                 let _ = stopped.send(());
             }
-            Err(error) if error.kind == DiskErrorKind::NoSpace => {
+            Err(error) if error.is_shortage() => {
                 warn!(%error, "cannot close the metadata log: {}; the next start will recover it", error.shortage());
             }
             Err(error) => {

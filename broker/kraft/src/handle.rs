@@ -305,7 +305,7 @@ impl Handle {
 
     /// Handles a broker's heartbeat.
     pub async fn heartbeat(&self, heartbeat: BrokerHeartbeat) -> Result<Committed<HeartbeatReply>, ApiError> {
-        self.decide(move |context| context.controller.broker_heartbeat(context.now, &heartbeat)).await
+        self.decide(move |context| context.controller.heartbeat(context.now, &heartbeat)).await
     }
 
     /// Reports that a broker's heartbeat connection has closed, so that the failure detector probes it.
@@ -329,7 +329,7 @@ impl Handle {
         let reported = request.clone();
         let queries = self.read(move |view| view.controller.open_log_queries(&reported)).await;
         let open = (self.open_logs)(queries.unwrap_or_default()).await;
-        Ok(self.decide(move |context| context.controller.lose_replicas_with(&request, &open)).await?.value)
+        Ok(self.decide(move |context| context.controller.lose_replicas(&request, &open)).await?.value)
     }
 
     /// Records the directories that a broker's replicas are in.

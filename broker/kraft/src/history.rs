@@ -25,7 +25,7 @@ use model::time::Duration;
 use model::{BrokerId, History, Instant, LeaderEpoch, Offset, Uuid};
 use raft::LogView;
 use records::metadata::{ConfigRecord, MetadataRecord};
-use runtime::{Disk, DiskErrorKind, Runtime};
+use runtime::{Disk, Runtime};
 use tracing::warn;
 
 const FILE_NAME: &str = "tidemark-history";
@@ -195,7 +195,7 @@ impl<R: Runtime> KraftDriver<R> {
         self.check_dir()?;
         match log::replace(self.rt.disk(), self.log.dir(), FILE_NAME, encode(history)).await {
             Ok(()) => self.history.stored = Some(history),
-            Err(error) if error.kind == DiskErrorKind::NoSpace => {
+            Err(error) if error.is_shortage() => {
                 self.history.next_store = now + RETRY_INTERVAL;
             }
             Err(error) => return Err(DriverError::Disk(error)),

@@ -15,8 +15,7 @@ use model::{DurableEnd, LeaderEpoch, LogEnd, Offset};
 use raft::{ELECTION_FILE_NAME, Effect, ElectionState, Input, Response, ResponseBody, Token};
 use records::batch::{BatchError, BatchHeader};
 use records::control::ControlRecord;
-use runtime::internal::Event;
-use runtime::{DiskError, DiskErrorKind, Runtime};
+use runtime::{DiskError, Event, Runtime};
 use std::collections::VecDeque;
 use storage::checkpoints::LogOffsets;
 use tracing::{info, warn};
@@ -195,7 +194,7 @@ impl<R: Runtime> KraftDriver<R> {
     /// The quorum sends nothing until the write is done, so the node stalls. Fails on any other disk error,
     /// or if the node is stopping.
     async fn wait_for_space(&mut self, error: DiskError) -> Result<(), DriverError> {
-        if error.kind != DiskErrorKind::NoSpace {
+        if !error.is_shortage() {
             return Err(DriverError::Disk(error));
         }
         if self.space.release_for(&error).await {

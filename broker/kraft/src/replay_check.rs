@@ -7,10 +7,9 @@ use bytes::Bytes;
 use controller::{ClusterImage, features};
 use model::{LeaderEpoch, Offset, Timestamp};
 use records::snapshot::{self, Part, Reader};
-use runtime::internal::Event;
 use runtime::replay_budget::ReplayBudget;
 use runtime::state_diff;
-use runtime::{ReplayCheck, ReplaySource, Runtime, StateOwner};
+use runtime::{Event, ReplayCheck, ReplaySource, Runtime, StateOwner};
 use std::collections::VecDeque;
 
 /// Records of snapshots that the checks may replay for each commit.

@@ -8,7 +8,7 @@
 //! controller, or the first record of an epoch that this node leads.
 
 use controller::ClusterImage;
-use runtime::internal::Event;
+use runtime::Event;
 use std::sync::Arc;
 use sync::{Counter, Snapshot};
 use tokio::sync::SetOnce;

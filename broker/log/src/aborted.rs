@@ -42,7 +42,6 @@ impl AbortedTransactions {
     }
 
     /// These transactions, together with those of the remote segments.
-    #[doc(hidden)]
     pub fn with(&self, remote: impl IntoIterator<Item = AbortedTransaction>) -> AbortedTransactions {
         let mut all = self.clone();
         remote.into_iter().for_each(|entry| _ = all.insert(entry));

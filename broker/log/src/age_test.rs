@@ -13,7 +13,7 @@ const RETENTION: Retention = Retention { bytes: None, ms: Some(100) };
 /// The log start offset that retention computes at `now`.
 fn start_at(log: &mut TestLog, now: i64) -> i64 {
     match log.plan_retention(RETENTION, Timestamp(now), log.end().0) {
-        Some(look) => log.finish_retention(finish(look.read()).unwrap()).0,
+        Some(look) => log.finish_retention(finish(look.read(drop)).unwrap()).0,
         None => log.start().0,
     }
 }

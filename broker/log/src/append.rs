@@ -12,7 +12,7 @@ use crate::segment::{ActiveSegment, remove_segment};
 use bytes::Bytes;
 use model::{LogEnd, Offset, Timestamp};
 use records::batch::{BatchHeader, crc32c};
-use runtime::{AfterWrite, Disk, DiskError, DiskErrorKind, File, FileWrite};
+use runtime::{AfterWrite, Disk, DiskError, File, FileWrite};
 use std::sync::Arc;
 
 /// Index entries kept in memory before they are written out: 16 MiB of log at the default interval.
@@ -64,7 +64,6 @@ pub enum AppendError {
 }
 
 /// The I/O that an append needs before its write.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Preparation {
     /// A new segment, which takes fsyncs.
@@ -110,7 +109,6 @@ impl<D: Disk> Log<D> {
     /// Rolls and opens the active segment as necessary. Unless this fails, continue with
     /// [`Log::begin_append`] or [`Log::append_to_buffer`]. A failure can leave an early roll, which is
     /// harmless.
-    #[doc(hidden)]
     pub async fn prepare_append(
         &mut self,
         batches: &[AppendBatch],
@@ -131,7 +129,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// The work that [`Log::prepare_append`] has for these batches. Without any, the call can be left out.
-    #[doc(hidden)]
     pub fn preparation(&self, batches: &[AppendBatch], now: Option<Timestamp>) -> Option<Preparation> {
         if self.must_roll(&AppendSummary::new(batches, self.end.0, now)?) {
             return Some(Preparation::Roll);
@@ -156,7 +153,6 @@ impl<D: Disk> Log<D> {
 
     /// Returns the write of the buffered batches and of these. Until [`Log::finish_append`], the log must not
     /// be appended to, rolled or truncated, or begin an epoch or a snapshot.
-    #[doc(hidden)]
     pub fn begin_append(&mut self, batches: &[AppendBatch]) -> FileWrite<D::File> {
         let (mut write, _) = self.buffered_write(AfterWrite::Nothing).expect("the append was prepared");
         write.parts.extend(pieces(batches).cloned());
@@ -165,7 +161,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// Completes an append with the result of its write. A partial write is never read.
-    #[doc(hidden)]
     pub fn finish_append(
         &mut self,
         batches: &[AppendBatch],
@@ -182,7 +177,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// Completes an append without a write. A kill loses the batches until the journal or the file has them.
-    #[doc(hidden)]
     pub fn append_to_buffer(&mut self, batches: &[AppendBatch], now: Option<Timestamp>) {
         assert!(self.active.file.is_some() && !self.active.torn, "the append was not prepared");
         let mut position = self.active.size;
@@ -199,7 +193,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// Frees the space of a write that has found the disk full. If this fails, the next append retries it.
-    #[doc(hidden)]
     pub async fn free_partial_write(&mut self) {
         if !self.is_failed() {
             let _ = self.truncate_partial_write().await;
@@ -287,7 +280,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// Whether an append with the timestamp `now` would roll the active segment for its age.
-    #[doc(hidden)]
     pub fn is_roll_overdue(&self, now: Timestamp) -> bool {
         let indexes = &self.active.indexes;
         let since = indexes.first_timestamp.filter(|it| *it > Timestamp::NONE).or(indexes.first_append);
@@ -316,7 +308,7 @@ impl<D: Disk> Log<D> {
     /// Whether the log stays usable after `error`. Only a full disk is recoverable, and not if an fsync
     /// reported it.
     fn is_recoverable(&self, error: &DiskError) -> bool {
-        error.kind == DiskErrorKind::NoSpace && !self.durability.is_failed()
+        error.is_shortage() && !self.durability.is_failed()
     }
 
     pub(crate) async fn roll_at(&mut self, base: Offset) -> Result<(), DiskError> {
@@ -354,7 +346,7 @@ impl<D: Disk> Log<D> {
         // Recovery replays no marker below a producer snapshot, so store the aborted transactions first.
         let is_indexed = match self.save_aborted().await {
             Ok(()) => true,
-            Err(error) if error.kind == DiskErrorKind::NoSpace => false,
+            Err(error) if error.is_shortage() => false,
             Err(error) => return Err(error),
         };
         if let Some(at) = producers.filter(|_| self.config.producers && is_indexed)

@@ -48,7 +48,6 @@ pub enum InvalidBatch {
 impl InvalidBatch {
     /// Whether corruption of this copy can be the cause. Old message formats and records that a producer sent
     /// malformed are the same on all replicas.
-    #[doc(hidden)]
     pub fn is_local_corruption(&self) -> bool {
         use BatchError::{BytesAfterRecords, Record, UnsupportedMagic};
         !matches!(

@@ -45,7 +45,7 @@ pub enum CheckpointError {
     },
 }
 
-/// Replaces the content of `dir/name`, durably and atomically. After [`DiskErrorKind::NoSpace`] nothing has
+/// Replaces the content of `dir/name`, durably and atomically. After a shortage of space or descriptors nothing has
 /// changed and the caller may retry. After any other error the file has either the old or the new content.
 pub async fn replace<D: Disk>(disk: &D, dir: &Path, name: &str, content: Bytes) -> Result<(), DiskError> {
     let temporary = dir.join(format!("{name}{}", crate::names::TEMPORARY));
@@ -59,7 +59,7 @@ pub async fn replace<D: Disk>(disk: &D, dir: &Path, name: &str, content: Bytes) 
     let file = match written.await {
         Ok(file) => file,
         Err(error) => {
-            if error.kind == DiskErrorKind::NoSpace {
+            if error.is_shortage() {
                 // Free the space of the partial file.
                 let _ = disk.remove_file(&temporary).await;
             }
@@ -97,7 +97,7 @@ pub(crate) async fn replace_or_remove<D: Disk>(
 ) -> Result<bool, DiskError> {
     match replace(disk, dir, name, content).await {
         Ok(()) => return Ok(true),
-        Err(error) if error.kind == DiskErrorKind::NoSpace => {}
+        Err(error) if error.is_shortage() => {}
         Err(error) => return Err(error),
     }
     match disk.remove_file(&dir.join(name)).await {
@@ -110,10 +110,7 @@ pub(crate) async fn replace_or_remove<D: Disk>(
 /// Converts a full-disk error to an I/O error. Use it for an fsync or a half-done operation, which must not
 /// be retried.
 pub(crate) fn non_retriable(error: DiskError) -> DiskError {
-    match error.kind {
-        DiskErrorKind::NoSpace => DiskError { kind: DiskErrorKind::Io, ..error },
-        _ => error,
-    }
+    if error.is_shortage() { DiskError { kind: DiskErrorKind::Io, ..error } } else { error }
 }
 
 /// Reads a whole small file. Returns `None` if it does not exist.

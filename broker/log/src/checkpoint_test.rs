@@ -76,7 +76,7 @@ fn rename_without_space_changes_nothing_and_can_be_retried() {
     let write = |content: &'static str| finish(replace(&disk, Path::new(""), "x", Bytes::from(content)));
     write("old").unwrap();
     disk.fail_renames(1);
-    assert_eq!(write("new").unwrap_err().kind, DiskErrorKind::NoSpace);
+    assert_eq!(write("new").unwrap_err().kind, DiskErrorKind::Full);
     assert_eq!((disk.paths(), disk.content("x").unwrap()), (vec!["x".to_owned()], b"old".to_vec()));
     write("new").unwrap();
     assert_eq!(disk.content("x").unwrap(), b"new");

@@ -26,12 +26,10 @@ pub use dirty::{CleanerThresholds, Dirty, Due};
 pub use filter::Skipped;
 pub(crate) use transactions::TransactionChanges;
 
-#[doc(hidden)]
-pub use crate::deprecated::cleaner::*;
 use crate::read::ReadError;
 use crate::swap::NewSegment;
 use model::Offset;
-use runtime::{DiskError, DiskErrorKind};
+use runtime::DiskError;
 use std::sync::{Arc, Weak};
 
 /// The compaction state of a log.
@@ -99,12 +97,8 @@ pub enum CleanerError {
 
 impl CleanerError {
     /// Classifies a failed write.
-    #[doc(hidden)]
     pub fn of_write(error: DiskError) -> CleanerError {
-        match error.kind {
-            DiskErrorKind::NoSpace => CleanerError::Full(error),
-            _ => CleanerError::Failed(error),
-        }
+        if error.is_shortage() { CleanerError::Full(error) } else { CleanerError::Failed(error) }
     }
 }
 

@@ -7,7 +7,6 @@ use runtime::Disk;
 impl<D: Disk> Log<D> {
     /// Returns the log, and leaves a copy of its current state that may only be read. The copy's slices are
     /// like those that were planned before this call.
-    #[doc(hidden)]
     pub fn detach(&mut self) -> Log<D> {
         let ActiveSegment { base, size, torn, truncated, ref file, ref indexes } = self.active;
         let copy = Log {

@@ -32,7 +32,6 @@ pub struct ExportedSegment<F> {
 
 impl<D: Disk> Log<D> {
     /// The offsets and the size of each segment from the local start offset on. The last is the active one.
-    #[doc(hidden)]
     pub fn segment_extents(&self) -> Vec<(std::ops::Range<Offset>, u64)> {
         let view = self.view();
         let sealed = view.sealed_from(self.start).map(|(it, end)| (it.base..end, it.size));
@@ -40,13 +39,11 @@ impl<D: Disk> Log<D> {
     }
 
     /// The latest timestamp of the active segment, if it has one.
-    #[doc(hidden)]
     pub fn active_timestamp(&self) -> Option<Timestamp> {
         self.active.indexes.highest.map(|highest| highest.timestamp)
     }
 
     /// Plans reads of the sealed segments, without I/O.
-    #[doc(hidden)]
     pub fn sealed_segments(&self) -> SealedSegments<D> {
         let snapshots = self.producer_state.snapshots.clone();
         SealedSegments { view: self.view(), aborted: self.aborted_transactions(), snapshots }

@@ -14,7 +14,6 @@ pub mod cleaner;
 mod config;
 mod copy;
 mod corruption;
-mod deprecated;
 mod detach;
 mod dir;
 mod epochs;
@@ -30,7 +29,6 @@ mod log;
 mod log_start;
 pub mod lost_offsets;
 mod names;
-#[doc(hidden)]
 pub mod offline;
 mod offset_index;
 mod old_format;
@@ -50,7 +48,6 @@ mod search;
 mod segment;
 mod segment_list;
 mod segment_reader;
-#[doc(hidden)]
 pub mod set_aside;
 pub mod snapshot;
 mod stable;
@@ -67,49 +64,35 @@ mod write_buffer;
 
 pub use aborted::{AbortedTransaction, AbortedTransactions};
 pub use active_file::ActiveFile;
-#[doc(hidden)]
-pub use append::Preparation;
-pub use append::{AppendBatch, AppendError, SPAN_MAX};
+pub use append::{AppendBatch, AppendError, Preparation, SPAN_MAX};
+pub use batch_scanner::InvalidBatch;
 pub use checkpoint::{CheckpointError, OffsetCheckpoint, read_text, read_whole, replace};
 pub use config::{LogConfig, Recovery};
-#[doc(hidden)]
 pub use copy::{LogCopy, LogCopyError, has_journal_token};
 pub use dir::clean_shutdown::CleanShutdown;
-#[doc(hidden)]
 pub use dir::clock_file::ClockJump;
+pub use dir::meta_properties::MetaProperties;
 pub use dir::{Directory, DirectoryError, Predecessor, lock_existing};
-#[doc(hidden)]
 pub use dir::{
     incomplete::{IncompleteReplicas, record_incomplete},
     registrations::{LastOnline, Registrations},
 };
-
-pub use batch_scanner::InvalidBatch;
-pub use dir::meta_properties::MetaProperties;
-#[doc(hidden)]
 pub use evidence::{Action, Defect, is_log_start_exact};
-#[doc(hidden)]
 pub use export::{ExportedSegment, SealedSegments};
 pub use inspect::inspect;
 pub use journal::{
-    JournalDone, JournalPin, JournalReplay, JournalTicket, JournalWriter, Replayed, TICKET_BYTES_MAX,
-};
-#[doc(hidden)]
-pub use journal::{
-    JournalEntryReport, JournalFileReport, JournalFrameReport, JournalReport, JournalUpkeep, RestoreError,
-    UpkeepDone, inspect_journal,
+    JournalDone, JournalEntryReport, JournalFileReport, JournalFrameReport, JournalPin, JournalReplay,
+    JournalReport, JournalTicket, JournalUpkeep, JournalWriter, OnLoss, Replayed, RestoreError,
+    TICKET_BYTES_MAX, UpkeepDone, inspect_journal,
 };
 pub use log::Log;
 pub use log_start::{Removal, Removed};
 pub use names::{PartitionName, RenameReason, is_deleted_dir, stray_dir_partition};
 pub use open::{OpenError, Opening, Recovered};
-#[doc(hidden)]
 pub use range_repair::{Copied, RangeRepair, Replicas, Verdict};
 pub use read::{ReadBatches, ReadError, Slice};
-#[doc(hidden)]
 pub use repair::{Damage, ValidPrefix};
 pub use retention::{Retention, RetentionCheck, RetentionResult};
-#[doc(hidden)]
 pub use scrub::{Evidence, ScrubError, ScrubPosition, ScrubStep};
 pub use search::{TimedOffset, TimestampSearch};
 pub use segment_list::{
@@ -117,18 +100,12 @@ pub use segment_list::{
     compare::{Corrections, Expectations},
 };
 pub use swap::{Replacement, Swap, Swapped};
-#[doc(hidden)]
-pub use sync::group_commit_descriptors;
-pub use sync::{SyncDone, SyncTicket, group_commit};
+pub use sync::{SyncDone, SyncTicket, group_commit, group_commit_descriptors};
 pub use temp_segment::empty_batch;
-#[doc(hidden)]
 pub use tiered::RemoteEnd;
 pub use truncate::TruncateError;
-#[doc(hidden)]
 pub use write_buffer::WriteTicket;
 
-#[doc(hidden)]
-pub use deprecated::*;
 #[cfg(test)]
 #[path = "golden_test.rs"]
 mod golden;

@@ -150,7 +150,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// The base offsets of all segments, in order.
-    #[doc(hidden)]
     pub fn segment_bases(&self) -> impl Iterator<Item = Offset> {
         self.sealed.iter().map(|segment| segment.base).chain([self.active.base])
     }

@@ -150,7 +150,6 @@ impl<D: Disk> Log<D> {
 
     /// Plans a write of the segment list, as a removal of no segment. Returns `None` if none is needed, or
     /// while other work changes the sealed segments.
-    #[doc(hidden)]
     pub fn begin_listing(&mut self) -> Option<Removal<D>> {
         if self.removing || self.is_failed() || self.is_being_cleaned() || !self.needs_listing() {
             return None;

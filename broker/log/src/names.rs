@@ -172,13 +172,11 @@ impl PartitionName {
 
     /// The directory of its copy while it moves to another log directory:
     /// `topic-0.<32 hexadecimal digits>-future`.
-    #[doc(hidden)]
     pub fn future_dir(&self, unique: Uuid) -> PathBuf {
         PathBuf::from(self.dir_with(&format!("{:032x}", u128::from_be_bytes(unique.0)), FUTURE_DIR))
     }
 
     /// Parses the name that [`PartitionName::future_dir`] returns.
-    #[doc(hidden)]
     pub fn from_future_dir(name: &str) -> Option<PartitionName> {
         PartitionName::from_dir(name.strip_suffix(FUTURE_DIR)?.rsplit_once('.')?.0)
     }

@@ -151,8 +151,7 @@ impl<D: Disk> Log<D> {
     /// The files are compared with the segment list, which only the metadata log lacks. The log opens even if
     /// listed segments are missing or have changed: see [`Log::damaged_segments`].
     ///
-    /// If the log directory has a journal, call [`Log::replay_journal`] next. That call succeeds even if a
-    /// corrupt journal has lost records, so check `unreached` in its result.
+    /// If the log directory has a journal, call [`Log::replay_journal`] next.
     pub async fn open(
         disk: D,
         dir: PathBuf,

@@ -19,14 +19,11 @@ mod marker;
 mod producer;
 pub(crate) mod replay;
 
-#[doc(hidden)]
 pub use in_memory::InMemoryProducerState;
 pub(crate) use marker::Marker;
 pub use marker::MarkerError;
 pub use producer::{Admission, BATCHES_MAX, BatchMetadata, Producer, ProducerStateError};
 
-#[doc(hidden)]
-pub use crate::deprecated::producers::*;
 use model::{Offset, ProducerId, Timestamp};
 use records::batch::BatchHeader;
 use records::control::TransactionMarker;

@@ -74,7 +74,6 @@ pub enum ReadError {
 
 impl ReadError {
     /// The defect that this failure suggests, unless the log has changed during the read.
-    #[doc(hidden)]
     pub fn defect(&self) -> Option<Defect> {
         match self {
             ReadError::Gone | ReadError::Disk(DiskError { kind: DiskErrorKind::NotFound, .. }) => {

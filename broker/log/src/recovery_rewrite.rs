@@ -11,7 +11,7 @@ use crate::staged_files::StagedFiles;
 use crate::temp_segment::temp_path;
 use bytes::Bytes;
 use model::Offset;
-use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
+use runtime::{Disk, DiskError, File, OpenMode};
 use std::path::Path;
 
 /// Size of one write in bytes.
@@ -85,7 +85,7 @@ pub(crate) async fn replace_index<D: Disk>(
     let (temp, path) = (temp_path(dir, base, suffix), segment_file(dir, base, suffix));
     match write_file(disk, &temp, OpenMode::Truncate, &content).await {
         Ok(file) => staged.add(file, temp, path).await,
-        Err(error) if error.kind == DiskErrorKind::NoSpace => {
+        Err(error) if error.is_shortage() => {
             if !read_whole(disk, &path).await.is_ok_and(|stored| stored.as_ref() == Some(&content)) {
                 return Err(error);
             }

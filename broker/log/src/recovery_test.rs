@@ -5,7 +5,7 @@ use crate::{AppendBatch, Log, LogConfig, OpenError, Recovery};
 use memory_disk::{MemoryDisk, finish, run};
 use model::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use records::batch::{BatchBuilder, BatchHeader, split};
-use runtime::{Disk, DiskErrorKind};
+use runtime::Disk;
 use std::path::PathBuf;
 
 pub(crate) type TestLog = Log<MemoryDisk>;
@@ -214,7 +214,7 @@ fn recovery_on_full_disk_removes_its_temporary_files() {
     disk.delete("t-0/00000000000000000006.index");
     disk.set_space(Some(10));
     let opened = finish(Log::open(disk.clone(), PathBuf::from("t-0"), config(), point(5)));
-    assert!(matches!(opened.err(), Some(OpenError::Disk(error)) if error.kind == DiskErrorKind::NoSpace));
+    assert!(matches!(opened.err(), Some(OpenError::Disk(error)) if error.is_shortage()));
     assert!(!disk.paths().iter().any(|path| path.ends_with(".cleaned")), "{:?}", disk.paths());
     disk.set_space(None);
     check(&open(&disk, point(5)), 10);

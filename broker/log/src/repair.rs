@@ -123,7 +123,6 @@ struct Search {
 
 impl<D: Disk> Log<D> {
     /// The whole log, as the prefix for [`Damage::End`] or [`Damage::Start`].
-    #[doc(hidden)]
     pub fn as_prefix(&self, damage: Damage) -> ValidPrefix {
         let last = Some((self.active.base, self.active.size));
         let (start, end, epochs) = (self.start, self.end.0, self.epochs.clone());
@@ -141,7 +140,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// The size of the segments from the one with `offset` on.
-    #[doc(hidden)]
     pub fn size_bytes_from(&self, offset: Offset) -> u64 {
         let next_bases = self.sealed.iter().skip(1).map(|segment| segment.base).chain([self.active.base]);
         let earlier = self.sealed.iter().zip(next_bases).take_while(|(_, next)| *next <= offset);

@@ -21,7 +21,7 @@ use crate::names::{self, segment_file};
 use crate::producers::files::{self, ProducerState};
 use crate::segment::{ActiveSegment, remove_segment};
 use model::{LogEnd, Offset};
-use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
+use runtime::{Disk, DiskError, OpenMode};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
@@ -33,7 +33,7 @@ impl<D: Disk> Log<D> {
     /// `at` should also be durable.
     ///
     /// An outstanding sync ticket no longer advances the durable end. An outstanding slice returns the old
-    /// data or an error. If there is no space for the marker, this returns [`DiskErrorKind::NoSpace`],
+    /// data or an error. If there is no space for the marker, this returns that shortage,
     /// nothing has changed, and the caller may retry. Any other error marks the log as failed. The future
     /// must be polled to completion.
     pub async fn reset_to(&mut self, at: Offset) -> Result<(), DiskError> {
@@ -107,9 +107,8 @@ pub(crate) async fn replace<D: Disk>(
     at: Offset,
 ) -> Result<ActiveSegment<D>, ResetError> {
     let marked = disk.open(&segment_file(dir, at, names::RESET_MARKER), OpenMode::Truncate).await;
-    marked.map_err(|error| match error.kind {
-        DiskErrorKind::NoSpace => ResetError::Unchanged(error),
-        _ => ResetError::Incomplete(error),
+    marked.map_err(|error| {
+        if error.is_shortage() { ResetError::Unchanged(error) } else { ResetError::Incomplete(error) }
     })?;
     finish(disk, dir, old, at).await.map_err(ResetError::Incomplete)
 }

@@ -208,7 +208,7 @@ fn reset_needs_space_only_for_marker() {
         let (disk, mut log) = written();
         disk.set_files_left(Some(0));
         let error = finish(log.reset_to(Offset(at))).expect_err("no space");
-        assert_eq!(error.kind, DiskErrorKind::NoSpace);
+        assert_eq!(error.kind, DiskErrorKind::Full);
         assert!(!check_either(&log, at), "the log was reset without a marker");
         disk.set_files_left(Some(1));
         finish(log.reset_to(Offset(at))).expect("the retry succeeds");

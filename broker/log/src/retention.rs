@@ -113,14 +113,9 @@ impl<D: Disk> Log<D> {
 }
 
 impl<D: Disk> RetentionCheck<D> {
-    /// Runs the check. After a read error the caller must delete nothing.
-    pub async fn read(self) -> Result<RetentionResult, ReadError> {
-        self.read_reporting(|_| {}).await
-    }
-
-    /// As [`RetentionCheck::read`]. Calls `report` with the base offset of each segment that seems corrupt.
-    #[doc(hidden)]
-    pub async fn read_reporting(self, report: impl Fn(Offset)) -> Result<RetentionResult, ReadError> {
+    /// Runs the check, and calls `report` with the base offset of each segment that seems corrupt. After a
+    /// read error the caller must delete nothing.
+    pub async fn read(self, report: impl Fn(Offset)) -> Result<RetentionResult, ReadError> {
         let RetentionCheck { ref view, retention, now, committed, start, end, latest, opened_end } = self;
         let kept: Vec<(SealedSegment, Offset)> = view.sealed_from(start).collect();
         // Buffered batches take no space yet, and a kill may lose them.

@@ -29,7 +29,7 @@ fn kept_from(log: &mut TestLog, retention: Retention, now: i64, committed: i64) 
     match log.plan_retention(retention, Timestamp(now), Offset(committed)) {
         None => (log.start().0, false),
         Some(check) => {
-            let result = finish(check.read()).expect("readable");
+            let result = finish(check.read(drop)).expect("readable");
             (log.finish_retention(result).0, true)
         }
     }
@@ -121,7 +121,7 @@ fn corrupt_time_index_does_not_expire_records() {
     disk.put("t-0/00000000000000000000.log", &[7; 1713]);
     let check =
         log.plan_retention(by_time(100), Timestamp(103), Offset(11)).expect("a segment may have expired");
-    assert!(matches!(finish(check.read()), Err(ReadError::Corrupt { .. })));
+    assert!(matches!(finish(check.read(drop)), Err(ReadError::Corrupt { .. })));
 }
 
 fn append_with_timestamp(log: &mut TestLog, timestamp: i64) {

@@ -98,7 +98,6 @@ pub struct ScrubStep<D: Disk> {
 
 impl<D: Disk> Log<D> {
     /// Plans the step at `at`. `None` if no further fsynced, sealed segment starts below `until`.
-    #[doc(hidden)]
     pub fn scrub(&self, at: ScrubPosition, until: Offset) -> Option<ScrubStep<D>> {
         let view = self.view().with_damaged_segments();
         let (segment, next_base) = view.sealed_from(at.base).find(|(segment, next_base)| {
@@ -146,7 +145,6 @@ impl<D: Disk> Log<D> {
 
     /// If a step has finished a segment and returned `at`, adopts the checksum that it has computed. The log
     /// knows none for a segment that another process has begun.
-    #[doc(hidden)]
     pub fn record_scrubbed(&mut self, at: ScrubPosition) {
         if let Some(Summary { base, truncations, digest, .. }) = at.summary
             && base < at.base

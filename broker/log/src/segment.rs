@@ -137,7 +137,7 @@ impl Indexes {
     /// As [`Indexes::write_out`], but on a full disk the entries stay in memory.
     pub(crate) async fn spill<D: Disk>(&mut self, disk: &D, dir: &Path) -> Result<(), DiskError> {
         match self.write_out(disk, dir).await {
-            Err(error) if error.kind != DiskErrorKind::NoSpace => Err(error),
+            Err(error) if !error.is_shortage() => Err(error),
             _ => Ok(()),
         }
     }

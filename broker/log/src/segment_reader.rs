@@ -4,6 +4,7 @@
 use crate::write_buffer::Pieces;
 use bytes::{Bytes, BytesMut};
 use runtime::{DiskError, File, FileRange};
+use std::ops::Range;
 
 /// A segment that can only be read.
 #[derive(Clone)]
@@ -71,5 +72,17 @@ impl<F: File> File for SegmentReader<F> {
 
     async fn sync(&self) -> Result<(), DiskError> {
         unreachable!("a reader does not fsync")
+    }
+
+    async fn start_writeback(&self, _: Range<u64>) {
+        unreachable!("a reader does not write")
+    }
+
+    async fn write_zeros(&self, _: Range<u64>) -> Result<(), DiskError> {
+        unreachable!("a reader does not write")
+    }
+
+    async fn allocate(&self, _: u64) {
+        unreachable!("a reader does not write")
     }
 }

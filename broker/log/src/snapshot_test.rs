@@ -225,7 +225,7 @@ fn full_disk_returns_error_and_leaves_no_file() {
     let (snapshots, _) = open(&disk);
     disk.set_space(Some(3000));
     match finish(snapshots.write(id(40), batches(40))) {
-        Err(SnapshotError::Disk(error)) => assert_eq!(error.kind, DiskErrorKind::NoSpace),
+        Err(SnapshotError::Disk(error)) => assert_eq!(error.kind, DiskErrorKind::Full),
         other => panic!("{other:?}"),
     }
     disk.set_space(None);

@@ -104,14 +104,9 @@ pub struct Swapped {
 }
 
 impl<D: Disk> Swap<D> {
-    /// Renames and removes the files. After an error the caller must take the log directory offline.
-    pub async fn run(self) -> Result<Swapped, DiskError> {
-        self.run_with(|_| ready(false)).await
-    }
-
-    /// Like [`Swap::run`], but repeats a rename that found no space for as long as `free_space` returns true.
-    #[doc(hidden)]
-    pub async fn run_with<F: Future<Output = bool>>(
+    /// Renames and removes the files. It repeats a rename that found no space for as long as `free_space`
+    /// returns true. After an error the caller must take the log directory offline.
+    pub async fn run<F: Future<Output = bool>>(
         self,
         mut free_space: impl FnMut(DiskError) -> F,
     ) -> Result<Swapped, DiskError> {
@@ -287,10 +282,10 @@ async fn write_next_list<D: Disk, F: Future<Output = bool>>(
 ) -> Result<bool, DiskError> {
     loop {
         match replace(disk, dir, segment_list::NEXT_FILE, list.build().encode()).await {
-            Err(error) if error.kind == DiskErrorKind::NoSpace && !is_required => {
+            Err(error) if error.is_shortage() && !is_required => {
                 return segment_list::remove(disk, dir).await.map(|()| false);
             }
-            Err(error) if error.kind == DiskErrorKind::NoSpace && free_space(error.clone()).await => {}
+            Err(error) if error.is_shortage() && free_space(error.clone()).await => {}
             written => return written.map(|()| true),
         }
     }
@@ -339,7 +334,7 @@ async fn rename<D: Disk, F: Future<Output = bool>>(
 ) -> Result<(), DiskError> {
     loop {
         match disk.rename(from, to).await {
-            Err(error) if error.kind == DiskErrorKind::NoSpace && free_space(error.clone()).await => {}
+            Err(error) if error.is_shortage() && free_space(error.clone()).await => {}
             result => return result,
         }
     }

@@ -23,7 +23,7 @@ use crate::recovery::snapshot::{self, SnapshotJob, SnapshotState};
 use crate::write_buffer::WriteTicket;
 use bytes::Bytes;
 use model::{DurableEnd, LogEnd, Offset};
-use runtime::{AfterWrite, Disk, DiskError, DiskErrorKind, File, FileWrite};
+use runtime::{AfterWrite, Disk, DiskError, File, FileWrite};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -290,7 +290,6 @@ impl SyncDone {
     }
 
     /// The error if the disk had no space for the buffered batches. The log then needs another ticket.
-    #[doc(hidden)]
     pub fn no_space(&self) -> Option<&DiskError> {
         self.no_space.as_ref()
     }
@@ -408,7 +407,7 @@ async fn write_and_sync<D: Disk>(disk: &D, tickets: &mut [SyncTicket<D>]) -> Res
     }
     for (index, result) in owners.into_iter().zip(disk.write_many(writes).await) {
         match result {
-            Err(error) if error.kind == DiskErrorKind::NoSpace => tickets[index].done.no_space = Some(error),
+            Err(error) if error.is_shortage() => tickets[index].done.no_space = Some(error),
             result => result?,
         }
     }
@@ -416,7 +415,6 @@ async fn write_and_sync<D: Disk>(disk: &D, tickets: &mut [SyncTicket<D>]) -> Res
 }
 
 /// The number of files that [`group_commit`] opens at a time for these tickets.
-#[doc(hidden)]
 pub fn group_commit_descriptors<D: Disk>(tickets: &[SyncTicket<D>]) -> usize {
     let unfinished = tickets.iter().filter(|ticket| !ticket.is_done());
     unfinished.map(SyncTicket::descriptors).sum::<usize>().min(CONCURRENT_FILES_MAX)
@@ -424,7 +422,6 @@ pub fn group_commit_descriptors<D: Disk>(tickets: &[SyncTicket<D>]) -> usize {
 
 impl<D: Disk> Log<D> {
     /// Whether a sealed segment stays open until the next ticket has finished.
-    #[doc(hidden)]
     pub fn has_open_sealed_segment(&self) -> bool {
         !self.durability.sealed.is_empty()
     }

@@ -19,7 +19,7 @@ use crate::segment::ActiveSegment;
 use crate::{Action, AppendError, Log};
 use bytes::Bytes;
 use model::{EpochStart, LogEnd, Offset};
-use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
+use runtime::{Disk, DiskError, OpenMode};
 use std::ops::Range;
 use std::path::Path;
 
@@ -51,13 +51,11 @@ impl RemoteEnd {
 
 impl<D: Disk> Log<D> {
     /// The log start offset in either tier.
-    #[doc(hidden)]
     pub fn log_start(&self) -> Offset {
         self.remote_start.unwrap_or(self.start)
     }
 
     /// Whether the log has offsets that only the object store has.
-    #[doc(hidden)]
     pub fn has_remote_prefix(&self) -> bool {
         self.remote_start.is_some()
     }
@@ -66,7 +64,6 @@ impl<D: Disk> Log<D> {
     /// file changes until a removal deletes them.
     ///
     /// The new first segment needs a producer snapshot, because its transactions may have begun earlier.
-    #[doc(hidden)]
     pub fn offload(&mut self, to: Offset) {
         let (to, snapshots) = (to.min(self.recovery_point()), &self.producer_state.snapshots);
         let first = self.segment_bases().filter(|base| *base <= to && snapshots.contains(base)).last();
@@ -78,7 +75,6 @@ impl<D: Disk> Log<D> {
 
     /// The base offsets at which [`Log::offload`] lacks a producer snapshot, for example after a roll on a
     /// full disk. It is empty while a segment is damaged, because a rebuild reads the earlier segments.
-    #[doc(hidden)]
     pub fn missing_producer_snapshots(&self) -> Vec<Offset> {
         if self.damaged_segments().next().is_some() {
             return Vec::new();
@@ -90,7 +86,6 @@ impl<D: Disk> Log<D> {
 
     /// Durably stores a rebuilt producer snapshot, if it is still missing. The log must not have been
     /// truncated since the rebuild began. The future must be polled to completion.
-    #[doc(hidden)]
     pub async fn restore_producer_snapshot(&mut self, at: Offset, content: Bytes) -> Result<(), AppendError> {
         if let Some(failure) = self.durability.failure() {
             return Err(AppendError::Fenced(failure.clone()));
@@ -124,7 +119,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// For each segment with damaged batches, the lowest argument with which [`Log::offload`] passes it.
-    #[doc(hidden)]
     pub fn damage_ends(&self) -> impl Iterator<Item = Offset> {
         let (damaged, snapshots) = (self.damaged_segments(), &self.producer_state.snapshots);
         damaged.filter(|it| it.action != Action::RebuildIndexes).filter_map(|it| {
@@ -134,7 +128,6 @@ impl<D: Disk> Log<D> {
 
     /// Replaces the epochs of the remote prefix that start below `known_from`, if the checkpoint was lost or
     /// is outdated.
-    #[doc(hidden)]
     pub fn restore_epochs(&mut self, earlier: &[EpochStart], known_from: Offset) {
         let own = self.epochs.entries();
         let mut all = joined(earlier, known_from, &own[own.partition_point(|it| it.start < known_from)..]);
@@ -145,9 +138,8 @@ impl<D: Disk> Log<D> {
     }
 
     /// Durably turns an empty log into one whose offsets up to `remote` are in the store. A crash leaves one
-    /// of the two. After [`DiskErrorKind::NoSpace`] the log is unchanged, and any other error marks it as
+    /// of the two. After a shortage the log is unchanged, and any other error marks it as
     /// failed. The future must be polled to completion.
-    #[doc(hidden)]
     pub async fn skip_to(&mut self, remote: &RemoteEnd) -> Result<(), DiskError> {
         let (from, to) = (self.start, remote.end);
         let is_empty = self.first_base() == self.end.0 && !self.has_remote_prefix();
@@ -156,7 +148,7 @@ impl<D: Disk> Log<D> {
         epochs.truncate_from_start(from);
         match self.rename_empty_segment(remote, &epochs).await {
             Ok(active) => self.active = active,
-            Err(error) if error.kind == DiskErrorKind::NoSpace => return Err(error),
+            Err(error) if error.is_shortage() => return Err(error),
             Err(error) => {
                 self.durability.set_failed(&error);
                 return Err(error);
@@ -217,7 +209,7 @@ impl<D: Disk> Log<D> {
         // A recovery stores only the epochs of the segments, or keeps those of a former prefix.
         if epochs::load(&disk, &dir).await?.as_ref() != Some(&self.epochs) {
             match replace(&disk, &dir, epochs::FILE, self.epochs.encode()).await {
-                Err(error) if error.kind != DiskErrorKind::NoSpace => return Err(error),
+                Err(error) if !error.is_shortage() => return Err(error),
                 _ => self.durability.epochs_changed(),
             }
         }
@@ -233,7 +225,7 @@ fn snapshot_name(at: Offset) -> String {
 pub(crate) async fn mark<D: Disk>(disk: &D, dir: &Path) -> Result<(), DiskError> {
     match disk.open(&dir.join(MARKER), OpenMode::Truncate).await {
         Ok(_) => disk.sync_dir(dir).await.map_err(non_retriable),
-        Err(error) if error.kind == DiskErrorKind::NoSpace => Ok(()),
+        Err(error) if error.is_shortage() => Ok(()),
         Err(error) => Err(error),
     }
 }

@@ -192,7 +192,7 @@ impl TransactionIndex {
             }
             // A new file is safer, because a truncation whose fsync fails can look complete after a restart.
             match replace(disk, dir, &file_name(*base), encode(kept.iter())).await {
-                Err(error) if error.kind == DiskErrorKind::NoSpace && entries.is_some() => {
+                Err(error) if error.is_shortage() && entries.is_some() => {
                     let path = segment_file(dir, *base, names::TRANSACTION_INDEX);
                     let file = disk.open(&path, OpenMode::Write).await?;
                     file.set_len((kept.len() * ENTRY_LEN) as u64).await?;

@@ -39,7 +39,6 @@ pub(crate) struct WriteBuffer {
 }
 
 /// The end of a write to a segment. Pass it to [`Log::finish_write`].
-#[doc(hidden)]
 #[derive(Debug)]
 #[must_use = "the log keeps the written bytes in memory until the ticket is finished"]
 pub struct WriteTicket {
@@ -67,19 +66,16 @@ impl WriteBuffer {
 
 impl<D: Disk> Log<D> {
     /// The size of the buffered batches.
-    #[doc(hidden)]
     pub fn buffered_bytes(&self) -> u64 {
         self.buffer.pieces().map_or(0, |pieces| self.active.size - pieces[0].0)
     }
 
     /// The memory that the buffered batches use.
-    #[doc(hidden)]
     pub fn buffer_memory(&self) -> u64 {
         self.buffered_bytes() + self.buffer.pieces().map_or(0, |pieces| pieces.len() as u64 * PIECE_OVERHEAD)
     }
 
     /// The bytes of the active segment that neither an fsync nor [`Log::begin_write`] has sent to the device.
-    #[doc(hidden)]
     pub fn dirty_bytes(&self) -> u64 {
         let is_synced = self.recovery_point() == self.end.0;
         if is_synced { 0 } else { self.active.size.saturating_sub(self.written_back()) }
@@ -136,7 +132,6 @@ impl<D: Disk> Log<D> {
     /// Returns a write of the buffered batches that may run while appends continue. With `writes_back` it
     /// also starts the writeback of the segment's whole dirty pages. Returns `None` if there is nothing to
     /// do, or if another such write is outstanding. The log must not be truncated or reset before its end.
-    #[doc(hidden)]
     pub fn begin_write(&mut self, writes_back: bool) -> Option<(FileWrite<D::File>, WriteTicket)> {
         let from = self.written_back();
         let pages = from..(self.active.size - self.active.size % PAGE).min(from + WRITEBACK_BYTES_MAX);
@@ -151,7 +146,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// Completes a write of [`Log::begin_write`]. On a full disk the batches stay buffered.
-    #[doc(hidden)]
     pub fn finish_write(
         &mut self,
         ticket: WriteTicket,
@@ -162,7 +156,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// Writes the buffered batches. On a full disk they stay buffered.
-    #[doc(hidden)]
     pub async fn write_buffered(&mut self) -> Result<(), AppendError> {
         self.write_buffer().await.map_err(|error| self.write_failed(error))
     }

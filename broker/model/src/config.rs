@@ -55,9 +55,7 @@ mod write_buffer;
 
 pub use broker::{BrokerSettings, Roles};
 pub use cleaner::CleanerSettings;
-pub use connections::ConnectionLimits;
-#[doc(hidden)]
-pub use connections::ListenerLimits;
+pub use connections::{ConnectionLimits, ListenerLimits};
 pub use documentation::documentation;
 pub use dynamic::{check_dynamic, check_own};
 pub use entry::{Change, Check, Effect, Entry, Kind, Lookup, Scope, Synonym, Unit, lookup, table};
@@ -68,28 +66,21 @@ pub use listener::{Endpoint, Listener, Voter};
 pub use listener_security::{ListenerSecurity, OAuthBearerSettings};
 pub use notice::Notice;
 pub use requests::RequestSettings;
-#[doc(hidden)]
 pub use restrictions::{RESTRICTIONS, Restriction, Restricts};
 pub use schema_validation::{SchemaRule, SchemaValidation, SubjectNameStrategy};
 pub use security::{AuthorizerSettings, DelegationTokenSettings, JAAS_FILE, SecuritySettings};
 pub use security_names::{broker_entry, listener_entry, shown};
-#[doc(hidden)]
-pub use share::DeadLetterConfig;
-pub use share::{ShareGroupConfig, ShareOffsetReset, ShareSettings};
-#[doc(hidden)]
+pub use share::{DeadLetterConfig, ShareGroupConfig, ShareOffsetReset, ShareSettings};
 pub use socket_buffers::SocketBuffers;
 pub use subsystems::{
     GroupSettings, ProducerSettings, QuorumSettings, ReplicationSettings, SnapshotSettings,
 };
 pub use throttled::ThrottledReplicas;
-#[doc(hidden)]
 pub use tiering::{StoreSettings, TierLimits, TieredTopic};
 pub use topic::{Cleanup, CompressionType, Durability, ElectionConfig, TimestampType, TopicConfig};
 pub use transactions::TransactionSettings;
-#[doc(hidden)]
 pub use unsupported::unsupported_names;
 pub use value::{ConfigError, Value};
-#[doc(hidden)]
 pub use write_buffer::WriteBufferSettings;
 
 #[cfg(test)]

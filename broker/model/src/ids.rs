@@ -83,7 +83,6 @@ impl Uuid {
 
     /// A version 4 UUID for an ID that users type. Its text never starts with `-`: that base64 digit is
     /// replaced by clearing the top bit.
-    #[doc(hidden)]
     pub fn without_leading_dash(high: u64, low: u64) -> Uuid {
         let has_dash = Uuid::from_random_bits(high, low).to_string().starts_with('-');
         Uuid::from_random_bits(if has_dash { high & !(1 << 63) } else { high }, low)

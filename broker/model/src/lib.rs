@@ -5,7 +5,6 @@
 
 mod collect;
 pub mod config;
-mod deprecated;
 mod epochs;
 mod history;
 mod ids;
@@ -18,7 +17,6 @@ pub mod time;
 pub mod token_buckets;
 mod topic_names;
 
-#[doc(hidden)]
 pub use collect::CollectByInsert;
 pub use epochs::{BrokerEpoch, EpochEnd, EpochStart, LeaderEpoch, PartitionEpoch};
 pub use history::{Descent, History, HistoryError};
@@ -30,6 +28,3 @@ pub use retention_clock::RetentionClock;
 pub use snapshot_id::SnapshotId;
 pub use time::{Instant, Timestamp};
 pub use topic_names::{INTERNAL_TOPICS, REMOTE_LOG_METADATA_TOPIC, SCHEMAS_TOPIC};
-
-#[doc(hidden)]
-pub use deprecated::*;

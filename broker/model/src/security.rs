@@ -6,8 +6,10 @@ mod principal;
 mod protocol;
 mod secret;
 
-pub use acl::{AclBinding, AclOperation, PatternType, Permission, ResourceType};
-pub use acl::{CLUSTER_NAME, WILDCARD, WILDCARD_PRINCIPAL, acl_host};
+pub use acl::{
+    AclBinding, AclOperation, CLUSTER_NAME, PatternType, Permission, ResourceType, WILDCARD,
+    WILDCARD_PRINCIPAL, acl_host,
+};
 pub use credentials::{DelegationToken, ScramCredential, ScramMechanism};
 pub use principal::KafkaPrincipal;
 pub use protocol::{SaslMechanism, SecurityProtocol};

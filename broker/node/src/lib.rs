@@ -18,7 +18,6 @@ use systemd::State;
 use tracing::{info, warn};
 
 /// Runs the node until it stops.
-#[doc(hidden)]
 #[inline(never)]
 pub fn run(Node { settings, supervised, notes, loggers }: Node) -> Result<(), Exit> {
     if !cfg!(target_os = "linux") {
@@ -31,7 +30,6 @@ pub fn run(Node { settings, supervised, notes, loggers }: Node) -> Result<(), Ex
 }
 
 /// [`Broker::start_reporting`] in a box, so that the caller does not compile the generic broker again.
-#[doc(hidden)]
 #[inline(never)]
 pub fn start(
     rt: TokioRuntime,

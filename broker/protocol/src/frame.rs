@@ -9,9 +9,6 @@ use records::message::Message;
 use crate::header::response_header_version;
 use crate::{ApiKey, RequestHeader};
 
-/// Kafka's default for `socket.request.max.bytes`: the longest request frame, its length prefix not counted.
-pub const REQUEST_BYTES_MAX_DEFAULT: usize = 104_857_600;
-
 /// The shortest request frame: key, version and correlation id.
 pub const REQUEST_BYTES_MIN: usize = 8;
 
@@ -19,7 +16,6 @@ pub const REQUEST_BYTES_MIN: usize = 8;
 const INITIAL_BUFFER_BYTES: usize = 256;
 
 /// The non-zero error codes of a response, each with its number of occurrences.
-#[doc(hidden)]
 pub type ErrorCounts = Vec<(i16, u32)>;
 
 /// A request message.
@@ -113,7 +109,6 @@ impl Frame {
     }
 
     /// Like [`Frame::response`], and also returns the errors at all levels of the response.
-    #[doc(hidden)]
     pub fn response_with_errors<R: Response>(
         correlation_id: i32,
         version: i16,

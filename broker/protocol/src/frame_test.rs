@@ -9,21 +9,23 @@ use crate::messages::metadata::MetadataRequest;
 use crate::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use crate::{RequestHeader, supported};
 
+const LENGTH_MAX: usize = 104_857_600;
+
 #[test]
 fn frame_length_is_bounded_by_header_size_and_config() {
-    let length = |claimed: i32| Frame::length(claimed.to_be_bytes(), REQUEST_BYTES_MAX_DEFAULT);
+    let length = |claimed: i32| Frame::length(claimed.to_be_bytes(), LENGTH_MAX);
     assert_eq!(length(8), Ok(8));
     assert_eq!(length(104_857_600), Ok(104_857_600));
     for claimed in [i32::MIN, -1, 0, 7, 104_857_601, i32::MAX] {
         let refused = length(claimed).unwrap_err();
-        assert_eq!((refused.claimed, refused.max), (claimed, REQUEST_BYTES_MAX_DEFAULT));
+        assert_eq!((refused.claimed, refused.max), (claimed, LENGTH_MAX));
     }
 }
 
 /// Without the hint, an operator would have to recognize a length of 369,295,617 bytes as TLS.
 #[test]
 fn tls_handshake_gets_a_hint_in_the_length_error() {
-    let message = |prefix| Frame::length(prefix, REQUEST_BYTES_MAX_DEFAULT).unwrap_err().to_string();
+    let message = |prefix| Frame::length(prefix, LENGTH_MAX).unwrap_err().to_string();
     assert!(message([0x16, 3, 1, 1]).ends_with("this looks like a TLS handshake"));
     assert!(message(*b"POST").ends_with("are allowed"));
 }

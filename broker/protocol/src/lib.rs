@@ -30,7 +30,6 @@
 //! ```
 
 mod api_key;
-mod deprecated;
 mod error_code;
 mod frame;
 mod header;
@@ -38,11 +37,7 @@ pub mod messages;
 
 pub use api_key::{ApiKey, Supported, supported, supported_by_controllers};
 pub use error_code::ErrorCode;
-#[doc(hidden)]
-pub use frame::ErrorCounts;
-pub use frame::{
-    BodyError, Frame, FrameLengthError, REQUEST_BYTES_MAX_DEFAULT, REQUEST_BYTES_MIN, Request, Response,
-};
+pub use frame::{BodyError, ErrorCounts, Frame, FrameLengthError, REQUEST_BYTES_MIN, Request, Response};
 pub use header::{HeaderError, RequestHeader, request_header_version, response_header_version};
 pub use records::codec::{DecodeError, EncodeError};
 pub use records::message::{Message, RecordBytes};

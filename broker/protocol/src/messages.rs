@@ -37,7 +37,6 @@ pub mod describe_acls;
 pub mod describe_client_quotas;
 pub mod describe_cluster;
 pub mod describe_configs;
-#[doc(hidden)]
 pub mod describe_corrupt_logs;
 pub mod describe_delegation_token;
 pub mod describe_groups;
@@ -85,12 +84,10 @@ pub mod share_group_describe;
 pub mod share_group_heartbeat;
 pub mod streams_group_describe;
 pub mod streams_group_heartbeat;
-#[doc(hidden)]
 pub mod streams_group_topology_description_update;
 pub mod sync_group;
 pub mod txn_offset_commit;
 pub mod unregister_broker;
-#[doc(hidden)]
 pub mod unregister_controller;
 pub mod update_features;
 pub mod update_raft_voter;

@@ -13,7 +13,6 @@
 //! - [`Config`] and [`Timeouts`]: a replica's configuration.
 
 mod config;
-mod deprecated;
 mod effect;
 mod election;
 mod json;
@@ -37,6 +36,3 @@ pub use quorum::{Placement, ProposeError, Quorum, VOTERS_MAX, VoterChange, Voter
 pub use role::{Progress, RoleName};
 pub use voter_history::{InvalidVoters, VoterHistory, voter_key};
 pub use voters::{ReplicaKey, Voters};
-
-#[doc(hidden)]
-pub use deprecated::*;

@@ -13,9 +13,6 @@
 //! `length` counts the bytes after it. The CRC-32C covers everything from the attributes on, so a leader can
 //! set the base offset and leader epoch without reading the records again.
 
-#[doc(hidden)]
-pub use crate::deprecated::batch::*;
-
 mod attributes;
 mod builder;
 mod crc;
@@ -45,7 +42,7 @@ pub use record_view::{RecordView, for_each_record};
 pub use replicated::{ExpectedRange, ReplicatedBatchError, check_replicated};
 pub use scanner::{Progress, RecordSummary, Scanner};
 pub use timeline::{RecordInfo, Timeline};
-pub use validation::{Rejection, Validated, Validation, check_produced, record_faults, validate};
+pub use validation::{Rejection, Validated, Validation, check_produced, validate};
 
 /// Size of the batch header in bytes.
 pub const HEADER_LEN: usize = 61;

@@ -206,7 +206,7 @@ fn timestamp_error_reports_record_index() {
 }
 
 #[test]
-fn record_faults_lists_invalid_records_up_to_limit() {
+fn faults_lists_invalid_records_up_to_limit() {
     let batch = |compression: Compression| {
         let mut builder = BatchBuilder::produced().compression(compression);
         for index in 0..6 {
@@ -221,11 +221,12 @@ fn record_faults_lists_invalid_records_up_to_limit() {
     let no_key = |index| ProduceValidationError::NoKey { index };
     let future = ProduceValidationError::Timestamp { timestamp: 9_000_000, index: Some(3) };
     let all = [no_key(0), no_key(2), future, no_key(4)];
-    assert_eq!(record_faults(&plain, &keys, 10), all);
-    assert_eq!(record_faults(&plain, &keys, 2), all[..2]);
-    assert_eq!(record_faults(&plain, &rules(), 10), [future]);
-    assert_eq!(record_faults(&batch(Compression::Lz4), &keys, 10), all);
-    assert!(record_faults(&[], &keys, 10).is_empty());
+    let faults = |batch: &Bytes, rules: &ProduceRules, max| validate(batch, rules, max).unwrap_err().faults;
+    assert_eq!(faults(&plain, &keys, 10), all);
+    assert_eq!(faults(&plain, &keys, 2), all[..2]);
+    assert_eq!(faults(&plain, &rules(), 10), [future]);
+    assert_eq!(faults(&batch(Compression::Lz4), &keys, 10), all);
+    assert!(faults(&Bytes::new(), &keys, 10).is_empty());
 }
 
 #[test]

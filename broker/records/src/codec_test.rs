@@ -39,11 +39,9 @@ fn varints_round_trip_at_their_limits() {
     for value in [0, 1, -1, 63, -64, 64, i32::MAX, i32::MIN] {
         let mut writer = Writer::new();
         writer.varint(value);
-        writer.varlong(i64::from(value) << 20);
         writer.uvarint(value as u32);
         let mut reader = Reader::new(writer.into_bytes());
         assert_eq!(reader.varint(), Ok(value));
-        assert_eq!(reader.varlong(), Ok(i64::from(value) << 20));
         assert_eq!(reader.uvarint(), Ok(value as u32));
         assert!(reader.is_empty());
     }

@@ -21,12 +21,10 @@ pub mod compression;
 pub mod consumer_group;
 pub mod consumer_protocol;
 pub mod control;
-mod deprecated;
 pub mod group;
 mod group_records;
 pub mod message;
 pub mod metadata;
-#[doc(hidden)]
 pub mod remote_log;
 pub mod share_group;
 pub mod share_state;

@@ -46,8 +46,6 @@ mod record_bytes;
 mod schema;
 mod value;
 
-#[doc(hidden)]
-pub use crate::deprecated::message::*;
 use std::fmt;
 
 pub use record_bytes::RecordBytes;
@@ -175,7 +173,6 @@ macro_rules! message {
 }
 
 /// Prints a structure with the names of its fields; bytes and records by length only.
-#[doc(hidden)]
 pub fn debug(structure: &dyn Structure, f: &mut fmt::Formatter<'_>) -> fmt::Result {
     coding::debug(structure, f)
 }

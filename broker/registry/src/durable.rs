@@ -30,7 +30,6 @@ struct DurableVersion<'a> {
 
 impl Registry {
     /// The state that a replay of this registry's own records restores, before and after compaction.
-    #[doc(hidden)]
     pub fn durable_state(&self) -> impl Debug + PartialEq + '_ {
         let subjects = self.subjects.iter().map(|(subject, versions)| {
             let versions = versions.iter().map(|(version, entry)| {

@@ -26,7 +26,6 @@ impl View {
 
     /// Whether the response may have the contents of referenced schemas. It then needs the right to read
     /// them, so a cache must not serve it to another client.
-    #[doc(hidden)]
     pub fn may_inline_references(&self) -> bool {
         self.has_format("resolved")
     }
@@ -171,7 +170,6 @@ impl Registry {
 
     /// The subjects that have the schema with the id, and that the client may read. A cache may serve the
     /// schema to a client that may read one of them.
-    #[doc(hidden)]
     pub fn subjects_with_schema(&self, id: i32, subject: Option<&str>, authorize: Authorize) -> Vec<String> {
         let Ok(found) = self.by_id(id, subject, authorize) else { return Vec::new() };
         let holders = self.holders(found, &|entry| has_schema(entry, found), authorize);
@@ -253,7 +251,6 @@ impl Registry {
 
     /// The subjects of the dependencies in the response to [`Request::Resolve`](crate::Request::Resolve). A
     /// cache may serve that response only to a client that may read them all.
-    #[doc(hidden)]
     pub fn referenced_subjects(&self, selector: &Selector, authorize: Authorize) -> Vec<String> {
         let found = self.select(selector, authorize);
         let used = found.and_then(|found| self.dependencies(found.subject, &found.entry.content.references));

@@ -127,7 +127,7 @@ impl<R: Runtime> DirectoryStore<R> {
             (DiskErrorKind::NotFound, "get") => StoreErrorKind::NotFound,
             (DiskErrorKind::AlreadyExists, _) => StoreErrorKind::AlreadyExists,
             // An upload that retried a part would keep the space of the others.
-            (DiskErrorKind::NoSpace, _) if !error.lacks_descriptor() => StoreErrorKind::Config,
+            (DiskErrorKind::Full, _) => StoreErrorKind::Config,
             _ => StoreErrorKind::Unavailable,
         };
         let detail = match kind {

@@ -1,9 +1,9 @@
-//! Uploads, reads and deletes the segments in an object store. It is not meant for other programs.
+//! Uploads, reads and deletes the segments in an object store.
 //!
 //! `tiering` decides which segments, and has their formats. This crate adds the requests, with their
 //! timeouts, retries and checks. `docs/internals/tiered-storage.md` explains the rules.
 
-#![doc(hidden)]
+#![allow(missing_docs, reason = "only crates of this workspace use it")]
 
 mod cache;
 mod delete;

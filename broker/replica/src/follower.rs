@@ -161,7 +161,6 @@ impl Follower {
 
     /// The records that the action for this response removes because the leader's log diverges from them. The
     /// caller sets them aside first.
-    #[doc(hidden)]
     pub fn divergent_records(
         &self,
         response: &LeaderResponse,

@@ -38,7 +38,6 @@ impl Isr {
 
     /// Returns this ISR with its effective minimum capped at `cap` instead of the number of replicas, so that
     /// the replicas that a reassignment is adding do not raise it.
-    #[doc(hidden)]
     pub fn with_cap(self, cap: usize) -> Isr {
         Isr { cap, ..self }
     }

@@ -257,7 +257,6 @@ impl Leader {
 
     /// A time since which every other ISR member has fetched in this epoch, so that none of them led before
     /// it. `None` while the ISR is too small, because a replica outside it may then be elected.
-    #[doc(hidden)]
     pub fn followed_since(&self, now: Instant) -> Option<Instant> {
         if self.isr().is_short() {
             return None;
@@ -268,7 +267,6 @@ impl Leader {
 
     /// The offset below which the leader and every member of the maximal ISR have the records. Unlike the
     /// high watermark, it also advances while the ISR is too small.
-    #[doc(hidden)]
     pub fn replicated_end(&self) -> Offset {
         let members = self.followers.iter().filter(|(id, _)| self.membership.may_contain(**id));
         let ends = members.map(|(_, remote)| remote.end().unwrap_or(self.high_watermark));

@@ -8,7 +8,6 @@
 //! - [`Isr`]: the in-sync replicas and their minimum size.
 //! - [`fit`]: divergence detection by leader epoch end offsets.
 
-mod deprecated;
 mod divergence;
 mod follower;
 mod isr;
@@ -17,9 +16,7 @@ mod membership;
 mod remote;
 mod removed;
 
-#[doc(hidden)]
-pub use divergence::DivergentRecords;
-pub use divergence::{Fit, fit};
+pub use divergence::{DivergentRecords, Fit, fit};
 pub use follower::{FetchOutcome, Follower, FollowerAction, LeaderResponse};
 pub use isr::Isr;
 pub use leader::{
@@ -27,11 +24,7 @@ pub use leader::{
 };
 pub use membership::{Proposal, ProposalResult};
 pub use remote::Fetched;
-#[doc(hidden)]
 pub use removed::RemovedComparison;
-
-#[doc(hidden)]
-pub use deprecated::*;
 
 /// Maximum time for which a planned change of leader waits for the followers.
 pub const DRAIN_MAX: model::time::Duration = model::time::Duration::from_secs(1);

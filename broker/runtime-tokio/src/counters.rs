@@ -1,7 +1,6 @@
 //! Turns events into relaxed atomic counters for the metrics exporter.
 
-use runtime::internal::Event;
-use runtime::{CounterSample, LATENCY_BUCKETS, LatencyHistogram, OfflineReason};
+use runtime::{CounterSample, Event, LATENCY_BUCKETS, LatencyHistogram, OfflineReason};
 use sync::Counter;
 
 /// Number of per-API slots. Kafka's highest API key was 92 in 2026. The last slot counts all other requests.

@@ -7,7 +7,9 @@ use crate::platform::{FileSystem, Platform};
 use crate::sync_strategy::{Strategy, dirty_bytes, sync_file_system, sync_in_parallel, write_back_all};
 use crate::write_many::write_many;
 use crate::{background, fsync, prefetch, writeback};
-use runtime::{Disk, DiskError, Entry, EntryKind, FileWrite, FsyncResults, FsyncTarget, OpenMode};
+use runtime::{
+    Disk, DiskError, DiskErrorKind, Entry, EntryKind, FileWrite, FsyncResults, FsyncTarget, OpenMode,
+};
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
 use rustix::fs::{AtFlags, Dir, FileType, Mode, OFlags};
 use rustix::io::Errno;
@@ -249,7 +251,9 @@ impl Disk for TokioDisk {
                 Ok(fsync::run(&top.dir_fsyncs, FsyncTarget::Directory(path.to_owned()), path, call))
             });
             match synced.await {
-                Err(error) if error.lacks_descriptor() => tokio::time::sleep(DESCRIPTOR_RETRY_INTERVAL).await,
+                Err(error) if error.kind == DiskErrorKind::TooManyFiles => {
+                    tokio::time::sleep(DESCRIPTOR_RETRY_INTERVAL).await
+                }
                 synced => return synced?,
             }
         }

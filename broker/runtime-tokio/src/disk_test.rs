@@ -55,7 +55,7 @@ fn full_disk_reports_no_space() {
         let error = file.write_at(0, vec![bytes::Bytes::from_static(b"x")]).await.unwrap_err();
         assert_eq!(
             (error.kind, error.op, error.path.as_path()),
-            (DiskErrorKind::NoSpace, "write", Path::new("full"))
+            (DiskErrorKind::Full, "write", Path::new("full"))
         );
     });
 }

@@ -7,19 +7,19 @@ use std::path::Path;
 /// The error for `errno` from the operation `op` on `path`, which is relative to the data directory.
 pub(crate) fn disk_error(op: &'static str, path: &Path, errno: Errno) -> DiskError {
     let detail = match errno {
-        Errno::MFILE => format!("{} in this process (ulimit -n, LimitNOFILE=)", DiskError::TOO_MANY_FILES),
-        Errno::NFILE => format!("{} on this machine (fs.file-max)", DiskError::TOO_MANY_FILES),
+        Errno::MFILE => "too many open files in this process (ulimit -n, LimitNOFILE=)".to_owned(),
+        Errno::NFILE => "too many open files on this machine (fs.file-max)".to_owned(),
         Errno::ACCESS => format!("{errno}; check the owner of the file and of its directory"),
         _ => errno.to_string(),
     };
     DiskError { kind: kind(errno), op, path: path.to_path_buf(), detail }
 }
 
-/// The error for a failed sync of `path`. It is never `NoSpace`: data that a sync could not write is lost
+/// The error for a failed sync of `path`. It is never a shortage: data that a sync could not write is lost
 /// whatever the cause, so the caller must not retry on that file.
 pub(crate) fn sync_error(path: &Path, errno: Errno) -> DiskError {
     match disk_error("sync", path, errno) {
-        error if error.kind == DiskErrorKind::NoSpace => DiskError { kind: DiskErrorKind::Io, ..error },
+        error if error.is_shortage() => DiskError { kind: DiskErrorKind::Io, ..error },
         error => error,
     }
 }
@@ -41,9 +41,8 @@ fn kind(errno: Errno) -> DiskErrorKind {
     match errno {
         Errno::NOENT => DiskErrorKind::NotFound,
         Errno::EXIST => DiskErrorKind::AlreadyExists,
-        Errno::NOSPC | Errno::DQUOT => DiskErrorKind::NoSpace,
-        // As with a full disk, nothing was written and a retry may succeed.
-        Errno::MFILE | Errno::NFILE => DiskErrorKind::NoSpace,
+        Errno::NOSPC | Errno::DQUOT => DiskErrorKind::Full,
+        Errno::MFILE | Errno::NFILE => DiskErrorKind::TooManyFiles,
         // No file is opened non-blocking, so only a held lock causes this error.
         Errno::AGAIN => DiskErrorKind::Locked,
         Errno::NOTEMPTY | Errno::NOTDIR | Errno::ISDIR => DiskErrorKind::WrongKind,

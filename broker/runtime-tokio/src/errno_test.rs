@@ -6,7 +6,7 @@ use super::*;
 fn no_space_during_sync_is_an_io_error() {
     let path = Path::new("t-0/00000000000000000000.log");
     for errno in [Errno::NOSPC, Errno::DQUOT] {
-        assert_eq!(disk_error("write", path, errno).kind, DiskErrorKind::NoSpace);
+        assert_eq!(disk_error("write", path, errno).kind, DiskErrorKind::Full);
         let failed = sync_error(path, errno);
         assert_eq!((failed.kind, failed.op), (DiskErrorKind::Io, "sync"));
         assert_eq!(failed.detail, errno.to_string());
@@ -26,7 +26,7 @@ fn device_error_during_read_is_unreadable() {
 fn lack_of_descriptors_is_retriable_and_not_called_a_full_disk() {
     let error = |errno| disk_error("open", Path::new("t-0"), errno);
     for errno in [Errno::MFILE, Errno::NFILE] {
-        assert_eq!(error(errno).kind, DiskErrorKind::NoSpace);
+        assert_eq!(error(errno).kind, DiskErrorKind::TooManyFiles);
         assert_eq!(error(errno).shortage(), "too many files are open");
     }
     for errno in [Errno::NOSPC, Errno::DQUOT] {

@@ -1,13 +1,11 @@
 //! The machine's name and the process's user, for the commands of the binary.
 
 /// The hostname, or `None` if it is not UTF-8.
-#[doc(hidden)]
 pub fn hostname() -> Option<String> {
     rustix::system::uname().nodename().to_str().ok().map(str::to_owned)
 }
 
 /// Whether the effective user is root.
-#[doc(hidden)]
 pub fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }

@@ -61,7 +61,6 @@ mod writeback;
 
 pub use disk::{TokioDisk, TokioLock};
 pub use file::TokioFile;
-#[doc(hidden)]
 pub use host::{hostname, is_root};
 pub use net::{TokioListener, TokioStream};
 pub use sync_strategy::Strategy;
@@ -72,9 +71,8 @@ use dir_io::DirIo;
 use lookups::Lookups;
 use model::time::Instant;
 use platform::Platform;
-use runtime::internal::Event;
 use runtime::store::{Bucket, BucketOptions, ObjectStore, StoreError};
-use runtime::{Aborted, DiskMetrics, LatencyHistogram, Loggers, Runtime, RuntimeMetrics, Task};
+use runtime::{Aborted, DiskMetrics, Event, LatencyHistogram, Loggers, Runtime, RuntimeMetrics, Task};
 use std::cell::RefCell;
 use std::future::Future;
 use std::io;
@@ -179,10 +177,6 @@ impl Runtime for TokioRuntime {
         wall_ms()
     }
 
-    fn boot(&self) -> Option<String> {
-        self.disk.boot_id.as_deref().map(str::to_owned)
-    }
-
     async fn sleep_until(&self, deadline: Instant) {
         let deadline = self.shared.origin + Duration::from_nanos(deadline.0);
         tokio::time::sleep_until(deadline.into()).await;
@@ -245,7 +239,7 @@ impl Runtime for TokioRuntime {
         self.shared.store_dir.open(self, path).await
     }
 
-    fn boot_of(&self, disk: &TokioDisk) -> Option<String> {
+    fn boot(&self, disk: &TokioDisk) -> Option<String> {
         disk.boot_id.as_deref().map(str::to_owned)
     }
 
@@ -262,10 +256,6 @@ impl Runtime for TokioRuntime {
     async fn read_file(&self, path: &str, bytes_max: usize) -> io::Result<Vec<u8>> {
         let path = path.to_owned();
         self.shared.compute.run(move || config_file::read(&path, bytes_max)).await
-    }
-
-    fn observe(&self, event: runtime::Event) {
-        self.report(event.into());
     }
 
     fn report(&self, event: Event) {

@@ -38,7 +38,6 @@ impl Threads {
     }
 
     /// Like [`Threads::run`], with another time for the disk operations to finish.
-    #[doc(hidden)]
     pub fn run_with_timeout<F: Future>(
         self,
         data_dir: &Path,

@@ -12,13 +12,10 @@ mod clock;
 mod files;
 mod names;
 mod net;
-#[doc(hidden)]
 pub mod store;
 mod syncs;
 mod tasks;
 
-#[doc(hidden)]
-pub use crate::deprecated::conformance::*;
 use crate::{Disk, DiskError, DiskErrorKind, File, OpenMode, Runtime};
 use ::bytes::Bytes;
 use std::future::Future;

@@ -62,7 +62,6 @@ pub trait Disk: Clone + Send + Sync + 'static {
 
     /// Advises that the small files in `dir` are about to be read. Returns the result of [`Disk::list`] if it
     /// has listed the directory for that.
-    #[doc(hidden)]
     fn prefetch(&self, _dir: &Path) -> impl Future<Output = Option<Vec<Entry>>> + Send {
         std::future::ready(None)
     }
@@ -81,8 +80,7 @@ pub trait Disk: Clone + Send + Sync + 'static {
     fn sync_many(&self, files: Vec<Self::File>) -> impl Future<Output = Result<(), DiskError>> + Send;
 
     /// Performs writes to different files, in any order, and returns the result of each. Only a write can
-    /// fail with `NoSpace`, and its next step is then left out.
-    #[doc(hidden)]
+    /// fail with `Full`, and its next step is then left out.
     fn write_many(
         &self,
         writes: Vec<FileWrite<Self::File>>,
@@ -92,7 +90,6 @@ pub trait Disk: Clone + Send + Sync + 'static {
 
     /// Runs `work`, whose fsyncs and removals may yield to those of other tasks. Reads from the device and
     /// writeback may always yield.
-    #[doc(hidden)]
     fn in_background<F: Future + Send>(&self, work: F) -> impl Future<Output = F::Output> + Send {
         work
     }
@@ -114,13 +111,11 @@ pub trait Disk: Clone + Send + Sync + 'static {
 
     /// Makes an almost full file system free the blocks that it has reserved for growing files. Returns
     /// whether [`Disk::free`] may have changed.
-    #[doc(hidden)]
     fn release_preallocated(&self) -> impl Future<Output = bool> + Send {
         std::future::ready(false)
     }
 
     /// The free and the total number of inodes, or `None` if the file system has no such limit.
-    #[doc(hidden)]
     fn inodes(&self) -> impl Future<Output = Result<Option<(u64, u64)>, DiskError>> + Send {
         std::future::ready(Ok(None))
     }
@@ -138,7 +133,6 @@ pub trait File: Clone + Send + Sync + 'static {
 
     /// As [`File::read_at`], for data that no client is expected to read. It does not stay in the page cache
     /// unless it was there before. Later reads of this handle may have no readahead.
-    #[doc(hidden)]
     fn read_once(&self, offset: u64, len: usize) -> impl Future<Output = Result<Bytes, DiskError>> + Send {
         self.read_at(offset, len)
     }
@@ -164,14 +158,10 @@ pub trait File: Clone + Send + Sync + 'static {
 
     /// Starts to send the written data in `range` to the device, so that a later sync has less to do. It may
     /// wait for the device, but makes nothing durable. If the device fails, the next sync reports that.
-    #[doc(hidden)]
-    fn start_writeback(&self, _range: Range<u64>) -> impl Future<Output = ()> + Send {
-        std::future::ready(())
-    }
+    fn start_writeback(&self, range: Range<u64>) -> impl Future<Output = ()> + Send;
 
     /// Writes whole blocks of 4,096 bytes, and syncs. It may bypass the page cache, so the caller must use
-    /// this handle for no other read or write afterwards. Only the write can fail with `NoSpace`.
-    #[doc(hidden)]
+    /// this handle for no other read or write afterwards. Only the write can fail with `Full`.
     fn write_durably(
         &self,
         offset: u64,
@@ -185,17 +175,11 @@ pub trait File: Clone + Send + Sync + 'static {
 
     /// Writes zeros to whole blocks of 4,096 bytes that have no data, if that makes a later
     /// [`File::write_durably`] faster. It restricts the handle as that does. The caller must sync the file.
-    #[doc(hidden)]
-    fn write_zeros(&self, _range: Range<u64>) -> impl Future<Output = Result<(), DiskError>> + Send {
-        std::future::ready(Ok(()))
-    }
+    fn write_zeros(&self, range: Range<u64>) -> impl Future<Output = Result<(), DiskError>> + Send;
 
     /// Allocates the first `len` bytes of a file that is empty or has only zeros, if the platform can. The
     /// file may then have any length up to `len`, and reads as zeros.
-    #[doc(hidden)]
-    fn allocate(&self, _len: u64) -> impl Future<Output = ()> + Send {
-        std::future::ready(())
-    }
+    fn allocate(&self, len: u64) -> impl Future<Output = ()> + Send;
 }
 
 /// How to open a file.
@@ -247,20 +231,15 @@ pub struct DiskError {
 }
 
 impl DiskError {
-    /// The `detail` of a [`DiskErrorKind::NoSpace`] begins with this if no file descriptor was free.
-    #[doc(hidden)]
-    pub const TOO_MANY_FILES: &str = "too many open files";
-
-    /// Whether no file descriptor was free.
-    #[doc(hidden)]
-    pub fn lacks_descriptor(&self) -> bool {
-        self.kind == DiskErrorKind::NoSpace && self.detail.starts_with(DiskError::TOO_MANY_FILES)
+    /// Whether the operation lacked space or a file descriptor, so that a retry may succeed. A sync never
+    /// fails in this way, because the data that it could not write is lost.
+    pub fn is_shortage(&self) -> bool {
+        matches!(self.kind, DiskErrorKind::Full | DiskErrorKind::TooManyFiles)
     }
 
-    /// The cause of a [`DiskErrorKind::NoSpace`], as a clause for messages.
-    #[doc(hidden)]
+    /// The cause of a shortage, as a clause for messages.
     pub fn shortage(&self) -> &'static str {
-        if self.lacks_descriptor() { "too many files are open" } else { "the disk is full" }
+        if self.kind == DiskErrorKind::TooManyFiles { "too many files are open" } else { "the disk is full" }
     }
 }
 
@@ -271,9 +250,10 @@ pub enum DiskErrorKind {
     NotFound,
     /// The name is already in use.
     AlreadyExists,
-    /// The disk, a quota or the file descriptor table is full, so a retry may succeed. A sync never fails
-    /// with this kind, because the data that it could not write is lost.
-    NoSpace,
+    /// The disk or a quota is full.
+    Full,
+    /// The process or the machine has no free file descriptor.
+    TooManyFiles,
     /// Another process holds the lock.
     Locked,
     /// The directory is not empty, or a file was found where a directory was expected.

@@ -54,8 +54,5 @@ pub(crate) async fn write_in_turn<D: Disk>(
 
 /// Keeps a caller from taking a failed sync for a write that it may retry.
 pub(crate) fn failed_sync(error: DiskError) -> DiskError {
-    match error.kind {
-        DiskErrorKind::NoSpace => DiskError { kind: DiskErrorKind::Io, ..error },
-        _ => error,
-    }
+    if error.is_shortage() { DiskError { kind: DiskErrorKind::Io, ..error } } else { error }
 }

@@ -15,37 +15,21 @@ mod net;
 pub mod replay_budget;
 mod replay_check;
 pub mod state_diff;
-#[doc(hidden)]
 pub mod store;
 mod task;
 
 pub mod conformance;
-mod deprecated;
 
-pub use deprecated::event::Event;
 pub use disk::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
-pub use event::{Acks, CompletedRequest, FencingReason, OfflineReason};
+pub use event::{Acks, CompletedRequest, Event, FencingReason, OfflineReason};
 pub use file_range::FileRange;
-#[doc(hidden)]
 pub use file_write::{AfterWrite, FileWrite};
-#[doc(hidden)]
 pub use fsync_results::{FsyncResults, FsyncTarget, RunningFsync};
 pub use loggers::{LogLevel, Loggers};
-#[doc(hidden)]
-pub use metrics::DiskMetrics;
-pub use metrics::{CounterSample, LATENCY_BUCKETS, LatencyHistogram, Process, RuntimeMetrics};
-#[doc(hidden)]
-pub use net::SEND_LIMIT;
-pub use net::{Listener, Stream};
-#[doc(hidden)]
+pub use metrics::{CounterSample, DiskMetrics, LATENCY_BUCKETS, LatencyHistogram, Process, RuntimeMetrics};
+pub use net::{Listener, SEND_LIMIT, Stream};
 pub use replay_check::{ReplayCheck, ReplaySource, StateOwner};
 pub use task::{Aborted, Task, YIELD_BYTES, yield_now};
-
-/// The successors of released types. They may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::event::Event;
-}
 
 use model::time::Instant;
 use std::future::Future;
@@ -53,7 +37,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
-use store::{Bucket, BucketOptions, ObjectStore, StoreError, StoreErrorKind};
+use store::{Bucket, BucketOptions, ObjectStore, StoreError};
 
 /// The environment of one process. Cheap to clone, and all clones share the same state.
 pub trait Runtime: Clone + Send + Sync + 'static {
@@ -109,43 +93,29 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     /// itself. It may hang indefinitely, so the caller must apply a timeout.
     fn resolve(&self, host: &str, port: u16) -> impl Future<Output = io::Result<Vec<SocketAddr>>> + Send;
 
-    /// The kernel's boot ID, or `None` if it is unknown. While it is unchanged, all writes to the data
-    /// directory are preserved, synced or not.
-    fn boot(&self) -> Option<String>;
+    /// The kernel's boot ID, or `None` if it is unknown. While it is unchanged, all writes to `disk` are
+    /// preserved, synced or not.
+    fn boot(&self, disk: &Self::Disk) -> Option<String>;
 
     /// The data directory. On a node with several, it is the one with the metadata log.
     fn disk(&self) -> &Self::Disk;
 
     /// Opens a further data directory, by its path in the settings. With `create`, a missing one is created
     /// durably. It may hang indefinitely, so the caller must apply a timeout.
-    #[doc(hidden)]
-    fn open_disk(&self, _path: &Path, _create: bool) -> impl Future<Output = io::Result<Self::Disk>> + Send {
-        std::future::ready(Err(io::ErrorKind::Unsupported.into()))
-    }
+    fn open_disk(&self, path: &Path, create: bool) -> impl Future<Output = io::Result<Self::Disk>> + Send;
 
     /// Opens the existing directory of an object store. Its background I/O yields to the journal of a data
     /// directory on the same device.
-    #[doc(hidden)]
     fn open_store_dir(&self, path: &Path) -> impl Future<Output = io::Result<Self::Disk>> + Send {
         self.open_disk(path, false)
     }
 
-    /// As [`Runtime::boot`], for any of the data directories.
-    #[doc(hidden)]
-    fn boot_of(&self, _disk: &Self::Disk) -> Option<String> {
-        self.boot()
-    }
-
     /// Creates a client of a bucket. It sends no request yet.
-    #[doc(hidden)]
     fn open_bucket(
         &self,
         bucket: &Bucket,
-        _options: &BucketOptions,
-    ) -> impl Future<Output = Result<Arc<dyn ObjectStore>, StoreError>> + Send {
-        let (url, detail) = (bucket.to_string(), "this runtime has no buckets".to_owned());
-        std::future::ready(Err(StoreError { kind: StoreErrorKind::Config, op: "open", url, detail }))
-    }
+        options: &BucketOptions,
+    ) -> impl Future<Output = Result<Arc<dyn ObjectStore>, StoreError>> + Send;
 
     /// Reads a file outside the data directory that a setting names, such as a keystore. It fails if the file
     /// is not a regular file or is longer than `bytes_max`.
@@ -154,21 +124,11 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     }
 
     /// Reports an event. It must not block. In production it only updates counters.
-    fn observe(&self, event: Event);
-
-    /// The broker reports all events here. By default, [`Runtime::observe`] gets those that have a released
-    /// form.
-    #[doc(hidden)]
-    fn report(&self, event: internal::Event) {
-        if let Some(event) = event.into_released() {
-            self.observe(event);
-        }
-    }
+    fn report(&self, event: Event);
 
     /// Whether the controller and the coordinators compare their state with replays of their records. That
     /// costs CPU time and memory, but performs no I/O and changes no decision. The result must not change
     /// while the process runs.
-    #[doc(hidden)]
     fn checks_replay(&self) -> bool {
         false
     }
@@ -183,7 +143,6 @@ pub trait Runtime: Clone + Send + Sync + 'static {
     }
 
     /// The process's disk I/O, or `None` if the runtime does not measure it.
-    #[doc(hidden)]
     fn disk_metrics(&self) -> Option<DiskMetrics> {
         None
     }
@@ -193,6 +152,3 @@ pub trait Runtime: Clone + Send + Sync + 'static {
         None
     }
 }
-
-#[doc(hidden)]
-pub use deprecated::*;

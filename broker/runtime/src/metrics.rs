@@ -56,7 +56,6 @@ pub struct LatencyHistogram {
 }
 
 /// The disk I/O of a process since it started.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DiskMetrics {
     /// Number of fsyncs of files and directories in each bucket of [`LATENCY_BUCKETS`].

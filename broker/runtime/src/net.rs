@@ -10,7 +10,6 @@ use tokio::io::{AsyncRead, AsyncWrite};
 /// The error of a stream that limits how much it may send, as TLS 1.2 does. Well before the limit, one read
 /// fails with it and consumes nothing: a server then takes no further request, responds to the earlier ones
 /// and closes the connection. At the limit, writes fail with it.
-#[doc(hidden)]
 pub const SEND_LIMIT: io::ErrorKind = io::ErrorKind::QuotaExceeded;
 
 /// A connected byte stream with Nagle's algorithm off. Dropping both halves closes it.
@@ -28,20 +27,17 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
 
     /// Sets those of the kernel's send and receive buffer sizes that are given, in bytes. The kernel then no
     /// longer adjusts them to the link.
-    #[doc(hidden)]
     fn set_buffer_sizes(&self, _send: Option<u32>, _receive: Option<u32>) -> io::Result<()> {
         Ok(())
     }
 
     /// Chooses whether the peer gets a reset instead of FIN when the socket is closed, also if the process is
     /// killed. A reset discards the unsent bytes. It needs [`Stream::drop_without_fin`] for the write half.
-    #[doc(hidden)]
     fn set_reset_on_close(_writer: &Self::Writer, _resets: bool) -> io::Result<()> {
         Ok(())
     }
 
     /// Drops the write half, and sends nothing that the peer could take for the end of the stream.
-    #[doc(hidden)]
     fn drop_without_fin(_writer: Self::Writer) {}
 
     /// Sends the start of `range`, and returns the number of bytes sent: 0 if the file has been truncated.
@@ -55,7 +51,6 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
 
     /// Waits until the start of `range` is in the page cache, from which it may have been evicted. Call it
     /// just before [`Stream::read_range`], which would otherwise block its thread. Cancel-safe.
-    #[doc(hidden)]
     fn load_range(_range: &FileRange) -> impl Future<Output = ()> + Send {
         std::future::ready(())
     }

@@ -1,4 +1,4 @@
-//! Decides how a log directory uses its device. It performs no I/O, and is not meant for other programs.
+//! Decides how a log directory uses its device. It performs no I/O.
 //!
 //! | type | decides | instances |
 //! |---|---|---|
@@ -7,7 +7,7 @@
 //! | [`Linger`] | whether a round of the journal waits for more appends | one for the journal |
 //! | [`IoBudget`] | how much background I/O may be in flight | one for the directory |
 
-#![doc(hidden)]
+#![allow(missing_docs, reason = "only crates of this workspace use it")]
 
 mod budget;
 mod device;

@@ -55,7 +55,6 @@ pub use formatter::format::{
     Formatted, Formatting, format, format_with_quorum, format_with_users, identity, random_cluster_id,
 };
 pub use formatter::initial_voters::{InitialController, InitialControllers};
-#[doc(hidden)]
 pub use formatter::{
     format::format_with_features, format_all::format_directories, initial_features::InitialFeatures,
 };

@@ -6,8 +6,7 @@ use crate::{DelayedRequest, Shard};
 use ::replica::{Advance, Step};
 use model::{Instant, Offset, PartitionKey};
 use protocol::ErrorCode;
-use runtime::Runtime;
-use runtime::internal::Event;
+use runtime::{Event, Runtime};
 
 impl<R: Runtime> Shard<R> {
     /// Handles a change to the offsets of `key`: applies `step` and completes the delayed requests that are

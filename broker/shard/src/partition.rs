@@ -22,8 +22,7 @@ use model::{BrokerId, DurableEnd, Instant, LeaderEpoch, Offset, PartitionEpoch, 
 use protocol::ErrorCode;
 use records::batch::BatchHeader;
 use replica::{Acks, Advance, Ends, Follower, Leader, LeaderConfig, Leadership, Step};
-use runtime::Disk;
-use runtime::internal::Event;
+use runtime::{Disk, Event};
 use std::sync::{Arc, Weak};
 
 /// A partition of which this broker has a replica.

@@ -8,7 +8,10 @@
 use super::checkpoints::{CheckpointedState, Checkpoints};
 use super::saved_log_start;
 use log::set_aside::{AsideKind, AsideName, save_high_watermark};
-use log::{CheckpointError, Log, LogConfig, OpenError, PartitionName, RenameReason, partition_metadata};
+use log::{
+    CheckpointError, Log, LogConfig, OnLoss, OpenError, PartitionName, RenameReason, RestoreError,
+    partition_metadata,
+};
 use model::time::Duration;
 use model::{TopicId, Uuid};
 use runtime::{Disk, DiskError, DiskErrorKind, EntryKind};
@@ -165,7 +168,7 @@ async fn replay_journal<D: Disk>(
     if journal.has_entries_for(disk, &name.dir()).await? {
         let config = LogConfig { producers: true, ..LogConfig::default() };
         let (mut log, _) = Log::open(disk.clone(), name.dir(), config, recovery).await?;
-        log.replay_journal(&journal).await?;
+        log.replay_journal(disk, &journal, OnLoss::Accept).await.map_err(RestoreError::into_disk)?;
     }
     Ok(())
 }

@@ -3,7 +3,7 @@
 
 use super::disk_space::DiskSpaceMonitor;
 use model::time::{Duration, Instant};
-use runtime::DiskError;
+use runtime::{DiskError, DiskErrorKind};
 
 /// Minimum interval between disk-full log messages.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
@@ -26,7 +26,7 @@ impl DiskFullReporter {
         DiskFullReporter { last_logged: None, space: Some(space) }
     }
 
-    /// Records a `NoSpace` error. Returns whether the caller should log it.
+    /// Records a shortage of space or descriptors. Returns whether the caller should log it.
     pub fn record(&mut self, now: Instant, error: &DiskError) -> bool {
         if let Some(space) = &self.space {
             space.write_failed(error);
@@ -39,9 +39,9 @@ impl DiskFullReporter {
     }
 }
 
-/// The message of the response to a request that failed with a `NoSpace` error.
+/// The message of the response to a request that failed with a shortage of space or descriptors.
 pub fn client_message(error: &DiskError) -> String {
-    if error.lacks_descriptor() { "Too many files are open." } else { DISK_FULL }.to_owned()
+    if error.kind == DiskErrorKind::TooManyFiles { "Too many files are open." } else { DISK_FULL }.to_owned()
 }
 
 #[cfg(test)]

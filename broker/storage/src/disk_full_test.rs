@@ -7,7 +7,7 @@ use runtime::DiskErrorKind;
 fn full_disk_is_logged_at_once_and_then_every_ten_seconds() {
     let mut full = DiskFullReporter::default();
     let error =
-        DiskError { kind: DiskErrorKind::NoSpace, op: "write", path: "t-0".into(), detail: String::new() };
+        DiskError { kind: DiskErrorKind::Full, op: "write", path: "t-0".into(), detail: String::new() };
     let at = |millis| Instant::default() + Duration::from_millis(millis);
     let logged: Vec<u64> =
         (0..25_000).step_by(100).filter(|millis| full.record(at(*millis), &error)).collect();

@@ -6,8 +6,7 @@
 
 use super::dir_failure::LogDirFailure;
 use bytes::Bytes;
-use runtime::internal::Event;
-use runtime::{Disk, DiskError, File, OfflineReason, OpenMode, Runtime};
+use runtime::{Disk, DiskError, Event, File, OfflineReason, OpenMode, Runtime};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use tracing::error;

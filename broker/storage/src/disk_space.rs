@@ -116,7 +116,7 @@ impl DiskSpaceMonitor {
     }
 
     fn reserve_may_help(&self, error: &DiskError) -> bool {
-        self.limits.reserve > 0 && error.kind == DiskErrorKind::NoSpace && !error.lacks_descriptor()
+        self.limits.reserve > 0 && error.kind == DiskErrorKind::Full
     }
 
     /// The state as of the latest measurement.
@@ -207,7 +207,7 @@ impl<R: Runtime> Monitor<R> {
                 }
                 Some(error) = failures.recv(), if takes_failure => {
                     takes_failure = false;
-                    if error.lacks_descriptor() {
+                    if error.kind == DiskErrorKind::TooManyFiles {
                         self.state.write_failed(rt.now(), false);
                     } else {
                         self.lacked_space(FILES_FOR_METADATA).await;
@@ -261,7 +261,7 @@ impl<R: Runtime> Monitor<R> {
     fn allocated(&mut self, result: Result<(), DiskError>) {
         let Err(error) = result else { return };
         debug!(%error, "cannot create a reserve file");
-        if error.kind == DiskErrorKind::NoSpace && !error.lacks_descriptor() {
+        if error.kind == DiskErrorKind::Full {
             self.state.write_failed(self.rt.now(), true);
         }
     }

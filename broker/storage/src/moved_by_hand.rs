@@ -10,8 +10,8 @@
 use super::checkpoints::{CheckpointedState, ClosedLog};
 use super::dir_rename;
 use super::log_dir::LogDir;
-use log::{Log, LogConfig, PartitionName, Recovery};
-use runtime::{Disk, DiskError, DiskErrorKind, EntryKind, File, OfflineReason, OpenMode};
+use log::{Log, LogConfig, OnLoss, PartitionName, Recovery};
+use runtime::{Disk, DiskError, EntryKind, File, OfflineReason, OpenMode};
 use std::collections::BTreeSet;
 use std::path::Path;
 use tracing::{error, warn};
@@ -65,7 +65,7 @@ pub async fn complete<D: Disk>(dirs: &[(&str, &LogDir<D>)]) -> Result<(), String
 
 fn fail_on_error<D: Disk, T>(dir: &LogDir<D>, result: Result<T, DiskError>) -> Option<T> {
     let failed = |error: &DiskError| {
-        if error.kind != DiskErrorKind::NoSpace {
+        if !error.is_shortage() {
             error!(%error, "cannot use a log directory");
             dir.failure.fail(OfflineReason::WriteFailed);
         }
@@ -106,8 +106,8 @@ async fn carry_over<D: Disk>(from: &LogDir<D>, to: &LogDir<D>, name: &PartitionN
         let config = LogConfig { producers: true, ..LogConfig::default() };
         let opened = Log::open(to.disk.clone(), name.dir(), config, recovery).await;
         let (mut log, _) = opened.map_err(|error| error.to_string())?;
-        let restored = log.restore_from_journal_on(&from.disk, &journal, recovery.killed).await;
-        restored.map_err(|error| error.to_string())?;
+        let on_loss = OnLoss::Fail { was_killed: recovery.killed };
+        log.replay_journal(&from.disk, &journal, on_loss).await.map_err(|error| error.to_string())?;
     }
     to.checkpoints.adopt(name.clone(), ClosedLog { recovery, high_watermark }).await.map_err(text)
 }

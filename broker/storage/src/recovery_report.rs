@@ -3,8 +3,7 @@
 use super::open_transactions;
 use log::{Log, Recovered};
 use model::PartitionKey;
-use runtime::Runtime;
-use runtime::internal::Event;
+use runtime::{Event, Runtime};
 use tracing::info;
 
 /// Reports the result of a log's recovery.

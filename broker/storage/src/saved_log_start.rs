@@ -17,7 +17,7 @@ const SUFFIX: &str = ".deleted";
 /// Durably records `start` in the closed log `dir`, if a segment has earlier offsets. A directory that takes
 /// no file is left as it is, because a full disk must not delay a deletion.
 pub async fn save<D: Disk>(disk: &D, dir: &Path, start: Offset) -> Result<(), DiskError> {
-    use DiskErrorKind::{NoSpace, NotFound, Unreadable};
+    use DiskErrorKind::{Full, NotFound, TooManyFiles, Unreadable};
     let create = async {
         if start == Offset::ZERO || start <= RemovedLog::list(disk, dir).await?.start() {
             return Ok(None);
@@ -26,7 +26,7 @@ pub async fn save<D: Disk>(disk: &D, dir: &Path, start: Offset) -> Result<(), Di
     };
     match create.await.map(|file| file.is_some()) {
         Ok(true) => disk.sync_dir(dir).await,
-        Ok(false) | Err(DiskError { kind: NoSpace | NotFound | Unreadable, .. }) => Ok(()),
+        Ok(false) | Err(DiskError { kind: Full | TooManyFiles | NotFound | Unreadable, .. }) => Ok(()),
         Err(error) => Err(error),
     }
 }

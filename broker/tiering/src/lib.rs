@@ -1,5 +1,5 @@
-//! The decisions and the formats of tiered storage (KIP-405). It performs no I/O, and is not meant for other
-//! programs. `docs/internals/tiered-storage.md` explains the rules.
+//! The decisions and the formats of tiered storage (KIP-405). It performs no I/O.
+//! `docs/internals/tiered-storage.md` explains the rules.
 //!
 //! ```text
 //! __remote_log_metadata ─replay─▶ RemoteSegments ─┬─▶ Tiers: what to read, copy and delete
@@ -7,7 +7,7 @@
 //! a segment's bytes ─▶ SegmentVerifier ─▶ indexes and checksums ─▶ Manifest
 //! ```
 
-#![doc(hidden)]
+#![allow(missing_docs, reason = "only crates of this workspace use it")]
 
 #[cfg(test)]
 #[path = "fixture_test.rs"]

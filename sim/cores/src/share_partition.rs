@@ -3,7 +3,7 @@
 use crate::check::Checked;
 use crate::driver::{Kinds, Machine};
 use coordinator::share_partition::*;
-use coordinator::share_state::v2::{DeliveryState, StateBatch, combine};
+use coordinator::share_state::{DeliveryState, StateBatch, combine};
 use model::Instant;
 use model::time::Duration;
 use proptest::collection::vec;

@@ -5,7 +5,7 @@
 use crate::check::{Checked, Required};
 use crate::driver::{Kinds, Machine};
 use crate::log::{Header, Log, LogChange, LogEvent};
-use coordinator::share_state::v2::*;
+use coordinator::share_state::*;
 use model::{PartitionIndex, PartitionKey, Timestamp, TopicId, Uuid};
 use proptest::prelude::*;
 use records::share_state::ShareStateRecord;

@@ -18,7 +18,7 @@ mod messages;
 use crate::wire::frames::Frames;
 use line::{HARNESS, Kind, Line, TraceEvent};
 use model::{BrokerId, Instant, PartitionKey, TopicId};
-use runtime::internal::Event;
+use runtime::Event;
 use sim_checkers::checkers::Violation;
 use sim_checkers::checkers::transactions::Observed;
 use sim_checkers::history::{Call, Entry, Note, Reply, Step};

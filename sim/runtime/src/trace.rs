@@ -7,7 +7,7 @@
 //! they may call back into the world, even to kill the process that emitted the event.
 
 use crate::runtime::NodeId;
-use ::runtime::internal::Event;
+use ::runtime::Event;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 

@@ -25,10 +25,10 @@ async fn execute(
 ) -> Result<(), Box<dyn Error + Send + Sync>> {
     let (LogCommand::Salvage(dir) | LogCommand::Discard(dir)) = command;
     let name = PartitionName::from_dir(dir).ok_or("not a partition's directory")?;
-    let mut data = DataDir::open(runtime.disk().clone(), runtime.boot().as_deref()).await?;
+    let mut data = DataDir::open(runtime.disk().clone(), runtime.boot(runtime.disk()).as_deref()).await?;
     let replicas = data.replicas().await?;
     if let Some(disk) = further_disk_with(runtime, log_dirs, dir).await {
-        data = DataDir::open(disk, runtime.boot().as_deref()).await?;
+        data = DataDir::open(disk.clone(), runtime.boot(&disk).as_deref()).await?;
     }
     if let LogCommand::Discard(_) = command {
         data.discard(&name, &replicas, Uuid(std::array::from_fn(|_| runtime.draw() as u8))).await?;

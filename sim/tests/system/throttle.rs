@@ -2,8 +2,7 @@
 
 use super::retention::{Fixture, run};
 use crate::trace::RecordKind;
-use ::runtime::Runtime;
-use ::runtime::internal::Event;
+use ::runtime::{Event, Runtime};
 use model::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::incremental_alter_configs::{

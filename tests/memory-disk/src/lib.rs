@@ -208,7 +208,7 @@ impl State {
         let full = writable < bytes.len();
         let change = Change::Write(at as usize, bytes.slice(..writable));
         self.change(inode, change);
-        if full { Err(DiskErrorKind::NoSpace) } else { Ok(()) }
+        if full { Err(DiskErrorKind::Full) } else { Ok(()) }
     }
 
     fn change(&mut self, inode: u64, change: Change) {

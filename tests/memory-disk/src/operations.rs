@@ -2,6 +2,7 @@
 
 use super::*;
 use runtime::{Disk, Entry, EntryKind, File, OpenMode};
+use std::ops::Range;
 
 impl Disk for MemoryDisk {
     type File = MemoryFile;
@@ -26,7 +27,7 @@ impl Disk for MemoryDisk {
             }
             (_, Some(inode)) => inode,
             (_, None) if state.space == Some(0) || state.names == Some(0) => {
-                return Err(error(DiskErrorKind::NoSpace, "open", path));
+                return Err(error(DiskErrorKind::Full, "open", path));
             }
             (_, None) => {
                 let inode = state.next_inode;
@@ -93,7 +94,7 @@ impl Disk for MemoryDisk {
         };
         if state.fail_renames > 0 {
             state.fail_renames -= 1;
-            return Err(error(DiskErrorKind::NoSpace, "rename", from));
+            return Err(error(DiskErrorKind::Full, "rename", from));
         }
         state.set_names(vec![(from.to_owned(), None), (to.to_owned(), Some(node))]);
         Ok(())
@@ -208,4 +209,12 @@ impl File for MemoryFile {
         state.sync_calls += 1;
         state.sync_file(self.inode)
     }
+
+    async fn start_writeback(&self, _: Range<u64>) {}
+
+    async fn write_zeros(&self, _: Range<u64>) -> Result<(), DiskError> {
+        Ok(())
+    }
+
+    async fn allocate(&self, _: u64) {}
 }

@@ -39,7 +39,6 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Like [`Admin::acls`], with all fields of Kafka's filter.
-    #[doc(hidden)]
     pub async fn matching_acls(&mut self, filter: DeleteAclsFilter) -> Result<Vec<AclBinding>, AdminError> {
         let request = DescribeAclsRequest {
             resource_type_filter: filter.resource_type_filter,
@@ -65,7 +64,6 @@ impl<R: Runtime> Admin<R> {
 
     /// Deletes the ACLs that match a filter, and returns them, sorted. After a retry, the result lacks those
     /// that an earlier attempt has deleted.
-    #[doc(hidden)]
     pub async fn delete_matching_acls(
         &mut self,
         filter: DeleteAclsFilter,

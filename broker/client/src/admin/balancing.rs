@@ -19,14 +19,15 @@ const MIN_ISR: &str = "min.insync.replicas";
 
 /// The balancer's view of the cluster.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct BalanceView {
     /// Only the controller knows for how long a broker has been offline. Here a broker is lost if it is not
     /// registered, or if one of its replicas is being rebuilt.
     pub cluster: Cluster,
     /// The defaults, if no broker knows the balancer.
     pub settings: Settings,
+    /// The rate limit of the moves, in bytes per second.
     pub throttle: u64,
+    /// The operator's requests and the running moves.
     pub state: State,
     /// The balancer's moves in progress, each with its partition's position.
     pub running: Vec<(usize, RunningMove)>,
@@ -51,7 +52,6 @@ impl BalanceView {
 
 impl<R: Runtime> Admin<R> {
     /// It needs Describe and DescribeConfigs on the cluster and on all topics.
-    #[doc(hidden)]
     pub async fn balance_view(&mut self) -> Result<BalanceView, AdminError> {
         let defaults = overrides(self.describe_configs(&ConfigResource::BrokerDefaults).await?);
         let directories = self.describe_log_dirs(None).await?;
@@ -102,7 +102,6 @@ impl<R: Runtime> Admin<R> {
     /// Whether the connected broker and the active controller both accept the requests to the balancer. It
     /// validates one that changes nothing, which Kafka rejects because it does not know the list. It needs
     /// AlterConfigs on the cluster.
-    #[doc(hidden)]
     pub async fn reaches_balancer(&mut self) -> Result<bool, AdminError> {
         let change = ConfigChange::Subtract(balancer::MAINTENANCE.to_owned(), "-1".to_owned());
         match self.alter_configs(&ConfigResource::BrokerDefaults, &[change], true).await {
@@ -114,7 +113,6 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Like [`Admin::reaches_balancer`], but changes to another broker if the connected one is the obstacle.
-    #[doc(hidden)]
     pub async fn connect_to_balancer(&mut self) -> Result<bool, AdminError> {
         if self.reaches_balancer().await? {
             return Ok(true);
@@ -134,20 +132,17 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// What the cluster tells this client for a plan of its own. Errors leave that part out.
-    #[doc(hidden)]
     pub async fn plan_facts(&mut self) -> PlanFacts {
         let directories = self.describe_log_dirs(None).await.unwrap_or_default();
         PlanFacts { directories, state: self.balancer_state().await.unwrap_or_default() }
     }
 
     /// The operator's requests and the running moves. It needs DescribeConfigs on the cluster.
-    #[doc(hidden)]
     pub async fn balancer_state(&mut self) -> Result<State, AdminError> {
         Ok(State::of(&overrides(self.describe_configs(&ConfigResource::BrokerDefaults).await?)))
     }
 
     /// Adds brokers to one of the balancer's lists, or removes them. Concurrent calls do not undo each other.
-    #[doc(hidden)]
     pub async fn set_listed(
         &mut self,
         list: &str,
@@ -160,7 +155,6 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Starts or stops a single run of the balancer.
-    #[doc(hidden)]
     pub async fn set_run_once(&mut self, runs: bool) -> Result<(), AdminError> {
         let name = balancer::RUN_ONCE.to_owned();
         let change =

@@ -7,7 +7,6 @@ use model::config::DeadLetterConfig;
 use runtime::Runtime;
 
 /// The group config that names the dead-letter topic.
-#[doc(hidden)]
 pub const DEAD_LETTER_TOPIC_CONFIG: &str = "errors.deadletterqueue.topic.name";
 const PREFIX_CONFIG: &str = "errors.deadletterqueue.topic.name.prefix";
 const AUTO_CREATE_CONFIG: &str = "errors.deadletterqueue.auto.create.topics.enable";
@@ -16,7 +15,6 @@ const SHARE_VERSION_MIN: i16 = 2;
 
 impl<R: Runtime> Admin<R> {
     /// The group's dead-letter topic, if it has one. Needs DescribeConfigs on the group.
-    #[doc(hidden)]
     pub async fn dead_letter_topic(&mut self, group: &str) -> Result<Option<String>, AdminError> {
         let configs = self.describe_configs(&ConfigResource::Group(group.to_owned())).await?;
         Ok(value(&configs, DEAD_LETTER_TOPIC_CONFIG).filter(|topic| !topic.is_empty()).map(str::to_owned))
@@ -24,7 +22,6 @@ impl<R: Runtime> Admin<R> {
 
     /// Each reason why `topic` would get no dead letters, with its remedy. A check is left out if a request
     /// for it fails, for example because the principal may not describe the configs of a broker.
-    #[doc(hidden)]
     pub async fn dead_letter_problems(&mut self, topic: &str) -> Vec<String> {
         let mut problems = Vec::new();
         let features = self.features().await.unwrap_or_default();

@@ -22,7 +22,6 @@ const RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 
 /// A log directory of one broker. It succeeds [`LogDir`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct LogDirDescription {
     /// The directory's absolute path.
     pub path: String,
@@ -41,20 +40,16 @@ pub struct LogDirDescription {
 }
 
 /// The log directories of each broker.
-#[doc(hidden)]
 pub type LogDirDescriptions = BTreeMap<i32, Result<Vec<LogDirDescription>, AdminError>>;
 
 /// A directory for each of some replicas, by partition and broker.
-#[doc(hidden)]
 pub type DirectoryAssignment = BTreeMap<(TopicPartition, i32), String>;
 
 /// A result for each of some replicas, by partition and broker.
-#[doc(hidden)]
 pub type PerReplica = BTreeMap<(TopicPartition, i32), Result<(), AdminError>>;
 
 /// A replica that is moving between two directories of its broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct DirectoryMove {
     /// The partition.
     pub partition: TopicPartition,
@@ -152,7 +147,6 @@ impl DirectoryMove {
 
 impl<R: Runtime> Admin<R> {
     /// The log directories of each live broker, with the replicas of one topic or of all topics.
-    #[doc(hidden)]
     pub async fn describe_log_dirs(
         &mut self,
         topic: Option<&TopicDescription>,
@@ -162,7 +156,6 @@ impl<R: Runtime> Admin<R> {
 
     /// Like [`Admin::describe_log_dirs`], for the fenced brokers. One with a full disk still responds. Each
     /// gets `timeout` for its connection and for its response.
-    #[doc(hidden)]
     pub async fn fenced_log_dirs(
         &mut self,
         topic: Option<&TopicDescription>,
@@ -174,7 +167,6 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// The log directories of some brokers, with all their replicas.
-    #[doc(hidden)]
     pub async fn log_dirs_of_brokers(&mut self, brokers: &[i32]) -> LogDirDescriptions {
         let requests = brokers.iter().map(|id| (*id, DescribeLogDirsRequest { topics: None })).collect();
         descriptions(brokers.iter().copied().zip(self.call_brokers(requests).await))
@@ -189,7 +181,6 @@ impl<R: Runtime> Admin<R> {
 
     /// Starts to move replicas to the given directories. A move to the current directory cancels a move. The
     /// client repeats the request for a replica that its broker has not created yet.
-    #[doc(hidden)]
     pub async fn move_to_directories(&mut self, plan: &DirectoryAssignment) -> PerReplica {
         let (mut pending, mut results, mut retries) = (plan.clone(), PerReplica::new(), self.retries());
         loop {
@@ -205,7 +196,6 @@ impl<R: Runtime> Admin<R> {
 
     /// Sends AlterReplicaLogDirs once. A broker that lacks a replica returns REPLICA_NOT_AVAILABLE, and
     /// creates it in that directory if a reassignment adds it.
-    #[doc(hidden)]
     pub async fn alter_replica_log_dirs(&mut self, plan: &DirectoryAssignment) -> PerReplica {
         let mut by_target: BTreeMap<(i32, &String), Vec<&TopicPartition>> = BTreeMap::new();
         for ((at, broker), path) in plan {
@@ -241,7 +231,6 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// The limit for moves between a broker's directories, if it is a dynamic config of that broker.
-    #[doc(hidden)]
     pub async fn directory_throttle(&mut self, broker: i32) -> Result<Option<u64>, AdminError> {
         let resource = ConfigResource::Broker(broker);
         let configs = self.describe_configs(&resource).await?;
@@ -250,7 +239,6 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Sets or deletes that limit.
-    #[doc(hidden)]
     pub async fn set_directory_throttle(&mut self, broker: i32, rate: Option<u64>) -> Result<(), AdminError> {
         let change = match rate {
             Some(rate) => ConfigChange::Set(RATE.to_owned(), rate.min(i64::MAX.unsigned_abs()).to_string()),

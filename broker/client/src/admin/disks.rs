@@ -14,7 +14,6 @@ const OPENING_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// What the brokers report about their disks and logs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct StorageStatus {
     /// The log directories of the registered brokers, including the fenced ones.
     pub directories: LogDirDescriptions,
@@ -30,7 +29,6 @@ pub struct StorageStatus {
 
 /// The state of the repair of an open log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum RepairState {
     /// It needs no operator.
     Running,
@@ -114,7 +112,6 @@ impl StorageStatus {
 impl<R: Runtime> Admin<R> {
     /// Completes the `live` brokers' directories with those of the fenced brokers, which get `fenced_timeout`
     /// to respond, and finds the replicas of `topics` that a live broker has not opened.
-    #[doc(hidden)]
     pub async fn storage_status(
         &mut self,
         topics: &[TopicDescription],

@@ -1,7 +1,7 @@
 //! Reads, resets and deletes the committed offsets of groups.
 //!
 //! A reset has two steps, so that the user can check it: [`Admin::plan_offset_reset`] changes nothing, and
-//! [`Admin::apply_offset_reset`] commits exactly the planned offsets.
+//! [`Admin::commit_offsets`] then commits the planned offsets.
 
 use super::groups::only;
 use super::routing::{Batched, Parsed, by_topic};
@@ -156,16 +156,6 @@ impl<R: Runtime> Admin<R> {
             });
         }
         Ok(changes)
-    }
-
-    /// Commits the offsets of a plan. See [`Admin::commit_offsets`].
-    pub async fn apply_offset_reset(
-        &mut self,
-        group: &str,
-        changes: &[OffsetChange],
-    ) -> Result<PerPartition<()>, AdminError> {
-        let offsets = changes.iter().map(|change| (change.partition.clone(), change.new)).collect();
-        self.commit_offsets(group, &offsets).await
     }
 
     /// Commits offsets for a group, which is created if necessary. Fails with NON_EMPTY_GROUP while the group

@@ -48,7 +48,6 @@ pub struct PartitionLag {
 }
 
 /// What is known of the sum of a group's lags, in records.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TotalLag {
     /// The group has no offset in any partition.
@@ -61,10 +60,19 @@ pub enum TotalLag {
     Exact(u64),
 }
 
+impl TotalLag {
+    /// The sum of the known lags.
+    pub fn records(self) -> u64 {
+        match self {
+            TotalLag::NoOffsets | TotalLag::Unknown => 0,
+            TotalLag::AtLeast(records) | TotalLag::Exact(records) => records,
+        }
+    }
+}
+
 impl GroupLag {
     /// A share group's lag. The start offset takes the place of the committed offset, and is -1 if it is
     /// unknown. The end excludes the later records whose delivery is complete.
-    #[doc(hidden)]
     pub fn of_share_group(offsets: ShareOffsets) -> GroupLag {
         let partitions = offsets.0.into_iter().map(|(partition, offset)| PartitionLag {
             partition,
@@ -76,7 +84,6 @@ impl GroupLag {
     }
 
     /// [`GroupLag::records`], and whether that covers all partitions.
-    #[doc(hidden)]
     pub fn total(&self) -> TotalLag {
         let committed = self.partitions.iter().filter(|at| at.committed.is_some());
         match (committed.clone().count(), committed.filter(|at| at.end.is_some()).count()) {
@@ -131,7 +138,6 @@ impl<R: Runtime> Admin<R> {
 
     /// The lag of listed groups of any type; see [`GroupLag::of_share_group`]. `known` has all topics, if the
     /// caller has just described them.
-    #[doc(hidden)]
     pub async fn listed_lags(
         &mut self,
         groups: &[GroupListing],

@@ -11,7 +11,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// What keeps a reassignment from completing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Blocker {
     /// The partition has no leader to copy from. Holds its original replicas that are offline.
     NoLeader(Vec<i32>),
@@ -64,7 +63,6 @@ impl Blocker {
 
 /// The state of some partitions and their brokers at one time.
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
 pub struct MoveSample {
     at: Instant,
     partitions: BTreeMap<TopicPartition, PartitionDescription>,
@@ -197,7 +195,6 @@ impl MoveSample {
 
 impl<R: Runtime> Admin<R> {
     /// Samples the state of `moves`. It omits the sizes and the throttles that the client may not describe.
-    #[doc(hidden)]
     pub async fn sample_moves(&mut self, moves: &[Reassignment]) -> Result<MoveSample, AdminError> {
         let mut sample = self.sample(moves.iter().map(|at| &at.partition).collect_by_insert()).await?;
         let mut topics: Vec<String> = sample.partitions.keys().map(|at| at.topic.clone()).collect();
@@ -212,7 +209,6 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// The reason why `plan` cannot fit on the brokers' disks, as far as the brokers report their sizes.
-    #[doc(hidden)]
     pub async fn space_shortage(&mut self, plan: &Assignment) -> Result<Option<Blocker>, AdminError> {
         let running = self.reassignments().await?;
         let partitions = plan.keys().chain(running.iter().map(|at| &at.partition)).collect_by_insert();

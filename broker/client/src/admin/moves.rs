@@ -14,7 +14,6 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The reassignments in progress, by partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Moves(BTreeMap<TopicPartition, Reassignment>);
 
 impl Moves {
@@ -54,7 +53,6 @@ impl Moves {
 
 impl<R: Runtime> Admin<R> {
     /// The reassignments in progress, from a separate connection with a short timeout.
-    #[doc(hidden)]
     pub fn moves(&self) -> impl Future<Output = Result<Moves, AdminError>> + use<R> {
         let connecting = self.connect_again();
         async move {
@@ -66,7 +64,6 @@ impl<R: Runtime> Admin<R> {
 
     /// Describes all topics, and the reassignments among them. There are none if the cluster does not list
     /// them, for example for a client without Describe on the cluster.
-    #[doc(hidden)]
     pub async fn topics_and_moves(&mut self) -> Result<(Vec<TopicDescription>, Moves), AdminError> {
         let topics = self.topics().await?;
         if !may_be_moving(&topics) {
@@ -82,7 +79,6 @@ impl<R: Runtime> Admin<R> {
 }
 
 /// Whether a partition of `topics` may be moving. A reassignment completes once all replicas are in sync.
-#[doc(hidden)]
 pub fn may_be_moving(topics: &[TopicDescription]) -> bool {
     topics
         .iter()

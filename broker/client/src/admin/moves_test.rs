@@ -16,7 +16,7 @@ const HOST: &str = "10.0.0.1:9092";
 
 /// The status of a cluster whose partition has `replicas` and `in_sync`, and its number of moving partitions.
 /// `lists` says which successive lists have a reassignment from 1, 2 to 3, 2. Further ones get no response.
-fn status(replicas: &[i32], in_sync: &[i32], lists: &[bool]) -> (ClusterStatus, usize) {
+fn status(replicas: &[i32], in_sync: &[i32], lists: &[bool]) -> ClusterStatus {
     let (replica_nodes, isr_nodes) = (replicas.to_vec(), in_sync.to_vec());
     let partitions =
         vec![MetadataResponsePartition { leader_id: 2, replica_nodes, isr_nodes, ..Default::default() }];
@@ -48,16 +48,16 @@ fn status(replicas: &[i32], in_sync: &[i32], lists: &[bool]) -> (ClusterStatus, 
     mock_runtime::run(&[], vec![(HOST, broker)], async |runtime: MockRuntime| {
         let config = ClusterConfig::new(Endpoint::parse_list(HOST).unwrap(), "test");
         let mut admin = Admin::connect(runtime.clone(), config).await.unwrap();
-        let details = admin.status_details().await.unwrap();
+        let status = admin.status().await.unwrap();
         assert!(runtime.now() - model::Instant(0) <= LIST_TIMEOUT);
-        (details.status, details.moving_partitions)
+        status
     })
 }
 
 /// The replicas that are out of sync, the replication factor, and the number of moving partitions.
-fn summary((status, moving): (ClusterStatus, usize)) -> (Vec<i32>, usize, usize) {
+fn summary(status: ClusterStatus) -> (Vec<i32>, usize, usize) {
     let partition = &status.topics[0].partitions[0];
-    (partition.missing().collect(), partition.replicas.len(), moving)
+    (partition.missing().collect(), partition.replicas.len(), status.moving_partitions)
 }
 
 #[test]

@@ -65,8 +65,8 @@ fn calls_are_send<R: Runtime>(mut admin: Admin<R>, at: Vec<TopicPartition>) -> i
         let group = admin.describe_group("g").await?;
         admin.group_lag(&group).await?;
         admin.status().await?;
-        let changes = admin.plan_offset_reset("g", &[], ResetTarget::Latest).await?;
-        admin.apply_offset_reset("g", &changes).await?;
+        admin.plan_offset_reset("g", &[], ResetTarget::Latest).await?;
+        admin.commit_offsets("g", &BTreeMap::new()).await?;
         admin.delete_offsets("g", &at).await?;
         admin.delete_groups(&[]).await?;
         admin.delete_records(&BTreeMap::new()).await?;

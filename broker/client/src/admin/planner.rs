@@ -58,8 +58,8 @@ pub fn assignment_of(topics: &[TopicDescription]) -> Assignment {
 
 /// What a plan considers beside the replicas and the brokers. Each part may be missing.
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
 pub struct PlanFacts {
+    /// The brokers' log directories, with the sizes of the replicas and the disks.
     pub directories: LogDirDescriptions,
     /// A broker that is decommissioned or in maintenance gets no replica.
     pub state: State,
@@ -67,16 +67,6 @@ pub struct PlanFacts {
 
 /// Returns the new replicas of the partitions that must change to reach `goal`.
 pub fn plan_reassignment(
-    current: &Assignment,
-    brokers: &[BrokerDescription],
-    goal: &PlanGoal,
-) -> Result<Assignment, PlanError> {
-    plan_with_facts(current, brokers, &PlanFacts::default(), goal)
-}
-
-/// As [`plan_reassignment`], with the sizes of the replicas and the disks.
-#[doc(hidden)]
-pub fn plan_with_facts(
     current: &Assignment,
     brokers: &[BrokerDescription],
     facts: &PlanFacts,

@@ -65,7 +65,7 @@ proptest! {
     fn drain_moves_exactly_the_drained_replicas_to_the_most_racks((brokers, current) in clusters(0)) {
         let is_target = |id: &i32| *id != 0 && !brokers[*id as usize].is_fenced;
         let targets: Vec<i32> = (0..brokers.len() as i32).filter(is_target).collect();
-        let Ok(plan) = plan_reassignment(&current, &brokers, &PlanGoal::Drain(vec![0])) else {
+        let Ok(plan) = plan_reassignment(&current, &brokers, &PlanFacts::default(), &PlanGoal::Drain(vec![0])) else {
             let is_stuck = |replicas: &Vec<i32>| replicas.contains(&0) && targets.iter().all(|id| replicas.contains(id));
             prop_assert!(current.values().any(is_stuck));
             return Ok(());
@@ -84,12 +84,12 @@ proptest! {
     fn add_copies_only_to_the_new_brokers_and_no_more_than_their_share((brokers, current) in clusters(2)) {
         let new: Vec<i32> = (brokers.len() as i32 - 2..brokers.len() as i32).collect();
         let goal = PlanGoal::Add(new.clone());
-        let plan = plan_reassignment(&current, &brokers, &goal).unwrap();
+        let plan = plan_reassignment(&current, &brokers, &PlanFacts::default(), &goal).unwrap();
         assert_valid(&brokers, &current, &plan);
         assert_racks_kept(&brokers, &current, &plan);
         prop_assert!(copies(&current, &plan).iter().all(|id| new.contains(id)));
         let after = applied(&current, &plan);
-        prop_assert_eq!(plan_reassignment(&after, &brokers, &goal), Ok(Assignment::new()));
+        prop_assert_eq!(plan_reassignment(&after, &brokers, &PlanFacts::default(), &goal), Ok(Assignment::new()));
         if brokers[0].rack.is_none() {
             let emptiest = new.iter().map(|id| count(&after, *id)).min().unwrap();
             for old in brokers.iter().filter(|broker| !broker.is_fenced && !new.contains(&broker.id)) {
@@ -101,11 +101,11 @@ proptest! {
 
     #[test]
     fn balance_keeps_racks_and_without_racks_is_even_with_the_fewest_copies((brokers, current) in clusters(1)) {
-        let plan = plan_reassignment(&current, &brokers, &PlanGoal::Balance).unwrap();
+        let plan = plan_reassignment(&current, &brokers, &PlanFacts::default(), &PlanGoal::Balance).unwrap();
         assert_valid(&brokers, &current, &plan);
         assert_racks_kept(&brokers, &current, &plan);
         let after = applied(&current, &plan);
-        prop_assert_eq!(plan_reassignment(&after, &brokers, &PlanGoal::Balance), Ok(Assignment::new()));
+        prop_assert_eq!(plan_reassignment(&after, &brokers, &PlanFacts::default(), &PlanGoal::Balance), Ok(Assignment::new()));
         if brokers[0].rack.is_none() {
             let live = || brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| broker.id);
             let counts: BTreeSet<usize> = live().map(|id| count(&after, id)).collect();
@@ -124,7 +124,7 @@ fn new_broker_gets_its_share_of_each_topic_and_of_the_leaders() {
         current.insert(TopicPartition::new(format!("t{topic}"), index), replicas);
     }
     let brokers: Vec<_> = (0..4).map(|id| broker(id, None, false)).collect();
-    let plan = plan_reassignment(&current, &brokers, &PlanGoal::Add(vec![3])).unwrap();
+    let plan = plan_reassignment(&current, &brokers, &PlanFacts::default(), &PlanGoal::Add(vec![3])).unwrap();
     assert_eq!(plan.len(), 4_500);
     assert_eq!(plan.keys().filter(|at| at.topic == "t7").count(), 90);
     let led = plan.values().filter(|replicas| replicas[0] == 3).count();
@@ -134,7 +134,7 @@ fn new_broker_gets_its_share_of_each_topic_and_of_the_leaders() {
 #[test]
 fn unknown_and_offline_brokers_are_rejected() {
     let brokers = [broker(0, None, false), broker(1, None, true)];
-    let plan = |goal| plan_reassignment(&Assignment::new(), &brokers, &goal);
+    let plan = |goal| plan_reassignment(&Assignment::new(), &brokers, &PlanFacts::default(), &goal);
     assert_eq!(plan(PlanGoal::Drain(vec![7])), Err(PlanError::UnknownBroker(7)));
     assert_eq!(plan(PlanGoal::Add(vec![1])), Err(PlanError::OfflineBroker(1)));
 }
@@ -150,6 +150,6 @@ fn replica_does_not_go_to_a_broker_that_has_its_share() {
         })
         .collect();
     let brokers: Vec<_> = (0..4).map(|id| broker(id, None, false)).collect();
-    let plan = plan_reassignment(&current, &brokers, &PlanGoal::Balance).unwrap();
+    let plan = plan_reassignment(&current, &brokers, &PlanFacts::default(), &PlanGoal::Balance).unwrap();
     assert_eq!(copies(&current, &plan), [3; 5]);
 }

@@ -114,25 +114,16 @@ impl<R: Runtime> Admin<R> {
         self.alter_reassignments(&partitions, plan).await
     }
 
-    /// Returns partitions to the replicas that they had before their reassignments.
+    /// Returns partitions to the replicas that they had before their reassignments. The result omits those
+    /// whose reassignments have ended since the caller listed them.
     pub async fn cancel_reassignments(
-        &mut self,
-        partitions: &[TopicPartition],
-    ) -> Result<PerPartition<()>, AdminError> {
-        self.alter_reassignments(&sorted(partitions), &Assignment::new()).await
-    }
-
-    /// Like [`Admin::cancel_reassignments`], and omits the partitions whose reassignments have ended since
-    /// the caller listed them.
-    #[doc(hidden)]
-    pub async fn cancel_unless_ended(
         &mut self,
         partitions: &[TopicPartition],
     ) -> Result<PerPartition<()>, AdminError> {
         let has_ended = |error: &AdminError| {
             error.code() == Some(ErrorCode::NoReassignmentInProgress) || error.is_unknown_topic()
         };
-        let mut results = self.cancel_reassignments(partitions).await?;
+        let mut results = self.alter_reassignments(&sorted(partitions), &Assignment::new()).await?;
         results.retain(|_, result| !result.as_ref().is_err_and(has_ended));
         Ok(results)
     }

@@ -35,7 +35,7 @@ fn reassignment_that_ends_before_its_cancellation_is_no_failure() {
     let results = mock_runtime::run(&[], vec![(HOST, broker)], async |runtime: MockRuntime| {
         let config = ClusterConfig::new(Endpoint::parse_list(HOST).unwrap(), "test");
         let partitions = [0, 1, 2, 3].map(|index| TopicPartition::new("t", index));
-        Admin::connect(runtime, config).await.unwrap().cancel_unless_ended(&partitions).await.unwrap()
+        Admin::connect(runtime, config).await.unwrap().cancel_reassignments(&partitions).await.unwrap()
     });
     let results: Vec<_> = results.iter().map(|(at, result)| (at.partition, result.is_ok())).collect();
     assert_eq!(results, [(0, true), (3, false)]);

@@ -47,7 +47,6 @@ impl GroupDescription {
 
 impl GroupListing {
     /// As [`GroupDescription::is_share`].
-    #[doc(hidden)]
     pub fn is_share(&self) -> bool {
         self.group_type == SHARE
     }

@@ -51,7 +51,6 @@ pub struct StreamsTasks {
 impl<R: Runtime> Admin<R> {
     /// Removes the warm-up tasks from the standby tasks of a described group, and returns them by member ID.
     /// It describes the group again, unless each member has the standby tasks of its target.
-    #[doc(hidden)]
     pub async fn take_warmup_tasks(
         &mut self,
         group: &mut GroupDescription,

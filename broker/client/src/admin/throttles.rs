@@ -12,12 +12,10 @@ pub(super) const RATES: [&str; 2] =
 
 /// The rates that each broker had as a leader and as a follower before a throttle replaced them. It omits the
 /// brokers whose rates are unknown, or were those of another reassignment.
-#[doc(hidden)]
 pub type ReplacedRates = BTreeMap<i32, [Option<u64>; 2]>;
 
 /// The brokers that still have the rates of a reassignment after the removal of its throttle.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct RemainingRates {
     /// The brokers that another throttle lists, each with one of its topics.
     pub in_use: BTreeMap<i32, String>,
@@ -28,19 +26,8 @@ pub struct RemainingRates {
 impl<R: Runtime> Admin<R> {
     /// Limits the rate at which each broker sends and receives copies, for `plan` and for the reassignments
     /// in progress. `current` has the replicas before `plan`. The limit stays until
-    /// [`Admin::remove_reassignment_throttle`].
+    /// [`Admin::remove_reassignment_throttle`]. Returns the rates that it has replaced.
     pub async fn throttle_reassignment(
-        &mut self,
-        current: &Assignment,
-        plan: &Assignment,
-        bytes_per_second: u64,
-    ) -> Result<(), AdminError> {
-        self.throttle_moves(current, plan, bytes_per_second).await.map(drop)
-    }
-
-    /// Like [`Admin::throttle_reassignment`], and returns the rates that it has replaced.
-    #[doc(hidden)]
-    pub async fn throttle_moves(
         &mut self,
         current: &Assignment,
         plan: &Assignment,
@@ -80,7 +67,6 @@ impl<R: Runtime> Admin<R> {
 
     /// Removes what reassignments that have ended have set, and no other throttle. `ended` are those that the
     /// caller has seen. A broker gets its `replaced` rates back, once no reassignment needs its throttle.
-    #[doc(hidden)]
     pub async fn remove_throttles_of_ended_moves(
         &mut self,
         ended: &[Reassignment],

@@ -83,7 +83,6 @@ impl From<&TieredLog> for PartitionTiers {
 
 impl<R: Runtime> Admin<R> {
     /// Describes the partitions of `topics`, which are tiered. A broker that fails leaves its part unknown.
-    #[doc(hidden)]
     pub async fn describe_tiers(&mut self, topics: &[TopicDescription]) -> Result<TierReport, AdminError> {
         let (mut report, mut leaders, mut brokers) =
             (TierReport::default(), BTreeMap::new(), BTreeSet::new());

@@ -12,7 +12,6 @@ use protocol::{ErrorCode, Request};
 use runtime::Runtime;
 
 /// In AddRaftVoter, the name of a listener that stands for those which the controller has registered.
-#[doc(hidden)]
 pub const REGISTERED_LISTENERS: &str = "TIDEMARK_REGISTERED_LISTENERS";
 
 /// A leader holds a fetch for up to half a second, and may record it again when it responds.
@@ -23,8 +22,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A voter or an observer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct QuorumNode {
+    /// The node ID.
     pub id: i32,
     /// The ID of its metadata directory. A voter of a static quorum has none.
     pub directory: Option<Uuid>,
@@ -37,6 +36,7 @@ pub struct QuorumNode {
 }
 
 impl QuorumNode {
+    /// Whether it has not fetched within the last seconds.
     pub fn is_offline(&self) -> bool {
         self.silent_ms.is_none_or(|silent| silent > CAUGHT_UP_MS)
     }
@@ -44,9 +44,10 @@ impl QuorumNode {
 
 /// The nodes of the quorum, as the active controller sees them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct QuorumNodes {
+    /// The active controller.
     pub leader: Option<i32>,
+    /// The controllers that vote.
     pub voters: Vec<QuorumNode>,
     /// The brokers, and the controllers that do not vote. An ID repeats after its disk was replaced.
     pub observers: Vec<QuorumNode>,
@@ -55,6 +56,7 @@ pub struct QuorumNodes {
 }
 
 impl QuorumNodes {
+    /// The voter with this node ID.
     pub fn voter(&self, id: i32) -> Option<&QuorumNode> {
         self.voters.iter().find(|voter| voter.id == id)
     }
@@ -109,7 +111,6 @@ impl QuorumNodes {
 
 impl<R: Runtime> Admin<R> {
     /// It uses a separate connection, as [`Admin::quorum`] does.
-    #[doc(hidden)]
     pub async fn quorum_nodes(&mut self) -> Result<QuorumNodes, AdminError> {
         let (partition, nodes) = self.connect_again().await?.describe_quorum().await?;
         // The leader is always caught up, so the highest timestamp is the current time on its clock.
@@ -144,7 +145,6 @@ impl<R: Runtime> Admin<R> {
 
     /// The quorum, for the decision to stop or remove `ids`. If one of them is a voter, a follower counts as
     /// caught up only after it has fetched during this call, because it may have died a moment ago.
-    #[doc(hidden)]
     pub async fn confirmed_quorum_nodes(&mut self, ids: &[i32]) -> Result<QuorumNodes, AdminError> {
         let started = self.runtime.now();
         loop {
@@ -162,7 +162,6 @@ impl<R: Runtime> Admin<R> {
 
     /// Makes an observer a voter. Without an address, a Tidemark leader uses the one that the node has
     /// registered.
-    #[doc(hidden)]
     pub async fn add_voter(&mut self, node: &QuorumNode, listener: &str) -> Result<(), AdminError> {
         let request = AddRaftVoterRequest {
             cluster_id: None,
@@ -189,7 +188,6 @@ impl<R: Runtime> Admin<R> {
     }
 
     /// Removes a voter, which continues as an observer if it runs.
-    #[doc(hidden)]
     pub async fn remove_voter(&mut self, node: &QuorumNode) -> Result<(), AdminError> {
         let (voter_id, voter_directory_id) = (node.id, node.directory.unwrap_or(Uuid::ZERO));
         let request = RemoveRaftVoterRequest { cluster_id: None, voter_id, voter_directory_id };

@@ -41,7 +41,6 @@ impl<R: Runtime> Connection<R> {
     }
 
     /// Like [`Connection::open_secured`], on a stream that is already connected.
-    #[doc(hidden)]
     pub async fn open_on(
         runtime: &R,
         stream: R::Stream,

@@ -12,9 +12,6 @@
 //! have been polled, so memory is bounded by one response per broker. The consumer sends full fetches and
 //! does not use fetch sessions (KIP-227).
 
-#[doc(hidden)]
-pub use crate::deprecated::consumer::*;
-
 mod aborted;
 mod config;
 mod core;

@@ -18,9 +18,6 @@
 //! Delivery is at least once, provided that no offset is committed before its record is processed.
 //! Auto-commit covers only the records of earlier polls, when the application polls again.
 
-#[doc(hidden)]
-pub use crate::deprecated::group::*;
-
 mod assignor;
 mod config;
 mod handle;

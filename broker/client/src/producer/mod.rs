@@ -17,9 +17,6 @@
 //! Without idempotence, retries can break the first guarantee, as in Kafka. [`TransactionalProducer`] writes
 //! records and consumed offsets atomically.
 
-#[doc(hidden)]
-pub use crate::deprecated::producer::*;
-
 mod batch;
 mod config;
 mod core;

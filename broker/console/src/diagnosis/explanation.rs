@@ -1,6 +1,6 @@
 //! The words with which the timeline says what happened and why.
 
-use http::inspection::{Change, DiskChange, FenceCause, PartitionCause, RebalanceCause, TimelineEvent};
+use http::inspection::{Change, FenceCause, PartitionCause, RebalanceCause};
 
 /// An event in words.
 #[derive(Debug, PartialEq, Eq)]
@@ -13,27 +13,7 @@ pub(super) struct Explanation {
     pub tone: &'static str,
 }
 
-/// Explains an event. `disks` shows whether a broker that asked to be fenced had a full disk.
-pub(super) fn explain_event(event: &TimelineEvent, disks: &[DiskChange]) -> Explanation {
-    let mut explanation = explain(&event.change);
-    if let Change::BrokerFenced(id, FenceCause::Unknown) = event.change {
-        let earlier = disks.iter().filter(|disk| disk.broker == id && disk.time_ms <= event.time_ms);
-        if earlier.max_by_key(|disk| disk.time_ms).is_some_and(|disk| disk.is_full) {
-            explanation.cause = "Its disk is full, so it asked for other brokers to lead.".into();
-        }
-    }
-    explanation
-}
-
-pub(super) fn explain_disk(DiskChange { broker, is_full, .. }: &DiskChange) -> Explanation {
-    let (title, cause, tone) = match is_full {
-        true => ("disk full", "It rejects records until a deletion or retention frees space.", "bad"),
-        false => ("disk has space again", "It accepts records.", "ok"),
-    };
-    Explanation { title: format!("Broker {broker}: {title}"), cause: cause.into(), tone }
-}
-
-fn explain(change: &Change) -> Explanation {
+pub(super) fn explain(change: &Change) -> Explanation {
     let (title, cause, tone) = match change {
         Change::BrokerRegistered(id) => {
             (format!("Broker {id} registered"), "A new process of the broker has started.".into(), "")
@@ -53,6 +33,14 @@ fn explain(change: &Change) -> Explanation {
             "ok",
         ),
         Change::BrokerUnregistered(id) => (format!("Broker {id} was unregistered"), String::new(), ""),
+        Change::DiskFull(id) => (
+            format!("Broker {id}: disk full"),
+            "It rejects records until a deletion or retention frees space.".into(),
+            "bad",
+        ),
+        Change::DiskFreed(id) => {
+            (format!("Broker {id}: disk has space again"), "It accepts records.".into(), "ok")
+        }
         Change::ControllerElected { node, epoch } => (
             format!("Node {node} became the active controller"),
             format!("It won the election for epoch {epoch}."),
@@ -108,6 +96,7 @@ fn of_fencing(cause: FenceCause) -> &'static str {
         }
         FenceCause::SessionTimeout => "It sent no heartbeat within broker.session.timeout.ms.",
         FenceCause::ShutDown => "It completed its controlled shutdown.",
+        FenceCause::DiskFull => "Its disk is full, so it asked for other brokers to lead.",
         FenceCause::Unknown => {
             "The broker asked for it, or the controller that fenced it has restarted or is not responding."
         }

@@ -23,16 +23,3 @@ fn leader_change_names_the_broker_that_caused_it() {
         assert_eq!((&*explained.cause, explained.tone), (text, tone));
     }
 }
-
-#[test]
-fn fencing_is_attributed_to_the_disk_only_while_that_is_full() {
-    let disks =
-        [(10, true), (20, false)].map(|(time_ms, is_full)| DiskChange { time_ms, broker: 1, is_full });
-    let names_disk = |time_ms, broker| {
-        let change = Change::BrokerFenced(broker, FenceCause::Unknown);
-        let event = TimelineEvent { time_ms, change, partitions: Vec::new(), partition_count: 0 };
-        explain_event(&event, &disks).cause.contains("disk is full")
-    };
-    assert_eq!([5, 15, 25].map(|time_ms| names_disk(time_ms, 1)), [false, true, false]);
-    assert!(!names_disk(15, 2));
-}

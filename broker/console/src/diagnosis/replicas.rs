@@ -62,7 +62,7 @@ pub(super) async fn page(cx: Context, Path((topic, index)): Path<(String, i32)>)
         in_sync,
         logs: log_rows(&partition),
         epochs: epoch_rows(&partition),
-        list: Events::new(events?.events, &[], |_| false),
+        list: Events::new(events?.events),
         timeline_href: url::with_query(
             timeline::PATH,
             &[("topic", &topic), ("partition", &index.to_string())],

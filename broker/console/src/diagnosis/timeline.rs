@@ -1,12 +1,10 @@
 //! The timeline: why leaders changed, replicas left the ISR, brokers were fenced and groups rebalanced.
 
-use super::explanation::{Explanation, explain_disk, explain_event};
+use super::explanation::{Explanation, explain};
 use super::{optional_number, rows_before, selected, warn_of_silent};
 use crate::prelude::*;
 use crate::ui::paging::PAGE_ROWS;
-use futures_util::future::join;
-use http::inspection::{Change, DiskChange, EventKind, TimelineEvent, TimelineQuery};
-use std::cmp::Reverse;
+use http::inspection::{Change, EventKind, TimelineEvent, TimelineQuery};
 
 pub(super) const PATH: &str = "/console/timeline";
 
@@ -54,31 +52,16 @@ impl Parameters {
 #[template(path = "diagnosis/events.html")]
 pub(crate) struct Events {
     /// Newest first.
-    pub rows: Vec<Row>,
-}
-
-/// One entry of the list.
-pub(crate) struct Row {
-    time_ms: i64,
-    explanation: Explanation,
-    /// `None` for the change of a disk.
-    event: Option<TimelineEvent>,
+    pub rows: Vec<(TimelineEvent, Explanation)>,
 }
 
 impl Events {
-    /// The events, and the changes of `disks` whose time `is_listed`.
-    pub fn new(events: Vec<TimelineEvent>, disks: &[DiskChange], is_listed: impl Fn(i64) -> bool) -> Events {
-        let of_event = |event: TimelineEvent| Row {
-            time_ms: event.time_ms,
-            explanation: explain_event(&event, disks),
-            event: Some(event),
+    pub fn new(events: Vec<TimelineEvent>) -> Events {
+        let row = |event: TimelineEvent| {
+            let explanation = explain(&event.change);
+            (event, explanation)
         };
-        let of_disk =
-            |disk: &DiskChange| Row { time_ms: disk.time_ms, explanation: explain_disk(disk), event: None };
-        let listed = disks.iter().filter(|disk| is_listed(disk.time_ms)).map(of_disk);
-        let mut rows: Vec<Row> = events.into_iter().map(of_event).chain(listed).collect();
-        rows.sort_by_key(|row| Reverse(row.time_ms));
-        Events { rows }
+        Events { rows: events.into_iter().map(row).collect() }
     }
 }
 
@@ -102,19 +85,11 @@ pub(super) async fn page(cx: Context, Query(parameters): Query<Parameters>) -> R
         skip: rows_before(parameters.page),
         limit: PAGE_ROWS,
     };
-    let has_brokers = (&query.topic, query.partition, &query.group) == (&None, None, &None)
-        && query.kind.is_none_or(|kind| kind == EventKind::Broker);
-    let (inspection, identity) = (cx.session.node().inspection(), cx.session.identity());
-    let disks = async { if has_brokers { inspection.disk_changes(identity).await.ok() } else { None } };
-    let (timeline, disks) = join(inspection.timeline(identity, query), disks).await;
-    let (timeline, number) = (timeline?, parameters.page.unwrap_or(1).max(1));
-    let time = |event: Option<&TimelineEvent>| event.map_or(i64::MIN, |event| event.time_ms);
-    let newest = if number == 1 { i64::MAX } else { time(timeline.events.first()) };
-    let oldest = time(timeline.events.last().filter(|_| timeline.has_more));
-    let is_on_page = |time_ms| (oldest..=newest).contains(&time_ms);
+    let timeline = cx.session.node().inspection().timeline(cx.session.identity(), query).await?;
+    let number = parameters.page.unwrap_or(1).max(1);
     let content = Filtered {
         parameters: &parameters,
-        list: Events::new(timeline.events, &disks.unwrap_or_default(), is_on_page),
+        list: Events::new(timeline.events),
         number,
         newer: (number > 1).then(|| parameters.href(number - 1)),
         older: timeline.has_more.then(|| parameters.href(number + 1)),

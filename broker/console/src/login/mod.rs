@@ -71,21 +71,26 @@ impl Logins {
         if let Some(id) = session_id(gateway, headers)
             && let Some((header, login)) = self.0.with(|sessions| sessions.resume(id, move || node.now()))
         {
-            let session = gateway.log_in_during(headers, Some(header.expose().as_bytes()), login).await;
+            let session = gateway.log_in(headers, Some(header.expose().as_bytes()), login).await;
             if session.is_err() {
                 self.0.with(|sessions| sessions.remove(id));
             }
             return Some(Login { session: session.ok()?, has_cookie: true });
         }
         let header = headers.get(AUTHORIZATION).map(|header| header.as_bytes());
-        Some(Login { session: gateway.log_in(headers, header).await.ok()?, has_cookie: false })
+        Some(Login {
+            session: gateway.log_in(headers, header, http::Login::default()).await.ok()?,
+            has_cookie: false,
+        })
     }
 
     /// Shows the form, or starts a session with its values.
     pub async fn form(&self, gateway: &Gateway, request: Request) -> Result<Response> {
         let headers = request.headers().clone();
         let next = Redirect::to(destination(request.uri()));
-        let Err(challenges) = gateway.log_in(&headers, None).await else { return Ok(next.into_response()) };
+        let Err(challenges) = gateway.log_in(&headers, None, http::Login::default()).await else {
+            return Ok(next.into_response());
+        };
         let page = |user| {
             let offers = |scheme| challenges.iter().any(|challenge| challenge.starts_with(scheme));
             let (takes_password, takes_token) = (offers("Basic"), offers("Bearer"));
@@ -109,7 +114,8 @@ impl Logins {
             }
             token => (format!("Bearer {token}"), "The token is invalid or has expired."),
         };
-        let Ok(session) = gateway.log_in(&headers, Some(header.as_bytes())).await else {
+        let Ok(session) = gateway.log_in(&headers, Some(header.as_bytes()), http::Login::default()).await
+        else {
             return Ok(page(&credentials.user)
                 .error(rejection)
                 .status(StatusCode::FORBIDDEN)

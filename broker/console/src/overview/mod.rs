@@ -34,7 +34,7 @@ async fn overview(cx: Context) -> Result<Page> {
     let (node, mut admin) = (cx.session.node(), partial::admin(&cx).await?);
     let (for_quorum, cluster) = (partial::admin(&cx).await?, cx.brokers().await?);
     let brokers = admin.brokers().await?;
-    let history = node.inspection().history_and_congestion(cx.session.identity());
+    let history = node.inspection().history(cx.session.identity());
     let with_storage = async {
         let (mut topics, moves) = admin.topics_and_moves().await?;
         let moving = moves.exclude_adding(&mut topics);
@@ -60,15 +60,17 @@ async fn overview(cx: Context) -> Result<Page> {
         moving,
         controller: controller.map_or_else(|| "–".to_owned(), |id| format!("Node {id}")),
         address: own.map_or_else(|| "localhost:9092".to_owned(), |own| address(&own.host, own.port)),
-        charts: history.as_ref().map(|(history, _)| charts(history, node.wall_ms())).unwrap_or_default(),
+        charts: history.as_ref().map(|history| charts(history, node.wall_ms())).unwrap_or_default(),
     };
     let page = Page::new("Overview", &overview).badge(state, tone).live();
     let page = page.subtitle(format!("Cluster {}", cluster.cluster_id.unwrap_or_default()));
     let page = registry.into_iter().fold(page, Page::warning);
     Ok(match history {
-        Ok((history, congested)) => {
-            warn_of_silent(warn_of_congestion(page, &congested), &history.silent, "throughput and lag")
-        }
+        Ok(history) => warn_of_silent(
+            warn_of_congestion(page, &history.congested),
+            &history.silent,
+            "throughput and lag",
+        ),
         Err(_) => page.warning("The charts and the active controller need Describe on the cluster."),
     })
 }

@@ -1,6 +1,6 @@
 //! Reads the form of a reassignment, and carries the previewed plan to the request that starts it.
 
-use client::admin::{Assignment, BrokerDescription, PlanFacts, PlanGoal, TopicPartition, plan_with_facts};
+use client::admin::{Assignment, BrokerDescription, PlanFacts, PlanGoal, TopicPartition, plan_reassignment};
 use serde::Deserialize;
 use std::collections::BTreeSet;
 
@@ -52,7 +52,8 @@ impl PlanForm {
     ) -> Result<Vec<Move>, String> {
         let named = || ids(&self.brokers).ok_or("Enter different broker IDs, such as 1, 2, 3.");
         let planned = |goal| {
-            plan_with_facts(current, brokers, facts, &goal).map_err(|why| format!("There is no plan: {why}."))
+            plan_reassignment(current, brokers, facts, &goal)
+                .map_err(|why| format!("There is no plan: {why}."))
         };
         let plan = match self.goal {
             Goal::Balance => planned(PlanGoal::Balance)?,

@@ -77,7 +77,7 @@ pub(super) async fn ask_cancel(cx: Context, Query(selection): Query<Selection>) 
 pub(super) async fn cancel(cx: Context, Query(selection): Query<Selection>) -> Result<Redirect> {
     let mut admin = cx.admin().await?;
     let partitions = selection.in_progress(&mut admin).await?;
-    let results = admin.cancel_unless_ended(&partitions).await?;
+    let results = admin.cancel_reassignments(&partitions).await?;
     let cancelled = results.len();
     partial::check_all(results, "Cancelled")?;
     Ok(Redirect::to(LIST).flash(format!("Cancelled {}.", format::counted(cancelled, "reassignment"))))

@@ -11,13 +11,11 @@ use model::config::Overrides;
 
 impl ClusterImage {
     /// The dynamic defaults of all brokers.
-    #[doc(hidden)]
     pub fn broker_defaults(&self) -> &Overrides {
         self.overrides(&ConfigResource::cluster())
     }
 
     /// The operators' requests to the balancer, and its running moves.
-    #[doc(hidden)]
     pub fn balancer_state(&self) -> State {
         State::of(self.broker_defaults())
     }

@@ -16,9 +16,9 @@ use std::sync::Arc;
 const DELETION_TIME: Duration = Duration::from_secs(10);
 
 /// One directory of a DescribeLogDirs response.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct DirectoryReport {
+    /// Its path, capacity and state.
     pub directory: Directory,
     /// The logs, by topic.
     pub logs: Vec<(String, Vec<ReportedLog>)>,
@@ -28,19 +28,23 @@ pub struct DirectoryReport {
 type ReportedLog = (i32, u64, bool);
 
 /// The directory in which a broker is to have a replica.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DirectoryRequest {
+    /// The broker.
     pub broker: BrokerId,
+    /// The replica's partition.
     pub key: PartitionKey,
+    /// The directory's path.
     pub path: String,
 }
 
 /// What a round is planned from.
-#[doc(hidden)]
 pub struct RoundInput {
+    /// The cluster's metadata.
     pub image: Arc<ClusterImage>,
+    /// The controller's settings.
     pub controller: Arc<crate::Settings>,
+    /// The balancer's settings.
     pub settings: Settings,
     /// The brokers that have been offline for the rebuild delay.
     pub lost: Vec<BrokerId>,
@@ -50,11 +54,11 @@ pub struct RoundInput {
     pub is_settled: bool,
     /// The directories of the brokers that have responded.
     pub reports: BTreeMap<BrokerId, Vec<DirectoryReport>>,
+    /// The current time.
     pub now: Instant,
 }
 
 /// What a round knows of the earlier ones.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct BalancerMemory {
     /// Whether the last round had moves.
@@ -77,13 +81,14 @@ struct Leaving {
 }
 
 /// A planned round.
-#[doc(hidden)]
 pub struct RoundOutcome {
+    /// The changes to commit.
     pub round: BalancerRound,
     /// To send before the round commits: the directories of new replicas, and cancellations.
     pub first_requests: Vec<DirectoryRequest>,
     /// To send once the round has recorded them.
     pub directory_moves: Vec<DirectoryRequest>,
+    /// The values of the balancer's metrics.
     pub status: BalancerStatus,
     /// The bytes that each move of the round copies.
     pub copies: Vec<(PartitionKey, u64)>,
@@ -94,7 +99,6 @@ pub struct RoundOutcome {
 }
 
 /// Plans the next few moves. The time that it takes grows with the cluster.
-#[doc(hidden)]
 pub fn plan_round(input: &RoundInput, memory: &mut BalancerMemory) -> RoundOutcome {
     let (image, state) = (&*input.image, input.image.balancer_state());
     let mut cluster = image.planner_input(&input.controller, |id| input.lost.contains(&id));

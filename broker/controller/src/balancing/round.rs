@@ -23,7 +23,6 @@ use std::fmt::Display;
 pub(super) const ROUND_MOVES_MAX: usize = 480;
 
 /// What the balancer has decided.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BalancerRound {
     /// Each for another partition, with the partition epoch that the plan has seen.
@@ -37,7 +36,6 @@ pub struct BalancerRound {
 }
 
 /// The change of one partition.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PlannedChange {
     /// Starts one reassignment with all these moves, or records one move between directories.

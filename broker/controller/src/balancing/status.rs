@@ -3,7 +3,6 @@
 use balancer::{Cluster, Intent, Load, Plan, Presence, Reason};
 
 /// All zero on a standby, and while the balancer has no task.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct BalancerStatus {
     /// The moves that have not started, in the order of [`Reason::ALL`].
@@ -14,8 +13,9 @@ pub struct BalancerStatus {
     pub blocked_replicas: usize,
     /// The reasons why the plan leaves out a stage or does not reach its goal.
     pub notices: usize,
-    /// The largest deviations of a serving broker from the means, as fractions of them.
+    /// The largest deviation of a serving broker's bytes from the mean, as a fraction of it.
     pub bytes_deviation: f64,
+    /// The same for the number of leaders.
     pub leaders_deviation: f64,
     /// The time that the plan has taken, which the server measures.
     pub plan_seconds: f64,

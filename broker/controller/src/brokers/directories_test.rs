@@ -159,7 +159,9 @@ fn invalid_assignments_are_rejected_and_a_lost_replica_stays_marked() {
     let unknown = PartitionKey { topic: TopicId(Uuid([3; 16])), ..key };
     assert_eq!(fixture.assign(1, unknown, disk(1, 0)), Err(Reason::UnknownTopicId));
     let lost = LoseReplicas { broker: BrokerId(2), epoch: fixture.epoch_of(2), partitions: [key].into() };
-    let decision = fixture.controller.lose_replicas(&lost).unwrap();
+    let mut open = fixture.controller.open_log_queries(&lost);
+    open.retain(|query| query.closed_in.is_none());
+    let decision = fixture.controller.lose_replicas(&lost, &open).unwrap();
     fixture.append(decision);
     fixture.assign(2, key, disk(2, 1)).unwrap();
     assert_eq!(recorded(&fixture, key, 2), DirectoryId::LOST);

@@ -26,7 +26,6 @@ use crate::settings::Settings;
 use model::{BrokerEpoch, BrokerId, DirectoryId, Instant, Offset};
 
 /// A BrokerHeartbeat request.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerHeartbeat {
     /// The broker ID.

@@ -115,7 +115,7 @@ fn controlled_shutdown_waits_for_retried_leader_changes() {
         offline_directories: Vec::new(),
         cordoned_directories: None,
     };
-    let mut decision = fixture.controller.broker_heartbeat(fixture.now, &request).unwrap();
+    let mut decision = fixture.controller.heartbeat(fixture.now, &request).unwrap();
     decision.records.truncate(1);
     fixture.append(decision);
     for name in ["a", "b", "c"] {
@@ -124,7 +124,7 @@ fn controlled_shutdown_waits_for_retried_leader_changes() {
     fixture.commit();
     fixture.heartbeat(2);
     request.metadata_offset = Offset(fixture.end.0 - 1);
-    let moved = fixture.controller.broker_heartbeat(fixture.now, &request).unwrap();
+    let moved = fixture.controller.heartbeat(fixture.now, &request).unwrap();
     assert_eq!((moved.reply, moved.records.is_empty()), (AVAILABLE, false));
     fixture.append(moved);
     fixture.commit();
@@ -197,12 +197,12 @@ fn stale_or_unknown_broker_heartbeat_is_rejected() {
         offline_directories: Vec::new(),
         cordoned_directories: None,
     };
-    let rejection = fixture.controller.broker_heartbeat(fixture.now, &request).unwrap_err();
+    let rejection = fixture.controller.heartbeat(fixture.now, &request).unwrap_err();
     assert_eq!(rejection.reason, Reason::StaleBrokerEpoch);
     request.id = BrokerId(7);
-    let rejection = fixture.controller.broker_heartbeat(fixture.now, &request).unwrap_err();
+    let rejection = fixture.controller.heartbeat(fixture.now, &request).unwrap_err();
     assert_eq!(rejection.to_string(), "StaleBrokerEpoch: No broker registration found for broker id 7");
     fixture.resign();
-    let rejection = fixture.controller.broker_heartbeat(fixture.now, &request).unwrap_err();
+    let rejection = fixture.controller.heartbeat(fixture.now, &request).unwrap_err();
     assert_eq!(rejection.reason, Reason::NotController);
 }

@@ -31,7 +31,6 @@ impl Controller {
 
     /// Records how the registered incarnation has ended, if `request` looks it up. A request that names its
     /// epoch reports a kill. That only shortens the wait for absent replicas ([`Recovery::awaits_until`]).
-    #[doc(hidden)]
     pub fn record_lookup(&mut self, request: &BrokerRegistration) {
         let registered = self.speculative.broker(request.id).filter(|_| request.endpoints.is_empty());
         if let Some(broker) = registered.filter(|broker| broker.incarnation == request.incarnation) {
@@ -42,7 +41,6 @@ impl Controller {
     }
 
     /// Whether a killed broker must register later, because absent brokers should leave its ISRs first.
-    #[doc(hidden)]
     pub fn delays_registration(&mut self, request: &BrokerRegistration) -> bool {
         restart_order::delays_registration(&self.speculative, &mut self.sessions, request, &self.settings)
     }
@@ -53,8 +51,7 @@ impl Controller {
     }
 
     /// Handles a broker's heartbeat, which also renews its session.
-    #[doc(hidden)]
-    pub fn broker_heartbeat(
+    pub fn heartbeat(
         &mut self,
         now: Instant,
         request: &BrokerHeartbeat,
@@ -117,7 +114,6 @@ impl Controller {
 
     /// Removes a silent broker from the ISRs that can commit without it, and leaves it its leaderships.
     /// `is_silent` returns whether another broker is silent. The reply is the number of those ISRs.
-    #[doc(hidden)]
     pub fn remove_silent_follower(
         &self,
         id: BrokerId,
@@ -135,7 +131,6 @@ impl Controller {
     }
 
     /// Unregisters a controller. The reply is whether it was registered.
-    #[doc(hidden)]
     pub fn unregister_controller(&self, id: BrokerId) -> Result<Decision<bool>, ApiError> {
         registration::unregister_controller(self.ready()?, id, &self.settings)
     }

@@ -20,7 +20,6 @@ impl Partition {
     }
 
     /// The number of replicas without those that a reassignment is adding.
-    #[doc(hidden)]
     pub fn replication_factor(&self) -> usize {
         self.original_replicas().count()
     }
@@ -28,14 +27,12 @@ impl Partition {
     /// The value at which the leader caps `min.insync.replicas`: the replication factor, as in the
     /// controller. Those of Kafka and of 0.2.0 count the added replicas too, and may therefore keep an ELR
     /// beside an ISR of that size. The leader must not commit without that ELR, so it then uses their cap.
-    #[doc(hidden)]
     pub fn min_isr_cap(&self) -> usize {
         if self.elr.is_empty() { self.replication_factor() } else { self.replicas.len() }
     }
 
     /// Whether a reassignment is adding the broker's replica, and the replica is not in the ISR, in the ELR
     /// or the last leader. It may have any part of the log, or none.
-    #[doc(hidden)]
     pub fn is_copying(&self, broker: BrokerId) -> bool {
         self.adding.contains(&broker)
             && ![&self.isr, &self.elr, &self.last_known_elr].iter().any(|ids| ids.contains(&broker))

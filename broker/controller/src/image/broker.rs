@@ -90,7 +90,6 @@ impl Broker {
     }
 
     /// Whether one of `directories` is online. Only one process at a time can lock a directory.
-    #[doc(hidden)]
     pub fn has_any_of(&self, directories: &[DirectoryId]) -> bool {
         self.directories.iter().any(|directory| directories.contains(directory))
     }

@@ -29,7 +29,6 @@ use records::metadata::PartitionChangeRecord;
 use std::collections::BTreeMap;
 
 /// A broker's report of the directories that its replicas are in.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AssignDirectories {
     /// The broker.

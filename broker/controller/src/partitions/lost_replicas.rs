@@ -59,7 +59,6 @@ pub type LossOutcome = (PartitionKey, Result<(), ApiError>);
 
 /// A query of whether one incarnation of a broker has opened its log of a partition. For the broker that
 /// reports the loss, the query is whether its log is closed as corrupt.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenLogQuery {
     /// The partition.

@@ -38,7 +38,7 @@ fn lose_with_open_logs(fixture: &mut Fixture, id: i32, open: &[i32]) -> Result<(
     let request = report(fixture, id);
     let mut confirmed = fixture.controller.open_log_queries(&request);
     confirmed.retain(|query| open.contains(&query.broker.id.0));
-    let decision = fixture.controller.lose_replicas_with(&request, &confirmed).unwrap();
+    let decision = fixture.controller.lose_replicas(&request, &confirmed).unwrap();
     fixture.append(decision).remove(0).1.map_err(|rejection| rejection.reason)
 }
 
@@ -122,7 +122,7 @@ fn non_replica_and_stale_broker_epoch_are_rejected() {
         epoch: BrokerEpoch(0),
         partitions: [partition(&fixture).0].into(),
     };
-    let rejection = fixture.controller.lose_replicas(&request).unwrap_err();
+    let rejection = fixture.controller.lose_replicas(&request, &[]).unwrap_err();
     assert_eq!(rejection.reason, Reason::StaleBrokerEpoch);
 }
 
@@ -168,7 +168,7 @@ fn response_of_a_previous_incarnation_does_not_count() {
     assert_eq!(Vec::from_iter(confirmed.iter().map(|query| query.broker.id)), [BrokerId(2)]);
     fixture.restart(2);
     fixture.unfence(2);
-    let decision = fixture.controller.lose_replicas_with(&request, &confirmed).unwrap();
+    let decision = fixture.controller.lose_replicas(&request, &confirmed).unwrap();
     assert_eq!(decision.records, []);
     assert_eq!(lose(&mut fixture, 1), Ok(()), "the new incarnation responds");
 }
@@ -206,5 +206,5 @@ fn closed_log_of_an_earlier_leader_epoch_is_no_evidence() {
     let request = report(&fixture, 2);
     let confirmed = fixture.controller.open_log_queries(&request);
     fixture.fence(1);
-    assert_eq!(fixture.controller.lose_replicas_with(&request, &confirmed).unwrap().records, []);
+    assert_eq!(fixture.controller.lose_replicas(&request, &confirmed).unwrap().records, []);
 }

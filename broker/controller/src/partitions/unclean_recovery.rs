@@ -154,7 +154,6 @@ impl Recovery {
 
     /// The time from which to stop waiting for unavailable replicas, if the last leader was killed and no
     /// other replica is starting. Kafka would elect the last leader then, so the comparison costs no time.
-    #[doc(hidden)]
     pub fn awaits_until(&self) -> Option<Instant> {
         self.awaits_until
     }
@@ -196,7 +195,6 @@ impl Recovery {
     /// As [`Recovery::record_epoch_end`], for the valid prefix of a log that could not be opened. It counts
     /// only once the replica is marked as lost, because the broker takes the election of a marked replica as
     /// the permission to truncate the log.
-    #[doc(hidden)]
     pub fn record_prefix_end(&mut self, replica: BrokerId, up_to: LeaderEpoch, end: EpochEnd) {
         if let Some(it) = self.candidates.iter_mut().find(|it| it.broker.id == replica && it.is_marked_lost) {
             it.is_closed = true;
@@ -205,7 +203,6 @@ impl Recovery {
     }
 
     /// Whether the responses so far allow an election. An incomplete last leader can prevent one.
-    #[doc(hidden)]
     pub fn can_elect(&self) -> bool {
         if self.awaits_source() || self.lacks_intact_log() || self.awaits_directory() {
             return false;

@@ -84,7 +84,7 @@ fn mark_lost(fixture: &mut Fixture, id: i32) {
     let request = LoseReplicas { broker: BrokerId(id), epoch: fixture.epoch_of(id), partitions };
     let mut confirmed = fixture.controller.open_log_queries(&request);
     confirmed.retain(|query| query.closed_in.is_some());
-    let decision = fixture.controller.lose_replicas_with(&request, &confirmed).unwrap();
+    let decision = fixture.controller.lose_replicas(&request, &confirmed).unwrap();
     fixture.append(decision);
 }
 

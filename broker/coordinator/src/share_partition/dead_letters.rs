@@ -4,7 +4,7 @@
 //! new leader could deliver the record again, and a member could accept it.
 
 use super::in_flight::Range;
-use crate::share_state::v2::{DeliveryState, StateBatch};
+use crate::share_state::{DeliveryState, StateBatch};
 use std::collections::VecDeque;
 
 /// What the dead letter of one record says about it.

@@ -1,6 +1,6 @@
 //! The states of the offsets in flight, as ranges.
 
-use crate::share_state::v2::DeliveryState;
+use crate::share_state::DeliveryState;
 use model::Instant;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -22,7 +22,6 @@ mod messages;
 mod partition;
 mod throttle;
 
-#[doc(hidden)]
 pub use dead_letters::{DeadLetter, DeadLetterCause};
 pub use messages::{
     AcknowledgeError, AcknowledgeType, Acknowledgement, Acquired, Demand, InFlightSummary, Limits, LogBatch,

@@ -6,7 +6,7 @@ use super::throttle::Throttle;
 use super::{
     AcknowledgeError, AcknowledgeType, Acknowledgement, Acquired, Demand, InFlightSummary, Limits, LogBatch,
 };
-use crate::share_state::v2::{DeliveryState, StateBatch, StateChanges, combine};
+use crate::share_state::{DeliveryState, StateBatch, StateChanges, combine};
 use model::Instant;
 use std::sync::Arc;
 
@@ -28,7 +28,6 @@ pub struct SharePartition {
 
 impl SharePartition {
     /// Creates the share-partition from its stored state.
-    #[doc(hidden)]
     pub fn load(start_offset: i64, stored: &[StateBatch]) -> SharePartition {
         let (mut in_flight, mut dead_letters) = (InFlight::new(start_offset), DeadLetters::default());
         for batch in combine(stored.iter().copied(), start_offset) {
@@ -204,7 +203,6 @@ impl SharePartition {
     }
 
     /// Takes the changes for the next write. There may be none.
-    #[doc(hidden)]
     pub fn start_write(&mut self) -> StateChanges {
         self.dead_letters.state_write_started();
         let start_offset = self.in_flight.start();
@@ -219,32 +217,27 @@ impl SharePartition {
     }
 
     /// Takes back the changes of a write that may have failed, so that the next write repeats them.
-    #[doc(hidden)]
     pub fn repeat_write(&mut self, changes: StateChanges) {
         self.unwritten.extend(changes.batches);
         self.require_write();
     }
 
     /// Notes that the share coordinator has stored the last write.
-    #[doc(hidden)]
     pub fn write_succeeded(&mut self) {
         self.dead_letters.state_write_succeeded();
     }
 
     /// Sets whether further records get a dead letter before they are archived.
-    #[doc(hidden)]
     pub fn enable_dead_letters(&mut self, is_enabled: bool) {
         self.dead_letters.is_enabled = is_enabled;
     }
 
     /// The dead letters to write: those of the records that are stored as archiving. New ones come last.
-    #[doc(hidden)]
     pub fn dead_letters(&self, limits: &Limits) -> impl Iterator<Item = DeadLetter> {
         self.dead_letters.due(limits.deliveries_max)
     }
 
     /// Archives the records of the first `count` of [`SharePartition::dead_letters`].
-    #[doc(hidden)]
     pub fn finish_dead_letters(&mut self, count: usize) {
         for (first, last) in self.dead_letters.remove_due(count as i64) {
             for (first, range) in self.in_flight.exactly(first, last) {
@@ -255,7 +248,6 @@ impl SharePartition {
     }
 
     /// The number of records that wait for their dead letter.
-    #[doc(hidden)]
     pub fn archiving_count(&self) -> i64 {
         self.dead_letters.count()
     }

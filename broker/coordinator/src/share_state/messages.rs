@@ -1,6 +1,6 @@
 //! The operations of the share coordinator, and their results.
 
-use super::v2::StateBatch;
+use super::StateBatch;
 use model::{PartitionIndex, PartitionKey, TopicId};
 use std::fmt;
 use std::sync::Arc;
@@ -83,7 +83,7 @@ pub struct StoredState {
     pub start_offset: i64,
     /// Acknowledged and archived records from the start offset on, or -1 if unknown.
     pub complete_count: i32,
-    /// The result of [`combine`](super::v2::combine). An offset without a batch has not been delivered.
+    /// The result of [`combine`](super::combine). An offset without a batch has not been delivered.
     pub batches: Vec<StateBatch>,
 }
 

@@ -13,18 +13,9 @@
 //! Writes commute and are idempotent, so a request that arrives late or twice undoes nothing.
 
 mod batches;
-mod deprecated;
 mod messages;
 mod states;
 
-pub use deprecated::{DeliveryState, StateBatch, StateChanges, StateOperation, StoredState, combine};
-pub use messages::{SharePartitionKey, StateError};
+pub use batches::{DeliveryState, StateBatch, combine};
+pub use messages::{SharePartitionKey, StateChanges, StateError, StateOperation, StoredState};
 pub use states::{BATCHES_MAX, ShareStates};
-
-/// The items that the broker uses. They have the state `Archiving` of `share.version` 2.
-#[doc(hidden)]
-pub mod v2 {
-    pub use super::batches::{DeliveryState, StateBatch, combine};
-    pub use super::messages::{SharePartitionKey, StateChanges, StateError, StateOperation, StoredState};
-    pub use super::states::{BATCHES_MAX, ShareStates};
-}

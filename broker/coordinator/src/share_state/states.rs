@@ -1,6 +1,6 @@
 //! The share-partitions of one partition of `__share_group_state`: decisions, records and their replay.
 
-use super::v2::{
+use super::{
     DeliveryState, SharePartitionKey, StateBatch, StateChanges, StateError, StateOperation, StoredState,
     combine,
 };
@@ -82,7 +82,6 @@ impl ShareStates {
     }
 
     /// Decides on an operation, and applies its record. Only a read and a summary return the state.
-    #[doc(hidden)]
     pub fn apply(
         &mut self,
         key: &SharePartitionKey,
@@ -121,7 +120,6 @@ impl ShareStates {
     }
 
     /// The state that a new coordinator must load unchanged.
-    #[doc(hidden)]
     pub fn durable_state(&self) -> BTreeMap<&SharePartitionKey, &StoredState> {
         self.entries.iter().map(|(key, entry)| (key, &entry.state)).collect()
     }

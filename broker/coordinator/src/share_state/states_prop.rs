@@ -138,14 +138,11 @@ fn write_before_the_read_of_a_new_leader_replaces_the_state_once() {
 }
 
 #[test]
-fn archiving_outlasts_a_late_release_and_is_archived_in_the_released_api() {
-    use crate::share_state as released;
+fn archiving_outlasts_a_late_release() {
     let mut states = in_use();
     let batch = |state, deliveries| StateBatch { first: 3, last: 4, state, deliveries };
     for it in [batch(DeliveryState::Archiving, 1), batch(DeliveryState::Available, 2)] {
         states.apply(&key(), write(1, 1, 0, vec![it]), WALL).0.unwrap();
     }
     assert_eq!(states.durable_state()[&key()].batches, [batch(DeliveryState::Archiving, 1)]);
-    let read = states.handle(&key(), released::StateOperation::Read { leader_epoch: 1 }, WALL).0.unwrap();
-    assert_eq!(read.batches[0].state, released::DeliveryState::Archived);
 }

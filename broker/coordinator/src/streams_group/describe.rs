@@ -6,27 +6,21 @@ use super::messages::{
     EndpointPartitions, GroupDescription, MemberDescription, MemberSettings, Role, Tasks, by_subtopology,
 };
 use super::topology::inputs;
-use crate::Groups;
-use crate::kind::{GroupKind, HeartbeatGroup};
+use crate::kind::HeartbeatGroup;
 use std::sync::Arc;
 
-impl Groups {
-    /// The settings of a streams group's member, as of the group's last heartbeat.
-    #[doc(hidden)]
-    pub fn streams_member_settings(&self, group: &str, member: &str) -> Option<MemberSettings> {
-        let GroupKind::Streams(group) = &self.by_id.get(group)?.kind else { return None };
-        let (member, config) = (group.members.get(member)?, &group.config);
+impl StreamsGroup {
+    pub(super) fn settings_of(&self, member: &Member) -> MemberSettings {
+        let config = &self.config;
         let interval_max = if member.must_report_soon() { config.heartbeat_interval_ms } else { i32::MAX };
         let tags = config.rack_tags.iter().zip(member.tag_values(&config.rack_tags));
-        Some(MemberSettings {
+        MemberSettings {
             task_offset_interval_ms: config.task_offset_interval_ms.min(interval_max),
             acceptable_recovery_lag: config.acceptable_lag,
             missing_tags: tags.filter(|(_, value)| value.is_none()).map(|(key, _)| key.clone()).collect(),
-        })
+        }
     }
-}
 
-impl StreamsGroup {
     pub(super) fn describe(&self) -> GroupDescription {
         let mut topology = self.topology.as_ref().map(|it| it.record.clone()).unwrap_or_default();
         let is_ready =

@@ -100,11 +100,13 @@ pub(super) struct Application {
     pub(super) fixture: Fixture,
     /// The epoch and the tasks of each member.
     pub(super) members: BTreeMap<String, (i32, Tasks)>,
+    /// The settings in the last response to each member.
+    pub(super) settings: BTreeMap<String, super::MemberSettings>,
 }
 
 impl Application {
     pub(super) fn new(standbys: usize) -> Application {
-        Application { fixture: coordinator(standbys), members: BTreeMap::new() }
+        Application { fixture: coordinator(standbys), members: BTreeMap::new(), settings: BTreeMap::new() }
     }
 
     pub(super) fn start(&mut self, join: Heartbeat) {
@@ -142,10 +144,12 @@ impl Application {
 
     /// Sends a request with the member's epoch and tasks.
     fn exchange(&mut self, request: Heartbeat) {
+        let id = request.member.clone();
         let (epoch, tasks) = self.members.get_mut(&request.member).unwrap();
         let reply =
             send(&mut self.fixture, Heartbeat { epoch: *epoch, owned: Some(tasks.clone()), ..request })
                 .unwrap();
+        self.settings.extend(reply.settings.map(|settings| (id, *settings)));
         *epoch = reply.epoch;
         if let Some(assignment) = reply.assignment {
             *tasks = assignment;

@@ -146,6 +146,7 @@ impl StreamsGroup {
             missing_topics: self.plan.missing.clone(),
             endpoints_epoch,
             endpoints,
+            settings: Some(Box::new(self.settings_of(member))),
         }
     }
 

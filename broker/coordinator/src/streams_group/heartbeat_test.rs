@@ -187,7 +187,7 @@ fn rack_aware_tags_start_a_rebalance_and_missing_ones_are_reported() {
     it.fixture.cluster.set_config("g", "streams.rack.aware.assignment.tags", "zone, cluster");
     it.run(4);
     assert_eq!(it.members["c"].1.len(), 4);
-    assert_eq!(it.fixture.groups.streams_member_settings("g", "a").unwrap().missing_tags, ["cluster"]);
+    assert_eq!(it.settings["a"].missing_tags, ["cluster"]);
     let stored = &group(&it.fixture.groups).unwrap().metadata.last_assignment_configs.as_ref().unwrap()[1];
     assert_eq!((&*stored.key, &*stored.value), ("rack.aware.assignment.tags", "zone,cluster"));
 }

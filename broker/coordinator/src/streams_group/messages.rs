@@ -108,10 +108,11 @@ pub struct HeartbeatReply {
     pub endpoints_epoch: i32,
     /// The partitions of each member that has an endpoint, or `None` if the member knows them.
     pub endpoints: Option<Arc<[EndpointPartitions]>>,
+    /// `None` for a member that leaves.
+    pub settings: Option<Box<MemberSettings>>,
 }
 
 /// What the group's configs require of one member.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MemberSettings {
     /// The time between its reports of task offsets, in milliseconds.

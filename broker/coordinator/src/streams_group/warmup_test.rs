@@ -67,9 +67,7 @@ fn warmup_without_a_lag_times_out() {
 #[test]
 fn warmup_continues_only_while_its_lag_decreases() {
     let mut it = scaling_out("1");
-    let interval = |it: &Application| {
-        it.fixture.groups.streams_member_settings("g", "b").unwrap().task_offset_interval_ms
-    };
+    let interval = |it: &Application| it.settings["b"].task_offset_interval_ms;
     assert_eq!(interval(&it), 5_000);
     for offset in [1, 2] {
         it.report("b", &[(2, offset, 50_000)]);

@@ -175,7 +175,6 @@ impl Transactions {
 
     /// The state that a new coordinator must load unchanged, if no record was written below
     /// `transaction_version`. At level 0, the record of an older client has no tagged fields.
-    #[doc(hidden)]
     pub fn durable_state(&self, transaction_version: i16) -> BTreeMap<&String, TransactionValue> {
         let durable = |mut value: TransactionValue| {
             if transaction_version == 0 && value.client_version < 2 {

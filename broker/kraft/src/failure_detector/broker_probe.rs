@@ -9,8 +9,7 @@ use controller::Decision;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant};
 use raft::Failure;
-use runtime::internal::Event;
-use runtime::{FencingReason, Runtime};
+use runtime::{Event, FencingReason, Runtime};
 use std::collections::BTreeSet;
 use tracing::{debug, warn};
 

@@ -25,8 +25,7 @@ use policy::RetainedSnapshot;
 use raft::{Input, Rejection, SnapshotPiece};
 use records::batch::BatchHeader;
 use records::control::VotersRecord;
-use runtime::internal::Event;
-use runtime::{Disk, DiskError, DiskErrorKind, Runtime};
+use runtime::{Disk, DiskError, Event, Runtime};
 use storage::checkpoints::LogOffsets;
 use storage::dir_failure::LogDirFailure;
 use tokio::sync::oneshot;
@@ -158,7 +157,7 @@ impl<R: Runtime> KraftDriver<R> {
         let points = LogOffsets { name, recovery_point, log_start: to.end };
         match self.checkpoints.record_durably(points).await {
             Ok(()) => {}
-            Err(error) if error.kind == DiskErrorKind::NoSpace => {
+            Err(error) if error.is_shortage() => {
                 self.space.optional_write_failed(&error);
                 warn!(%error, "cannot advance the metadata log's start offset: {}", error.shortage());
                 return Ok(false);
@@ -251,7 +250,7 @@ impl<R: Runtime> KraftDriver<R> {
         let replaced = restore::replace_log(&self.rt, log, name, &self.checkpoints, id).await;
         match replaced {
             Ok(()) => {}
-            Err(error) if error.kind == DiskErrorKind::NoSpace => {
+            Err(error) if error.is_shortage() => {
                 self.space.optional_write_failed(&error);
                 warn!(snapshot = %id, %error, "cannot install the leader's snapshot: {}", error.shortage());
                 self.snapshots.remove(id).await.map_err(DriverError::Disk)?;
@@ -292,7 +291,7 @@ impl<R: Runtime> KraftDriver<R> {
     /// Removes a snapshot whose write failed. Only disk errors other than a full disk are fatal.
     async fn discard_failed(&mut self, id: SnapshotId, error: SnapshotError) -> Result<(), DriverError> {
         match disk(error.clone()) {
-            Some(error) if error.kind != DiskErrorKind::NoSpace => return Err(DriverError::Disk(error)),
+            Some(error) if !error.is_shortage() => return Err(DriverError::Disk(error)),
             Some(error) => self.space.optional_write_failed(&error),
             None => {}
         }

@@ -26,7 +26,7 @@ use crate::{AbortedTransactions, LogConfig};
 use bytes::Bytes;
 use model::{Offset, Timestamp};
 use records::batch::{BatchError, BatchHeader, records};
-use runtime::{Disk, DiskError, DiskErrorKind};
+use runtime::{Disk, DiskError};
 use std::collections::BTreeSet;
 use std::future::Future;
 use std::sync::Weak;
@@ -229,7 +229,7 @@ impl<D: Disk> Cleaning<D> {
     fn read_error(&self, error: ReadError) -> CleanerError {
         match error {
             _ if self.alive.strong_count() == 0 => CleanerError::Over,
-            ReadError::Disk(error) if error.kind == DiskErrorKind::NoSpace => CleanerError::Full(error),
+            ReadError::Disk(error) if error.is_shortage() => CleanerError::Full(error),
             error => CleanerError::Unreadable(error),
         }
     }

@@ -15,7 +15,7 @@ impl Host<MemoryDisk> for ImmediateHost<'_> {
 
     async fn replace(&mut self, replacement: Replacement<MemoryDisk>) -> Result<(), CleanerError> {
         let swap = self.0.begin_swap(replacement).ok_or(CleanerError::Over)?;
-        let swapped = swap.run_with(|_| std::future::ready(true)).await.map_err(CleanerError::Failed)?;
+        let swapped = swap.run(|_| std::future::ready(true)).await.map_err(CleanerError::Failed)?;
         self.0.finish_swap(swapped);
         Ok(())
     }

@@ -14,7 +14,6 @@ use std::path::Path;
 const FILE: &str = ".tidemark-clock";
 
 /// A forward jump of the wall clock that the saved time does not include yet.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClockJump {
     /// The length of the jump.

@@ -63,13 +63,11 @@ pub async fn record_incomplete<D: Disk>(disk: &D, added: &[PartitionName]) -> Re
 
 impl<D: Disk> Directory<D> {
     /// The replicas that the broker has yet to report, if there are any.
-    #[doc(hidden)]
     pub async fn incomplete_replicas(&self) -> Result<Option<IncompleteReplicas>, DiskError> {
         read(&self.disk).await
     }
 
     /// Durably records that all replicas are incomplete.
-    #[doc(hidden)]
     pub async fn record_rollback(&self) -> Result<(), DiskError> {
         let file = self.disk.open(Path::new(FILE), OpenMode::Truncate).await?;
         file.sync().await.map_err(non_retriable)?;
@@ -77,7 +75,6 @@ impl<D: Disk> Directory<D> {
     }
 
     /// Durably records that the broker has reported the incomplete replicas.
-    #[doc(hidden)]
     pub async fn record_reported(&self) -> Result<(), DiskError> {
         match self.disk.remove_file(Path::new(FILE)).await {
             Err(error) if error.kind == DiskErrorKind::NotFound => Ok(()),

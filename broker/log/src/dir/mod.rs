@@ -193,7 +193,6 @@ impl<D: Disk> Directory<D> {
     }
 
     /// Whether the directory has changed since its clean shutdown file was written. The file is then ignored.
-    #[doc(hidden)]
     pub fn has_stale_shutdown(&self) -> bool {
         self.stale_shutdown.is_some()
     }
@@ -208,7 +207,7 @@ impl<D: Disk> Directory<D> {
         if self.has_stale_shutdown() {
             // Another program may have written other records at the offsets of the journal's entries.
             match journal::request_quarantine(&self.disk).await {
-                Err(error) if error.kind != DiskErrorKind::NoSpace => return Err(error),
+                Err(error) if !error.is_shortage() => return Err(error),
                 _ => {}
             }
         }
@@ -232,7 +231,7 @@ impl<D: Disk> Directory<D> {
             match self.write_boot(boot, incarnation, Some(epoch)).await {
                 // On a full disk an older boot file may still serve. Without one, a kill before registration
                 // makes the replicas ineligible.
-                Err(error) if error.kind != DiskErrorKind::NoSpace => return Err(error),
+                Err(error) if !error.is_shortage() => return Err(error),
                 _ => {}
             }
         }
@@ -246,13 +245,11 @@ impl<D: Disk> Directory<D> {
     }
 
     /// The number of logs that have been neither opened nor deleted since an unclean shutdown.
-    #[doc(hidden)]
     pub fn logs_to_recover(&self) -> usize {
         self.unreplayed.len()
     }
 
     /// Whether a checkpoint had an entry for `partition` at startup that has not been discarded.
-    #[doc(hidden)]
     pub fn has_checkpoint(&self, partition: &PartitionName) -> bool {
         let files = [&self.recovery_points, &self.log_starts, &self.high_watermarks];
         files.iter().any(|offsets| offsets.contains_key(partition))
@@ -387,18 +384,12 @@ impl<D: Disk> Directory<D> {
     }
 
     /// The jump that was recorded with [`Directory::last_time`].
-    #[doc(hidden)]
     pub fn last_jump(&self) -> Option<ClockJump> {
         self.clock?.1
     }
 
-    /// Durably records the current time. Do not pass a wall clock reading that is suspected to be wrong.
-    pub async fn write_time(&self, now: Timestamp) -> Result<(), DiskError> {
-        self.write_clock(now, None).await
-    }
-
-    /// Like [`Directory::write_time`], with the jump that the time does not include.
-    #[doc(hidden)]
+    /// Durably records the current time, and the jump that it does not include. Do not pass a wall clock
+    /// reading that is suspected to be wrong.
     pub async fn write_clock(&self, now: Timestamp, jump: Option<ClockJump>) -> Result<(), DiskError> {
         clock_file::write(&self.disk, (now, jump)).await
     }

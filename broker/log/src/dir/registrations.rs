@@ -129,7 +129,6 @@ pub(crate) async fn read<D: Disk>(disk: &D) -> Result<Registrations, DiskError> 
 impl<D: Disk> Directory<D> {
     /// Durably records that `incarnation` may register. Returns what is known about the registrations, which
     /// includes a clean shutdown. Call it before [`Directory::begin`], which removes that file.
-    #[doc(hidden)]
     pub async fn record_start(&mut self, incarnation: Uuid) -> Result<Registrations, DiskError> {
         let known = &mut self.registrations;
         let epoch_of = |file: Option<CleanShutdown>| file?.broker_epoch.filter(|epoch| epoch.0 >= 0);

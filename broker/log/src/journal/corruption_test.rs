@@ -4,7 +4,7 @@ use super::format::BLOCK;
 use super::manifest::{self, Manifest};
 use super::removal::ACCEPT_LOSS_FILE;
 use super::tests::{append, batch, commit, joined, journal_files, lose_segment};
-use crate::{JournalReplay, JournalWriter, Log, LogConfig, Recovery, RestoreError, inspect_journal};
+use crate::{JournalReplay, JournalWriter, Log, LogConfig, OnLoss, Recovery, RestoreError, inspect_journal};
 use memory_disk::{MemoryDisk, finish};
 use proptest::prelude::*;
 
@@ -46,7 +46,7 @@ fn open(disk: &MemoryDisk, dir: &str) -> (Log<MemoryDisk>, JournalReplay) {
 /// The end offset of a restored log, or `None` if a loss is reported.
 fn restored_end(disk: &MemoryDisk, dir: &str) -> Option<i64> {
     let (mut log, journal) = open(disk, dir);
-    match finish(log.restore_from_journal(&journal, false)) {
+    match finish(log.replay_journal(disk, &journal, OnLoss::Fail { was_killed: false })) {
         Ok(_) => Some(log.end().0.0),
         Err(RestoreError::Loss(_)) => None,
         Err(error) => panic!("{error}"),
@@ -140,9 +140,9 @@ fn unreadable_block_fails_the_start_only_if_its_frame_is_unknown() {
             continue;
         }
         let (mut log, journal) = open(&disk, "t-0");
-        let restored = finish(log.restore_from_journal(&journal, false));
+        let restored = finish(log.replay_journal(&disk, &journal, OnLoss::Fail { was_killed: false }));
         assert!(matches!(restored, Err(RestoreError::Disk(_))), "{restored:?}");
-        finish(log.replay_and_leave_journal(&journal)).unwrap();
+        finish(log.replay_journal(&disk, &journal, OnLoss::Repair)).unwrap();
         assert_eq!(log.end().0.0, 1 + frame as i64);
     }
 }
@@ -163,7 +163,7 @@ fn lost_frame_after_a_kill_is_a_loss_only_if_appends_were_buffered() {
         change(&disk, 0, |bytes| bytes[0] ^= 1);
         remove_copy_from_manifest(&disk);
         let (mut log, journal) = open(&disk, "t-0");
-        let restored = finish(log.restore_from_journal(&journal, true));
+        let restored = finish(log.replay_journal(&disk, &journal, OnLoss::Fail { was_killed: true }));
         assert_eq!(matches!(restored, Err(RestoreError::Loss(_))), is_buffered, "{restored:?}");
     }
 }
@@ -212,7 +212,8 @@ fn lost_frame_does_not_affect_a_log_that_is_known_to_be_complete() {
     assert_eq!(ends, [Some(4), None, Some(0)]);
 
     let (mut log, journal) = open(&disk, "t-1");
-    finish(log.restore_from_journal(&journal, true)).expect("a kill loses no write to a segment");
+    finish(log.replay_journal(&disk, &journal, OnLoss::Fail { was_killed: true }))
+        .expect("a kill loses no write to a segment");
     log.use_journal(true);
     let mut gets_token = || {
         append(&mut log, b"may start a segment");
@@ -235,7 +236,7 @@ fn accepted_loss_quarantines_the_files_and_applies_once() {
     disk.put(ACCEPT_LOSS_FILE, b"");
     let (mut log, journal) = open(&disk, "t-0");
     assert!(journal.is_loss_accepted());
-    finish(log.replay_journal(&journal)).unwrap();
+    finish(log.replay_journal(&disk, &journal, OnLoss::Accept)).unwrap();
     finish(journal.remove_files(&disk)).unwrap();
     disk.power_loss(1);
     assert_eq!(Vec::from_iter(disk.paths().into_iter().filter(|path| path.contains("journal"))), kept);

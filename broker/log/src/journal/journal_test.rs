@@ -2,10 +2,14 @@
 
 use super::format::BLOCK;
 use super::tickets::TICKET_BYTES_MAX;
-use crate::{AppendBatch, Directory, JournalReplay, JournalWriter, Log, LogConfig, PartitionName, Recovery};
+use crate::transactions_fixture::Step;
+use crate::{
+    AppendBatch, Directory, JournalReplay, JournalWriter, Log, LogConfig, OnLoss, PartitionName, Recovery,
+};
 use memory_disk::{MemoryDisk, finish};
 use model::{BrokerEpoch, LeaderEpoch, Offset, PartitionIndex, Timestamp, Uuid};
 use records::batch::{BatchBuilder, BatchHeader};
+use runtime::Disk;
 use std::path::PathBuf;
 
 type TestLog = Log<MemoryDisk>;
@@ -25,7 +29,7 @@ fn open(disk: &MemoryDisk, index: usize) -> TestLog {
     let dir = PathBuf::from(format!("t-{index}"));
     let (mut log, _) =
         finish(Log::open(disk.clone(), dir, LogConfig::default(), Recovery::default())).unwrap();
-    finish(log.replay_journal(&finish(JournalReplay::read(disk)).unwrap())).unwrap();
+    finish(log.replay_journal(disk, &finish(JournalReplay::read(disk)).unwrap(), OnLoss::Accept)).unwrap();
     log.use_journal(true);
     log
 }
@@ -234,7 +238,12 @@ fn journal_beside_a_clean_shutdown_file_is_replayed_and_kept() {
     finish(directory.begin(None, Uuid::ZERO)).unwrap();
     let recovery = directory.recovery(&name);
     let (mut log, _) = finish(Log::open(disk.clone(), name.dir(), LogConfig::default(), recovery)).unwrap();
-    assert!(finish(log.restore_from_journal(&directory.journal(), false)).unwrap().bytes > 0);
+    assert!(
+        finish(log.replay_journal(&disk, &directory.journal(), OnLoss::Fail { was_killed: false }))
+            .unwrap()
+            .bytes
+            > 0
+    );
     assert_eq!(log.end(), logs[0].end());
     finish(directory.recovered(&name)).unwrap();
     assert!(journal_files(&disk).is_empty());
@@ -276,4 +285,30 @@ fn entries_do_not_continue_a_log_that_another_program_rewrote() {
     finish(log.sync_now()).unwrap();
     drop(log);
     assert_eq!(open(&disk, 0).end().0, Offset(base.0 + 1));
+}
+
+#[test]
+fn log_that_was_moved_after_a_kill_keeps_its_list_and_gets_the_records_of_its_old_journal() {
+    let mut logs = [crate::segment_list::tests::written(&[&[Step::Write(1)], &[Step::Write(1)]])];
+    let (old, new) = (logs[0].disk.clone(), MemoryDisk::default());
+    logs[0].use_journal(true);
+    join(&mut logs[0], 1);
+    // The move loses the first segment, and the last record is only in the journal.
+    let lost = crate::segment_list::tests::path(0, "log");
+    finish(new.create_dir("t-0".as_ref())).unwrap();
+    for path in old.paths().iter().filter(|path| path.starts_with("t-0/") && **path != lost) {
+        new.put(path, &finish(crate::read_whole(&old, path.as_ref())).unwrap().unwrap());
+    }
+    assert!(commit(&mut JournalWriter::new(old.clone(), 0, 1 << 20, 2), &mut logs));
+
+    let journal = finish(JournalReplay::read(&old)).unwrap();
+    // The first opening is that of the move, and the second that of the shard.
+    for has_records in [true, false] {
+        let recovery = Recovery { killed: true, ..Recovery::default() };
+        let (mut log, _) =
+            finish(Log::open(new.clone(), "t-0".into(), LogConfig::default(), recovery)).unwrap();
+        let replayed = finish(log.replay_journal(&old, &journal, OnLoss::Fail { was_killed: true })).unwrap();
+        assert_eq!((replayed.bytes > 0, log.end()), (has_records, logs[0].end()));
+        assert_eq!(Vec::from_iter(log.damaged_segments().map(|it| it.offsets.start)), [Offset(0)]);
+    }
 }

@@ -45,7 +45,7 @@ pub use inspect::{
     JournalEntryReport, JournalFileReport, JournalFrameReport, JournalReport, inspect_journal,
 };
 pub(crate) use removal::request_quarantine;
-pub use replay::{JournalReplay, Replayed, RestoreError};
+pub use replay::{JournalReplay, OnLoss, Replayed, RestoreError};
 pub use tickets::{JournalDone, JournalTicket, TICKET_BYTES_MAX};
 pub(crate) use tickets::{JournalState, create_token};
 pub use upkeep::{JournalUpkeep, UpkeepDone};

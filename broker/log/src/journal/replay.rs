@@ -18,7 +18,6 @@ use model::Offset;
 use records::batch::{BatchHeader, split};
 use runtime::{Disk, DiskError, EntryKind, OpenMode};
 use std::collections::BTreeMap;
-use std::convert::identity;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -53,8 +52,23 @@ struct StoredEntry {
     durable: Offset,
 }
 
-/// Why [`Log::restore_from_journal`] has failed.
-#[doc(hidden)]
+/// What [`Log::replay_journal`] does if the log may lack records that were fsynced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OnLoss {
+    /// It fails with [`RestoreError::Loss`], and the directory keeps the journal's files.
+    Fail {
+        /// See [`Recovery::killed`](crate::Recovery::killed).
+        was_killed: bool,
+    },
+    /// It keeps the records up to the loss.
+    Accept,
+    /// The log is being repaired, so an unreadable entry counts as corrupt. The log may get other records at
+    /// the offsets of its entries, so none of them applies afterwards. If it lacks some, the directory keeps
+    /// the journal's files.
+    Repair,
+}
+
+/// Why [`Log::replay_journal`] has failed.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
     /// The disk failed.
@@ -65,7 +79,15 @@ pub enum RestoreError {
     Loss(String),
 }
 
-type EntryData = Result<Option<Bytes>, DiskError>;
+impl RestoreError {
+    /// The error of a replay with another policy than [`OnLoss::Fail`].
+    pub fn into_disk(self) -> DiskError {
+        match self {
+            RestoreError::Disk(error) => error,
+            RestoreError::Loss(loss) => unreachable!("the policy allows a loss: {loss}"),
+        }
+    }
+}
 
 /// The result of appending a log's entries.
 #[derive(Default)]
@@ -168,7 +190,6 @@ impl JournalReplay {
     }
 
     /// Whether any entry belongs to the log in `dir`.
-    #[doc(hidden)]
     pub async fn has_entries_for<D: Disk>(&self, disk: &D, dir: &Path) -> Result<bool, DiskError> {
         if self.entries.is_empty() {
             return Ok(false);
@@ -179,7 +200,6 @@ impl JournalReplay {
     }
 
     /// Whether an operator allows logs to open after a [`RestoreError::Loss`].
-    #[doc(hidden)]
     pub fn is_loss_accepted(&self) -> bool {
         self.is_loss_accepted
     }
@@ -197,54 +217,40 @@ impl JournalReplay {
 
 impl<D: Disk> Log<D> {
     /// Durably appends the batches that only the journal has, up to the first that is torn or corrupt. Call
-    /// it first after [`Log::open`]. After an error, drop the log; opening and replaying can be repeated.
-    pub async fn replay_journal(&mut self, journal: &JournalReplay) -> Result<Replayed, DiskError> {
-        let applied = self.apply_entries(&self.disk.clone(), journal, identity).await?;
-        self.finish_replay(journal, applied).await
-    }
-
-    /// As [`Log::replay_journal`], but fails if the log may lack records that were fsynced. To accept that
-    /// loss, call [`Log::replay_journal`] next. `was_killed` is
-    /// [`Recovery::killed`](crate::Recovery::killed).
-    #[doc(hidden)]
-    pub async fn restore_from_journal(
-        &mut self,
-        journal: &JournalReplay,
-        was_killed: bool,
-    ) -> Result<Replayed, RestoreError> {
-        self.restore_from_journal_on(&self.disk.clone(), journal, was_killed).await
-    }
-
-    /// As [`Log::restore_from_journal`], with the journal of the log directory `disk`, from which the log
-    /// was moved.
-    #[doc(hidden)]
-    pub async fn restore_from_journal_on(
+    /// it first after [`Log::open`]. After a disk error, drop the log; opening and replaying can be repeated.
+    ///
+    /// `disk` has the journal. It is the log's own, unless an operator has moved the log.
+    pub async fn replay_journal(
         &mut self,
         disk: &D,
         journal: &JournalReplay,
-        was_killed: bool,
+        on_loss: OnLoss,
     ) -> Result<Replayed, RestoreError> {
-        let applied = self.apply_entries(disk, journal, identity).await?;
-        if let Some(evidence) = self.find_loss(journal, &applied, was_killed) {
-            removal::request_quarantine(disk).await?;
-            return Err(RestoreError::Loss(format!("the log ends at offset {}, but {evidence}", self.end)));
+        let applied = self.apply_entries(disk, journal, on_loss).await?;
+        let end = self.end;
+        let unreached = self.journal_entries(journal).iter().map(|stored| stored.entry.to).max();
+        let unreached = unreached.filter(|to| *to > end.0);
+        match on_loss {
+            OnLoss::Fail { was_killed } => {
+                if let Some(evidence) = self.find_loss(journal, &applied, was_killed) {
+                    removal::request_quarantine(disk).await?;
+                    return Err(RestoreError::Loss(format!("the log ends at offset {end}, but {evidence}")));
+                }
+            }
+            OnLoss::Repair if unreached.is_some() || self.find_loss(journal, &applied, false).is_some() => {
+                removal::request_quarantine(disk).await?;
+            }
+            OnLoss::Repair | OnLoss::Accept => {}
         }
-        Ok(self.finish_replay(journal, applied).await?)
-    }
-
-    /// As [`Log::replay_journal`], for a log that is being repaired. The log may get other records at the
-    /// offsets of its entries, so none of them applies afterwards. If the log lacks some, the directory keeps
-    /// the journal's files.
-    #[doc(hidden)]
-    pub async fn replay_and_leave_journal(&mut self, journal: &JournalReplay) -> Result<Replayed, DiskError> {
-        let applied = self.apply_entries(&self.disk.clone(), journal, frames::or_unreadable).await?;
-        let is_short = self.journal_entries(journal).iter().any(|stored| stored.entry.to > self.end.0);
-        if is_short || self.find_loss(journal, &applied, false).is_some() {
-            removal::request_quarantine(&self.disk).await?;
+        // A later replay of the same journal must neither change the log nor report a loss.
+        if journal.integrity.last_lost.is_some() {
+            self.durability.journal.corrupt_journal = Arc::downgrade(&journal.alive);
         }
-        let replayed = self.finish_replay(journal, applied).await?;
-        self.leave_journal().await?;
-        Ok(replayed)
+        if unreached.is_some() || journal.integrity.last_lost.is_some() || on_loss == OnLoss::Repair {
+            // The log may get other records at its entries' offsets, and a replay must not mix the two.
+            self.leave_journal().await?;
+        }
+        Ok(Replayed { bytes: applied.bytes, unreached })
     }
 
     fn journal_entries<'a>(&self, journal: &'a JournalReplay) -> Vec<&'a StoredEntry> {
@@ -274,12 +280,12 @@ impl<D: Disk> Log<D> {
             .then(|| format!("the journal shows that it was fsynced up to offset {durable}"))
     }
 
-    /// Durably appends the entries that continue the log. `on_read` may replace the result of a read.
+    /// Durably appends the entries that continue the log.
     async fn apply_entries(
         &mut self,
         disk: &D,
         journal: &JournalReplay,
-        on_read: fn(EntryData) -> EntryData,
+        on_loss: OnLoss,
     ) -> Result<Applied, DiskError> {
         let mut open: Option<(usize, D::File)> = None;
         let mut applied = Applied::default();
@@ -294,7 +300,9 @@ impl<D: Disk> Log<D> {
                 None => disk.open(&journal.files[*index].path(), OpenMode::Read).await?,
             };
             applied.corrupt = Some(journal.location(stored)).filter(|at| journal.integrity.was_fsynced(*at));
-            if let Some(bytes) = on_read(frames::read_data(&file, *position, entry).await)? {
+            let read = frames::read_data(&file, *position, entry).await;
+            let read = if on_loss == OnLoss::Repair { frames::or_unreadable(read) } else { read };
+            if let Some(bytes) = read? {
                 let appended = self.append_entry(bytes).await?;
                 applied =
                     Applied { bytes: applied.bytes + appended, corrupt: None, is_rewritten: appended == 0 };
@@ -306,24 +314,6 @@ impl<D: Disk> Log<D> {
             self.opened_end = self.end.0;
         }
         Ok(applied)
-    }
-
-    /// Ensures that a later replay of the same journal neither changes the log nor reports a loss.
-    async fn finish_replay(
-        &mut self,
-        journal: &JournalReplay,
-        applied: Applied,
-    ) -> Result<Replayed, DiskError> {
-        if journal.integrity.last_lost.is_some() {
-            self.durability.journal.corrupt_journal = Arc::downgrade(&journal.alive);
-        }
-        let entries = self.journal_entries(journal);
-        let unreached = entries.iter().map(|stored| stored.entry.to).max().filter(|to| *to > self.end.0);
-        if unreached.is_some() || journal.integrity.last_lost.is_some() {
-            // The log may get other records at its entries' offsets, and a replay must not mix the two.
-            self.leave_journal().await?;
-        }
-        Ok(Replayed { bytes: applied.bytes, unreached })
     }
 
     /// Appends the batches of an entry that are above the log end, and returns their size.

@@ -15,7 +15,7 @@ use crate::checkpoint::non_retriable;
 use crate::{AppendBatch, Log};
 use bytes::Bytes;
 use model::{DurableEnd, Offset};
-use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
+use runtime::{Disk, DiskError, OpenMode};
 use std::path::Path;
 use std::sync::Weak;
 
@@ -137,7 +137,6 @@ pub struct JournalDone {
 
 impl JournalDone {
     /// Whether the journal has taken the ticket.
-    #[doc(hidden)]
     pub fn is_written(&self) -> bool {
         self.pin.is_some()
     }
@@ -186,13 +185,11 @@ impl<D: Disk> Log<D> {
     }
 
     /// The size of the appends that wait for the journal.
-    #[doc(hidden)]
     pub fn journal_backlog(&self) -> usize {
         self.durability.journal.issued_bytes + self.durability.journal.pending_bytes()
     }
 
     /// Decides whether a prepared append of this size will get a ticket. Without `is_wanted` it will not.
-    #[doc(hidden)]
     pub fn choose_journal(&mut self, bytes: usize, is_wanted: bool) -> bool {
         let (durable, end) = (self.durable_end().0, self.end.0);
         let journal = &mut self.durability.journal;
@@ -279,7 +276,7 @@ pub(crate) async fn create_token<D: Disk>(
     token: u64,
 ) -> Result<Option<D::File>, DiskError> {
     match disk.open(&format::token_path(dir, token), OpenMode::Truncate).await {
-        Err(error) if error.kind == DiskErrorKind::NoSpace => Ok(None),
+        Err(error) if error.is_shortage() => Ok(None),
         file => file.map(Some),
     }
 }

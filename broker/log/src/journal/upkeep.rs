@@ -6,7 +6,7 @@ use super::kafka_guard;
 use super::manifest::Manifest;
 use super::removal::remove_durably;
 use crate::checkpoint::{non_retriable, replace_or_remove};
-use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
+use runtime::{Disk, DiskError, File, OpenMode};
 use std::path::Path;
 use std::sync::Weak;
 
@@ -72,7 +72,7 @@ impl<D: Disk> JournalUpkeep<D> {
         }
         if let Some(mut next) = next_file {
             match next.prepare(&disk).await {
-                Err(error) if error.kind == DiskErrorKind::NoSpace => done.has_space = false,
+                Err(error) if error.is_shortage() => done.has_space = false,
                 file => done.next_file = Some((next, file?)),
             }
         }
@@ -105,7 +105,7 @@ impl NextFile {
         while self.written < self.zeros_to && self.has_time.strong_count() > 0 {
             let end = self.zeros_to.min(self.written + ZEROS_STEP);
             match file.write_zeros(self.written..end).await {
-                Err(error) if error.kind == DiskErrorKind::NoSpace => break,
+                Err(error) if error.is_shortage() => break,
                 written => written?,
             }
             self.written = end;

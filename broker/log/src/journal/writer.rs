@@ -13,7 +13,7 @@ use super::manifest::{self, Manifest};
 use super::removal::remove_durably;
 use super::tickets::JournalTicket;
 use super::upkeep::{JournalUpkeep, ManifestChange, NextFile, UpkeepDone};
-use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
+use runtime::{Disk, DiskError, File, OpenMode};
 use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::Arc;
@@ -103,7 +103,7 @@ impl<D: Disk> JournalWriter<D> {
         random: impl FnOnce() -> u64,
     ) -> Result<Option<JournalPin>, DiskError> {
         match self.write_frame(tickets, random).await {
-            Err(error) if error.kind == DiskErrorKind::NoSpace => Ok(None),
+            Err(error) if error.is_shortage() => Ok(None),
             result => result,
         }
     }
@@ -166,7 +166,6 @@ impl<D: Disk> JournalWriter<D> {
     }
 
     /// Sets whether the files that an upkeep prepares get zeros. It is off at first.
-    #[doc(hidden)]
     pub fn set_zeroing(&mut self, is_on: bool) {
         self.zeroing = is_on.then(|| self.zeroing.take().unwrap_or_default());
     }
@@ -174,14 +173,12 @@ impl<D: Disk> JournalWriter<D> {
     /// Durably records which files the logs need and how much of them is fsynced, if that has changed. Until
     /// then, a replay treats corruption of the last frames as a torn write. Returns false if the disk is
     /// full. After an error the caller must take the log directory offline.
-    #[doc(hidden)]
     pub async fn update_manifest(&mut self) -> Result<bool, DiskError> {
         self.run_upkeep(true, None).await
     }
 
     /// Whether [`JournalWriter::write`] has a file to write to. Nothing else but such a write may run beside
     /// an upkeep.
-    #[doc(hidden)]
     pub fn has_file(&self) -> bool {
         self.active.is_some() || self.prepared.is_some()
     }
@@ -189,7 +186,6 @@ impl<D: Disk> JournalWriter<D> {
     /// With `may_grow`, plans the next file if it will be needed soon. With that file or with
     /// `is_manifest_due`, plans an update of the manifest. Returns `None` if there is nothing to do, or if an
     /// upkeep is running.
-    #[doc(hidden)]
     pub fn begin_upkeep(
         &mut self,
         is_manifest_due: bool,
@@ -219,7 +215,6 @@ impl<D: Disk> JournalWriter<D> {
 
     /// Plans a file for a journal that has none, so that its first frame waits for only one fsync. The file
     /// is empty unless it gets zeros.
-    #[doc(hidden)]
     pub fn begin_first_file(&mut self, random: impl FnOnce() -> u64) -> Option<JournalUpkeep<D>> {
         if self.is_upkeep_running || !self.is_empty() {
             return None;
@@ -230,7 +225,6 @@ impl<D: Disk> JournalWriter<D> {
     }
 
     /// Completes an upkeep. Returns false if the disk is full.
-    #[doc(hidden)]
     pub fn finish_upkeep(&mut self, done: UpkeepDone<D>) -> bool {
         self.is_upkeep_running = false;
         match done.manifest {
@@ -311,13 +305,11 @@ impl<D: Disk> JournalWriter<D> {
     }
 
     /// Whether a file has been written to.
-    #[doc(hidden)]
     pub fn has_frames(&self) -> bool {
         !self.files.is_empty()
     }
 
     /// Whether a file has frames or zeros.
-    #[doc(hidden)]
     pub fn takes_space(&self) -> bool {
         self.has_frames() || self.prepared.as_ref().is_some_and(|(.., written)| *written > 0)
     }
@@ -333,7 +325,6 @@ impl<D: Disk> JournalWriter<D> {
     }
 
     /// As [`JournalWriter::remove_spare`], but keeps the prepared file.
-    #[doc(hidden)]
     pub async fn remove_oldest(&mut self) -> Result<bool, DiskError> {
         assert!(!self.is_upkeep_running, "an upkeep is running");
         if !self.has_spare() {

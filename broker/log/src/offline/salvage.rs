@@ -19,7 +19,7 @@ use crate::epochs::{self, LeaderEpochCache};
 use crate::names::{self, FileName, segment_file};
 use crate::segment::remove_files;
 use crate::temp_segment::empty_batch;
-use crate::{JournalReplay, Log, LogConfig, OpenError, PartitionName, Recovery, RenameReason};
+use crate::{JournalReplay, Log, LogConfig, OpenError, PartitionName, Recovery, RenameReason, RestoreError};
 use crate::{lost_offsets, partition_metadata, segment_list, swap, tiered};
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, PartitionIndex, Timestamp, Uuid};
@@ -127,7 +127,9 @@ impl<D: Disk> DataDir<D> {
             self.replay = Some(JournalReplay::read(&self.disk).await?);
         }
         if let Some(journal) = &self.replay {
-            log.replay_and_leave_journal(journal).await?;
+            log.replay_journal(&self.disk, journal, crate::OnLoss::Repair)
+                .await
+                .map_err(RestoreError::into_disk)?;
         }
         log.close().await?;
         Ok(())

@@ -83,10 +83,10 @@ impl ProducerState {
         let written = async {
             let file = disk.open(&path, OpenMode::Truncate).await?;
             file.write_at(0, vec![encode(&self.table)]).await?;
-            Ok(Some(file))
+            Ok::<_, DiskError>(Some(file))
         };
         match written.await {
-            Err(DiskError { kind: DiskErrorKind::NoSpace, .. }) => {
+            Err(error) if error.is_shortage() => {
                 // Free the space of the partial file. The next start would also remove it.
                 let _ = disk.remove_file(&path).await;
                 Ok(None)

@@ -8,7 +8,6 @@ use model::{Offset, Timestamp};
 use records::batch::BatchHeader;
 
 /// A partition's producer state. The caller keeps the batches and the snapshots.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct InMemoryProducerState(ProducerState);
 

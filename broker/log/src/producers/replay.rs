@@ -16,7 +16,7 @@ use crate::transaction_index::TransactionIndex;
 use crate::{Log, OpenError, ReadError, Recovery};
 use model::Offset;
 use records::batch::{BatchHeader, HEADER_LEN};
-use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
+use runtime::{Disk, DiskError, File, OpenMode};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -146,7 +146,7 @@ impl<D: Disk> Log<D> {
         }
         match self.save_aborted().await {
             // The next roll saves them, or the next start rebuilds them again.
-            Err(error) if error.kind == DiskErrorKind::NoSpace => Ok(()),
+            Err(error) if error.is_shortage() => Ok(()),
             saved => Ok(saved?),
         }
     }

@@ -85,7 +85,6 @@ pub struct RangeRepair<D: Disk> {
 impl<D: Disk> Log<D> {
     /// Begins a step for the segment at `base`. `None` unless that is sealed and fsynced, or while other work
     /// changes the sealed segments. `is_compacted` is the topic's policy.
-    #[doc(hidden)]
     pub fn begin_repair(&mut self, base: Offset, is_compacted: bool) -> Option<RangeRepair<D>> {
         if self.removing || self.is_being_cleaned() || self.is_failed() {
             return None;
@@ -102,7 +101,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// Records the result of an inspection, before [`Log::end_cleaning`]. Returns false if it is outdated.
-    #[doc(hidden)]
     pub fn record_verdict(&mut self, verdict: &Verdict) -> bool {
         if !self.is_cleaned_by(&verdict.alive) {
             return false;
@@ -121,7 +119,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// Rolls the log unless its active segment is empty, and stores its aborted transactions.
-    #[doc(hidden)]
     pub async fn seal_all(&mut self) -> Result<(), AppendError> {
         self.roll().await?;
         self.save_aborted().await.map_err(|error| self.write_failed(error))

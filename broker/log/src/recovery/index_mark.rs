@@ -88,7 +88,7 @@ pub(crate) async fn replace<D: Disk>(
         };
         match stored {
             Ok(()) => return Ok(Some(new)),
-            Err(DiskError { kind: DiskErrorKind::NoSpace | DiskErrorKind::NotFound, .. }) => {}
+            Err(error) if error.is_shortage() || error.kind == DiskErrorKind::NotFound => {}
             Err(error) => return Err(error),
         }
     }

@@ -83,7 +83,7 @@ impl SnapshotJob {
         match self.store(disk, dir, &temp).await {
             Ok(()) => self.is_stored = true,
             // The segment may have been rolled and deleted meanwhile.
-            Err(DiskError { kind: DiskErrorKind::NoSpace | DiskErrorKind::NotFound, .. }) => {
+            Err(error) if error.is_shortage() || error.kind == DiskErrorKind::NotFound => {
                 // The next start removes the file if this fails.
                 let _ = disk.remove_file(&temp).await;
                 return Ok(());
@@ -120,7 +120,6 @@ impl SnapshotJob {
 impl<D: Disk> Log<D> {
     /// The bytes of the active segment after the latest snapshot. A recovery reads them even if they are
     /// below the recovery point.
-    #[doc(hidden)]
     pub fn bytes_after_snapshot(&self) -> u64 {
         self.active.size - self.durability.snapshot.covered
     }
@@ -128,7 +127,6 @@ impl<D: Disk> Log<D> {
     /// Makes the next sync store the indexes and a producer snapshot at the current log end. The log must not
     /// be truncated or reset while that sync's ticket is outstanding. `high_watermark` is the checkpointed
     /// one. On a full disk this has no effect.
-    #[doc(hidden)]
     pub async fn prepare_snapshot(&mut self, high_watermark: Offset) -> Result<(), AppendError> {
         if let Some(failure) = self.durability.failure() {
             return Err(AppendError::Fenced(failure.clone()));

@@ -97,13 +97,11 @@ pub struct DamagedSegment {
 
 impl<D: Disk> Log<D> {
     /// Whether the list should be written, with [`Log::begin_listing`].
-    #[doc(hidden)]
     pub fn needs_listing(&self) -> bool {
         self.list.is_kept && (self.list.is_stale || self.plan_list(ALL).reach != self.list.reach)
     }
 
     /// The segments with known defects that have offsets from the log start on.
-    #[doc(hidden)]
     pub fn damaged_segments(&self) -> impl Iterator<Item = DamagedSegment> + '_ {
         self.sealed.iter().zip(self.segment_bases().skip(1)).filter_map(|(segment, end)| {
             let (defect, offsets) = (segment.defect?, segment.base..end);
@@ -128,7 +126,6 @@ impl<D: Disk> Log<D> {
 
     /// The base offset of a damaged segment that may abort a transaction with records from `offset` on,
     /// although [`Log::aborted_transactions`] lacks it. A `read_committed` fetch must wait for its repair.
-    #[doc(hidden)]
     pub fn unknown_aborts_from(&self, offset: Offset) -> Option<Offset> {
         // The store has the aborted transactions of the remote prefix, whose files may still exist.
         let offset = offset.max(self.start);
@@ -144,7 +141,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// The base offset of the first segment with a known defect that a truncation to `to` may read.
-    #[doc(hidden)]
     pub fn damage_from(&self, to: Offset) -> Option<Offset> {
         let replayed = self.producer_state.snapshots.range(..=to).next_back().copied().unwrap_or_default();
         let is_read = |it: &DamagedSegment| it.offsets.end > replayed && it.action != Action::Compare;
@@ -159,7 +155,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// Whether a read from `offset` must verify the checksums of its batches.
-    #[doc(hidden)]
     pub fn must_verify(&self, offset: Offset) -> bool {
         let first = self.sealed.partition_point(|segment| segment.base <= offset).saturating_sub(1);
         // After a gap, the read continues in the next segment.
@@ -168,7 +163,6 @@ impl<D: Disk> Log<D> {
     }
 
     /// The leader epochs that the batches from `offset` on must have. Empty if they are not known.
-    #[doc(hidden)]
     pub fn epochs_from(&self, offset: Offset) -> &[EpochStart] {
         let all = if self.list.epochs_differ { &[] } else { self.epochs.entries() };
         &all[all.partition_point(|entry| entry.start <= offset).saturating_sub(1)..]
@@ -232,7 +226,7 @@ pub(crate) async fn store<D: Disk>(
     match old {
         OldList::Wrong => replace_or_remove(disk, dir, FILE, list.encode()).await,
         OldList::Incomplete => match replace(disk, dir, FILE, list.encode()).await {
-            Err(error) if error.kind == DiskErrorKind::NoSpace => Ok(false),
+            Err(error) if error.is_shortage() => Ok(false),
             stored => stored.map(|()| true),
         },
     }

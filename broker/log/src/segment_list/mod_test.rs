@@ -243,7 +243,7 @@ fn retention_reports_a_corrupt_segment_and_then_goes_by_the_time_of_its_file() {
     let check = |log: &Log<MemoryDisk>| {
         let (retention, reported) = (Retention { bytes: None, ms: Some(1) }, std::cell::Cell::new(None));
         let planned = log.plan_retention(retention, Timestamp(1 << 50), log.end().0).unwrap();
-        let result = finish(planned.read_reporting(|base| reported.set(Some(base))));
+        let result = finish(planned.read(|base| reported.set(Some(base))));
         assert_eq!(reported.get(), Some(Offset(4)));
         result
     };

@@ -32,7 +32,6 @@ pub enum CopyError {
 impl<D: Disk> Log<D> {
     /// The batches that a truncation to `to` removes. After a read error it has earlier ones too. The write
     /// buffer must be empty.
-    #[doc(hidden)]
     pub async fn suffix(&self, to: Offset) -> LogSuffix {
         assert_eq!(self.buffered_bytes(), 0, "the segments lack buffered batches");
         let cut = self.find_truncation(to).await;

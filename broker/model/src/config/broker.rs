@@ -252,7 +252,6 @@ impl BrokerSettings {
 
     /// `log.initial.task.delay.ms`: the time from startup to the first retention check. The default is
     /// limited to the interval between checks.
-    #[doc(hidden)]
     pub fn first_retention_check_ms(&self) -> u64 {
         let name = "log.initial.task.delay.ms";
         let delay = StaticConfigs(&self.given).number(name) as u64;
@@ -260,13 +259,11 @@ impl BrokerSettings {
     }
 
     /// `tidemark.disk.reserve.bytes`, or `None` if the size of the disk decides.
-    #[doc(hidden)]
     pub fn disk_reserve_bytes(&self) -> Option<u64> {
         StaticConfigs(&self.given).number("tidemark.disk.reserve.bytes").try_into().ok()
     }
 
     /// `tidemark.set.aside.bytes`, or `None` if the size of the disk decides.
-    #[doc(hidden)]
     pub fn set_aside_bytes(&self) -> Option<u64> {
         StaticConfigs(&self.given).number("tidemark.set.aside.bytes").try_into().ok()
     }

@@ -38,7 +38,6 @@ impl CleanerSettings {
 
     /// `log.cleaner.threads`: how many logs are compacted at a time. As in Kafka, only a static 0 turns
     /// compaction off.
-    #[doc(hidden)]
     pub fn threads(layers: &Layers<'_>) -> usize {
         let count = |layers: &Layers<'_>| {
             let value = layers.broker_value("log.cleaner.threads").expect("a config with a default");

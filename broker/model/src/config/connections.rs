@@ -46,7 +46,6 @@ impl ConnectionLimits {
 }
 
 /// The limits of one listener. They apply in addition to the broker's [`ConnectionLimits`].
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ListenerLimits {
     /// `listener.name.{listener}.max.connections`, if it is set.

@@ -6,11 +6,9 @@ use std::path::{Path, PathBuf};
 
 impl BrokerSettings {
     /// The name of the config that cordons log directories.
-    #[doc(hidden)]
     pub const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
 
     /// Checks that a value of `cordoned.log.dirs` is `*` alone, or has only entries of `log_dirs`.
-    #[doc(hidden)]
     pub fn check_cordoned(text: &str, log_dirs: &[PathBuf]) -> Result<(), ConfigError> {
         let entries: Vec<&str> = text.split(',').map(str::trim).filter(|entry| !entry.is_empty()).collect();
         let is_unknown = |entry: &&&str| !log_dirs.iter().any(|dir| dir == Path::new(entry));

@@ -13,7 +13,6 @@ impl BrokerSettings {
     }
 
     /// The directory with the metadata log: `metadata.log.dir`, or else the first of `log.dirs`.
-    #[doc(hidden)]
     pub fn metadata_dir(&self) -> &Path {
         // A program may have replaced `log_dirs` alone.
         if self.given.contains_key("metadata.log.dir") { &self.metadata_log_dir } else { &self.log_dirs[0] }
@@ -21,7 +20,6 @@ impl BrokerSettings {
 
     /// The directories that the node opens: `log.dirs` in order, and then the metadata directory if it is
     /// not one of those. A node that is only a controller has just that directory.
-    #[doc(hidden)]
     pub fn directories(&self) -> Vec<PathBuf> {
         let mut all = if self.roles.broker { self.log_dirs.clone() } else { Vec::new() };
         if !all.iter().any(|dir| dir == self.metadata_dir()) {

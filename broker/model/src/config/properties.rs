@@ -30,7 +30,6 @@ pub fn parse(text: &str) -> Result<Vec<(String, String)>, PropertiesError> {
 }
 
 /// Like [`parse`], with the numbers of each pair's lines, counted from 1.
-#[doc(hidden)]
 pub fn parse_with_lines(text: &str) -> Result<Vec<(RangeInclusive<usize>, String, String)>, PropertiesError> {
     if text.len() > BYTES_MAX {
         return Err(PropertiesError::TooLong);

@@ -5,7 +5,6 @@ use super::{BrokerSettings, Endpoint};
 
 impl BrokerSettings {
     /// `controller.quorum.auto.join.enable`, which has no effect on a node that is only a broker.
-    #[doc(hidden)]
     pub fn quorum_auto_join(&self) -> bool {
         self.roles.controller && StaticConfigs(&self.given).value("controller.quorum.auto.join.enable").bool()
     }

@@ -56,7 +56,6 @@ impl RequestSettings {
     }
 
     /// The number of replica fetchers for each leader, at least 1.
-    #[doc(hidden)]
     pub fn fetchers(&self) -> usize {
         self.fetchers
     }

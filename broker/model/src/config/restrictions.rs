@@ -105,7 +105,6 @@ impl Restriction {
 impl BrokerSettings {
     /// Whether a dynamic broker config restricts access on Apache Kafka, while this node would ignore it and
     /// has another static value.
-    #[doc(hidden)]
     pub fn ignores_restriction(&self, name: &str, text: &str) -> bool {
         if let Some(checked) = check_class(name, text) {
             return checked.is_err();

@@ -5,13 +5,11 @@ use super::static_configs::StaticConfigs;
 
 impl BrokerSettings {
     /// `tidemark.scrub.bytes.per.second`. 0 turns the scrub off.
-    #[doc(hidden)]
     pub fn scrub_bytes_per_second(&self) -> u64 {
         StaticConfigs(&self.given).number("tidemark.scrub.bytes.per.second") as u64
     }
 
     /// `tidemark.scrub.interval.ms`.
-    #[doc(hidden)]
     pub fn scrub_interval_ms(&self) -> u64 {
         StaticConfigs(&self.given).number("tidemark.scrub.interval.ms") as u64
     }

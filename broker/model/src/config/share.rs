@@ -98,7 +98,6 @@ impl ShareGroupConfig {
 
 /// The configs of a share group's dead-letter topic (KIP-1191).
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct DeadLetterConfig {
     /// The group's `errors.deadletterqueue.topic.name`.
     pub topic: String,

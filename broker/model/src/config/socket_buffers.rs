@@ -7,7 +7,6 @@ use super::broker::BrokerSettings;
 use super::static_configs::StaticConfigs;
 
 /// The buffer sizes that are set, in bytes.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SocketBuffers {
     /// `socket.send.buffer.bytes`, for accepted connections.
@@ -20,7 +19,6 @@ pub struct SocketBuffers {
 
 impl BrokerSettings {
     /// The sizes of the socket buffers.
-    #[doc(hidden)]
     pub fn socket_buffers(&self) -> SocketBuffers {
         let given = StaticConfigs(&self.given);
         let size = |name| u32::try_from(given.optional(name)?.number()).ok().filter(|bytes| *bytes > 0);

@@ -73,7 +73,6 @@ pub struct TieredTopic {
 impl BrokerSettings {
     /// The node's object store, if it has one. Fails if Kafka has stored segments there that Tidemark cannot
     /// read, or if the options are malformed.
-    #[doc(hidden)]
     pub fn store(&self) -> Result<Option<StoreSettings>, ConfigError> {
         let given = StaticConfigs(&self.given);
         let Some(url) = store_url(&self.given) else { return Ok(None) };
@@ -104,7 +103,6 @@ impl BrokerSettings {
 
     /// The settings that give the node a store in `parent`, an absolute path. There are none if the node's
     /// own settings decide about tiered storage.
-    #[doc(hidden)]
     pub fn default_store(&self, parent: &std::path::Path) -> Vec<(&'static str, String)> {
         let is_decided =
             [URL, CLASS, "remote.log.storage.system.enable"].iter().any(|it| self.given.contains_key(*it));
@@ -113,7 +111,6 @@ impl BrokerSettings {
     }
 
     /// Whether a setting names an object store.
-    #[doc(hidden)]
     pub fn has_store(&self) -> bool {
         store_url(&self.given).is_some()
     }

@@ -240,7 +240,6 @@ impl TopicConfig {
 
 impl Layers<'_> {
     /// A topic's `max.decompressed.message.bytes`.
-    #[doc(hidden)]
     pub fn decompressed_record_bytes_max(&self) -> usize {
         self.valid("max.decompressed.message.bytes").expect("a topic config with a default").number() as usize
     }

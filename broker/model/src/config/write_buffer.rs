@@ -4,7 +4,6 @@ use super::broker::BrokerSettings;
 use super::static_configs::StaticConfigs;
 
 /// When the shards buffer appends.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WriteBufferSettings {
     /// `tidemark.write.buffer.bytes`: the limit for all shards together.
@@ -15,13 +14,11 @@ pub struct WriteBufferSettings {
 
 impl BrokerSettings {
     /// `tidemark.journal.linger.ms`.
-    #[doc(hidden)]
     pub fn journal_linger_ms(&self) -> u64 {
         StaticConfigs(&self.given).number("tidemark.journal.linger.ms") as u64
     }
 
     /// The settings of the write buffer.
-    #[doc(hidden)]
     pub fn write_buffer(&self) -> WriteBufferSettings {
         let given = StaticConfigs(&self.given);
         WriteBufferSettings {

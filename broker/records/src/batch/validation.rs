@@ -105,7 +105,6 @@ impl<'a> Validation<'a> {
     }
 
     /// The decompressed size of the largest record so far, without its length field.
-    #[doc(hidden)]
     pub fn longest_record(&self) -> usize {
         self.scanner.longest_record
     }
@@ -226,14 +225,6 @@ pub fn validate(bytes: &Bytes, rules: &ProduceRules, faults_max: usize) -> Resul
 /// As [`validate`], without the list of invalid records.
 pub fn check_produced(bytes: &Bytes, rules: &ProduceRules) -> Result<Produced, ProduceValidationError> {
     validate(bytes, rules, 0).map_err(|rejection| rejection.why)
-}
-
-/// The first `max` records for which [`check_produced`] rejects a batch: those without a key, and those with
-/// a timestamp out of range.
-pub fn record_faults(batch: &[u8], rules: &ProduceRules, max: usize) -> Vec<ProduceValidationError> {
-    validate(&Bytes::copy_from_slice(batch), rules, max)
-        .err()
-        .map_or_else(Vec::new, |rejection| rejection.faults)
 }
 
 #[cfg(test)]

@@ -161,11 +161,6 @@ impl Reader {
         self.variable(varint::read_i32)
     }
 
-    /// Zigzag varint of 64 bits.
-    pub fn varlong(&mut self) -> Result<i64, DecodeError> {
-        self.variable(varint::read_i64)
-    }
-
     #[inline]
     fn variable<T>(&mut self, read: impl Fn(&mut &[u8]) -> Result<T, VarintError>) -> Result<T, DecodeError> {
         let mut input = &self.frame[self.at..self.end];

@@ -71,7 +71,6 @@ impl Writer {
     }
 
     /// Takes the non-zero error codes of the messages written so far, each with its number of occurrences.
-    #[doc(hidden)]
     pub fn take_error_counts(&mut self) -> Vec<(i16, u32)> {
         std::mem::take(&mut self.error_counts)
     }
@@ -187,12 +186,6 @@ impl Writer {
     /// Zigzag varint of 32 bits.
     pub fn varint(&mut self, value: i32) {
         self.uvarint(((value << 1) ^ (value >> 31)) as u32);
-    }
-
-    /// Zigzag varint of 64 bits.
-    pub fn varlong(&mut self, value: i64) {
-        let (bytes, length) = uvarint_bytes(((value << 1) ^ (value >> 63)) as u64);
-        self.raw(&bytes[..length]);
     }
 
     /// Length of a string: int16, or compact. `None` is null. False when the length does not fit.

@@ -93,7 +93,7 @@ impl Root {
             let detail = format!(
                 "the file system is full, except for the {reserve} bytes of tidemark.disk.reserve.bytes"
             );
-            Err(DiskError { kind: DiskErrorKind::NoSpace, op: "write", path: object.to_owned(), detail })
+            Err(DiskError { kind: DiskErrorKind::Full, op: "write", path: object.to_owned(), detail })
         } else {
             write.await
         };

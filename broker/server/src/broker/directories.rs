@@ -10,8 +10,7 @@ use formatter::format_all::format_new_node;
 use log::{Directory, IncompleteReplicas, MetaProperties, Predecessor, Registrations};
 use model::Uuid;
 use model::config::BrokerSettings;
-use runtime::internal::Event;
-use runtime::{Disk, DiskError, OfflineReason, Runtime};
+use runtime::{Disk, DiskError, Event, OfflineReason, Runtime};
 use std::path::{Path, PathBuf};
 use storage::dir_failure::LogDirFailure;
 use storage::disk_space::DiskSpaceMonitor;
@@ -140,7 +139,7 @@ async fn begin<R: Runtime<Disk = D>, D: Disk>(
     OpenDirectory { disk, directory, .. }: &mut OpenDirectory<D>,
     incarnation: Uuid,
 ) -> Result<History, DiskError> {
-    let (boot, mut history) = (rt.boot_of(disk), History::default());
+    let (boot, mut history) = (rt.boot(disk), History::default());
     if directory.has_stale_shutdown() {
         warn!(
             "ignoring .kafka_cleanshutdown, because the directory has changed since it was written; \

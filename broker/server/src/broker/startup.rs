@@ -27,8 +27,7 @@ use kraft::node_security::NodeSecurity;
 use model::BrokerEpoch;
 use model::config::BrokerSettings;
 use model::time::Duration;
-use runtime::Runtime;
-use runtime::internal::Event;
+use runtime::{Event, Runtime};
 use shard::remote_reads::RemoteReads;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -55,7 +54,6 @@ impl<R: Runtime> Broker<R> {
 
     /// Like [`Broker::start`]. It calls `lacks_controller` if the start has to wait for other nodes, because
     /// there has been no active controller for longer than an election takes.
-    #[doc(hidden)]
     pub async fn start_reporting(
         rt: R,
         settings: BrokerSettings,

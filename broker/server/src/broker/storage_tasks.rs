@@ -102,7 +102,7 @@ fn start_dirs<R: Runtime>(
     let (mut data, mut disks, mut metadata) = (Vec::new(), Vec::new(), None);
     for (index, (path, opened)) in opened.into_iter().enumerate() {
         let started = opened.map(|opened| {
-            let (id, boot) = (opened.directory.meta().and_then(|it| it.directory), rt.boot_of(&opened.disk));
+            let (id, boot) = (opened.directory.meta().and_then(|it| it.directory), rt.boot(&opened.disk));
             // Each directory has its own share, which a hung one keeps.
             let permits = FdPermits::new(descriptors.transient_max / count as u64);
             let mut settings = settings.clone();

@@ -28,8 +28,7 @@ use model::config::BrokerSettings;
 use model::{BrokerEpoch, BrokerId, DirectoryId, PartitionKey, TopicId};
 use protocol::ErrorCode;
 use replica::{Isr, Leadership};
-use runtime::internal::Event;
-use runtime::{DiskErrorKind, OfflineReason, Runtime};
+use runtime::{Event, OfflineReason, Runtime};
 use shard::handle::Shards;
 use shard::messages::Message;
 use shard::replica::messages::{AssignReplica, RemoveReplica, Role};
@@ -240,7 +239,7 @@ impl<R: Runtime> LocalReplicas<R> {
             self.assign(image, &changes).await?;
         }
         match self.added.save(&self.dir.disk).await {
-            Err(error) if error.kind != DiskErrorKind::NoSpace => {
+            Err(error) if !error.is_shortage() => {
                 error!(%error, "cannot checkpoint the replicas that are being added");
                 Err(self.fail_dir())
             }

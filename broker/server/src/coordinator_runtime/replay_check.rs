@@ -8,9 +8,8 @@
 use super::coordinator::{Coordinator, Time};
 use super::log_copy::{LogCopy, Tombstones};
 use model::PartitionKey;
-use runtime::internal::Event;
 use runtime::replay_budget::ReplayBudget;
-use runtime::{ReplayCheck, ReplaySource, Runtime};
+use runtime::{Event, ReplayCheck, ReplaySource, Runtime};
 
 /// Records that the checks may replay for each new record.
 const BUDGET_PER_RECORD: usize = 24;

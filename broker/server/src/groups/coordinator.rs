@@ -172,12 +172,6 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
             GroupRequest::Fetch(fetch) if fetch.stable => Some(fetch.group.clone()),
             _ => None,
         };
-        let streams_member = match &request {
-            GroupRequest::Streams(StreamsRequest::Heartbeat(it)) if it.epoch >= 0 => {
-                Some((it.group.clone(), it.member.clone()))
-            }
-            _ => None,
-        };
         let effects =
             state.groups.handle(::coordinator::Token(token), request, time.now, time.wall, random_id);
         if let Some(sender) = sender {
@@ -189,9 +183,6 @@ impl<R: Runtime> Coordinator for GroupCoordinator<R> {
         for (_, _, response) in &mut output.responses {
             if let (Some(group), GroupResponse::Offsets(Ok(offsets))) = (&stable_group, &response.body) {
                 response.unstable = state.groups.unstable(group, offsets);
-            }
-            if let (Some((group, member)), GroupResponse::Streams(_)) = (&streams_member, &response.body) {
-                response.streams_member = state.groups.streams_member_settings(group, member).map(Box::new);
             }
         }
         output

@@ -1,7 +1,6 @@
 //! The requests that a group coordinator's event loop receives, and its responses.
 
 use ::coordinator::{Commit, GroupRequest, GroupResponse};
-use coordinator::streams_group::MemberSettings;
 use model::{PartitionIndex, ProducerId};
 use records::control::TransactionMarker;
 use shard::messages::TransactionCheck;
@@ -55,12 +54,10 @@ pub struct CoordinatorResponse {
     /// The partitions that get UNSTABLE_OFFSET_COMMIT instead of their offset. Empty unless the request is a
     /// `Fetch` that requires stable offsets.
     pub unstable: BTreeSet<(String, PartitionIndex)>,
-    /// The settings of the member that has sent a StreamsGroupHeartbeat, unless it leaves.
-    pub streams_member: Option<Box<MemberSettings>>,
 }
 
 impl From<GroupResponse> for CoordinatorResponse {
     fn from(body: GroupResponse) -> CoordinatorResponse {
-        CoordinatorResponse { body, unstable: BTreeSet::new(), streams_member: None }
+        CoordinatorResponse { body, unstable: BTreeSet::new() }
     }
 }

@@ -28,7 +28,7 @@ pub(super) fn merge(brokers: &[Vec<Sample>]) -> History {
         produce_p99_ms: quantile_ms(&produce, 0.99),
         ..point
     });
-    History { interval_ms: INTERVAL_MS, points: points.collect(), silent: Vec::new() }
+    History { interval_ms: INTERVAL_MS, points: points.collect(), ..History::default() }
 }
 
 /// Whether the broker's disk was congested for most of its latest interval.

@@ -11,8 +11,7 @@ use crate::support::principal::Principal;
 use http::Identity;
 use http::inspection::{DroppedDeadLetters, Inspected, Inspection, InspectionError};
 use inspection::{
-    ConnectionQuery, Connections, DiskChange, History, PartitionReplicas, ShareGroupInFlight, Timeline,
-    TimelineQuery,
+    ConnectionQuery, Connections, History, PartitionReplicas, ShareGroupInFlight, Timeline, TimelineQuery,
 };
 use kraft::node_security::NodeSecurity;
 use model::{BrokerId, CollectByInsert, PartitionIndex};
@@ -94,17 +93,13 @@ impl<R: Runtime> Inspector<R> {
 
 impl<R: Runtime> Inspection for Inspector<R> {
     fn history<'a>(&'a self, identity: &'a Identity) -> Inspected<'a, History> {
-        Box::pin(async move { Ok(self.history_and_congestion(identity).await?.0) })
-    }
-
-    fn history_and_congestion<'a>(&'a self, identity: &'a Identity) -> Inspected<'a, (History, Vec<i32>)> {
         Box::pin(async move {
             let client = self.authorize(identity, Subject::History)?;
             let part = |reply| if let Reply::History(samples) = reply { Some(samples) } else { None };
             let Parts { replies, silent } = self.gather(&client, self.brokers(), Query::History, part).await;
             let congested =
                 replies.iter().filter(|(_, it)| history::is_congested(it)).map(|(id, _)| *id).collect();
-            Ok((History { silent, ..history::merge(&replies.into_values().collect::<Vec<_>>()) }, congested))
+            Ok(History { silent, congested, ..history::merge(&replies.into_values().collect::<Vec<_>>()) })
         })
     }
 
@@ -173,27 +168,19 @@ impl<R: Runtime> Inspection for Inspector<R> {
         })
     }
 
-    fn disk_changes<'a>(&'a self, identity: &'a Identity) -> Inspected<'a, Vec<DiskChange>> {
-        Box::pin(async move {
-            let client = self.authorize(identity, Subject::History)?;
-            let part = |reply| if let Reply::DiskChanges(part) = reply { Some(part) } else { None };
-            let replies = self.gather(&client, self.brokers(), Query::DiskChanges, part).await.replies;
-            let changes = replies.into_iter().flat_map(|(broker, changes)| {
-                changes.into_iter().map(move |(time_ms, is_full)| DiskChange { time_ms, broker, is_full })
-            });
-            Ok(changes.collect())
-        })
-    }
-
     fn timeline<'a>(&'a self, identity: &'a Identity, query: TimelineQuery) -> Inspected<'a, Timeline> {
         Box::pin(async move {
             let client = self.authorize(identity, Subject::Timeline(&query))?;
             let mut nodes = self.brokers();
             nodes.extend(self.context.replicas.controllers.load().voters().keys());
             let part = |reply| if let Reply::Timeline(part) = reply { Some(part) } else { None };
-            let Parts { replies, silent } =
-                self.gather(&client, nodes, Query::Timeline(query.clone()), part).await;
-            Ok(Timeline { silent, ..timeline::merge(replies, &query) })
+            let events = self.gather(&client, nodes, Query::Timeline(query.clone()), part);
+            let has_disks = timeline::selects_disks(&client.access, &query);
+            let brokers = if has_disks { self.brokers() } else { BTreeSet::new() };
+            let part = |reply| if let Reply::DiskChanges(part) = reply { Some(part) } else { None };
+            let disks = self.gather(&client, brokers, Query::DiskChanges, part);
+            let (Parts { replies, silent }, disks) = tokio::join!(events, disks);
+            Ok(Timeline { silent, ..timeline::merge(replies, &disks.replies, &query) })
         })
     }
 }

@@ -18,6 +18,9 @@ const PARTITIONS_NAMED_MAX: usize = 8;
 /// Maximum time between the controller's record of a fencing and a broker's event for it, in milliseconds.
 const FENCING_DISTANCE_MS_MAX: u64 = 10_000;
 
+/// For each broker, the times at which a disk became full (`true`) or had space again, oldest first.
+type DiskChanges = BTreeMap<i32, Vec<(i64, bool)>>;
+
 /// One node's part of the result.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct NodeTimeline {
@@ -110,8 +113,19 @@ fn visible_partitions<'a>(
     partitions.filter(|(_, index)| query.partition.is_none_or(|wanted| wanted == *index))
 }
 
+/// Whether the changes of disks match the query, and the client may describe them.
+pub(super) fn selects_disks(access: &Access, query: &TimelineQuery) -> bool {
+    (&query.topic, query.partition, &query.group) == (&None, None, &None)
+        && query.kind.is_none_or(|kind| kind == EventKind::Broker)
+        && access.allows_cluster(Describe)
+}
+
 /// `parts` has the selection of each node that responded.
-pub(super) fn merge(parts: BTreeMap<i32, NodeTimeline>, query: &TimelineQuery) -> Timeline {
+pub(super) fn merge(
+    parts: BTreeMap<i32, NodeTimeline>,
+    disks: &DiskChanges,
+    query: &TimelineQuery,
+) -> Timeline {
     let mut parts: Vec<(i32, NodeTimeline)> = parts.into_iter().collect();
     parts.sort_by_key(|(_, part)| part.offsets.as_ref().map(|offsets| offsets.start));
     let (mut events, mut fencings, mut covered_to) = (Vec::new(), Vec::new(), i64::MIN);
@@ -121,21 +135,32 @@ pub(super) fn merge(parts: BTreeMap<i32, NodeTimeline>, query: &TimelineQuery) -
         covered_to = covered_to.max(part.offsets.map_or(i64::MIN, |offsets| offsets.end));
         fencings.extend(part.fencings);
     }
+    for (&broker, changes) in disks {
+        events.extend(changes.iter().zip(0..).map(|(&(time_ms, is_full), sequence)| {
+            let change = if is_full { Change::DiskFull(broker) } else { Change::DiskFreed(broker) };
+            let event = TimelineEvent { time_ms, change, partitions: Vec::new(), partition_count: 0 };
+            (broker, NodeEvent { sequence, end_offset: None, event })
+        }));
+    }
     events.sort_by_key(|(node, it)| Reverse((it.event.time_ms, *node, it.sequence)));
     let has_more = events.len() > query.skip.saturating_add(query.limit);
     let page = events.into_iter().skip(query.skip).take(query.limit);
-    let events = page.map(|(_, it)| with_fence_cause(it.event, &fencings)).collect();
+    let events = page.map(|(_, it)| with_fence_cause(it.event, &fencings, disks)).collect();
     Timeline { events, has_more, silent: Vec::new() }
 }
 
-/// Adds the cause that a controller has recorded at about the time of a fencing.
-fn with_fence_cause(mut event: TimelineEvent, fencings: &[Fencing]) -> TimelineEvent {
+/// Adds the cause that a controller has recorded at about the time of a fencing, or else a full disk.
+fn with_fence_cause(mut event: TimelineEvent, fencings: &[Fencing], disks: &DiskChanges) -> TimelineEvent {
     if let Change::BrokerFenced(broker, cause) = &mut event.change {
         let distance = |fencing: &&Fencing| fencing.time_ms.abs_diff(event.time_ms);
         let nearest = fencings.iter().filter(|fencing| fencing.broker == *broker).min_by_key(distance);
         let recorded = nearest.filter(|fencing| distance(fencing) <= FENCING_DISTANCE_MS_MAX);
         if let (FenceCause::Unknown, Some(fencing)) = (*cause, recorded) {
             *cause = fencing.cause;
+        }
+        let latest = disks.get(broker).and_then(|all| all.iter().rfind(|(at, _)| *at <= event.time_ms));
+        if let (FenceCause::Unknown, Some((_, true))) = (*cause, latest) {
+            *cause = FenceCause::DiskFull;
         }
     }
     event

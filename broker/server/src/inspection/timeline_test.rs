@@ -51,7 +51,11 @@ fn all() -> TimelineQuery {
 }
 
 fn page(nodes: &[&TimelineRecorder], access: &Access, query: &TimelineQuery) -> Timeline {
-    merge((1..).zip(nodes.iter().map(|node| select(node.recorded(), access, query))).collect(), query)
+    merge(
+        (1..).zip(nodes.iter().map(|node| select(node.recorded(), access, query))).collect(),
+        &DiskChanges::new(),
+        query,
+    )
 }
 
 /// The kind and the partition count of each event.
@@ -146,4 +150,27 @@ fn rebalances_displace_only_rebalances() {
     assert!((1_000..10_000).contains(&rebalances.len()), "{} are kept", rebalances.len());
     let Change::Rebalance { generation, member: Some(member), .. } = &rebalances[0].change else { panic!() };
     assert_eq!((*generation, member.client_id.len(), &*member.host), (9_999, 256, "10.0.0.7"));
+}
+
+#[test]
+fn fencing_is_attributed_to_the_disk_only_while_that_is_full() {
+    use {Change::*, FenceCause::Unknown};
+    let fenced = |(time_ms, broker)| {
+        let change = BrokerFenced(broker, Unknown);
+        let event = TimelineEvent { time_ms, change, partitions: Vec::new(), partition_count: 0 };
+        NodeEvent { sequence: 0, end_offset: None, event }
+    };
+    let events = [(5, 1), (15, 1), (16, 2), (25, 1)].map(fenced).into();
+    let parts = [(1, NodeTimeline { offsets: None, events, fencings: Vec::new() })].into();
+    let timeline = merge(parts, &[(1, vec![(10, true), (20, false)])].into(), &all());
+    let oldest_first = Vec::from_iter(timeline.events.into_iter().rev().map(|event| event.change));
+    let (unknown, full) = (|broker| BrokerFenced(broker, Unknown), BrokerFenced(1, FenceCause::DiskFull));
+    assert_eq!(oldest_first, [unknown(1), DiskFull(1), full, unknown(2), DiskFreed(1), unknown(1)]);
+}
+
+#[test]
+fn disks_are_listed_only_with_describe_on_the_cluster() {
+    let selects = |resources: &[_]| selects_disks(&user_with(Describe, resources), &all());
+    assert!(selects(&[CLUSTER]) && !selects(&[]));
+    assert!(!selects_disks(&Access::UNRESTRICTED, &TimelineQuery { topic: Some("a".into()), ..all() }));
 }

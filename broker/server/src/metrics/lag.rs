@@ -6,7 +6,7 @@
 use crate::context::Context;
 use controller::ClusterImage;
 use coordinator::share_group::{ShareRequest, ShareResponse};
-use coordinator::share_state::v2::{SharePartitionKey, StateOperation, StoredState};
+use coordinator::share_state::{SharePartitionKey, StateOperation, StoredState};
 use coordinator::{GroupRequest, GroupResponse, GroupSummary, List};
 use model::time::Duration;
 use model::{BrokerId, CollectByInsert, Offset, PartitionIndex, PartitionKey};

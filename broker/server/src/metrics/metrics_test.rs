@@ -4,7 +4,7 @@ use super::lag::{Group, Position};
 use super::*;
 use crate::support::test_image::{image, with_move};
 use coordinator::GroupSummary;
-use coordinator::share_state::v2::StoredState;
+use coordinator::share_state::StoredState;
 use model::{LogEnd, Offset, PartitionIndex};
 use protocol::ErrorCode;
 use runtime::{CounterSample, LatencyHistogram, Process};

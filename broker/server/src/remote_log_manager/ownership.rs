@@ -125,7 +125,7 @@ impl<R: Runtime> Manager<R> {
     /// Without a boot ID, each start counts as one on another machine.
     fn place(&self) -> Place {
         let BrokerSettings { metadata_log_dir, listeners, advertised_listeners, .. } = &self.context.settings;
-        let boot = self.rt.boot().unwrap_or_else(|| self.new_id().to_string());
+        let boot = self.rt.boot(self.rt.disk()).unwrap_or_else(|| self.new_id().to_string());
         let host = format!("{boot} {listeners:?} {advertised_listeners:?}");
         let directory = std::path::PathBuf::from_iter(metadata_log_dir.components());
         Place { directory: crc32c(directory.to_string_lossy().as_bytes()), host: crc32c(host.as_bytes()) }

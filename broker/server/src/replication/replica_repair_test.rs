@@ -28,7 +28,7 @@ fn errors_common_to_all_replicas_are_not_local_corruption() {
         assert!(suspected_segment(&corruption).is_some(), "{corruption}");
     }
     let old = corrupt(InvalidBatch::Batch(BatchError::UnsupportedMagic(1)));
-    for other in [old, failed(DiskErrorKind::NoSpace), ReadError::Gone, ReadError::Replaced] {
+    for other in [old, failed(DiskErrorKind::Full), ReadError::Gone, ReadError::Replaced] {
         assert!(suspected_segment(&other).is_none(), "{other}");
     }
 }

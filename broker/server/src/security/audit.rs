@@ -18,7 +18,7 @@ use model::security::{AclOperation, ResourceType};
 use model::time::Duration;
 use protocol::{ApiKey, ErrorCode};
 use records::metadata::MetadataRecord;
-use runtime::internal::Event;
+use runtime::Event;
 use std::fmt::{self, Display};
 use std::net::IpAddr;
 use sync::{Counter, Snapshot};

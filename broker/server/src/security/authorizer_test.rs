@@ -9,7 +9,7 @@ use model::security::ResourceType::{Cluster, Topic};
 use model::security::{KafkaPrincipal, Permission};
 use model::{Instant, Uuid};
 use records::metadata::AccessControlEntryRecord;
-use runtime::internal::Event;
+use runtime::Event;
 use sync::Snapshot;
 
 struct Node {

@@ -9,9 +9,7 @@
 
 use super::ShareService;
 use crate::coordinator_runtime::{Coordinator, Loader, LogCopy, Output, Release, RequestClass, Time, Token};
-use ::coordinator::share_state::v2::{
-    SharePartitionKey, ShareStates, StateError, StateOperation, StoredState,
-};
+use ::coordinator::share_state::{SharePartitionKey, ShareStates, StateError, StateOperation, StoredState};
 use bytes::Bytes;
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, PartitionKey};

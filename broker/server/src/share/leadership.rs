@@ -15,7 +15,7 @@ use super::partition::{Acquire, Delivery, PartitionMessage, Pending, Reply, Shar
 use super::state_client::StateResult;
 use super::{BoxFuture, ShareService};
 use ::coordinator::share_partition::{AcknowledgeError, Acquired, Limits, SharePartition};
-use ::coordinator::share_state::v2::{SharePartitionKey, StateChanges, StateOperation, StoredState};
+use ::coordinator::share_state::{SharePartitionKey, StateChanges, StateOperation, StoredState};
 use model::config::ShareGroupConfig;
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, Offset};

@@ -4,7 +4,7 @@
 use super::leadership::{Leadership, Waiters};
 use super::partition::{PartitionMessage, ShareError};
 use super::{ShareService, truncation};
-use ::coordinator::share_state::v2::{SharePartitionKey, StateChanges, StateOperation};
+use ::coordinator::share_state::{SharePartitionKey, StateChanges, StateOperation};
 use model::config::ShareOffsetReset;
 use model::time::Duration;
 use model::{Instant, LeaderEpoch, Timestamp};

@@ -8,7 +8,7 @@ use super::state_rpc::{Entry, StateRpc};
 use super::{BoxFuture, SHARE_STATE_TOPIC, ShareService};
 use crate::groups::partition_of;
 use crate::transactions::batch_sender::BatchSender;
-use ::coordinator::share_state::v2::{SharePartitionKey, StateOperation, StoredState};
+use ::coordinator::share_state::{SharePartitionKey, StateOperation, StoredState};
 use controller::ClusterImage;
 use kraft::node_security::NodeSecurity;
 use model::config::BrokerSettings;

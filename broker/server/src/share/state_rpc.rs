@@ -3,7 +3,7 @@
 
 use super::state_client::{CALL_TIMEOUT, StateResult};
 use crate::transactions::batch_sender::BatchEntry;
-use ::coordinator::share_state::v2::{
+use ::coordinator::share_state::{
     DeliveryState, SharePartitionKey, StateBatch, StateChanges, StateOperation, StoredState,
 };
 use model::time::Duration;

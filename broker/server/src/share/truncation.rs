@@ -5,9 +5,7 @@
 //! leader. So it extends beyond that epoch's end in the log only if the log has lost committed records.
 
 use super::ShareService;
-use ::coordinator::share_state::v2::{
-    SharePartitionKey, StateBatch, StateChanges, StateOperation, StoredState,
-};
+use ::coordinator::share_state::{SharePartitionKey, StateBatch, StateChanges, StateOperation, StoredState};
 use model::time::Duration;
 use model::{LeaderEpoch, Offset};
 use protocol::ErrorCode;

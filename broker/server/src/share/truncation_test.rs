@@ -1,7 +1,7 @@
 //! Tests the truncation of a share-partition's state.
 
 use super::*;
-use ::coordinator::share_state::v2::DeliveryState;
+use ::coordinator::share_state::DeliveryState;
 
 #[test]
 fn state_loses_exactly_the_offsets_from_the_end_on() {

@@ -20,8 +20,7 @@ use log::{Replacement, Swap, Swapped};
 use model::config::{CleanerSettings, TopicConfig};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey, Timestamp};
-use runtime::internal::Event;
-use runtime::{Disk, OfflineReason, Runtime};
+use runtime::{Disk, Event, OfflineReason, Runtime};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use storage::dir_failure::LogDirFailure;
@@ -315,7 +314,7 @@ impl<R: Runtime> Host<R::Disk> for CompactionHost<R> {
             let space = self.space.clone();
             async move { space.release_for(&error).await }
         };
-        let swapped = swap.run_with(free_space).await.map_err(CleanerError::Failed)?;
+        let swapped = swap.run(free_space).await.map_err(CleanerError::Failed)?;
         self.send(CompactionRequest::Swapped(swapped)).await;
         Ok(())
     }

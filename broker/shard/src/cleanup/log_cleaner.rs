@@ -173,7 +173,7 @@ impl<R: Runtime> Cleaner<R> {
                 // The next scan checks the log again.
                 Err(ReadError::Replaced | ReadError::Gone) => {}
                 Err(ReadError::Disk(error))
-                    if matches!(error.kind, DiskErrorKind::NoSpace | DiskErrorKind::NotFound) => {}
+                    if error.is_shortage() || error.kind == DiskErrorKind::NotFound => {}
                 Err(error) => self.read_failed(partition, up_to, when, error),
             }
         }

@@ -18,8 +18,7 @@ use log::{PartitionName, Removal, Removed};
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
 use replica::Step;
-use runtime::internal::Event;
-use runtime::{Disk, DiskError, DiskErrorKind, OfflineReason, Runtime};
+use runtime::{Disk, DiskError, Event, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use storage::checkpoints::Checkpoints;
 use storage::disk_space::DiskSpaceMonitor;
@@ -183,7 +182,7 @@ impl<R: Runtime> LogStartAdvancer<R> {
             }
             if let Some((checkpoints, starts)) = starts
                 && let Err(error) = checkpoints.record_log_starts(starts).await
-                && error.kind != DiskErrorKind::NoSpace
+                && !error.is_shortage()
             {
                 return LogStartOutcome::Removed(below, Err(error));
             }
@@ -311,7 +310,7 @@ impl<R: Runtime> Shard<R> {
                     self.apply_event(key, LogEvent::StartCheckpointed(to), now);
                 }
             }
-            LogStartOutcome::Checkpointed(starts, Err(error)) if error.kind == DiskErrorKind::NoSpace => {
+            LogStartOutcome::Checkpointed(starts, Err(error)) if error.is_shortage() => {
                 if self.full.record(now, &error) {
                     warn!(%error, "{}; deleting old segments before checkpointing the log start offsets", error.shortage());
                 }

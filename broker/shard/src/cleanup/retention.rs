@@ -202,7 +202,7 @@ impl<R: Runtime> Shard<R> {
         self.retention.task = Some(self.rt.spawn("retention", async move {
             let mut found = Vec::with_capacity(checks.len());
             for (key, open, check) in checks {
-                let result = check.read_reporting(|base| corruption.report_at(key, base)).await;
+                let result = check.read(|base| corruption.report_at(key, base)).await;
                 found.push(CheckedLog { key, open, result });
             }
             found

@@ -7,8 +7,7 @@ use crate::operations::log_events::LogEvent;
 use crate::partition::SyncProgress;
 use log::{AppendError, JournalDone, SyncDone, WriteTicket};
 use model::{DurableEnd, Instant, PartitionKey};
-use runtime::internal::Event;
-use runtime::{DiskError, OfflineReason, Runtime};
+use runtime::{DiskError, Event, OfflineReason, Runtime};
 use scheduler::SyncResult;
 use tracing::{error, warn};
 

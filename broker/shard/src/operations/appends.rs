@@ -14,8 +14,7 @@ use crate::replica::follower::Decision;
 use log::{AppendBatch, AppendError, Preparation};
 use model::config::Durability;
 use model::{Instant, Offset, PartitionKey, Timestamp};
-use runtime::internal::Event;
-use runtime::{DiskError, Runtime};
+use runtime::{DiskError, Event, Runtime};
 use storage::dir_failure::dir_failed_error;
 
 /// The batches of one append.

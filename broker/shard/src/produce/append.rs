@@ -10,8 +10,7 @@ use log::{AppendBatch, AppendError};
 use model::time::Duration;
 use model::{Instant, PartitionKey, REMOTE_LOG_METADATA_TOPIC, Timestamp};
 use protocol::ErrorCode;
-use runtime::internal::Event;
-use runtime::{Acks, OfflineReason, Runtime};
+use runtime::{Acks, Event, OfflineReason, Runtime};
 use storage::disk_full::DISK_FULL;
 use tracing::{error, warn};
 

@@ -4,8 +4,7 @@ use crate::Shard;
 use crate::partition::Partition;
 use log::PartitionName;
 use model::{DurableEnd, Offset, PartitionKey};
-use runtime::internal::Event;
-use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
+use runtime::{DiskError, Event, OfflineReason, Runtime};
 use std::collections::VecDeque;
 use storage::checkpoints::LogOffsets;
 use storage::fd_permits::LOGS_PER_SHARD_MAX;
@@ -53,7 +52,7 @@ impl<R: Runtime> Shard<R> {
                     self.rt.report(Event::Synced { partition: key, end: DurableEnd(recovery_point) });
                     self.dir.checkpoints.record_closed(LogOffsets { name, recovery_point, log_start }).await;
                 }
-                Err(error) if error.kind == DiskErrorKind::NoSpace => {
+                Err(error) if error.is_shortage() => {
                     warn!(partition = %key, %error, "cannot close a log: {}; the next start will recover it", error.shortage());
                     unclean += 1;
                 }

@@ -8,8 +8,7 @@ use bytes::Bytes;
 use log::{AppendBatch, AppendError, SPAN_MAX};
 use model::{INTERNAL_TOPICS, Offset, PartitionKey, REMOTE_LOG_METADATA_TOPIC, Timestamp};
 use records::batch::{ExpectedRange, check_replicated};
-use runtime::internal::Event;
-use runtime::{OfflineReason, Runtime};
+use runtime::{Event, OfflineReason, Runtime};
 use tracing::{error, warn};
 
 impl<R: Runtime> Shard<R> {

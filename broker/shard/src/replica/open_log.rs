@@ -6,8 +6,8 @@ use super::missing_prefix::MissingPrefix;
 use super::outdated_logs;
 use log::partition_metadata::PartitionMetadata;
 use log::{
-    CheckpointError, Corrections, Damage, Expectations, JournalReplay, Log, LogConfig, OpenError, Opening,
-    PartitionName, Recovered, Recovery, Replayed, RestoreError, ValidPrefix, lost_offsets,
+    CheckpointError, Corrections, Damage, Expectations, JournalReplay, Log, LogConfig, OnLoss, OpenError,
+    Opening, PartitionName, Recovered, Recovery, Replayed, RestoreError, ValidPrefix, lost_offsets,
     partition_metadata,
 };
 use model::config::TopicConfig;
@@ -57,7 +57,7 @@ pub enum OpenLogError {
 impl From<DiskError> for OpenLogError {
     fn from(error: DiskError) -> OpenLogError {
         match error.kind {
-            DiskErrorKind::NoSpace => OpenLogError::NoSpace(error),
+            _ if error.is_shortage() => OpenLogError::NoSpace(error),
             DiskErrorKind::Unreadable => OpenLogError::Unreadable(error),
             DiskErrorKind::Io if error.op == "read" => OpenLogError::Unreadable(error),
             _ => OpenLogError::Failed(error.to_string()),
@@ -186,13 +186,13 @@ async fn try_open<D: Disk>(
     let opening = Opening { recovery, expected, entries };
     let (mut log, recovered) = Log::open(disk.clone(), name.dir(), log_config(config), opening).await?;
     report_corrections(name, &recovered.corrections);
-    restore_from_journal(&mut log, name, &journal, repaired.map(|it| &**it), recovery.killed).await?;
+    restore_from_journal(&mut log, disk, name, &journal, repaired.map(|it| &**it), recovery.killed).await?;
     log.restore_unstable(high_watermark).await?;
     log.close_file();
     if metadata.is_none_or(|it| it.partition.is_none()) {
         match partition_metadata::write(disk, log.dir(), key.topic).await {
             // The next start adds the partition's name.
-            Err(error) if owned && error.kind == DiskErrorKind::NoSpace => {}
+            Err(error) if owned && error.is_shortage() => {}
             written => written?,
         }
     }
@@ -203,21 +203,19 @@ async fn try_open<D: Disk>(
 /// Appends the records that only the journal has.
 async fn restore_from_journal<D: Disk>(
     log: &mut Log<D>,
+    disk: &D,
     name: &PartitionName,
     journal: &JournalReplay,
     repaired: Option<&ValidPrefix>,
     was_killed: bool,
 ) -> Result<(), Failure> {
-    let restored = match repaired {
-        Some(_) => Ok(log.replay_and_leave_journal(journal).await?),
-        None => log.restore_from_journal(journal, was_killed).await,
-    };
-    let Replayed { bytes, unreached } = match restored {
+    let on_loss = if repaired.is_some() { OnLoss::Repair } else { OnLoss::Fail { was_killed } };
+    let Replayed { bytes, unreached } = match log.replay_journal(disk, journal, on_loss).await {
         Ok(replayed) => replayed,
         Err(RestoreError::Disk(error)) => return Err(error.into()),
         Err(RestoreError::Loss(loss)) if journal.is_loss_accepted() => {
             warn!(dir = %name, loss, "the operator has accepted a loss of records; keeping the journal as *.journal-corrupt");
-            log.replay_journal(journal).await?
+            log.replay_journal(disk, journal, OnLoss::Accept).await.map_err(RestoreError::into_disk)?
         }
         Err(RestoreError::Loss(loss)) => {
             return Err(Failure::Other(OpenLogError::Corrupt(loss, Box::new(log.as_prefix(Damage::End)))));

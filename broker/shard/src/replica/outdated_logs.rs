@@ -49,7 +49,7 @@ pub(super) async fn find_or_mark<D: Disk>(
         match disk.open(&dir.join(MARK), OpenMode::Truncate).await {
             // A failed fsync must not count as a full disk, after which the caller would try again.
             Ok(_) => disk.sync_dir(dir).await.map_err(|it| DiskError { kind: DiskErrorKind::Io, ..it })?,
-            Err(error) if error.kind == DiskErrorKind::NoSpace => {}
+            Err(error) if error.is_shortage() => {}
             Err(error) => return Err(error),
         }
     }

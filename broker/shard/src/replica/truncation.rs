@@ -15,8 +15,7 @@ use crate::{Shard, log_offsets};
 use bytes::Bytes;
 use log::{AppendError, Log, RemoteEnd, TruncateError};
 use model::{Offset, PartitionKey};
-use runtime::internal::Event;
-use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
+use runtime::{DiskError, Event, OfflineReason, Runtime};
 use storage::checkpoints::LogOffsets;
 use tracing::{error, info};
 
@@ -103,7 +102,7 @@ impl Truncation {
 
 /// Ignores a lack of space, because the job must succeed once it has reset the log.
 fn unless_full(result: Result<(), DiskError>) -> Result<(), DiskError> {
-    result.or_else(|error| if error.kind == DiskErrorKind::NoSpace { Ok(()) } else { Err(error) })
+    result.or_else(|error| if error.is_shortage() { Ok(()) } else { Err(error) })
 }
 
 impl<R: Runtime> Shard<R> {
@@ -197,7 +196,7 @@ impl<R: Runtime> Shard<R> {
                 self.buffer_write_failed(key, &error, self.rt.now());
                 Ok(false)
             }
-            (Err(TruncationError::Disk(error)), _) if error.kind == DiskErrorKind::NoSpace => {
+            (Err(TruncationError::Disk(error)), _) if error.is_shortage() => {
                 self.no_space(key, &error);
                 Ok(false)
             }

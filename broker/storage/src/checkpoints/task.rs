@@ -11,8 +11,7 @@ use crate::dir_failure::{LogDirFailure, dir_failed_error};
 use log::{ClockJump, Directory, PartitionName, Recovery};
 use model::time::Duration;
 use model::{BrokerEpoch, Instant, Offset, RetentionClock, Timestamp};
-use runtime::internal::Event;
-use runtime::{DiskError, DiskErrorKind, OfflineReason, Runtime};
+use runtime::{DiskError, Event, OfflineReason, Runtime};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::{SetOnce, mpsc, oneshot};
@@ -299,7 +298,7 @@ impl<R: Runtime> CheckpointTask<R> {
     /// Saves the time if the directory has none. Otherwise the next start would accept any wall clock.
     async fn write_first_time(&mut self) {
         if self.directory.last_time().is_none()
-            && let Err(error) = self.directory.write_time(Timestamp(self.rt.wall_ms())).await
+            && let Err(error) = self.directory.write_clock(Timestamp(self.rt.wall_ms()), None).await
         {
             warn!(%error, "cannot save the time; the next start may not detect a wrong clock");
             self.handle_write_error(&error);
@@ -438,7 +437,7 @@ impl<R: Runtime> CheckpointTask<R> {
 
     /// Fails the log directory after an error of a background write, unless the disk is full.
     fn handle_write_error(&self, error: &DiskError) {
-        if error.kind != DiskErrorKind::NoSpace && self.dir_failure.fail(OfflineReason::WriteFailed) {
+        if !error.is_shortage() && self.dir_failure.fail(OfflineReason::WriteFailed) {
             self.rt.report(Event::Fenced(OfflineReason::WriteFailed));
         }
     }

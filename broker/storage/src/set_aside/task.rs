@@ -6,8 +6,7 @@ use crate::dir_rename::{self, DirOwner};
 use log::set_aside::{AsideKind, AsideName, CopyError, RemovedLog};
 use model::time::Duration;
 use model::{Instant, PartitionKey};
-use runtime::internal::Event;
-use runtime::{Disk, DiskError, DiskErrorKind, EntryKind, OfflineReason, Runtime};
+use runtime::{Disk, DiskError, DiskErrorKind, EntryKind, Event, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
@@ -215,9 +214,7 @@ impl<R: Runtime> SetAsideTask<R> {
             for ((index, request), (name, result)) in chunk.iter().zip(copied) {
                 match result {
                     Ok(()) => kept.push((*index, request, self.rename_for(&name, &request.records).await?)),
-                    Err(CopyError::Disk(error))
-                        if error.kind == DiskErrorKind::NoSpace && !error.lacks_descriptor() =>
-                    {
+                    Err(CopyError::Disk(error)) if error.kind == DiskErrorKind::Full => {
                         results[*index].1 = self.without_space(request);
                     }
                     Err(error) => {
@@ -323,5 +320,5 @@ impl<R: Runtime> SetAsideTask<R> {
 
 /// Whether the log directory stays in use after this error. The operator may remove a directory at any time.
 fn is_transient(error: &DiskError) -> bool {
-    matches!(error.kind, DiskErrorKind::NoSpace | DiskErrorKind::Unreadable | DiskErrorKind::NotFound)
+    error.is_shortage() || matches!(error.kind, DiskErrorKind::Unreadable | DiskErrorKind::NotFound)
 }

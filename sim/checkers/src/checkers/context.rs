@@ -12,7 +12,7 @@ use super::transactions::tracker::Tracker;
 use crate::checkers::Operation;
 use crate::history::Call;
 use model::{BrokerId, Instant, Offset, PartitionKey, TopicId};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A topic name and partition index.

@@ -48,8 +48,7 @@ use crate::oracle::data_dir::reports::Verdict;
 #[cfg(test)]
 use list::{with_events, without_events};
 use model::{BrokerId, Instant, Offset, PartitionKey, TopicId};
-use runtime::OfflineReason;
-use runtime::internal::Event;
+use runtime::{Event, OfflineReason};
 use std::collections::BTreeMap;
 
 /// Checks one invariant.

@@ -239,7 +239,7 @@ impl Node {
         ensure!(epoch > previous, "the broker epoch does not increase");
         let stale = BrokerHeartbeat { epoch: previous, ..self.heartbeat_of(id) };
         ensure!(
-            self.controller.broker_heartbeat(self.now, &stale).is_err(),
+            self.controller.heartbeat(self.now, &stale).is_err(),
             "the previous incarnation is not fenced"
         );
         Ok(epoch)
@@ -260,7 +260,7 @@ impl Node {
 
     pub(super) fn heartbeat(&mut self, request: BrokerHeartbeat) -> Checked<HeartbeatReply> {
         self.contacts.insert(request.id.0, self.now);
-        let decision = self.controller.broker_heartbeat(self.now, &request).required()?;
+        let decision = self.controller.heartbeat(self.now, &request).required()?;
         let leads = super::led_by(self, request.id.0) > 0;
         self.heartbeats.check(self.controller.speculative(), leads, &request, &decision)?;
         let is_behind = request.metadata_offset.0 < request.epoch.0;

@@ -118,7 +118,7 @@ impl Cluster {
                 let replica = self.replica(query.broker.id);
                 replica.is_up && replica.is_closed == query.closed_in.is_some()
             });
-            let decision = self.node.controller.lose_replicas_with(&request, &confirmed).required()?;
+            let decision = self.node.controller.lose_replicas(&request, &confirmed).required()?;
             self.node.lost = Some(broker);
             if self.node.append(decision)?.remove(0).1.is_ok() {
                 ensure_eq!(self.served()?, Some(ACKNOWLEDGED), "a repair begins without a complete leader");

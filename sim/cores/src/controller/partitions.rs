@@ -112,7 +112,7 @@ pub(super) fn lose(
     let image = node.image().clone();
     let before = image.partition(key).required()?;
     let is_open = |other: BrokerId| open[other.0 as usize] && other != broker && restarts != Some(other.0);
-    let decision = node.controller.lose_replicas_with(&request, &confirmed).required()?;
+    let decision = node.controller.lose_replicas(&request, &confirmed).required()?;
     node.lost = Some(broker);
     let outcome = node.append(decision)?.remove(0).1;
     node.lost = None;

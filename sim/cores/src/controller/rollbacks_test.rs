@@ -131,7 +131,7 @@ impl Cluster {
                 LoseReplicas { broker, epoch: self.node.epoch_of(broker.0), partitions: [self.key].into() };
             let mut confirmed = self.node.controller.open_log_queries(&request);
             confirmed.retain(|query| self.up.contains(&query.broker.id));
-            let decision = self.node.controller.lose_replicas_with(&request, &confirmed).required()?;
+            let decision = self.node.controller.lose_replicas(&request, &confirmed).required()?;
             self.node.lost = Some(broker);
             self.node.append(decision)?;
             // The mark must outlast a clean restart, after which the broker reports nothing.

@@ -3,7 +3,7 @@
 use super::responses::{Response, Responses};
 use super::{Category, Counts, Effects, names};
 use model::{BrokerId, TopicId};
-use runtime::internal::Event;
+use runtime::Event;
 use sim_checkers::checkers::RuleCount;
 use sim_checkers::time::{Instant, whole_ms};
 use sim_runtime::net::{SocketCall, Transfer};

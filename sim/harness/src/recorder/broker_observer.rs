@@ -5,7 +5,7 @@
 use super::Recorder;
 use model::time::Duration;
 use model::{BrokerId, Instant};
-use runtime::internal::Event;
+use runtime::Event;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::log_dirs::Observed;
 use sim_checkers::checkers::{Audited, Seen};

@@ -3,7 +3,7 @@
 
 use super::{Inner, MachineInspector, Recorder};
 use model::Offset;
-use runtime::internal::Event;
+use runtime::Event;
 use sim_checkers::checkers::Audited;
 use sim_checkers::checkers::admin::balancing;
 use sim_checkers::checkers::audits::Observation;

@@ -1,7 +1,7 @@
 //! Recognizes the appends of leaders and coordinators that can trigger a fault in a transaction.
 
 use model::{BrokerId, LeaderEpoch, PartitionKey, TopicId};
-use runtime::internal::Event;
+use runtime::Event;
 use sim_checkers::checkers::transactions::{Observed, STATE_TOPIC, Unsequenced};
 use sim_scenario::scenario::EventKind;
 use sim_scenario::scenario::transactions::KEPT;

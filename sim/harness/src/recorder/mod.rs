@@ -23,7 +23,7 @@ use leader_appends::LeaderAppends;
 use model::{BrokerId, Offset, PartitionKey, TopicId, Uuid};
 use quorum_leaders::QuorumLeaders;
 use records::metadata::MetadataRecord;
-use runtime::internal::Event;
+use runtime::Event;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::quorum::voter_files::VoterFiles;
 use sim_checkers::checkers::registry;

@@ -1,7 +1,7 @@
 //! Tracks which brokers act as leader of the metadata quorum, for faults and checks that concern that role.
 
 use model::{BrokerId, LeaderEpoch};
-use runtime::internal::Event;
+use runtime::Event;
 use sim_checkers::checkers::quorum::committed::METADATA;
 use sim_runtime::trace::{ProcessEvent, RecordKind};
 use std::collections::BTreeMap;

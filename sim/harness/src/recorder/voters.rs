@@ -3,7 +3,7 @@
 
 use super::{Inner, MachineInspector, Recorder};
 use model::BrokerId;
-use runtime::internal::Event;
+use runtime::Event;
 use sim_checkers::checkers::Audited;
 use sim_checkers::checkers::audits::Observation;
 use sim_checkers::checkers::quorum::committed::METADATA;

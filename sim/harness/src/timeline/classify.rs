@@ -2,7 +2,7 @@
 
 use super::line::{Kind, TraceEvent};
 use model::{BrokerId, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use sim_checkers::history::{Call, Reply};
 
 /// A broker's event. `name` gives a partition's name.

@@ -11,7 +11,6 @@ pub(super) const RUNTIME_METHODS: &[&str] = &[
     "Disk::write_many",
     "File::read_once",
     "File::write_durably",
-    "Runtime::boot_of",
     "Runtime::compute",
     "Runtime::disk_metrics",
     "Runtime::latencies",

@@ -182,7 +182,7 @@ fn fsync_failing_with_no_space_may_also_lose_data() {
         file.in_next_process().sync().await.unwrap();
         format!("{:?} {}", error.kind, sectors(&node, "f"))
     });
-    assert_eq!(seen, set(&["Io a", "Io b", "NoSpace a", "NoSpace b"]));
+    assert_eq!(seen, set(&["Full a", "Full b", "Io a", "Io b"]));
 }
 
 #[test]
@@ -274,7 +274,7 @@ fn full_disk_writes_partially_and_frees_space_on_delete() {
         let file = create(&rt, "f", &[1; 600]).await;
         assert_eq!(rt.disk().free().await, Ok(400));
         let error = file.write_at(600, vec![Bytes::from(vec![2; 600])]).await.unwrap_err();
-        assert_eq!(error.kind, DiskErrorKind::NoSpace);
+        assert_eq!(error.kind, DiskErrorKind::Full);
         assert_eq!(rt.disk().free().await, Ok(1000 - file.len().await.unwrap()));
         write(&file, 0, &[3; 600]).await;
         rt.disk().remove_file(path("f")).await.unwrap();
@@ -300,7 +300,7 @@ fn full_disk_sometimes_rejects_new_names() {
                 _ => rt.disk().create_dir(path(&name)).await,
             };
             if let Err(error) = made {
-                assert_eq!(error.kind, DiskErrorKind::NoSpace);
+                assert_eq!(error.kind, DiskErrorKind::Full);
                 rejected[n % 2] += 1;
             }
             rt.disk().open(path("f"), OpenMode::Write).await.expect("an existing file can be opened");

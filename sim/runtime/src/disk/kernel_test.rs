@@ -62,7 +62,7 @@ fn evicted_data_of_failed_fsync_reads_as_zeros() {
 
 #[test]
 fn restrictions_reject_only_their_operations() {
-    let (full, io) = (Some(DiskErrorKind::NoSpace), Some(DiskErrorKind::Io));
+    let (full, io) = (Some(DiskErrorKind::Full), Some(DiskErrorKind::Io));
     for (restriction, expected) in [
         (Restriction::NoInodes, [full, full, None, None, None, None]),
         (Restriction::NoNewNames, [full, full, full, None, None, None]),

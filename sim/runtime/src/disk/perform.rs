@@ -252,7 +252,7 @@ impl State {
                     && available < max_bytes
                 {
                     max_bytes = disk.faults.between(0, available);
-                    result = Err(request.error(DiskErrorKind::NoSpace, "no space left on device"));
+                    result = Err(request.error(DiskErrorKind::Full, "no space left on device"));
                 }
                 let dirty_bytes = disk.params.dirty_bytes;
                 let file =
@@ -293,7 +293,7 @@ impl State {
                 // With delayed allocation, a full disk is first reported at fsync. The writes are lost as
                 // with any failed fsync.
                 if disk.faults.chance(FULL_AT_SYNC_PPM) {
-                    return Err(request.error(DiskErrorKind::NoSpace, "no space left on device"));
+                    return Err(request.error(DiskErrorKind::Full, "no space left on device"));
                 }
                 Err(request.error(DiskErrorKind::Io, INJECTED))
             }
@@ -327,7 +327,7 @@ impl State {
         let wall_ms = self.machine(id.node).clock.wall_ms(self.queue.now());
         let disk = self.disk_mut(id);
         if request.creates_name(&disk.tree) && disk.is_out_of_names() {
-            return Err((DiskErrorKind::NoSpace, "no space left on device"));
+            return Err((DiskErrorKind::Full, "no space left on device"));
         }
         let (tight, tree) = (disk.may_lack_space(), &mut disk.tree);
         match request {

@@ -4,7 +4,7 @@ use super::perform::{DiskRequest, INJECTED};
 use super::tree::{NameError, Tree};
 use ::runtime::{DiskErrorKind, OpenMode};
 
-const NO_SPACE: NameError = (DiskErrorKind::NoSpace, "no space left on device");
+const NO_SPACE: NameError = (DiskErrorKind::Full, "no space left on device");
 const READ_ONLY: NameError = (DiskErrorKind::Io, "read-only file system");
 
 /// What a file system rejects. The rejected operation has no effect.

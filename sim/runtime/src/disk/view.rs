@@ -6,7 +6,7 @@ use super::removal::join;
 use super::state::DiskState;
 use super::tree::Tree;
 use crate::runtime::{NodeId, State};
-use ::runtime::internal::Event;
+use ::runtime::Event;
 use bytes::Bytes;
 use std::path::Path;
 

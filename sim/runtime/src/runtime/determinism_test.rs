@@ -3,8 +3,7 @@
 use super::*;
 use crate::net::{LinkParams, NetParams};
 use crate::trace::TraceHash;
-use ::runtime::internal::Event;
-use ::runtime::{Disk, File, Listener, OpenMode, Runtime, Stream};
+use ::runtime::{Disk, Event, File, Listener, OpenMode, Runtime, Stream};
 use bytes::Bytes;
 use model::time::Duration;
 use model::{BrokerEpoch, BrokerId};

@@ -1,7 +1,7 @@
 //! Shows the harness what a machine does beyond its trace records. Nothing here changes the trace hash.
 
 use crate::disk::{DiskView, DiskViews, Removal};
-use ::runtime::internal::Event;
+use ::runtime::Event;
 use std::path::Path;
 
 /// Observes one machine. The world is locked during each call, so an observer must not call it. Times are

@@ -9,9 +9,8 @@ use crate::disk::SimDisk;
 use crate::net::{Dial, SimListener, SimStream};
 use crate::random::Stream;
 use crate::trace::RecordKind;
-use ::runtime::internal::Event;
 use ::runtime::store::{Bucket, BucketOptions, ObjectStore, StoreError};
-use ::runtime::{Aborted, Runtime, RuntimeMetrics, Task};
+use ::runtime::{Aborted, Event, Runtime, RuntimeMetrics, Task};
 use madsim::task::JoinHandle;
 use model::time::Instant;
 use std::future::Future;
@@ -113,7 +112,7 @@ impl Runtime for SimRuntime {
         state.machine(self.inner.process.node).clock.wall_ms(state.queue.now())
     }
 
-    fn boot(&self) -> Option<String> {
+    fn boot(&self, _: &SimDisk) -> Option<String> {
         let state = self.inner.process.shared.lock();
         let machine = state.machine(self.inner.process.node);
         Some(format!("{}-{}", machine.name, machine.power_cuts))
@@ -173,10 +172,6 @@ impl Runtime for SimRuntime {
         _: &BucketOptions,
     ) -> Result<Arc<dyn ObjectStore>, StoreError> {
         Ok(Arc::new(SimBucket { process: self.inner.process.clone(), bucket: bucket.clone() }))
-    }
-
-    fn observe(&self, event: ::runtime::Event) {
-        self.report(event.into());
     }
 
     fn report(&self, event: Event) {

@@ -2,8 +2,7 @@
 
 use super::*;
 use crate::trace::{ProcessEvent, RecordKind};
-use ::runtime::internal::Event;
-use ::runtime::{Disk, File, OpenMode, Runtime, Task, conformance};
+use ::runtime::{Disk, Event, File, OpenMode, Runtime, Task, conformance};
 use bytes::Bytes;
 use model::time::{Duration, Instant};
 use model::{BrokerEpoch, BrokerId};

@@ -10,7 +10,7 @@ use crate::clock::Clock;
 use crate::disk::{DiskId, DiskState};
 use crate::net::{Fabric, NetDue};
 use crate::trace::{ProcessEvent, Record, RecordKind, TraceHasher};
-use ::runtime::internal::Event;
+use ::runtime::Event;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
 use std::ops::{Deref, DerefMut};

@@ -136,8 +136,8 @@ impl EventKind {
     pub const ALL: &[EventKind] = <EventKind as strum::VariantArray>::VARIANTS;
 
     /// The kind of an event; `None` if it cannot trigger faults.
-    pub fn of(event: &runtime::internal::Event) -> Option<EventKind> {
-        use runtime::internal::Event;
+    pub fn of(event: &runtime::Event) -> Option<EventKind> {
+        use runtime::Event;
         Some(match event {
             Event::Started { .. } => EventKind::Started,
             Event::Recovered { .. } => EventKind::Recovered,

@@ -33,7 +33,8 @@ fn remove(tiered: &Tiered, is_lost: impl Fn(&str) -> bool) {
 async fn salvage(tiered: &Tiered, discards: bool) {
     let node = &tiered.cluster.nodes[NODE];
     node.boot(move |runtime| async move {
-        let mut data = DataDir::open(runtime.disk().clone(), runtime.boot().as_deref()).await.unwrap();
+        let mut data =
+            DataDir::open(runtime.disk().clone(), runtime.boot(runtime.disk()).as_deref()).await.unwrap();
         let (name, replicas) = (PartitionName::from_dir("t-0").unwrap(), data.replicas().await.unwrap());
         if discards {
             data.discard(&name, &replicas, Uuid([1; 16])).await.unwrap();

@@ -217,7 +217,7 @@ impl Partition {
                 "the cleaned segment {segment:?} is too large"
             );
         }
-        self.tasks.swap = Some(Box::pin(swap.run()));
+        self.tasks.swap = Some(Box::pin(swap.run(|_| std::future::ready(false))));
         self.tasks.read.iter_mut().for_each(|it| it.is_replaced = true);
         self.check_read(reads::PlannedRead { is_replaced: true, ..earlier })
     }

@@ -81,7 +81,7 @@ impl Partition {
         self.lower_checkpoints(at)?;
         self.expected.unfinished.reset = Some(at);
         let mut result = self.env.run(self.log.reset_to(at))?;
-        if self.env.is_full() && result.as_ref().is_err_and(|error| error.kind == DiskErrorKind::NoSpace) {
+        if self.env.is_full() && result.as_ref().is_err_and(|error| error.is_shortage()) {
             self.check_content()?;
             self.env.inject(Fault::default());
             result = finish(self.log.reset_to(at));
@@ -191,7 +191,7 @@ impl Partition {
             to = segment.end;
         }
         let found = match self.log.plan_retention(retention, self.env.now(), committed) {
-            Some(check) => self.log.finish_retention(self.env.io(check.read())?),
+            Some(check) => self.log.finish_retention(self.env.io(check.read(drop))?),
             None => start,
         };
         ensure_eq!(found, to, "the log start under {retention:?} with {committed} committed");
@@ -216,7 +216,7 @@ impl Partition {
         let age = self.segment_age(&oldest)?;
         for ms in [age - 1, age] {
             let check = self.log.plan_retention(Retention { bytes: None, ms: Some(ms) }, self.env.now(), end);
-            let result = check.map(|it| complete(it.read())).transpose()?;
+            let result = check.map(|it| complete(it.read(drop))).transpose()?;
             let expires = result.is_some_and(|it| self.log.finish_retention(it) > start);
             ensure_eq!(expires, age > ms, "whether a segment of age {age} expires after {ms} ms");
         }

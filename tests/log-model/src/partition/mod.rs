@@ -19,7 +19,7 @@ use crate::operation::*;
 use log::{AppendError, Removed, Swapped, SyncDone, WriteTicket};
 use memory_disk::{MemoryDisk, finish};
 use model::{LeaderEpoch, Offset, Timestamp};
-use runtime::{Disk, DiskError, DiskErrorKind, File, OpenMode};
+use runtime::{Disk, DiskError, File, OpenMode};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::ops::Range;
@@ -159,9 +159,7 @@ impl Partition {
     #[track_caller]
     fn had_space(&mut self, result: Result<(), AppendError>) -> Outcome<bool> {
         match result {
-            Err(AppendError::NoSpace(error))
-                if self.env.is_full() && error.kind == DiskErrorKind::NoSpace =>
-            {
+            Err(AppendError::NoSpace(error)) if self.env.is_full() && error.is_shortage() => {
                 self.active.has_regular_indexes = false;
                 Ok(false)
             }

@@ -3,7 +3,7 @@
 use super::*;
 use crate::environment::partition_name;
 use crate::process::Ending;
-use log::{Directory, RestoreError};
+use log::{Directory, OnLoss, RestoreError};
 
 pub(crate) fn open(
     env: &Environment,
@@ -36,9 +36,9 @@ pub(crate) fn open(
         let read = env.disk.bytes_read() - read_before;
         ensure!(found.clean && read <= max, "a start after a clean shutdown reads {read} bytes: {found:?}");
     }
-    match env.run(log.restore_from_journal(&journal, recovery.killed))? {
+    match env.run(log.replay_journal(&env.disk, &journal, OnLoss::Fail { was_killed: recovery.killed }))? {
         Err(RestoreError::Loss(_)) if ending == Ending::CorruptJournal => {
-            complete(log.replay_journal(&journal))?;
+            complete(log.replay_journal(&env.disk, &journal, OnLoss::Accept))?;
             expected.allow_loss_from(expected.recovery_point);
         }
         Err(RestoreError::Disk(_)) if env.is_full() || env.has_failed() => return Err(Stop::Crashed),

@@ -12,7 +12,7 @@ use client::admin::{
     AdminError, DirectoryMove, DiskState, LogDirDescription, PartitionDescription, ShortTopic, StorageStatus,
     TopicPartition, TotalLag,
 };
-use client::status::{BrokerStatus, ClusterStatus, GroupLags, GroupStatus, StatusDetails};
+use client::status::{BrokerStatus, ClusterStatus, GroupStatus};
 use model::text::escape;
 use model::time::Duration;
 use runtime_tokio::TokioRuntime;
@@ -68,23 +68,24 @@ pub fn run(arguments: &Arguments, options: &Status) -> Result<(), Exit> {
 pub(super) async fn status(rt: TokioRuntime, target: Target, output: Output) -> Result<(), Exit> {
     let mut admin = target.connect(&rt).await?;
     let collect = async {
-        let StatusDetails { status, lags, directories, moving_partitions } = admin.status_details().await?;
+        let mut status = admin.status().await?;
+        let directories = std::mem::take(&mut status.directories);
         let storage = admin.storage_status(&status.topics, directories, FENCED_TIMEOUT).await;
         let requests = super::balancing::requests_or_warn(&mut admin).await;
         // A user who may not describe the cluster's configs still gets the rest.
         let short = admin.short_topics(&status).await.unwrap_or_default();
-        Ok::<_, AdminError>((status, lags, storage, moving_partitions, requests, short))
+        Ok::<_, AdminError>((status, storage, requests, short))
     };
-    let (status, lags, storage, moving, requests, short) =
+    let (status, storage, requests, short) =
         bootstrap::with_progress(&rt, waiting_for_brokers, collect).await?;
     bootstrap::print(&if output.is_json() {
-        let mut document = to_json(&status, &lags, &storage, moving);
+        let mut document = to_json(&status, &storage);
         document["brokers_in_maintenance"] = json!(requests.maintenance);
         document["decommissioned_brokers"] = json!(requests.decommissioned);
         document["topics_below_default_replicas"] = short.iter().map(short_topic_json).collect();
         json_document(&document)
     } else {
-        render(&status, &lags, &storage, moving) + &short_topic_lines(&short) + &request_lines(&requests)
+        render(&status, &storage) + &short_topic_lines(&short) + &request_lines(&requests)
     })?;
     if status.is_healthy() && storage.is_healthy() { Ok(()) } else { Err(Exit::Unhealthy) }
 }
@@ -132,7 +133,7 @@ fn is_unhealthy(storage: &StorageStatus, topic: &str, at: &PartitionDescription)
 }
 
 /// Unlike the text, the JSON has all unhealthy partitions and all groups.
-fn to_json(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, moving: usize) -> Value {
+fn to_json(status: &ClusterStatus, storage: &StorageStatus) -> Value {
     let partitions =
         || status.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (&topic.name, at)));
     let broker = |BrokerStatus { id, endpoint, bytes }: &BrokerStatus| {
@@ -158,15 +159,15 @@ fn to_json(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mo
         })
     });
     let group = |GroupStatus { name, state, members, lag }: &GroupStatus| {
-        let is_known = matches!(lags.get(name), Some(TotalLag::Exact(_)));
-        json!({"group": name, "state": state, "members": members, "lag": lag, "lag_known": is_known})
+        let is_known = matches!(lag, TotalLag::Exact(_));
+        json!({"group": name, "state": state, "members": members, "lag": lag.records(), "lag_known": is_known})
     };
     let corrupt = storage.corrupt.iter().map(|((log, broker), state)| {
  json!({"topic": log.topic, "partition": log.partition, "broker": broker, "repair": state.name()})
 });
     json!({
         "cluster_id": status.cluster_id, "healthy": status.is_healthy() && storage.is_healthy(),
-        "controller": status.controller, "moving_partitions": moving,
+        "controller": status.controller, "moving_partitions": status.moving_partitions,
         "schema_registry_error": storage.registry_failure,
         "lagging_controllers": status.behind, "topics": status.topics.len(), "partitions": partitions().count(),
         "brokers": status.brokers.iter().map(broker).collect::<Value>(),
@@ -176,7 +177,7 @@ fn to_json(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mo
     })
 }
 
-fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, moving: usize) -> String {
+fn render(status: &ClusterStatus, storage: &StorageStatus) -> String {
     let ClusterStatus { cluster_id, controller, behind, brokers, topics, groups, .. } = status;
     let mut output = String::new();
     let mut line =
@@ -260,18 +261,17 @@ fn render(status: &ClusterStatus, lags: &GroupLags, storage: &StorageStatus, mov
         }
     }
     overflow_line(storage.corrupt.len()).into_iter().for_each(&mut line);
-    moving_line(moving).into_iter().for_each(&mut line);
+    moving_line(status.moving_partitions).into_iter().for_each(&mut line);
     let moves = DirectoryMove::all(&storage.directories);
     moves.iter().take(LINES_MAX).map(move_line).chain(overflow_line(moves.len())).for_each(&mut line);
     line(String::new());
     let mut table = Table::new(["GROUP", "STATE", "MEMBERS", "LAG"]);
     let mut groups: Vec<&GroupStatus> = groups.iter().collect();
-    let total = |name: &str| lags.get(name).copied().unwrap_or(TotalLag::Unknown);
     // A lag that is unknown comes before a lag of 0.
-    let is_incomplete = |name: &str| matches!(total(name), TotalLag::Unknown | TotalLag::AtLeast(_));
-    groups.sort_by_key(|group| std::cmp::Reverse((group.lag, is_incomplete(&group.name))));
-    for GroupStatus { name, state, members, .. } in groups.iter().take(LINES_MAX) {
-        let lag = match total(name) {
+    let is_incomplete = |lag| matches!(lag, TotalLag::Unknown | TotalLag::AtLeast(_));
+    groups.sort_by_key(|group| std::cmp::Reverse((group.lag.records(), is_incomplete(group.lag))));
+    for GroupStatus { name, state, members, lag } in groups.iter().take(LINES_MAX) {
+        let lag = match lag {
             TotalLag::NoOffsets => "-".to_owned(),
             TotalLag::Unknown | TotalLag::AtLeast(0) => "unknown".to_owned(),
             TotalLag::AtLeast(records) => format!(">={records}"),

@@ -24,8 +24,12 @@ fn cluster(in_sync: &[i32], partitions: i32) -> ClusterStatus {
         internal: false,
         partitions: (0..partitions).map(partition).collect(),
     };
-    let group =
-        |name: &str, lag| GroupStatus { name: name.to_owned(), state: "Stable".to_owned(), members: 2, lag };
+    let group = |name: &str, lag| GroupStatus {
+        name: name.to_owned(),
+        state: "Stable".to_owned(),
+        members: 2,
+        lag: TotalLag::Exact(lag),
+    };
     ClusterStatus {
         cluster_id: Some("id".to_owned()),
         controller: Some(1),
@@ -34,13 +38,14 @@ fn cluster(in_sync: &[i32], partitions: i32) -> ClusterStatus {
         topics: vec![topic],
         min_in_sync: BTreeMap::new(),
         groups: vec![group("a", 3), group("b", 500)],
+        directories: BTreeMap::new(),
+        moving_partitions: 0,
     }
 }
 
-/// The text for a cluster in which all lags are known.
+/// The text for a cluster with healthy storage.
 fn render(status: &ClusterStatus) -> String {
-    let lags = status.groups.iter().map(|group| (group.name.clone(), TotalLag::Exact(group.lag)));
-    super::render(status, &lags.collect(), &StorageStatus::default(), 0)
+    super::render(status, &StorageStatus::default())
 }
 
 #[test]
@@ -54,11 +59,10 @@ fn unknown_lag_is_not_shown_as_zero() {
     ];
     for (lag, total, text, is_known) in cases {
         let mut status = cluster(&[1, 2], 1);
-        status.groups = vec![GroupStatus { lag, ..status.groups.remove(0) }];
-        let lags = GroupLags::from([("a".to_owned(), total)]);
+        status.groups = vec![GroupStatus { lag: total, ..status.groups.remove(0) }];
         let storage = StorageStatus::default();
-        assert_eq!(super::render(&status, &lags, &storage, 0).split_whitespace().last(), Some(text));
-        let group = &to_json(&status, &lags, &storage, 0)["groups"][0];
+        assert_eq!(super::render(&status, &storage).split_whitespace().last(), Some(text));
+        let group = &to_json(&status, &storage)["groups"][0];
         assert_eq!((&group["lag"], &group["lag_known"]), (&json!(lag), &json!(is_known)));
     }
 }
@@ -78,11 +82,11 @@ fn healthy_partitions_are_counted() {
 
 #[test]
 fn moving_partitions_are_counted_and_healthy() {
-    let (status, lags, storage) = (cluster(&[1, 2], 3), GroupLags::new(), StorageStatus::default());
-    let output = |moving| super::render(&status, &lags, &storage, moving);
+    let status = |moving_partitions| ClusterStatus { moving_partitions, ..cluster(&[1, 2], 3) };
+    let output = |moving| render(&status(moving));
     assert!(output(1).contains("all replicas are in sync\n1 partition is moving: "), "{}", output(1));
     assert!(output(2).contains("2 partitions are moving: ") && !output(0).contains("moving"));
-    let json = to_json(&status, &lags, &storage, 2);
+    let json = to_json(&status(2), &StorageStatus::default());
     assert_eq!((&json["healthy"], &json["moving_partitions"]), (&json!(true), &json!(2)));
 }
 
@@ -144,12 +148,12 @@ fn full_disk_is_named_also_if_its_broker_is_fenced() {
     };
     let directories = BTreeMap::from([(1, disk(Some(5_000))), (2, disk(Some(0)))]);
     let mut storage = StorageStatus { directories, ..StorageStatus::default() };
-    let (status, lags) = (cluster(&[1], 0), GroupLags::new());
-    let output = super::render(&status, &lags, &storage, 0);
+    let status = cluster(&[1], 0);
+    let output = super::render(&status, &storage);
     let lines =
         "broker 1: disk almost full: 5.0 KB left for records\nbroker 2: disk full: records are rejected\n";
     assert!(output.contains(lines) && output.contains("fenced"), "{output}");
-    let json = to_json(&status, &lags, &storage, 0);
+    let json = to_json(&status, &storage);
     assert_eq!([&json["brokers"][0]["disk"], &json["brokers"][1]["disk"]], ["low", "full"]);
     assert_eq!(json["healthy"], false);
     storage.directories.remove(&2);
@@ -160,13 +164,13 @@ fn full_disk_is_named_also_if_its_broker_is_fenced() {
 fn partition_whose_log_is_not_open_is_unhealthy() {
     let not_open = BTreeMap::from([(TopicPartition::new("tide", 1), vec![1])]);
     let storage = StorageStatus { not_open, ..StorageStatus::default() };
-    let (status, lags) = (cluster(&[1, 2], 2), GroupLags::new());
-    let output = super::render(&status, &lags, &storage, 0);
+    let status = cluster(&[1, 2], 2);
+    let output = super::render(&status, &storage);
     assert!(
         output.contains("1 offline or under-replicated:\n  tide-1: leader 1, not open on: 1\n"),
         "{output}"
     );
-    let json = to_json(&status, &lags, &storage, 0);
+    let json = to_json(&status, &storage);
     assert_eq!(
         (&json["healthy"], &json["unhealthy_partitions"][0]["not_open"]),
         (&json!(false), &json!([1]))
@@ -176,11 +180,11 @@ fn partition_whose_log_is_not_open_is_unhealthy() {
 #[test]
 fn closed_log_without_a_leader_gets_the_next_steps() {
     let not_open = BTreeMap::from([(TopicPartition::new("tide", 1), vec![1])]);
-    let (storage, lags) = (StorageStatus { not_open, ..StorageStatus::default() }, GroupLags::new());
+    let storage = StorageStatus { not_open, ..StorageStatus::default() };
     let mut status = cluster(&[1, 2], 2);
-    assert!(!super::render(&status, &lags, &storage, 0).contains("salvage"));
+    assert!(!super::render(&status, &storage).contains("salvage"));
     status.topics[0].partitions[1].leader = None;
-    let output = super::render(&status, &lags, &storage, 0);
+    let output = super::render(&status, &storage);
     assert!(output.contains("tide-1: no leader, not open on: 1\n") && output.contains("salvage"), "{output}");
 }
 
@@ -196,10 +200,10 @@ fn election_is_advised_only_once_all_replicas_run() {
     status.topics[0].partitions[0].leader = None;
     let mut storage = StorageStatus::default();
     for broker in &status.topics[0].partitions[0].replicas {
-        assert!(!super::render(&status, &GroupLags::new(), &storage, 0).contains("--unclean"));
+        assert!(!super::render(&status, &storage).contains("--unclean"));
         storage.directories.insert(*broker, Ok(Vec::new()));
     }
-    assert!(super::render(&status, &GroupLags::new(), &storage, 0).contains("--unclean"));
+    assert!(super::render(&status, &storage).contains("--unclean"));
 }
 
 #[test]
@@ -213,12 +217,12 @@ fn offline_directory_is_a_problem_with_its_own_next_step() {
     let mut storage = StorageStatus { directories, ..StorageStatus::default() };
     assert!(!storage.is_healthy(), "also if it had no replicas");
     storage.not_open.insert(TopicPartition::new("tide", 0), vec![1]);
-    let (mut status, lags) = (cluster(&[1, 2], 1), GroupLags::new());
+    let mut status = cluster(&[1, 2], 1);
     status.topics[0].partitions[0].leader = None;
-    let output = super::render(&status, &lags, &storage, 0);
+    let output = super::render(&status, &storage);
     assert!(output.contains("broker 1: log directory /b is offline\n"), "{output}");
     assert!(output.contains("--ignore-formatted") && !output.contains("--unclean"), "{output}");
-    assert_eq!(to_json(&status, &lags, &storage, 0)["brokers"][0]["log_dirs"][1]["offline"], true);
+    assert_eq!(to_json(&status, &storage)["brokers"][0]["log_dirs"][1]["offline"], true);
 }
 
 #[test]
@@ -233,7 +237,7 @@ fn each_of_several_directories_has_its_state_and_its_moves() {
     let source = LogDirDescription { replicas: log(900), is_cordoned: true, ..directory("/a", 0) };
     let target = LogDirDescription { future_replicas: log(300), ..directory("/b", 50_000) };
     let storage = StorageStatus { directories: [(1, Ok(vec![source, target]))].into(), ..Default::default() };
-    let output = super::render(&cluster(&[1, 2], 1), &GroupLags::new(), &storage, 0);
+    let output = super::render(&cluster(&[1, 2], 1), &storage);
     for expected in [
         "1       1         900 B   0 B      100.0 KB  /a    disk full, cordoned\n",
         "1       0         300 B   50.0 KB  100.0 KB  /b    ok\n",
@@ -248,19 +252,19 @@ fn each_of_several_directories_has_its_state_and_its_moves() {
 fn failing_object_store_is_a_problem_with_its_cause() {
     let store_failures = [(1, "cannot open the object store: \x1b[2J".to_owned())].into();
     let storage = StorageStatus { store_failures, ..StorageStatus::default() };
-    let (status, lags) = (cluster(&[1, 2], 1), GroupLags::new());
-    let output = super::render(&status, &lags, &storage, 0);
+    let status = cluster(&[1, 2], 1);
+    let output = super::render(&status, &storage);
     assert!(output.contains("broker 1: tiered storage fails: cannot open the object store: "), "{output}");
     assert!(!output.contains('\x1b') && !storage.is_healthy(), "{output}");
-    let error = &to_json(&status, &lags, &storage, 0)["brokers"][0]["remote_storage_error"];
+    let error = &to_json(&status, &storage)["brokers"][0]["remote_storage_error"];
     assert_eq!(*error, storage.store_failures[&1]);
 }
 
 #[test]
 fn registry_that_cannot_use_its_topic_is_a_problem() {
     let storage = StorageStatus { registry_failure: Some("why".to_owned()), ..StorageStatus::default() };
-    let (status, lags) = (cluster(&[1, 2], 1), GroupLags::new());
-    assert!(super::render(&status, &lags, &storage, 0).contains("the schema registry is unavailable: why\n"));
-    let document = to_json(&status, &lags, &storage, 0);
+    let status = cluster(&[1, 2], 1);
+    assert!(super::render(&status, &storage).contains("the schema registry is unavailable: why\n"));
+    let document = to_json(&status, &storage);
     assert_eq!((&document["schema_registry_error"], &document["healthy"]), (&json!("why"), &json!(false)));
 }

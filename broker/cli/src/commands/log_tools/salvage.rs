@@ -16,7 +16,7 @@ use log::offline::{
     future_partition,
 };
 use model::Uuid;
-use runtime::{Disk, DiskErrorKind, Runtime};
+use runtime::{Disk, Runtime};
 use serde_json::{Value, json};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -121,7 +121,7 @@ impl Salvage {
             true => Some(target.lock_for_writing(disk).await?),
             false => target.lock_for_reading(disk).await?,
         };
-        let data = DataDir::open(disk.clone(), rt.boot().as_deref()).await.map_err(failed)?;
+        let data = DataDir::open(disk.clone(), rt.boot(disk).as_deref()).await.map_err(failed)?;
         let mut names = data.partitions().await.map_err(failed)?;
         let replicas = match survey.replicas(&target.root) {
             Some(replicas) => replicas.clone(),
@@ -222,7 +222,7 @@ impl<D: Disk> Run<'_, D> {
                 Ok(kept) => self.keep(kept),
                 Err(error) => {
                     let advice = match &error {
-                        SalvageError::Disk(error) if error.kind == DiskErrorKind::NoSpace => {
+                        SalvageError::Disk(error) if error.is_shortage() => {
                             format!("free {}, and run the command again", format_size(check.space_needed()))
                         }
                         _ => "no original is lost, and the command can be repeated".to_owned(),

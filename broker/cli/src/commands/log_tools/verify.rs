@@ -85,7 +85,7 @@ impl Totals {
     async fn verify(&mut self, rt: &impl Runtime, target: &Target, survey: &Survey) -> Result<(), Exit> {
         let failed = |error| target.failed(error);
         let _lock = target.lock_for_reading(rt.disk()).await?;
-        let data = DataDir::open(rt.disk().clone(), rt.boot().as_deref()).await.map_err(failed)?;
+        let data = DataDir::open(rt.disk().clone(), rt.boot(rt.disk()).as_deref()).await.map_err(failed)?;
         match &target.part {
             // Only the logs tell whether they need the journal's corrupt bytes.
             Part::DataDir | Part::File(_, FileKind::Journal) => {

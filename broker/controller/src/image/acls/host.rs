@@ -68,11 +68,3 @@ fn network(base: &str, bits: &str) -> Option<HostPattern> {
     let bits = bits.parse::<u8>().ok().filter(|_| !bits.starts_with('+'))?;
     (bits <= if base.is_ipv4() { 32 } else { 128 }).then_some(HostPattern::Network { base, bits })
 }
-
-/// The host with which an ACL matches this address in Kafka too: the text of Java's `getHostAddress`.
-pub fn host_address(address: IpAddr) -> String {
-    match address.to_canonical() {
-        IpAddr::V4(address) => address.to_string(),
-        IpAddr::V6(address) => address.segments().map(|segment| format!("{segment:x}")).join(":"),
-    }
-}

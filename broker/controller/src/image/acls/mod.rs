@@ -8,7 +8,6 @@ pub(crate) mod host;
 mod index;
 
 pub use filter::{AclFilter, PatternFilter};
-pub use host::host_address;
 
 use super::replay::ReplayError;
 use imbl::{OrdMap, OrdSet};
@@ -74,7 +73,6 @@ impl Acls {
     }
 
     /// The ACL that a record creates, unless the record has an unknown value.
-    #[doc(hidden)]
     pub fn created_by(record: &AccessControlEntryRecord) -> Option<AclBinding> {
         binding(record).ok()
     }

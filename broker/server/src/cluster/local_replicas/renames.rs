@@ -4,8 +4,7 @@ use super::{LocalReplicas, RemovedDir, ShardStopped, key_of};
 use controller::{ClusterImage, METADATA_TOPIC};
 use log::PartitionName;
 use model::PartitionKey;
-use runtime::internal::Event;
-use runtime::{DiskError, DiskErrorKind, Runtime};
+use runtime::{DiskError, Event, Runtime};
 use std::collections::BTreeMap;
 use storage::dir_rename::{self, DirOwner, RenameTo};
 use storage::placements::Placed;
@@ -130,7 +129,7 @@ impl<R: Runtime> LocalReplicas<R> {
     ) -> Result<(), ShardStopped> {
         match renamed {
             Ok(()) => Ok(()),
-            Err(error) if error.kind == DiskErrorKind::NoSpace => {
+            Err(error) if error.is_shortage() => {
                 if self.full.record(self.rt.now(), &error) {
                     warn!(%error, "cannot rename partition directories: {}; will retry", error.shortage());
                 }

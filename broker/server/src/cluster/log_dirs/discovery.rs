@@ -7,8 +7,7 @@ use controller::{ClusterImage, Partition};
 use log::set_aside::RemovedLog;
 use log::{PartitionName, RenameReason};
 use model::{BrokerId, DirectoryId, PartitionKey};
-use runtime::internal::Event;
-use runtime::{Disk, DiskError, DiskErrorKind, OfflineReason, Runtime};
+use runtime::{Disk, DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use storage::dir_rename::{self, DirOwner};
@@ -127,9 +126,7 @@ impl<R: Runtime> ReplicaDirs<R> {
     fn checked<T>(&self, index: usize, result: Result<T, DiskError>) -> Option<T> {
         let failed = |error: &DiskError| {
             error!(dir = self.dirs.data[index].path, %error, "cannot use a log directory");
-            if error.kind != DiskErrorKind::NoSpace
-                && self.disk(index).failure.fail(OfflineReason::WriteFailed)
-            {
+            if !error.is_shortage() && self.disk(index).failure.fail(OfflineReason::WriteFailed) {
                 self.rt.report(Event::Fenced(OfflineReason::WriteFailed));
             }
         };

@@ -16,8 +16,7 @@ use log::{LogCopy, LogCopyError, PartitionName, RenameReason, partition_metadata
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{BrokerId, Instant, Offset, PartitionKey, Uuid};
-use runtime::internal::Event;
-use runtime::{Disk, DiskError, DiskErrorKind, OfflineReason, Runtime};
+use runtime::{Disk, DiskError, DiskErrorKind, Event, OfflineReason, Runtime};
 use shard::cleanup::io_throttler::IoRateLimit;
 use shard::handle::Shards;
 use shard::messages::Message;
@@ -166,7 +165,7 @@ impl<R: Runtime> Mover<R> {
             _ = failure.wait() => Ok(()),
             result = self.work(&movers.stopping) => result,
         };
-        if let Some(error) = result.err().filter(|error| error.kind != DiskErrorKind::NoSpace) {
+        if let Some(error) = result.err().filter(|error| !error.is_shortage()) {
             error!(%error, "cannot write the copy of a moving replica");
             if failure.fail(OfflineReason::WriteFailed) {
                 self.rt.report(Event::Fenced(OfflineReason::WriteFailed));
@@ -180,7 +179,7 @@ impl<R: Runtime> Mover<R> {
         let (rt, dirs) = (self.rt.clone(), self.handles.dirs.clone());
         loop {
             let pause = match self.advance().await {
-                Err(error) if error.kind == DiskErrorKind::NoSpace => Some(self.blocked(error.shortage())),
+                Err(error) if error.is_shortage() => Some(self.blocked(error.shortage())),
                 pause => pause?,
             };
             tokio::select! { biased;
@@ -240,7 +239,7 @@ impl<R: Runtime> Mover<R> {
         disk.create_dir(&dir).await?;
         let future = FutureDir { name, dir, is_empty: true, not_before: self.rt.now() };
         if let Err(error) = partition_metadata::write(disk, &future.dir, key.topic).await {
-            if error.kind == DiskErrorKind::NoSpace {
+            if error.is_shortage() {
                 self.retire(&future).await?;
             }
             return Err(error);
@@ -266,7 +265,7 @@ impl<R: Runtime> Mover<R> {
         }
         // A crash between the two steps must not forget the move, but a full disk needs the space first.
         let created = self.create(key, self.futures[&key].name.clone()).await;
-        if created.as_ref().err().is_none_or(|error| error.kind == DiskErrorKind::NoSpace) {
+        if created.as_ref().err().is_none_or(|error| error.is_shortage()) {
             self.retire(&self.futures[&key]).await?;
         }
         self.is_outdated |= created.is_err();

@@ -13,8 +13,7 @@ use controller::{ClusterImage, PartitionChange};
 use log::{LogCopy, LogCopyError, PartitionName, RenameReason};
 use model::time::Duration;
 use model::{BrokerId, PartitionKey};
-use runtime::internal::Event;
-use runtime::{Disk, DiskError, DiskErrorKind, OfflineReason, Runtime};
+use runtime::{Disk, DiskError, Event, OfflineReason, Runtime};
 use shard::messages::Message;
 use shard::replica::moving::{CloseRequest, MoveStep, Released};
 use std::path::Path;
@@ -256,7 +255,7 @@ fn timed_out() -> DiskError {
 }
 
 fn fail_unless_full<R: Runtime>(replicas: &LocalReplicas<R>, error: &DiskError) {
-    if error.kind != DiskErrorKind::NoSpace {
+    if !error.is_shortage() {
         fail(replicas, error);
     }
 }

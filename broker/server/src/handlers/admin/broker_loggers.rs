@@ -9,15 +9,12 @@
 //!   process exits.
 //! * As in Kafka, a change needs AlterConfigs on the cluster, or ClusterAction on a controller listener.
 
-mod old_names;
-
 use crate::context::Context;
 use crate::handlers::common::{
     ListenerType, Outcome, RequestContext, RequestError, check_entry_count, denial, encode,
 };
 use model::BrokerId;
 use model::security::AclOperation;
-use old_names::OLD_NAMES;
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::DescribeConfigsResourceResult;
 use protocol::messages::incremental_alter_configs::{
@@ -61,11 +58,6 @@ const NAMES: &[&str] = &[
     "tidemark_server.transactions",
 ];
 
-/// All names that a request may use.
-fn names() -> impl Iterator<Item = &'static str> {
-    NAMES.iter().chain(OLD_NAMES).copied()
-}
-
 const LEVELS: [(&str, LogLevel); 6] = [
     ("DEBUG", LogLevel::Debug),
     ("ERROR", LogLevel::Error),
@@ -91,7 +83,7 @@ pub(crate) fn describe(
     let why = match name.parse::<i32>() {
         Ok(id) if id == me.0 => {
             let loggers = loggers.ok_or_else(no_loggers_error)?;
-            let requested = names().filter(|name| is_requested(name));
+            let requested = NAMES.iter().filter(|name| is_requested(name));
             return Ok(requested.map(|name| config_result(loggers, name)).collect());
         }
         Ok(_) => format!("Unexpected broker id, expected {me} but received {name}"),
@@ -190,7 +182,7 @@ fn level(config: &AlterableConfig) -> Result<LevelChange, LoggerError> {
     let AlterableConfig { name, config_operation, value } = config;
     let not_here = "is not allowed for the BROKER_LOGGER resource";
     let why = match *config_operation {
-        0 | 1 if !names().any(|known| known == name) => {
+        0 | 1 if !NAMES.contains(&name.as_str()) => {
             return Err((ErrorCode::InvalidConfig, format!("Logger {name} does not exist!")));
         }
         0 => {

@@ -71,7 +71,7 @@ fn levels_can_be_set_described_and_deleted() {
     assert_eq!(alter_levels(&loggers, "1", &[("tidemark_server.shard", 1, None)], false), done);
     assert_eq!(described_level(&loggers, "tidemark_server.shard"), "INFO");
     let all = describe(Some(&loggers), BrokerId(1), "1", &|_| true).unwrap();
-    assert_eq!(all.len(), NAMES.len() + OLD_NAMES.len());
+    assert_eq!(all.len(), NAMES.len());
 }
 
 /// The messages are Kafka's.

@@ -7,7 +7,7 @@ use crate::handlers::common::client_quota::RequestCharge;
 use crate::handlers::common::throttle_time;
 use bytes::Bytes;
 use protocol::{ErrorCounts, Frame, Response};
-use runtime::internal::Event;
+use runtime::Event;
 use shard::file_records::FileRecords;
 use std::future::Future;
 use std::pin::Pin;

@@ -12,7 +12,7 @@ use crate::handlers::common::{Outcome, RequestContext, RequestError, check_entry
 use crate::security::Access;
 use crate::share::SHARE_STATE_TOPIC;
 use coordinator::share_group::{ShareRequest, ShareResponse};
-use coordinator::share_state::v2::{SharePartitionKey, StateOperation, StoredState};
+use coordinator::share_state::{SharePartitionKey, StateOperation, StoredState};
 use model::security::{AclOperation, ResourceType};
 use model::{CollectByInsert, PartitionIndex, PartitionKey, Uuid};
 use protocol::ErrorCode;

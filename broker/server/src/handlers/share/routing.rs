@@ -8,7 +8,7 @@ use crate::security::Access;
 use crate::share::SHARE_STATE_TOPIC;
 use controller::features::SHARE_VERSION;
 use coordinator::share_group::{ShareRequest, ShareResponse, StateWork};
-use coordinator::share_state::v2::{SharePartitionKey, StateOperation};
+use coordinator::share_state::{SharePartitionKey, StateOperation};
 use coordinator::{GroupRequest, GroupResponse};
 use model::security::AclOperation;
 use model::{CollectByInsert, PartitionKey};

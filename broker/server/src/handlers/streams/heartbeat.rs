@@ -48,9 +48,7 @@ pub(crate) async fn apply(
     let request = GroupRequest::Streams(StreamsRequest::Heartbeat(heartbeat));
     let pending = context.coordinators.send(&group, request).await;
     Ok(Outcome::Delayed(Box::pin(async move {
-        let mut result = routing::response(&context, pending).await;
-        let settings = result.as_mut().ok().and_then(|it| it.streams_member.take());
-        let response = match result.map(|it| it.body) {
+        let response = match routing::response(&context, pending).await.map(|it| it.body) {
             Ok(GroupResponse::Streams(StreamsResponse::Heartbeat(Ok(mut reply)))) => {
                 let missing = reply.statuses.iter_mut().find(|it| it.0 == Status::MissingInternalTopics);
                 if let Some((_, detail)) = missing
@@ -59,6 +57,7 @@ pub(crate) async fn apply(
                 {
                     *detail += &format!("; {why}");
                 }
+                let settings = reply.settings.take();
                 let mut response = response(member, reply);
                 if let Some(settings) = settings {
                     add_settings(&mut response, &settings, request_ctx.version);

@@ -73,11 +73,7 @@ impl<R: Runtime> http::Client for HttpClient<R> {
         self.listener_type == ListenerType::Broker
     }
 
-    fn log_in<'a>(&'a self, header: Option<&'a [u8]>) -> BoxFuture<'a, Result<Arc<Identity>, Challenges>> {
-        Box::pin(async move { Ok(self.start_login(header).await?.0) })
-    }
-
-    fn start_login<'a>(
+    fn log_in<'a>(
         &'a self,
         header: Option<&'a [u8]>,
     ) -> BoxFuture<'a, Result<(Arc<Identity>, Login), Challenges>> {

@@ -117,7 +117,7 @@ impl HttpServer {
             std::future::pending::<()>().await;
         };
         tokio::select! { biased;
-            () = self.service.serve_socket(socket, ahead, client.clone()) => {}
+            () = self.service.serve(socket, ahead, client.clone()) => {}
             () = evicted => {}
         }
     }

@@ -10,8 +10,7 @@ use http::{BoxFuture, Duplex, Identity, Readiness, RegistryService, StorageHealt
 use kraft::node_security::NodeSecurity;
 use model::time::Duration;
 use model::{BrokerId, Instant};
-use runtime::internal::Event;
-use runtime::{CompletedRequest, Runtime};
+use runtime::{CompletedRequest, Event, Runtime};
 use std::io;
 use std::sync::Arc;
 use sync::Locked;

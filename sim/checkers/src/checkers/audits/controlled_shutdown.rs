@@ -6,7 +6,7 @@ use crate::checkers::context::Context;
 use crate::checkers::{Checker, Operation, Report, Rule, Seen};
 use crate::history::{Call, Note};
 use model::{BrokerId, PartitionEpoch, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const LEAVES_ISR: Rule =

@@ -11,7 +11,7 @@ use crate::checkers::support::conditions::SLACK_MS;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::time::{Instant, whole_ms};
 use model::{Offset, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const MIN_BYTES: Rule = Rule::new("min_bytes", "A fetch waits for its minimum bytes.");

@@ -3,7 +3,7 @@
 use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, TOPIC};
 use model::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 
 #[test]
 fn record_at_other_than_acked_offset_is_reported() {

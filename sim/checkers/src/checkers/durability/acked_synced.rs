@@ -9,8 +9,7 @@ use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{BrokerId, Offset, PartitionKey};
-use runtime::Acks;
-use runtime::internal::Event;
+use runtime::{Acks, Event};
 use std::collections::{BTreeMap, BTreeSet};
 
 const FSYNCED: Rule = Rule::new(

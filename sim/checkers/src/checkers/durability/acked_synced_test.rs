@@ -3,7 +3,7 @@
 use crate::checkers::support::history_builder::{HistoryBuilder, T0, acknowledged, high_watermark, synced};
 use crate::history::Note;
 use model::LeaderEpoch;
-use runtime::internal::Event;
+use runtime::Event;
 
 const LEADS: Event = Event::BecameLeader { partition: T0, epoch: LeaderEpoch(0) };
 

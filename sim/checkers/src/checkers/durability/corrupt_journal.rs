@@ -6,7 +6,7 @@ use crate::checkers::audits::Observation;
 use crate::checkers::context::Context;
 use crate::checkers::{Audited, Checker, Report, Rule, Seen};
 use model::{BrokerId, Offset, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const DETECTED: Rule = Rule::new(

@@ -15,7 +15,7 @@ use crate::checkers::support::faults::FaultKind::{DataLoss, DiskError, Process};
 use crate::checkers::{Checker, Operation, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Note, Reply, Value};
 use model::Instant;
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const NO_EFFECT: Rule = Rule::new(

@@ -14,7 +14,7 @@ use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use crate::oracle::data_dir::power_loss::{FileKind, SurvivingLog};
 use model::{BrokerId, Instant, Offset, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const SEGMENTS: Rule = Rule::new(

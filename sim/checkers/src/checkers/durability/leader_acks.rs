@@ -4,7 +4,7 @@
 use crate::checkers::{Context, Operation, Outcome, Seen};
 use crate::history::{Call, Reply};
 use model::{BrokerId, Instant, PartitionIndex, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 #[derive(Default)]

@@ -6,8 +6,7 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
-use runtime::OfflineReason;
-use runtime::internal::Event;
+use runtime::{Event, OfflineReason};
 
 const NO_FAILURE: Rule =
     Rule::new("no_failure", "A log directory fails only if its disk failed. A full disk is not a failure.");

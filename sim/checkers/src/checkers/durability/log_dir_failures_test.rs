@@ -2,8 +2,7 @@
 //! the disk.
 
 use crate::checkers::support::history_builder::HistoryBuilder;
-use runtime::OfflineReason;
-use runtime::internal::Event;
+use runtime::{Event, OfflineReason};
 
 #[test]
 fn log_dir_failure_on_healthy_disk_is_reported() {

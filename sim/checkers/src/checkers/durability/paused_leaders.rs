@@ -12,8 +12,7 @@ use crate::checkers::{Audited, Checker, Context, Report, Rule, Seen};
 use crate::history::Note;
 use crate::time::{Duration, Instant, whole_ms};
 use model::{BrokerId, LeaderEpoch, Offset, PartitionKey};
-use runtime::Acks;
-use runtime::internal::Event;
+use runtime::{Acks, Event};
 use std::collections::BTreeMap;
 use std::ops::Range;
 

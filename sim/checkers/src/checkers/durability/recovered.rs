@@ -16,7 +16,7 @@ use crate::checkers::support::placement::LostDisk;
 use crate::checkers::{Batch, Checker, Report, Rule, Seen, Sequenced};
 use crate::time::START;
 use model::{BrokerId, LogEnd, Offset, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const OFFSETS: Rule = Rule::new(

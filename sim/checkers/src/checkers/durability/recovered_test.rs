@@ -5,7 +5,7 @@ use crate::checkers::log_dirs::Observed;
 use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, recovered, recovered_in};
 use crate::checkers::{InconsistentFile, Metadata, Replayed, Seen};
 use model::{LogEnd, Offset};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 fn disk(start: i64, end: i64) -> HistoryBuilder {

@@ -4,8 +4,7 @@
 
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
-use runtime::internal::Event;
-use runtime::{ReplaySource, StateOwner};
+use runtime::{Event, ReplaySource, StateOwner};
 
 const CONTROLLER_LOG: Rule =
     Rule::new("controller_log", "The active controller's committed image equals a replay of its log.");

@@ -9,7 +9,7 @@ use crate::checkers::context::Context;
 use crate::checkers::support::placement::{LostDisk, LostReplicas};
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
-use runtime::internal::Event;
+use runtime::Event;
 
 const HAS_CAUSE: Rule = Rule::new(
     "has_cause",

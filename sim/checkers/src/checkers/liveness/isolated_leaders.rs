@@ -9,7 +9,7 @@ use super::{Attempt, Finding};
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use model::{BrokerId, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const RESIGNATION: Rule = Rule::new("resignation", "A quorum leader that no majority reaches resigns.");

@@ -10,7 +10,7 @@ use crate::checkers::support::placement::LostDisk;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::{Call, Note};
 use model::{BrokerId, Offset, PartitionEpoch, PartitionKey, TopicId};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const COMMITTED: Rule = Rule::new("committed", "A log start offset passes only committed records.");

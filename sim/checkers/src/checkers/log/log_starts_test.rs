@@ -5,7 +5,7 @@ use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, high_wat
 use crate::checkers::{Checkers, Seen};
 use crate::history::{Call, Note, Reply, Step};
 use model::{LogEnd, Offset};
-use runtime::internal::Event;
+use runtime::Event;
 
 fn deleted(to: i64) -> HistoryBuilder {
     let builder = HistoryBuilder::with(Checkers::only(LogStarts::default())).created(true, 1);

@@ -3,8 +3,7 @@
 use super::OneRecord;
 use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, in_sync};
-use runtime::OfflineReason;
-use runtime::internal::Event;
+use runtime::{Event, OfflineReason};
 
 #[test]
 fn offset_acked_for_two_records_is_reported() {

@@ -14,7 +14,7 @@ use crate::checkers::{Checker, Outcome, Report, Rule, Seen};
 use crate::history::{Call, Note, Reply};
 use crate::time::Instant;
 use model::{BrokerId, Offset, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const SERVED: Rule = Rule::new("served", "No record at or above the high watermark is served.");

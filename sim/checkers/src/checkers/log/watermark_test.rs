@@ -6,7 +6,7 @@ use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_watermark, in_sync, synced};
 use crate::history::{Call, Note, Reply, Step};
 use model::Offset;
-use runtime::internal::Event;
+use runtime::Event;
 
 #[test]
 fn record_beyond_high_watermark_is_reported() {

@@ -5,7 +5,7 @@ use crate::checkers::Checkers;
 use crate::checkers::log::watermark::Watermark;
 use crate::checkers::support::history_builder::*;
 use crate::history::Note;
-use runtime::internal::Event;
+use runtime::Event;
 
 fn see(history: HistoryBuilder, observed: Observed) -> HistoryBuilder {
     history.audited(0, Observation::LogDirs(observed))

@@ -11,7 +11,7 @@ use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use crate::history::Note;
 use crate::time::Duration;
 use model::{BrokerId, Instant, Offset, PartitionEpoch, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const UNUSED: Rule = Rule::new(

@@ -14,7 +14,7 @@ use crate::history::Note;
 use balancer::{RUNNING_MOVES, RunningMove};
 use model::{BrokerId, Instant, PartitionKey};
 use records::metadata::MetadataRecord;
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 pub const ONE_DIRECTORY: Rule =

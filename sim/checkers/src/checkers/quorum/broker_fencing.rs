@@ -12,8 +12,7 @@ use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use crate::time::{Duration, Instant, earlier_by};
 use model::{BrokerEpoch, BrokerId};
-use runtime::FencingReason;
-use runtime::internal::Event;
+use runtime::{Event, FencingReason};
 use std::collections::BTreeMap;
 
 const NOT_RUNNING: Rule = Rule::new(

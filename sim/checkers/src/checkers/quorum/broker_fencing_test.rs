@@ -4,8 +4,7 @@ use crate::checkers::support::faults::FaultKind;
 use crate::checkers::support::history_builder::{B1, HistoryBuilder};
 use crate::history::Note;
 use model::{BrokerEpoch, BrokerId};
-use runtime::FencingReason;
-use runtime::internal::Event;
+use runtime::{Event, FencingReason};
 
 fn serves_as(builder: HistoryBuilder, epoch: i64) -> HistoryBuilder {
     let event = Event::Started { broker: B1, epoch: BrokerEpoch(epoch) };

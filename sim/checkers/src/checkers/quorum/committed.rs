@@ -20,7 +20,7 @@ use crate::checkers::context::Context;
 use crate::checkers::support::placement::LostDisk;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use model::{BrokerId, LeaderEpoch, Offset, PartitionIndex, PartitionKey, TopicId, Uuid};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const MAJORITY: Rule = Rule::new(

@@ -3,7 +3,7 @@
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use model::{BrokerId, LeaderEpoch, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const ONE_CANDIDATE: Rule =

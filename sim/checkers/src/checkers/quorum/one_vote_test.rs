@@ -2,7 +2,7 @@
 
 use crate::checkers::support::history_builder::{HistoryBuilder, T0};
 use model::{BrokerId, LeaderEpoch};
-use runtime::internal::Event;
+use runtime::Event;
 
 /// Broker 1 casts each (epoch, candidate) vote, with a power loss before each.
 #[track_caller]

@@ -11,7 +11,7 @@ use crate::checkers::context::Context;
 use crate::checkers::support::placement::LostDisk;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use model::{BrokerId, LeaderEpoch, Offset};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const INCREASING: Rule = Rule::new("increasing", "A node's quorum epoch never decreases.");

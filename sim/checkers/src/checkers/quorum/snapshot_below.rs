@@ -11,7 +11,7 @@ use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{BrokerId, LeaderEpoch, Offset};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const COVERED: Rule =

@@ -11,7 +11,7 @@ use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
-use runtime::internal::Event;
+use runtime::Event;
 
 const IDLE: Rule = Rule::new("idle", "A healthy, idle quorum holds no election.");
 const LOST_LINK: Rule =

@@ -4,7 +4,7 @@ use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::support::history_builder::{B1, HistoryBuilder};
 use crate::history::Note;
 use model::{BrokerId, LeaderEpoch};
-use runtime::internal::Event;
+use runtime::Event;
 
 fn each() -> [Event; 4] {
     let (partition, epoch) = (METADATA, LeaderEpoch(7));

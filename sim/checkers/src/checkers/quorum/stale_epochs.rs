@@ -15,7 +15,7 @@ use crate::checkers::{Batch, Checker, Metadata, Report, Rule, Seen};
 use crate::history::Note;
 use model::{BrokerId, LeaderEpoch, Offset, Uuid};
 use records::metadata::MetadataRecord;
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const BATCHES: Rule = Rule::new(

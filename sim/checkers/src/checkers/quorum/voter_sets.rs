@@ -16,7 +16,7 @@ use super::voter_files::{Replica, VoterFiles, Voters, is_majority, list};
 use crate::checkers::audits::{Audited, Observation};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use model::{BrokerId, Instant, LeaderEpoch, Offset};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const ONE_CHANGE: Rule =

@@ -8,7 +8,7 @@ use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{BrokerId, LeaderEpoch, Offset, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const COMMITTED_RECORDS: Rule =

@@ -4,7 +4,7 @@ use super::CompleteLeader;
 use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0, in_sync};
 use model::{LeaderEpoch, LogEnd, Offset};
-use runtime::internal::Event;
+use runtime::Event;
 
 struct Fixture(HistoryBuilder);
 

@@ -11,7 +11,7 @@ use crate::checkers::support::conditions::SLACK;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::{Call, Note};
 use model::{BrokerId, Instant, LeaderEpoch, Offset, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const COMMITTED: Rule =

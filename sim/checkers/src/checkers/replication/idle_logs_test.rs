@@ -6,7 +6,7 @@ use crate::checkers::support::history_builder::{HistoryBuilder, T0, high_waterma
 use crate::checkers::support::leaders::SHARE_STATE_TOPIC;
 use crate::history::{Call, Note};
 use model::{LeaderEpoch, LogEnd, Offset};
-use runtime::internal::Event;
+use runtime::Event;
 
 /// Broker 1 leads, with a log that ends at 5, and commits up to `to`.
 fn commits(to: i64) -> HistoryBuilder {

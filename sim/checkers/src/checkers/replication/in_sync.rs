@@ -19,7 +19,7 @@ use crate::checkers::support::placement::{LostDisk, LostReplicas};
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{BrokerId, LeaderEpoch, Offset, PartitionEpoch, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const MEMBERS: Rule =

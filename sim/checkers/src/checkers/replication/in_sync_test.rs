@@ -5,7 +5,7 @@ use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{B1, HistoryBuilder, T0, in_sync};
 use crate::history::Note;
 use model::{BrokerId, DurableEnd, LeaderEpoch, LogEnd, Offset, PartitionEpoch};
-use runtime::internal::Event;
+use runtime::Event;
 
 /// Brokers 1 and 2 are in sync, with logs that end at 5 and at `log`, synced up to 5 and up to `synced`.
 fn fixture(durable: bool, (log, synced): (i64, i64)) -> HistoryBuilder {

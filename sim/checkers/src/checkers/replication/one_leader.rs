@@ -7,7 +7,7 @@
 use crate::checkers::context::Context;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use model::{BrokerId, LeaderEpoch, PartitionKey, TopicId, Uuid};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const UNIQUE: Rule = Rule::new("unique", "An epoch has at most one leader.");

@@ -4,7 +4,7 @@ use super::OneLeader;
 use crate::checkers::Checkers;
 use crate::checkers::support::history_builder::{HistoryBuilder, T0};
 use model::{LeaderEpoch, PartitionIndex, PartitionKey, TopicId, Uuid};
-use runtime::internal::Event;
+use runtime::Event;
 
 const QUORUM: PartitionKey = PartitionKey { topic: TopicId(Uuid::METADATA_TOPIC), index: PartitionIndex(0) };
 

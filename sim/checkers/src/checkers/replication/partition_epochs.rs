@@ -14,7 +14,7 @@ use crate::checkers::quorum::committed::METADATA;
 use crate::checkers::{Checker, Report, Rule, Seen};
 use crate::history::Note;
 use model::{BrokerId, LeaderEpoch, Offset, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const OWN_EPOCH: Rule = Rule::new(

@@ -15,7 +15,7 @@ use records::metadata::{
     AccessControlEntryRecord, DelegationTokenRecord, MetadataRecord, RemoveAccessControlEntryRecord,
     RemoveUserScramCredentialRecord, UserScramCredentialRecord,
 };
-use runtime::internal::Event;
+use runtime::Event;
 
 pub(super) const READ: Access =
     Access { operation: AclOperation::Read, resource_type: ResourceType::Topic, name: "t" };

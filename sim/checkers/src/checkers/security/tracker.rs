@@ -11,7 +11,7 @@ use crate::checkers::quorum::committed::METADATA;
 use crate::history::Note;
 use crate::time::{Instant, NEVER};
 use model::{BrokerId, Offset};
-use runtime::internal::Event;
+use runtime::Event;
 
 /// The end time of something that has not ended.
 const OPEN: Instant = NEVER;

@@ -10,7 +10,7 @@ use crate::checkers::membership::Partition;
 use crate::checkers::support::faults::FaultKind;
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use model::time::{Duration, Instant};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const ONE_HOLDER: Rule = Rule::new("one_holder", "In one leader epoch, one member holds a record at a time.");

@@ -12,7 +12,7 @@ use crate::checkers::log_dirs::{self, Observed};
 use crate::history::Note;
 use crate::time::{Duration, Instant, START, earlier_by};
 use model::BrokerId;
-use runtime::internal::Event;
+use runtime::Event;
 use sim_runtime::runtime::Scheduler;
 use sim_scenario::scenario::settings::RunSettings;
 use sim_scenario::scenario::{AdminTask, ClientKind, ClientSpec, Scenario};

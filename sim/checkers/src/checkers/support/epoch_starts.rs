@@ -3,7 +3,7 @@
 
 use crate::checkers::Seen;
 use model::{BrokerId, Instant, Offset, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 #[derive(Debug, Default)]

@@ -11,8 +11,7 @@ use model::{
     BrokerId, DurableEnd, LeaderEpoch, LogEnd, Offset, PartitionEpoch, PartitionIndex, PartitionKey, TopicId,
     Uuid,
 };
-use runtime::Acks;
-use runtime::internal::Event;
+use runtime::{Acks, Event};
 
 /// The ID of topic `t`, which `HistoryBuilder` creates.
 pub const TOPIC: TopicId = TopicId(Uuid([7; 16]));

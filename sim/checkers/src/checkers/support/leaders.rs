@@ -7,7 +7,7 @@ use crate::checkers::Seen;
 use crate::checkers::log_dirs::{self, Observed};
 use crate::history::Note;
 use model::{BrokerId, Instant, LeaderEpoch, PartitionIndex, PartitionKey, TopicId};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 /// The internal topics whose leaders are the group coordinators and the share coordinators.

@@ -6,7 +6,7 @@
 use super::faults::{FaultKind, Faults};
 use crate::checkers::quorum::committed::METADATA;
 use model::{BrokerId, Instant, Offset};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 use std::ops::Range;
 

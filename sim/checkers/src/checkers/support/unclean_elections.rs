@@ -11,7 +11,7 @@
 //! the ISRs that leaders report count too. They may arrive after later ones.
 
 use model::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionKey, TopicId};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The unclean elections of a run in which they are enabled.

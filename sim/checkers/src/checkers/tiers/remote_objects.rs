@@ -8,7 +8,7 @@ use crate::checkers::{Batch, Checker, Context, Report, Rule, Seen};
 use crate::oracle::bucket::{self, ObjectKind, ObjectName};
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::BTreeMap;
 
 const VALID: Rule = Rule::new(

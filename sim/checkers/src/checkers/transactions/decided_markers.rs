@@ -7,7 +7,7 @@
 use super::{BatchKind, Log, Observed, ProducerEpoch, STATE_TOPIC, StateRecord, observed};
 use crate::checkers::{Checker, Context, Report, Rule, Seen};
 use model::{BrokerId, Instant, LeaderEpoch, PartitionKey};
-use runtime::internal::Event;
+use runtime::Event;
 use sim_scenario::scenario::transactions::KEPT;
 use std::collections::{BTreeMap, BTreeSet};
 

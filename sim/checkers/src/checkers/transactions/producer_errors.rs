@@ -13,7 +13,7 @@ use crate::checkers::{Checker, Context, Report, Rule, Seen, TopicPartition};
 use model::time::{Duration, Instant};
 use model::{BrokerId, PartitionKey};
 use protocol::{ApiKey, ErrorCode};
-use runtime::internal::Event;
+use runtime::Event;
 use std::collections::{BTreeMap, BTreeSet};
 
 const FAILED_COMMIT: Rule = Rule::new("failed_commit", "A commit that definitely failed is not committed.");

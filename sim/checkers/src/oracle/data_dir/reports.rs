@@ -18,7 +18,7 @@ use crate::oracle::{compaction, metadata, transactions};
 use bytes::Bytes;
 use model::PartitionKey;
 use records::batch::{BatchHeader, split};
-use runtime::internal::Event;
+use runtime::Event;
 use sim_runtime::disk::{DiskView, DiskViews};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -17,7 +17,7 @@ use crate::units;
 use clap::{Args, Subcommand};
 use client::admin::{
     Admin, Assignment, DirectoryMove, PlanFacts, PlanGoal, Reassignment, ReplacedRates, TopicPartition,
-    TopicSelection, assignment_of, plan_with_facts,
+    TopicSelection, assignment_of, plan_reassignment,
 };
 use file::Plan;
 use model::CollectByInsert;
@@ -222,7 +222,7 @@ async fn generate(
             broker.id
         );
     }
-    let plan = plan_with_facts(&current, &brokers, &facts, &goal)
+    let plan = plan_reassignment(&current, &brokers, &facts, &goal)
         .map_err(|error| Exit::Client(error.to_string()))?;
 
     let mut counts: BTreeMap<i32, [usize; 2]> =
@@ -458,7 +458,7 @@ async fn cancel(
         false => directory_moves::cancel(admin, &moves).await?,
     };
     let partitions: Vec<TopicPartition> = running.iter().map(|at| at.partition.clone()).collect();
-    let results = admin.cancel_unless_ended(&partitions).await?;
+    let results = admin.cancel_reassignments(&partitions).await?;
     throttle::remove(admin, &running, &ReplacedRates::new()).await?;
     let ended = partitions.len() - results.len();
     let (cancelled, failures) = split_failures(results);

@@ -13,7 +13,7 @@ pub async fn set(
     plan: &Assignment,
     rate: u64,
 ) -> Result<ReplacedRates, Exit> {
-    let replaced = admin.throttle_moves(current, plan, rate).await?;
+    let replaced = admin.throttle_reassignment(current, plan, rate).await?;
     for (broker, rates) in &replaced {
         for (side, old) in ["leader", "follower"].into_iter().zip(rates) {
             if let Some(old) = old.filter(|old| *old != rate) {

@@ -19,7 +19,7 @@ use protocol::messages::fetch::{
     NodeEndpoint, PartitionData,
 };
 use records::RecordBytes;
-use runtime::internal::Event;
+use runtime::Event;
 use shard::fetch::messages::{LogDivergence, PartitionRead, Records};
 use shard::file_records::FileRecords;
 use shard::topic_stats::TopicStats;

@@ -11,8 +11,7 @@ use protocol::messages::produce::{
     TopicProduceResponse,
 };
 use records::batch::ProduceValidationError;
-use runtime::Acks;
-use runtime::internal::Event;
+use runtime::{Acks, Event};
 use shard::error_codes;
 use shard::messages::AppendedBatch;
 
