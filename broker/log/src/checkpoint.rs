@@ -45,8 +45,9 @@ pub enum CheckpointError {
     },
 }
 
-/// Replaces the content of `dir/name`, durably and atomically. After a shortage of space or descriptors nothing has
-/// changed and the caller may retry. After any other error the file has either the old or the new content.
+/// Replaces the content of `dir/name`, durably and atomically. After a shortage of space or descriptors,
+/// nothing has changed and the caller may retry. After any other error the file has either the old or the new
+/// content.
 pub async fn replace<D: Disk>(disk: &D, dir: &Path, name: &str, content: Bytes) -> Result<(), DiskError> {
     let temporary = dir.join(format!("{name}{}", crate::names::TEMPORARY));
     let written = async {
