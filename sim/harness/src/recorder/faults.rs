@@ -1,10 +1,53 @@
-//! Tells the checkers when faults begin and heal.
+//! Arms the faults' triggers, and tells the checkers when faults begin and heal.
 
 use super::Recorder;
-use model::Instant;
+use model::{BrokerId, Instant};
 use sim_checkers::checkers::support::faults::Faults;
+use sim_scenario::scenario::Fault;
+use std::sync::Arc;
+
+/// A callback that injects a triggered fault.
+pub type InjectFault = Arc<dyn Fn(Fault) + Send + Sync>;
 
 impl Recorder {
+    /// Starts the fault phase. Triggered faults are passed to `inject`.
+    pub fn arm(&self, inject: InjectFault) {
+        let now = self.world.now();
+        let mut inner = self.lock();
+        inner.inject = Some(inject);
+        inner.chaos_began = now;
+    }
+
+    /// Stops triggering faults.
+    pub fn disarm(&self) {
+        self.lock().inject = None;
+        self.lock().counter.end_fault_phase();
+    }
+
+    /// Records that a fault was injected into `broker`, which arms the faults that wait for that.
+    pub fn injected(&self, fault: &str, broker: BrokerId) {
+        let mut inner = self.lock();
+        inner.counter.injected(fault);
+        inner.triggers.injected(fault, broker.0);
+    }
+
+    /// Records that a fault has healed, which arms the faults that wait for that.
+    pub fn healed(&self, fault: &str) {
+        let now = self.world.now();
+        let mut inner = self.lock();
+        inner.triggers.healed(fault);
+        if let Some(timeline) = &mut inner.timeline {
+            timeline.healed(now, fault);
+        }
+        inner.checkers.conditions().faults.heal(fault, now);
+    }
+
+    /// Records that the cluster has recovered from all faults, so that time limits apply again.
+    pub(crate) fn recovered(&self) {
+        let now = self.world.now();
+        self.lock().checkers.conditions().recovered(now);
+    }
+
     /// Changes the checkers' list of faults. `change` also gets the time.
     pub(crate) fn faults(&self, change: impl FnOnce(&mut Faults, Instant)) {
         let now = self.world.now();
