@@ -101,12 +101,6 @@ impl DiskControl {
         disk.tree.evict_failed_writes(&mut disk.crashes);
     }
 
-    /// Makes the next fsync of written data put one sector in the wrong place. The trace gets a note when it
-    /// happens.
-    pub fn misdirect_next_sync(&self) {
-        self.world.shared.lock().disk_mut(self.id).misdirect = true;
-    }
-
     /// Flips a random bit in one of these byte ranges, both in the page cache and on the device. Returns
     /// `None` if there is no such range.
     pub fn rot(&self, ranges: &[(PathBuf, Range<u64>)]) -> Option<Rot> {

@@ -424,20 +424,6 @@ fn rot_inverts_one_bit() {
 }
 
 #[test]
-fn misdirected_write_is_lost_and_overwrites_another_sector() {
-    let seen = outcomes(|node, rt| async move {
-        durable(&rt, "victim", &[b'v'; 1024]).await;
-        let file = durable(&rt, "f", &[b'a'; 512]).await;
-        write(&file, 0, &[b'b'; 512]).await;
-        node.disk().misdirect_next_sync();
-        file.sync().await.unwrap();
-        let hit = sectors(&node, "victim");
-        hit + &sectors(&node, "f")
-    });
-    assert!(seen.is_superset(&set(&["bva", "vba"])), "{seen:?}");
-}
-
-#[test]
 fn lock_is_released_when_process_dies() {
     run(1, |_, node, rt| async move {
         let _lock = rt.disk().lock(path(".lock")).await.unwrap();

@@ -1,14 +1,11 @@
 //! Executes disk operations and injects their faults.
 
-use super::SECTOR_BYTES;
 use super::directory::Inode;
-use super::file::Change;
 use super::params::DiskOp;
 use super::state::{DiskId, Outcome};
 use super::tree::{NameError, Tree};
 use crate::random::Stream;
 use crate::runtime::State;
-use crate::trace::RecordKind;
 use ::runtime::{DiskError, DiskErrorKind, Entry, OpenMode};
 use bytes::Bytes;
 use std::path::{Path, PathBuf};
@@ -284,7 +281,7 @@ impl State {
     /// Executes an fsync of files, of a directory or of the whole disk.
     fn disk_fsync(&mut self, id: DiskId, request: &DiskRequest, fails: bool) -> Outcome {
         let disk = self.disk_mut(id);
-        disk.tree.broke_fsync |= disk.params.lies || disk.misdirect;
+        disk.tree.broke_fsync |= disk.params.lies;
         match request {
             DiskRequest::Sync { files, .. } if fails => {
                 for file in files {
@@ -314,7 +311,7 @@ impl State {
             }
             DiskRequest::Sync { files, below } => {
                 for (file, below) in files.iter().zip(below) {
-                    self.disk_sync_file(id, file, *below);
+                    disk.tree.file(file.inode).synced(*below);
                 }
                 Ok(DiskResponse::Nothing)
             }
@@ -421,40 +418,5 @@ impl State {
             DiskOp::Name => 0,
         };
         disk.faults.chance(ppm)
-    }
-
-    /// Completes a file's fsync, misdirecting one sector if that fault is pending.
-    fn disk_sync_file(&mut self, id: DiskId, file: &FileRef, below: u64) {
-        let disk = self.disk_mut(id);
-        let node_file = disk.tree.file(file.inode);
-        let written =
-            node_file.dirty.iter().filter(|dirty| !dirty.sync_failed).find_map(|dirty| match dirty.change {
-                Change::Write { offset, .. } => Some(offset / SECTOR_BYTES * SECTOR_BYTES),
-                Change::SetLen { .. } => None,
-            });
-        let (Some(at), true) = (written, disk.misdirect) else {
-            node_file.synced(below);
-            return;
-        };
-        disk.misdirect = false;
-        let before = node_file.durable.read(at, SECTOR_BYTES);
-        node_file.synced(below);
-        let data = node_file.durable.read(at, SECTOR_BYTES);
-        let mut hole = before.to_vec();
-        hole.resize(data.len(), 0);
-        node_file.durable.write(at, &hole);
-        let victim = disk.tree.random_sector(&mut disk.faults);
-        if let Some((inode, sector)) = victim {
-            let victim = disk.tree.file(inode);
-            let available = (victim.durable.len() - sector).min(data.len() as u64);
-            victim.durable.write(sector, &data[..available as usize]);
-            // Readers may or may not still see the old bytes in the page cache.
-            if disk.faults.chance(500_000) {
-                let available = victim.live.len().saturating_sub(sector).min(available);
-                victim.live.write(sector, &data[..available as usize]);
-            }
-        }
-        let path = file.path.display();
-        self.record(id.node, RecordKind::Note(format!("misdirected write of {path} at {at}")));
     }
 }

@@ -53,7 +53,6 @@ pub(crate) struct DiskState {
     /// Operations that hang.
     hung: Vec<(DiskOp, u64)>,
     pub(super) failures: Vec<NextFailure>,
-    pub(super) misdirect: bool,
     pub(super) restriction: Option<Restriction>,
     /// The number of the lock that holds each lock file.
     pub(super) locks: BTreeMap<Inode, u64>,
@@ -86,7 +85,6 @@ impl DiskState {
             next_op: 1,
             hung: Vec::new(),
             failures: Vec::new(),
-            misdirect: false,
             restriction: None,
             locks: BTreeMap::new(),
             next_lock: 1,

@@ -1,6 +1,5 @@
 //! The directory tree: path lookup, name operations and removal of unreachable inodes.
 
-use super::SECTOR_BYTES;
 use super::directory::{DirNode, Inode, NameChange, Names};
 use super::file::FileNode;
 use super::image::Image;
@@ -34,7 +33,7 @@ pub(super) struct Tree {
     unlinked: usize,
     /// Whether the last walk found an unlinked file that was still open.
     has_open_unlinked: bool,
-    /// Whether the disk has ever ignored or misdirected an fsync.
+    /// Whether the disk has ever ignored an fsync.
     pub(super) broke_fsync: bool,
 }
 
@@ -80,17 +79,6 @@ impl Tree {
 
     pub(super) fn is_dir(&self, inode: Inode) -> bool {
         self.as_dir(inode).is_some()
-    }
-
-    /// A random sector of durable data, as an inode and a byte offset.
-    pub(super) fn random_sector(&self, rng: &mut Stream) -> Option<(Inode, u64)> {
-        let durable = |(inode, node): (&Inode, &Node)| match node {
-            Node::File(file) if file.durable.len() > 0 => Some((*inode, file.durable.len())),
-            _ => None,
-        };
-        let files: Vec<(Inode, u64)> = self.nodes.iter().filter_map(durable).collect();
-        let (inode, len) = *rng.pick(&files)?;
-        Some((inode, rng.below(len.div_ceil(SECTOR_BYTES)) * SECTOR_BYTES))
     }
 
     /// The directory at `path`.

@@ -10,7 +10,7 @@ use ::runtime::Event;
 use bytes::Bytes;
 use std::path::Path;
 
-/// A disk that has never ignored or misdirected an fsync. The root directory is the empty string.
+/// A disk that has never ignored an fsync. The root directory is the empty string.
 #[derive(Clone, Copy)]
 pub struct DiskView<'a> {
     /// The incarnation of the running process.
@@ -31,7 +31,7 @@ pub struct DiskViews<'a> {
 }
 
 impl<'a> DiskViews<'a> {
-    /// The disks that are mounted, and have never ignored or misdirected an fsync.
+    /// The disks that are mounted, and have never ignored an fsync.
     pub fn iter(self) -> impl Iterator<Item = DiskView<'a>> + use<'a> {
         (0..self.disks.len()).filter_map(move |index| self.get(index))
     }
