@@ -23,25 +23,18 @@ const RETIRED: &[(&[&str], &str)] = &[
     (&["vouch", "vouches", "vouched"], "guarantee"),
 ];
 
-/// Names that c6f19e4 released and that have to stay: fields, variants, keys, flags, scenarios and loggers.
+/// Names with a retired word that users still write.
 const RELEASED_NAMES: &str = include_str!("released_names.txt");
 
-/// Files that have to spell out old names.
-const EXEMPT: &[&str] = &[
-    "/deprecated.rs",
-    "/old_names.rs",
-    "/old_names_test.rs",
-    "xtask/src/tidy/wording.rs",
-    "xtask/src/tidy/wording_test.rs",
-];
+/// Files that have to spell out the retired words.
+const EXEMPT: &[&str] = &["xtask/src/tidy/wording.rs", "xtask/src/tidy/wording_test.rs"];
 
 /// Checks a Rust, TOML or Markdown file.
 pub(super) fn check(file: &File) -> Vec<Violation> {
     if ![".rs", ".toml", ".md"].iter().any(|suffix| file.path.ends_with(suffix)) {
         return Vec::new();
     }
-    let checks_words =
-        !file.path.contains("/deprecated/") && !EXEMPT.iter().any(|path| file.path.ends_with(path));
+    let checks_words = !EXEMPT.contains(&file.path.as_str());
     let (mut violations, mut in_diagram) = (Vec::new(), false);
     for (index, line) in file.text.lines().enumerate() {
         if checks_words

@@ -15,7 +15,7 @@ fn retired_word_is_found_in_prose_and_in_names() {
         "// Whoever asks.\nstruct OpenDoors;\nconst PATIENCE_MAX: u8 = 0;\n// The amendment is indoors.";
     assert_eq!(lines("broker/a.rs", text), [1, 2, 3]);
     assert_eq!(lines("docs/a.md", "Read it anew."), [1]);
-    assert_eq!(lines("broker/log/src/deprecated.rs", text), [0; 0]);
+    assert_eq!(lines("xtask/src/tidy/wording.rs", text), [0; 0]);
 }
 
 #[test]
