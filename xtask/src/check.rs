@@ -43,7 +43,8 @@ struct Options {
     /// last commit that passed this command or `cargo xtask ci`; without one, every crate is tested]
     #[arg(long, value_name = "COMMIT")]
     base: Option<String>,
-    /// Run only the tests of this crate, such as `server`. Unlike `cargo test -p`, this reuses the build
+    /// Build and run only the tests of this crate, such as `server`. Unlike `cargo test -p`, this reuses the
+    /// libraries of other selections
     #[arg(short, long, value_name = "CRATE")]
     package: Option<String>,
     /// Run only the tests whose names contain this text
@@ -122,13 +123,11 @@ fn test_and_rewrite_pages(programs: &[TestProgram<'_>]) -> Outcome {
     outcome
 }
 
-/// Runs the tests of one crate whose names contain `filter`.
+/// Builds the tests of one crate, and runs those whose names contain `filter`.
 fn test_one(packages: &[Package], name: &str, filter: Option<&str>) -> Outcome {
     let is_named = |package: &&Package| package.name == name || package.name == format!("tidemark-{name}");
     let package = packages.iter().find(is_named).ok_or_else(|| format!("no crate is named {name:?}"))?;
-    let integration_tests: Vec<&str> = package.integration_tests.iter().map(String::as_str).collect();
-    let mut programs = step("build", || workspace::build_tests(packages, &integration_tests))?;
-    programs.retain(|program| program.package.name == package.name);
+    let programs = step("build", || workspace::build_tests_of(packages, &package.name))?;
     let mut tally = Tally::default();
     step("test", || {
         workspace::run_each(&programs, |command| run_and_count(command.args(filter), &mut tally))

@@ -1,8 +1,8 @@
 //! `cargo xtask ci`: runs the checks that every commit must pass.
 //!
-//! The tests of the cores and clippy come first, because they fail most often. Tests with real processes
-//! mostly wait, and the compiler never does. So the broker is built next, and tested while the rest compiles
-//! at the lowest priority. [`STAGES`] has the order, and `--all` adds the stages that few changes can break.
+//! The tests of the cores come first, because they fail most often. Tests with real processes mostly wait,
+//! and the compiler never does. So the broker is built next, and tested while the rest compiles at the lowest
+//! priority. [`STAGES`] has the order, and `--all` adds the stages that few changes can break.
 //!
 //! A check that cannot run because a tool is missing is listed and counted as skipped. With `CI=true`, which
 //! `.ci/run` sets, a skip fails the run, unless the kernel lacks a feature.
@@ -18,7 +18,7 @@ mod summary;
 mod tally;
 
 use crate::cargo::command_line;
-use crate::{Outcome, last_passed, licences, lint, released, tidy};
+use crate::{Outcome, chaos, last_passed, licences, lint, released, tidy};
 use builds::Part;
 pub(crate) use builds::{PROFILE, compile, first_selection};
 pub(crate) use effects::list as list_effects;
@@ -35,11 +35,10 @@ const STAGES: &[Stage] = &[
     Stage::new("fmt", Exclusive, analysis::fmt),
     Stage::new("tidy", Exclusive, |_| tidy::run(&[])),
     Stage::new("build-cores", Cargo, |_| Part::Cores.build()),
-    Stage::new("clippy", Cargo, analysis::clippy),
     Stage::new("broker", Cargo, |_| Part::Broker.build()).needs(&["build-cores"]),
     Stage::new("build", Cargo, |_| Part::Simulator.build()).needs(&["broker"]),
+    Stage::new("clippy", Cargo, analysis::clippy).needs(&["build"]),
     Stage::new("doctests", Cargo, analysis::doctests).needs(&["build"]),
-    Stage::new("build-drivers", Cargo, |_| Part::Drivers.build()).needs(&["build"]).only_with_all(),
     Stage::new("alone", Cargo, analysis::libraries_alone).only_with_all(),
     Stage::new("doc", Cargo, analysis::doc).only_with_all(),
     Stage::new("loom", Cargo, analysis::loom).only_with_all(),
@@ -62,7 +61,7 @@ const STAGES: &[Stage] = &[
     Stage::new("packages", Processes, programs::packages).needs(&["build"]).only_with_all(),
     Stage::new("wheel", Processes, programs::wheel).needs(&["build"]).only_with_all(),
     Stage::new("report", Processes, programs::test_report).needs(&["build"]).only_with_all(),
-    Stage::new("drivers", Processes, programs::test_drivers).needs(&["build-drivers"]).only_with_all(),
+    Stage::new("soak-rules", Processes, |_| chaos::soak::test_rules()).only_with_all(),
     Stage::new("simulate", Simulation, programs::simulation).needs(&["build"]),
     Stage::new("twice", Simulation, programs::simulation_twice).needs(&["build"]).only_with_all(),
     Stage::new("disks", Exclusive, programs::disks).needs(&["broker"]),

@@ -1,5 +1,7 @@
 //! `cargo xtask licences`: checks the licences of all that `tidemark` and `tidemark-sim` contain, and writes
 //! the notices that the packages ship.
+//!
+//! cargo-about 0.9.3 drops NOTICE files, such as Apache Avro's, and cargo-deny 0.19 accepts bundled GPL code.
 
 mod crates;
 mod notices;

@@ -1,14 +1,17 @@
 //! The workspace's packages and their test programs, for `cargo xtask check` and `cargo xtask docs`.
 //!
-//! Every build here selects the same packages in the dev profile. Selecting only the changed packages would
-//! resolve different features each time and recompile their dependencies. Cargo does not rebuild the
-//! packages that a change does not affect, and the callers run only the programs that they need.
+//! Cargo gives a library the features that the selected packages ask for, and compiles it again for other
+//! features. So a build selects either the whole workspace or also [`BROKER`].
 
 use crate::tidy::layers;
 use crate::{Outcome, cargo};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+
+/// The package whose manifest enables every feature that the workspace needs of the broker's libraries. It
+/// has no tests, so a build of tests that selects it compiles nothing for it.
+pub(crate) const BROKER: &str = "tidemark";
 
 /// The load generator. It compiles a C library, and only `cargo xtask bench` needs it.
 pub(crate) const BENCH: &str = "tidemark-bench";
@@ -26,6 +29,8 @@ pub(crate) struct Package {
     pub dev_dependencies: Vec<String>,
     /// The names of the test programs in its `tests` directory.
     pub integration_tests: Vec<String>,
+    /// Whether its manifest allows examples in doc comments. `tidy` rejects one in any other package.
+    pub has_doctests: bool,
 }
 
 /// A compiled test program.
@@ -75,6 +80,7 @@ pub(crate) fn packages() -> Result<Vec<Package>, String> {
             dependencies: names(&package["dependencies"], |dependency| dependency["kind"] != "dev"),
             dev_dependencies: names(&package["dependencies"], |dependency| dependency["kind"] == "dev"),
             integration_tests: names(&package["targets"], |target| target["kind"][0] == "test"),
+            has_doctests: !names(&package["targets"], |target| target["doctest"] == true).is_empty(),
         }
     };
     Ok(metadata["packages"].as_array().into_iter().flatten().map(package).collect())
@@ -86,24 +92,37 @@ pub(crate) fn owner<'a>(packages: &'a [Package], path: &Path) -> Option<&'a Pack
     containing.max_by_key(|package| package.directory.components().count())
 }
 
+/// Cargo's arguments for these packages, with the features of the whole workspace.
+pub(crate) fn selection<'a>(names: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
+    names.into_iter().chain([BROKER]).flat_map(|name| ["--package", name]).collect()
+}
+
 /// Builds all unit tests and the named integration tests.
 pub(crate) fn build_tests<'a>(
     packages: &'a [Package],
     integration_tests: &[&str],
 ) -> Result<Vec<TestProgram<'a>>, String> {
-    let mut command = cargo::command(&["test", "--no-run", "--locked", "--quiet", "--lib", "--bins"]);
-    command.args(EXCLUDE_BENCH).args(integration_tests.iter().flat_map(|name| ["--test", name]));
-    test_programs(packages, &build_messages(&mut command)?)
+    let mut args = [EXCLUDE_BENCH, &["--lib", "--bins"]].concat();
+    args.extend(integration_tests.iter().flat_map(|name| ["--test", name]));
+    build(packages, &args)
 }
 
-/// Runs a build, and returns cargo's JSON messages.
-pub(crate) fn build_messages(build: &mut Command) -> Result<String, String> {
-    build.arg("--message-format=json-render-diagnostics").stderr(Stdio::inherit());
+/// Builds the tests of one package, and only the libraries that they use.
+pub(crate) fn build_tests_of<'a>(
+    packages: &'a [Package],
+    name: &str,
+) -> Result<Vec<TestProgram<'a>>, String> {
+    build(packages, &[selection([name]), vec!["--tests"]].concat())
+}
+
+fn build<'a>(packages: &'a [Package], args: &[&str]) -> Result<Vec<TestProgram<'a>>, String> {
+    let mut build = cargo::command(&["test", "--no-run", "--locked", "--quiet"]);
+    build.args(args).arg("--message-format=json-render-diagnostics").stderr(Stdio::inherit());
     let output = build.output().map_err(|why| format!("cargo: {why}"))?;
     if !output.status.success() {
         return Err("cannot build the tests".to_string());
     }
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    test_programs(packages, &String::from_utf8_lossy(&output.stdout))
 }
 
 /// The test programs that the messages of a build name.

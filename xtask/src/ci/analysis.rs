@@ -1,21 +1,24 @@
-//! The stages that only run cargo: formatting, lints, documentation and loom.
+//! The stages that only need cargo: formatting, lints, documentation and loom.
 //!
 //! They use the profile of the builds, and so reuse its macros and C libraries.
 
-use super::{Checks, PROFILE, Part, compile};
+use super::Checks;
+use super::builds::{self, Part, compile};
 use crate::cargo::run_command;
 use crate::tidy::layers;
-use crate::workspace::{self, EXCLUDE_BENCH};
+use crate::workspace::{self, BENCH, EXCLUDE_BENCH};
 use crate::{Outcome, cargo};
 
 pub(super) fn fmt(_: &mut Checks) -> Outcome {
     run_command(&mut cargo::command(&["fmt", "--all", "--check"]))
 }
 
+/// Fails if clippy, which compiles the workspace's crates, has warned. Cargo repeats the warnings of crates
+/// that are up to date, so the last build has all of them.
 pub(super) fn clippy(_: &mut Checks) -> Outcome {
-    let mut command =
-        cargo::command(&["clippy", "--locked", "--quiet", "--profile", PROFILE, "--all-targets"]);
-    run_command(command.args(EXCLUDE_BENCH).args(["--", "-D", "warnings"]))
+    let warnings = builds::diagnostics(&Part::Simulator.messages()?);
+    warnings.iter().for_each(|warning| println!("{warning}"));
+    if warnings.is_empty() { Ok(()) } else { Err(format!("warnings: {}", warnings.len())) }
 }
 
 /// Checks the libraries without the adapters and the tests, whose features can hide a missing one.
@@ -25,9 +28,11 @@ pub(super) fn libraries_alone(_: &mut Checks) -> Outcome {
     })
 }
 
+/// With `--doc`, cargo ignores `doctest = false`, so this selects only the other packages.
 pub(super) fn doctests(_: &mut Checks) -> Outcome {
     let packages = workspace::packages()?;
-    run_command(compile("test").args(["--doc", "--no-fail-fast"]).args(Part::Simulator.selection(&packages)))
+    let names = packages.iter().filter(|it| it.has_doctests && it.name != BENCH).map(|it| it.name.as_str());
+    run_command(compile("test").args(["--doc", "--no-fail-fast"]).args(workspace::selection(names)))
 }
 
 /// Tests the shared-memory primitives under every interleaving that loom explores.

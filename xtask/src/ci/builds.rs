@@ -2,12 +2,16 @@
 //!
 //! Each build adds packages to the one before it, so that the tests of the lower crates start early. The
 //! other stages start the programs without cargo, which would wait for a build that is still running.
+//!
+//! `.ci/rustc-wrapper` compiles with clippy's driver, so the lints need no pass of their own.
 
 use crate::tidy::layers;
 use crate::workspace::{self, BENCH, Package, TestProgram};
 use crate::{Outcome, cargo};
+use serde_json::Value;
+use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 /// The profile for tests, the simulator and the broker: optimised but quick to build.
 pub(crate) const PROFILE: &str = "ci";
@@ -15,14 +19,8 @@ pub(crate) const PROFILE: &str = "ci";
 /// The test program that runs stock clients against real brokers.
 pub(super) const CLIENTS: &str = "clients";
 
-/// Every build selects this package, whose manifest enables the features of all builds.
-const BROKER: &str = "tidemark";
-
 /// The packages outside `broker/` that test the broker's binary.
 const BROKER_TESTS: &[&str] = &["tidemark-differential", "tidemark-tests", "tidemark-wire-tests"];
-
-/// The programs that only the benchmarks and `release-check` run.
-const DRIVERS: &[&str] = &["tidemark-bench-driver", "tidemark-chaos"];
 
 /// A part of the workspace, in the order of the builds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,8 +31,6 @@ pub(super) enum Part {
     Broker,
     /// The simulator and the remaining tools.
     Simulator,
-    /// [`DRIVERS`].
-    Drivers,
 }
 
 impl Part {
@@ -44,27 +40,31 @@ impl Part {
             Part::Cores
         } else if package.directory.starts_with("broker") || BROKER_TESTS.contains(&name) {
             Part::Broker
-        } else if DRIVERS.contains(&name) {
-            Part::Drivers
         } else {
             Part::Simulator
         }
     }
 
     /// Cargo's arguments for this part and the earlier ones.
-    pub(super) fn selection(self, packages: &[Package]) -> Vec<&str> {
-        let is_selected = |it: &&Package| it.name == BROKER || (it.name != BENCH && Part::of(it) <= self);
-        packages.iter().filter(is_selected).flat_map(|package| ["--package", &package.name]).collect()
+    fn selection(self, packages: &[Package]) -> Vec<&str> {
+        let selected = packages.iter().filter(|it| it.name != BENCH && Part::of(it) <= self);
+        workspace::selection(selected.map(|package| package.name.as_str()))
     }
 
-    /// Builds the tests of this part and, except for the cores, its binaries and examples.
+    /// Builds the tests of this part and, except for the cores, its libraries, binaries and examples.
     pub(super) fn build(self) -> Outcome {
         let targets: &[&str] =
-            if self == Part::Cores { &["--tests"] } else { &["--bins", "--tests", "--examples"] };
+            if self == Part::Cores { &["--tests"] } else { &["--lib", "--bins", "--tests", "--examples"] };
         let mut build = compile("build");
-        build.args(self.selection(&workspace::packages()?)).args(targets).arg("--timings");
-        let (messages, path) = (workspace::build_messages(&mut build)?, self.messages_path());
-        std::fs::write(&path, messages).map_err(|why| format!("{}: {why}", path.display()))
+        build.args(self.selection(&workspace::packages()?)).args(targets);
+        build.args(["--timings", "--message-format=json"]).stderr(Stdio::inherit());
+        let output = build.output().map_err(|why| format!("cargo: {why}"))?;
+        diagnostics(&String::from_utf8_lossy(&output.stdout)).iter().for_each(|text| println!("{text}"));
+        if !output.status.success() {
+            return Err(format!("cargo build {}", output.status));
+        }
+        let path = self.messages_path();
+        std::fs::write(&path, output.stdout).map_err(|why| format!("{}: {why}", path.display()))
     }
 
     /// The test programs of this part, once it is built.
@@ -93,10 +93,16 @@ fn cores() -> Vec<&'static str> {
 
 /// Cargo's arguments for the first build.
 pub(crate) fn first_selection() -> Vec<&'static str> {
-    cores().into_iter().chain([BROKER]).flat_map(|package| ["--package", package]).collect()
+    workspace::selection(cores())
 }
 
-/// A cargo command that compiles with [`PROFILE`], and leaves most test programs unoptimized.
+/// The texts of the warnings and errors in cargo's JSON messages.
+pub(super) fn diagnostics(messages: &str) -> BTreeSet<String> {
+    let messages = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    messages.filter_map(|it| Some(it["message"]["rendered"].as_str()?.to_owned())).collect()
+}
+
+/// A cargo command that compiles with [`PROFILE`], and lints the workspace's crates as it compiles them.
 pub(crate) fn compile(verb: &str) -> Command {
     let mut command = cargo::command(&[verb, "--locked", "--quiet", "--profile", PROFILE]);
     command.env("RUSTC_WORKSPACE_WRAPPER", cargo::root().join(".ci/rustc-wrapper"));

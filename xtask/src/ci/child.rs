@@ -3,23 +3,27 @@
 //! The output goes to `target/ci-logs/STAGE.txt`, and is printed when the stage ends.
 
 use super::schedule::{Queue, Stage};
-use super::summary::{Checks, StageResult};
+use super::summary::{Checks, StageResult, cpu_time};
 use crate::{Outcome, cargo};
 use std::fs::File;
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 /// Makes `xtask ci` run one stage, without those that it needs.
 pub(super) const FLAG: &str = "--only";
 
 /// Begins the line with which the child reports a skipped check.
 const SKIPPED: &str = "skipped check: ";
+/// Begins the line with which the child reports its CPU time.
+const CPU: &str = "CPU milliseconds: ";
 
 /// The child's part.
 pub(super) fn main(stage: &Stage) -> Outcome {
     let mut checks = Checks::default();
     let outcome = (stage.run)(&mut checks);
     checks.skips.iter().for_each(|skip| println!("\n{SKIPPED}{skip}"));
+    println!("\n{CPU}{}", cpu_time().as_millis());
     outcome
 }
 
@@ -35,7 +39,7 @@ pub(super) fn run(xtask: &Path, stage: &Stage) -> StageResult {
     result
 }
 
-/// Runs the command with its output in `log`, and counts the tests and the skips in that output.
+/// Runs the command with its output in `log`, and reads the tests, the skips and the CPU time from it.
 fn run_logged(name: &'static str, command: &mut Command, log: &Path) -> (StageResult, String) {
     let mut output = String::new();
     let result = StageResult::of(name, |checks| {
@@ -48,6 +52,9 @@ fn run_logged(name: &'static str, command: &mut Command, log: &Path) -> (StageRe
         for line in output.lines() {
             checks.tally.read(line);
             checks.skips.extend(line.strip_prefix(SKIPPED).map(String::from));
+            if let Some(ms) = line.strip_prefix(CPU).and_then(|ms| ms.parse().ok()) {
+                checks.cpu = Duration::from_millis(ms);
+            }
         }
         match status.success() {
             true => Ok(()),

@@ -1,4 +1,4 @@
-//! Tests that a child's tests, skips and failure reach the summary.
+//! Tests that a child's tests, skips, CPU time and failure reach the summary.
 
 use super::*;
 
@@ -12,6 +12,20 @@ fn tests_and_skips_are_counted() {
     let result = shell("echo 'test result: ok. 5 passed; 0 failed'; echo 'skipped check: no kcat'");
     assert_eq!(result.checks.tally.to_string(), "4 passed, 0 failed, 1 skipped");
     assert_eq!(result.checks.skips, ["no kcat"]);
+}
+
+#[test]
+fn reported_cpu_time_is_read() {
+    assert_eq!(shell("echo 'CPU milliseconds: 1250'").checks.cpu, Duration::from_millis(1250));
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn cpu_time_includes_that_of_a_grandchild() {
+    let before = cpu_time();
+    // The kernel ends the loop after one second of CPU time.
+    assert_eq!(shell("sh -c 'ulimit -t 1; while :; do :; done'; true").outcome, Ok(()));
+    assert!(cpu_time() - before > Duration::from_millis(900));
 }
 
 #[test]

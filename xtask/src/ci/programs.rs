@@ -66,11 +66,6 @@ pub(super) fn test(part: Part, checks: &mut Checks) -> Outcome {
     })
 }
 
-/// Runs the unit tests of the drivers, including the soak's.
-pub(super) fn test_drivers(checks: &mut Checks) -> Outcome {
-    test(Part::Drivers, checks).and(chaos::soak::test_rules())
-}
-
 /// The arguments that leave out the client tests of the stages `kill` and `disks`.
 fn without_later_clients() -> Vec<&'static str> {
     [KILL].into_iter().chain(DISKS).flat_map(|name| ["--skip", name]).collect()

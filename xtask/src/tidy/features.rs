@@ -4,20 +4,21 @@
 //! feature, the second compiles that library and all its dependents again.
 
 use super::Violation;
-use crate::workspace::EXCLUDE_BENCH;
+use crate::workspace::{BROKER, EXCLUDE_BENCH};
 use crate::{cargo, ci, simulate};
 use std::collections::BTreeSet;
 
 /// The manifest that enables the features of the other builds.
 const MANIFEST: &str = "broker/bin/Cargo.toml";
 
-/// Compares the broker's build with the simulator's, and the first build of CI with its last.
+/// Compares the broker's build with the simulator's, and the smallest builds of tests with the largest.
 pub(super) fn check() -> Result<Vec<Violation>, String> {
     let (programs, tests) = (["--edges", "no-dev"], ["--edges", "normal,build,dev"]);
-    let broker = tree(&programs, &["--package", "tidemark"])?;
-    let mut violations = compare(&broker, &tree(&programs, &simulate::BOTH_PROGRAMS)?, "dependencies");
-    let cores = tree(&tests, &ci::first_selection())?;
-    violations.extend(compare(&cores, &tree(&tests, EXCLUDE_BENCH)?, "dev-dependencies"));
+    let broker = ["--package", BROKER];
+    let both = tree(&programs, &simulate::BOTH_PROGRAMS)?;
+    let mut violations = compare(&tree(&programs, &broker)?, &both, "dependencies");
+    let smallest = tree(&tests, &broker)? + &tree(&tests, &ci::first_selection())?;
+    violations.extend(compare(&smallest, &tree(&tests, EXCLUDE_BENCH)?, "dev-dependencies"));
     Ok(violations)
 }
 
