@@ -33,7 +33,6 @@ use crate::index::{IndexEntry, encode_all, last_on_file};
 use crate::names::{self, segment_file};
 use crate::offset_index::OffsetEntry;
 use crate::open::{FoundSegment, without_records};
-use crate::producers::files::ProducerState;
 use crate::recovery_rewrite::SegmentRewrite;
 use crate::reset::OldFiles;
 use crate::segment::{ActiveSegment, Indexes, SealedSegment, remove_files, remove_segment};
@@ -110,19 +109,7 @@ pub(crate) async fn recover<D: Disk>(
     if !recovery.settled {
         disk.sync_dir(&dir).await?;
     }
-    // Without a usable epoch checkpoint, read all batch headers to rebuild it.
-    let first = match epochs {
-        Some(_) => segments.partition_point(|segment| segment.base <= recovery_point).saturating_sub(1),
-        None => 0,
-    };
-    // After a clean shutdown, recovery runs only if the files are inconsistent.
-    let may_skip = epochs.is_some() && first + 1 == segments.len() && !recovery.clean;
-    let (from, kept_mark) = match mark.filter(|_| may_skip) {
-        Some(mark) => ScanStart::find(&disk, &dir, mark, recovery_point).await?.unzip(),
-        None => (None, None),
-    };
-    index_mark::lower(&disk, &dir, mark, kept_mark).await?;
-    let from = from.unwrap_or_else(|| ScanStart::beginning(segments[first].base));
+    let (first, from) = find_start(&disk, &dir, &segments, &recovery, epochs.is_some(), mark).await?;
     let mut repair = Repair::new(&disk, &dir, &config);
     let mut sealed = repair.seal_below_recovery_point(&segments[..=first]).await?;
     let stored = epochs.clone();
@@ -139,14 +126,9 @@ pub(crate) async fn recover<D: Disk>(
     let Repair { mut staged, truncated, rewritten, mut kept, .. } = repair;
 
     if recovery.log_start > end {
-        let bases: Vec<Offset> =
-            sealed.iter().map(|s| s.base).chain(kept.iter().map(|k| k.listed.base)).collect();
-        // All stored records are below the log start offset, so they have been deleted. A truncation can
-        // lower that offset again, and the listed segments would then count as lost.
-        segment_list::remove(&disk, &dir).await?;
-        let old = OldFiles { segments: &bases, snapshots };
-        let active = reset::replace(&disk, &dir, old, recovery.log_start).await.map_err(DiskError::from)?;
-        snapshots.clear();
+        let bases =
+            Vec::from_iter(sealed.iter().map(|it| it.base).chain(kept.iter().map(|it| it.listed.base)));
+        let active = reset_to_start(&disk, &dir, &bases, snapshots, recovery.log_start).await?;
         let log = without_records(disk, dir, config, active);
         let found = log.open_result(false, truncated, rewritten);
         return Ok((log, found));
@@ -166,26 +148,56 @@ pub(crate) async fn recover<D: Disk>(
     let durability = checkpoint_epochs(&disk, &dir, stored.as_ref(), &epochs, start..end).await?;
     let active = open_active(&disk, &dir, last, is_unchanged).await?;
     let log = Log {
-        buffer: Default::default(),
-        list: Default::default(),
-        disk,
-        dir,
-        config,
         start,
-        remote_start: None,
         end: LogEnd(end),
         sealed: Arc::new(sealed),
-        active,
         epochs,
-        oldest: None,
         opened_end: end,
-        removing: false,
         compaction: Compaction::new(recovery.clean_to(start, end)),
-        producer_state: ProducerState::default(),
         durability,
+        ..without_records(disk, dir, config, active)
     };
     let found = log.open_result(false, truncated, rewritten);
     Ok((log, found))
+}
+
+/// The index of the first segment to validate, and the position in it. Lowers `mark` to the entries that stay.
+async fn find_start<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    segments: &[FoundSegment],
+    recovery: &Recovery,
+    has_epochs: bool,
+    mark: &mut Option<IndexMark>,
+) -> Result<(usize, ScanStart), OpenError> {
+    // Without a usable epoch checkpoint, read all batch headers to rebuild it.
+    let first = match has_epochs {
+        true => segments.partition_point(|it| it.base <= recovery.recovery_point).saturating_sub(1),
+        false => 0,
+    };
+    // After a clean shutdown, recovery runs only if the files are inconsistent.
+    let may_skip = has_epochs && first + 1 == segments.len() && !recovery.clean;
+    let (from, kept_mark) = match mark.filter(|_| may_skip) {
+        Some(mark) => ScanStart::find(disk, dir, mark, recovery.recovery_point).await?.unzip(),
+        None => (None, None),
+    };
+    index_mark::lower(disk, dir, mark, kept_mark).await?;
+    Ok((first, from.unwrap_or_else(|| ScanStart::beginning(segments[first].base))))
+}
+
+/// Replaces segments whose records are all below the log start offset, and so have been deleted.
+async fn reset_to_start<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    segments: &[Offset],
+    snapshots: &mut BTreeSet<Offset>,
+    log_start: Offset,
+) -> Result<ActiveSegment<D>, DiskError> {
+    // A truncation can lower that offset again, and the listed segments would then count as lost.
+    segment_list::remove(disk, dir).await?;
+    let active = reset::replace(disk, dir, OldFiles { segments, snapshots }, log_start).await?;
+    snapshots.clear();
+    Ok(active)
 }
 
 /// Writes the leader epoch checkpoint, unless the `stored` one is correct from `start` to `end`. Returns what

@@ -478,37 +478,8 @@ impl<'a, D: Disk> Checker<'a, D> {
             );
             self.check.findings.push(finding.losing(end, Some(reached)));
         }
-        let (mut from_journal, first_hole) = (Vec::new(), self.check.plan.lost.len());
-        let entries = self.name.as_ref().and_then(|name| data.journal.get(name));
-        for (path, entry) in entries.map(Vec::as_slice).unwrap_or_default() {
-            let (end, Range { start: from, end: to }) = (self.check.end, entry.offsets.clone());
-            if to <= end || from.0 - end.0 >= GAP_MIN {
-                continue;
-            }
-            if !entry.is_valid {
-                if !entry.was_fsynced {
-                    break;
-                }
-                let finding = Finding::corrupt(
-                    path,
-                    format!("checksum mismatch in records of {}", self.check.dir.display()),
-                );
-                self.check.findings.push(finding.at(entry.range.clone()).losing(end.max(from), Some(to)));
-                reached = reached.max(to);
-                continue;
-            }
-            if from > end.max(reached) && self.corrupt_end.is_none() {
-                let message = "the journal has later records, but not the ones that continue the log";
-                self.check.findings.push(Finding::corrupt(&self.check.dir, message).losing(end, Some(from)));
-            }
-            self.add_hole(Hole { offsets: end..from, lacks_segment });
-            for batch in journal_batches(&data.disk, path, entry.range.clone()).await? {
-                if batch.header.base_offset >= self.check.end {
-                    self.add_batch(&batch);
-                }
-            }
-            from_journal.push((path.clone(), entry.range.clone()));
-        }
+        let first_hole = self.check.plan.lost.len();
+        let from_journal = self.check_journal(&mut reached, lacks_segment).await?;
         if self.corrupt_end.is_some() || self.check.findings.len() > first_finding {
             let committed = data.checkpointed(Checkpoint::HighWatermarks, self.name.as_ref());
             let known = [Some(reached), committed, self.corrupt_end.map(|(_, stated)| stated)];
@@ -536,6 +507,47 @@ impl<'a, D: Disk> Checker<'a, D> {
             self.check.findings.push(Finding::corrupt(&self.check.dir, message).losing(self.check.end, None));
         }
         Ok(())
+    }
+
+    /// Continues the log with the journal's entries, and returns their locations. A corrupt entry raises
+    /// `reached`.
+    async fn check_journal(
+        &mut self,
+        reached: &mut Offset,
+        lacks_segment: bool,
+    ) -> Result<Vec<(PathBuf, Range<u64>)>, DiskError> {
+        let (data, mut from_journal) = (self.data, Vec::new());
+        let entries = self.name.as_ref().and_then(|name| data.journal.get(name));
+        for (path, entry) in entries.map(Vec::as_slice).unwrap_or_default() {
+            let (end, Range { start: from, end: to }) = (self.check.end, entry.offsets.clone());
+            if to <= end || from.0 - end.0 >= GAP_MIN {
+                continue;
+            }
+            if !entry.is_valid {
+                if !entry.was_fsynced {
+                    break;
+                }
+                let finding = Finding::corrupt(
+                    path,
+                    format!("checksum mismatch in records of {}", self.check.dir.display()),
+                );
+                self.check.findings.push(finding.at(entry.range.clone()).losing(end.max(from), Some(to)));
+                *reached = to.max(*reached);
+                continue;
+            }
+            if from > end.max(*reached) && self.corrupt_end.is_none() {
+                let message = "the journal has later records, but not the ones that continue the log";
+                self.check.findings.push(Finding::corrupt(&self.check.dir, message).losing(end, Some(from)));
+            }
+            self.add_hole(Hole { offsets: end..from, lacks_segment });
+            for batch in journal_batches(&data.disk, path, entry.range.clone()).await? {
+                if batch.header.base_offset >= self.check.end {
+                    self.add_batch(&batch);
+                }
+            }
+            from_journal.push((path.clone(), entry.range.clone()));
+        }
+        Ok(from_journal)
     }
 }
 
