@@ -30,41 +30,57 @@ use crate::read::ReadError;
 use crate::swap::NewSegment;
 use model::Offset;
 use runtime::DiskError;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
+use sync::{Generation, Generations};
 
 /// The compaction state of a log.
 pub(crate) struct Compaction<F> {
     /// The offset below which each key has one record. The log start offset applies instead if it is higher.
     pub(crate) clean_to: Offset,
-    /// A token that is held while a cleaning runs, and dropped on truncation. No segment is deleted while it
-    /// is held.
-    cleaning: Option<Arc<()>>,
+    /// The running cleaning or repair. No segment is deleted meanwhile, and a truncation ends it.
+    cleaning: Option<Generation>,
+    cleanings: Generations,
     /// New segments whose files are being renamed. Readers use these open handles.
     pub(crate) swapping: Option<Arc<Vec<NewSegment<F>>>>,
-    /// A token that is replaced when a swap gives a segment's name to another file.
-    pub(crate) names_token: Arc<()>,
+    /// Current until a swap gives a segment's name to another file, or the log is closed.
+    pub(crate) names: Generation,
+    swaps: Generations,
 }
 
 impl<F> Compaction<F> {
     pub(crate) fn new(clean_to: Offset) -> Compaction<F> {
-        Compaction { clean_to, cleaning: None, swapping: None, names_token: Arc::new(()) }
+        let (cleanings, swaps) = (Generations::default(), Generations::default());
+        Compaction { clean_to, cleaning: None, cleanings, swapping: None, names: swaps.current(), swaps }
     }
 
-    /// Begins a cleaning or a repair, and returns its token.
-    pub(crate) fn begin(&mut self) -> Weak<()> {
-        Arc::downgrade(self.cleaning.insert(Arc::new(())))
+    /// Begins a cleaning or a repair.
+    pub(crate) fn begin(&mut self) -> Generation {
+        self.end();
+        self.cleaning.insert(self.cleanings.current()).clone()
     }
 
-    /// A copy that does not keep a cleaning alive.
+    /// Ends the cleaning or the repair, and returns whether one was running.
+    fn end(&mut self) -> bool {
+        self.cleanings.advance();
+        self.cleaning.take().is_some()
+    }
+
+    /// Records that these segments are about to get the names of others.
+    pub(crate) fn swap_began(&mut self, new: Vec<NewSegment<F>>) {
+        self.swaps.advance();
+        (self.swapping, self.names) = (Some(Arc::new(new)), self.swaps.current());
+    }
+
+    /// A copy without a cleaning.
     pub(crate) fn for_reads(&self) -> Compaction<F> {
-        let (swapping, names_token) = (self.swapping.clone(), self.names_token.clone());
-        Compaction { clean_to: self.clean_to, cleaning: None, swapping, names_token }
+        let (swapping, names) = (self.swapping.clone(), self.names.clone());
+        Compaction { swapping, names, ..Compaction::new(self.clean_to) }
     }
 
     /// Records a truncation to `end`, which cancels a running cleaning.
     pub(crate) fn truncated(&mut self, end: Offset) {
         assert!(self.swapping.is_none(), "truncated during a swap");
-        self.cleaning = None;
+        self.end();
         self.clean_to = self.clean_to.min(end);
     }
 }

@@ -242,12 +242,9 @@ impl<D: Disk> Log<D> {
     pub(crate) fn assert_invariants(&self) {
         assert!(self.start <= self.end.0, "start {} beyond end {}", self.start, self.end);
         assert!(self.remote_start < Some(self.start), "an empty remote prefix at {}", self.start);
-        assert!(
-            self.durability.end().0 <= self.end.0,
-            "durable end {} beyond end {}",
-            self.durability.end(),
-            self.end
-        );
+        let (recovery_point, durable) = (self.recovery_point(), self.durable_end().0);
+        assert!(recovery_point <= durable, "recovery point {recovery_point} beyond durable end {durable}");
+        assert!(durable <= self.end.0, "durable end {durable} beyond end {}", self.end);
         // A segment after a gap is created before its first batch is appended.
         let begun = self.active.base <= self.end.0 || self.active.size == 0;
         assert!(begun, "active segment base {} beyond end {}", self.active.base, self.end);

@@ -161,7 +161,7 @@ pub(crate) async fn recover<D: Disk>(
     Ok((log, found))
 }
 
-/// The index of the first segment to validate, and the position in it. Lowers `mark` to the entries that stay.
+/// The index of the first segment to validate, and the position in it. Lowers `mark` to the kept entries.
 async fn find_start<D: Disk>(
     disk: &D,
     dir: &Path,

@@ -28,7 +28,8 @@ use model::Offset;
 use runtime::{Disk, DiskError, DiskErrorKind, Entry, EntryKind, File, OpenMode};
 use std::future::ready;
 use std::path::Path;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
+use sync::Generation;
 
 /// Old segments and the new segments that replace them.
 pub struct Replacement<D: Disk> {
@@ -39,8 +40,8 @@ pub struct Replacement<D: Disk> {
     pub(crate) new: Vec<NewSegment<D::File>>,
     pub(crate) origin: Origin,
     pub(crate) transactions: TransactionChanges,
-    /// The token of the cleaning that wrote them.
-    pub(crate) alive: Weak<()>,
+    /// The cleaning or the repair that wrote them.
+    pub(crate) generation: Generation,
 }
 
 /// Where the new segments come from.
@@ -151,9 +152,9 @@ impl<D: Disk> Log<D> {
     /// wrote them was cancelled. Until [`Log::finish_swap`], only appends, rolls and syncs may modify the
     /// log.
     pub fn begin_swap(&mut self, replacement: Replacement<D>) -> Option<Swap<D>> {
-        let Replacement { old, new, origin, mut transactions, alive } = replacement;
+        let Replacement { old, new, origin, mut transactions, generation } = replacement;
         assert!(self.compaction.swapping.is_none(), "two swaps at once");
-        if self.is_failed() || !self.is_cleaned_by(&alive) {
+        if self.is_failed() || !self.is_cleaned_by(&generation) {
             return None;
         }
         let at = self.sealed.partition_point(|segment| segment.base < old[0].base);
@@ -181,7 +182,7 @@ impl<D: Disk> Log<D> {
         sealed.splice(at..at + old.len(), new.iter().map(|new| new.segment));
         self.sealed = Arc::new(sealed);
         let bases: Vec<Offset> = new.iter().map(|new| new.segment.base).collect();
-        (self.compaction.swapping, self.compaction.names_token) = (Some(Arc::new(new)), Arc::new(()));
+        self.compaction.swap_began(new);
         self.producer_state.transactions.remove_compacted(transactions.emptied);
         let is_stale = |at: &&Offset| transactions.last_removed_marker.is_some_and(|marker| **at <= marker);
         let stale_snapshots = self.producer_state.snapshots.iter().filter(is_stale).copied().collect();

@@ -104,6 +104,7 @@ impl<D: Disk> Durability<D> {
 
     /// Records that the journal has made the log durable up to `end`.
     pub(crate) fn journaled(&mut self, end: DurableEnd) {
+        assert!(end > self.end, "the journal moves the durable end from {} to {end}", self.end);
         self.end = end;
     }
 
@@ -154,6 +155,7 @@ impl<D: Disk> Durability<D> {
     /// Records a durable truncation to `end`.
     pub(crate) fn truncated(&mut self, end: LogEnd) {
         self.truncations += 1;
+        self.journal.truncated();
         self.end = self.end.min(DurableEnd(end.0));
         self.synced = self.synced.min(end.0);
     }
@@ -161,6 +163,7 @@ impl<D: Disk> Durability<D> {
     /// Records a reset to `end`, which is durable except for the epoch checkpoint.
     pub(crate) fn reset(&mut self, end: LogEnd) {
         self.truncations += 1;
+        self.journal.truncated();
         self.end = DurableEnd(end.0);
         self.synced = end.0;
         self.sealed.clear();
@@ -199,7 +202,7 @@ impl<D: Disk> Durability<D> {
         let (write, written) = active.unzip();
         let mut files = self.sealed.clone();
         files.extend(write.as_ref().map(|write| write.file.clone()));
-        self.journal.sync_began();
+        self.journal.sync_began(end.0);
         SyncTicket {
             files,
             buffered: write.filter(|write| !write.parts.is_empty()),
@@ -227,18 +230,24 @@ impl<D: Disk> Durability<D> {
         self.ticket_outstanding = false;
         if done.no_space.is_some() {
             self.bytes += done.bytes;
-            self.journal.sync_abandoned();
+            self.journal.sync_ended(self.synced);
             return self.end;
         }
         // After a truncation the ticket covers removed bytes. The next ticket covers everything again.
         if done.truncations == self.truncations && !self.is_failed() {
+            assert!(
+                done.end.0 >= self.synced,
+                "an fsync up to {} follows one up to {}",
+                done.end,
+                self.synced
+            );
             self.synced = done.end.0;
-            self.journal.sync_succeeded(self.end.0 <= self.synced);
             self.end = self.end.max(DurableEnd(done.end.0));
             self.sealed.drain(..done.sealed);
             self.names_synced = done.names;
             self.epochs_synced = done.epochs;
         }
+        self.journal.sync_ended(self.synced);
         self.journal.tokens.extend(done.token);
         // Even a stale ticket has written or removed the checkpoint file.
         if let Some(missing) = done.epochs_missing {

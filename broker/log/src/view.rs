@@ -12,7 +12,8 @@ use crate::{Log, ReadError};
 use model::Offset;
 use runtime::{Disk, DiskError, DiskErrorKind, OpenMode};
 use std::path::Path;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
+use sync::Generation;
 
 /// The snapshot.
 pub(crate) struct LogView<D: Disk> {
@@ -26,8 +27,8 @@ pub(crate) struct LogView<D: Disk> {
     pub(crate) buffered: Option<Pieces>,
     /// New segments whose files are still being renamed.
     swapping: Option<Arc<Vec<NewSegment<D::File>>>>,
-    /// A token that expires when a swap gives a segment's name to another file.
-    names_token: Weak<()>,
+    /// Current until a swap gives a segment's name to another file.
+    names: Generation,
     /// Whether the log has a segment list.
     pub(crate) is_listed: bool,
     /// Whether files with known defects may be opened.
@@ -45,7 +46,7 @@ impl<D: Disk> Log<D> {
             active_file: self.active.file.clone(),
             buffered: self.buffer.pieces().cloned(),
             swapping: self.compaction.swapping.clone(),
-            names_token: Arc::downgrade(&self.compaction.names_token),
+            names: self.compaction.names.clone(),
             is_listed: self.list.is_kept,
             opens_damaged: false,
         }
@@ -69,10 +70,10 @@ impl<D: Disk> LogView<D> {
     /// Returns `opened`, unless a swap has reused segment names since the view was created. A swap does not
     /// affect a file that is already open.
     fn unless_replaced<T>(&self, opened: Result<T, DiskError>) -> Result<T, ReadError> {
-        if self.names_token.strong_count() == 0 {
-            Err(ReadError::Replaced)
-        } else {
+        if self.names.is_current() {
             opened.map_err(|it| self.open_error(it))
+        } else {
+            Err(ReadError::Replaced)
         }
     }
 

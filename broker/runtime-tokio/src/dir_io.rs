@@ -1,11 +1,10 @@
 //! The threads and buffers of one log directory, which its files share.
 
-use crate::background::Background;
 use crate::buffers::BufferPool;
 use crate::counters::Histogram;
 use crate::platform::{FileSystem, Platform};
 use crate::thread_pool::ThreadPool;
-use runtime::FsyncResults;
+use runtime::{FsyncResults, Pacing};
 use rustix::fs::Dev;
 use std::io;
 use std::num::NonZero;
@@ -17,6 +16,11 @@ use tokio::sync::Semaphore;
 const OTHER_THREADS: usize = 16;
 /// Threads for fsyncs that yield to the journal.
 const BACKGROUND_THREADS: usize = 8;
+
+tokio::task_local! {
+    /// Set within [`Disk::in_background`](runtime::Disk::in_background).
+    pub(crate) static IN_BACKGROUND: ();
+}
 
 /// What the operations on one log directory share.
 #[derive(Debug)]
@@ -31,8 +35,8 @@ pub(crate) struct DirIo {
     pub(crate) sync_threads: Arc<Semaphore>,
     /// The same for fsyncs in the background.
     pub(crate) background_threads: Arc<Semaphore>,
-    pub(crate) background: Arc<Background>,
-    /// Whether that budget is another directory's.
+    pub(crate) pacing: Arc<Pacing>,
+    /// Whether its pacer is another directory's.
     pub(crate) shares_budget: bool,
     pub(crate) device: Dev,
     pub(crate) buffers: BufferPool,
@@ -73,7 +77,7 @@ impl DirIo {
         (file_system, device): (FileSystem, Dev),
         others: &[Arc<DirIo>],
     ) -> io::Result<DirIo> {
-        let shared = others.iter().find(|it| it.device == device).map(|it| it.background.clone());
+        let shared = others.iter().find(|it| it.device == device).map(|it| it.pacing.clone());
         // This count follows the CPU quota of the process's cgroup.
         let limits = ThreadLimits::for_cores(std::thread::available_parallelism().map_or(1, NonZero::get));
         Ok(DirIo {
@@ -83,7 +87,7 @@ impl DirIo {
             sync_threads: Semaphore::new(limits.syncs).into(),
             background_threads: Semaphore::new(BACKGROUND_THREADS).into(),
             shares_budget: shared.is_some(),
-            background: shared.unwrap_or_else(Background::new),
+            pacing: shared.unwrap_or_else(|| Pacing::new(|| IN_BACKGROUND.try_with(|()| ()).is_ok())),
             device,
             buffers: BufferPool::default(),
             fsyncs: Histogram::default(),

@@ -1,14 +1,14 @@
 //! The data directory: directory operations and locks, all relative to one open directory descriptor.
 
-use crate::dir_io::DirIo;
+use crate::dir_io::{DirIo, IN_BACKGROUND};
 use crate::errno::{disk_error, read_error, uninterrupted};
 use crate::file::TokioFile;
 use crate::platform::{FileSystem, Platform};
 use crate::sync_strategy::{Strategy, dirty_bytes, sync_file_system, sync_in_parallel, write_back_all};
 use crate::write_many::write_many;
-use crate::{background, fsync, prefetch, writeback};
+use crate::{fsync, prefetch, writeback};
 use runtime::{
-    Disk, DiskError, DiskErrorKind, Entry, EntryKind, FileWrite, FsyncResults, FsyncTarget, OpenMode,
+    Disk, DiskError, DiskErrorKind, Entry, EntryKind, FileWrite, FsyncResults, FsyncTarget, OpenMode, Pacer,
 };
 use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
 use rustix::fs::{AtFlags, Dir, FileType, Mode, OFlags};
@@ -206,7 +206,7 @@ impl Disk for TokioDisk {
 
     async fn prefetch(&self, dir: &Path) -> Option<Vec<Entry>> {
         // These reads cannot yield to the journal, and only a local file system serves a cached read at once.
-        if !self.io.can_probe_cache || self.io.background.must_yield() {
+        if !self.io.can_probe_cache || self.io.pacing.must_yield() {
             return None;
         }
         let platform = self.io.platform;
@@ -225,7 +225,7 @@ impl Disk for TokioDisk {
     }
 
     async fn remove_file(&self, path: &Path) -> Result<(), DiskError> {
-        let (platform, permit) = (self.io.platform, self.io.background.operation().await);
+        let (platform, permit) = (self.io.platform, self.io.pacing.operation().await);
         self.blocking("remove_file", path, move |root, path| {
             let _permit = permit;
             platform.remove_file(root, path)
@@ -243,7 +243,7 @@ impl Disk for TokioDisk {
     async fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
         loop {
             let (io, top) = (self.io.clone(), self.root.clone());
-            let permit = io.background.operation().await;
+            let permit = io.pacing.operation().await;
             let synced = self.blocking("sync_dir", path, move |root, path| {
                 let _permit = permit;
                 let fd = open_dir(root, path)?;
@@ -260,7 +260,7 @@ impl Disk for TokioDisk {
     }
 
     async fn sync_many(&self, mut files: Vec<TokioFile>) -> Result<(), DiskError> {
-        if self.io.background.must_yield() {
+        if self.io.pacing.must_yield() {
             return Box::pin(writeback::sync_in_background(&self.io, files)).await;
         }
         let began = Instant::now();
@@ -275,7 +275,7 @@ impl Disk for TokioDisk {
                 .await;
         }
         self.sync_with(Strategy::for_round(files.len(), dirty_bytes), files, &self.io.sync_threads).await?;
-        self.io.background.committed(began.elapsed());
+        self.io.pacing.committed(began.elapsed());
         Ok(())
     }
 
@@ -284,7 +284,11 @@ impl Disk for TokioDisk {
     }
 
     fn in_background<F: Future + Send>(&self, work: F) -> impl Future<Output = F::Output> + Send {
-        background::scope(work)
+        IN_BACKGROUND.scope((), work)
+    }
+
+    fn set_pacer(&self, pacer: Option<Arc<dyn Pacer>>) {
+        self.io.pacing.set(pacer);
     }
 
     async fn sync_all(&self) -> bool {

@@ -130,11 +130,11 @@ impl File for TokioFile {
     }
 
     async fn read_once(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
-        let (background, mut all) = (&self.open.io.background, Vec::<u8>::new());
+        let (pacing, mut all) = (&self.open.io.pacing, Vec::<u8>::new());
         loop {
             let (at, wanted) =
-                (offset + all.len() as u64, (len - all.len()).min(background.piece_bytes() as usize));
-            let (open, permit) = (self.open.clone(), background.transfer(wanted as u64).await);
+                (offset + all.len() as u64, (len - all.len()).min(pacing.pace().piece_bytes as usize));
+            let (open, permit) = (self.open.clone(), pacing.transfer(wanted as u64).await);
             // The reading thread also joins the pieces, because a write to new memory waits for the kernel.
             let read = move || {
                 let piece = open.read_once(at, wanted)?;
@@ -179,15 +179,15 @@ impl File for TokioFile {
     }
 
     async fn sync(&self) -> Result<(), DiskError> {
-        if self.open.io.background.must_yield() {
+        if self.open.io.pacing.must_yield() {
             return Box::pin(writeback::sync_in_background(&self.open.io, vec![self.clone()])).await;
         }
         let began = Instant::now();
-        self.blocking(OpenFile::sync).await.inspect(|()| self.open.io.background.committed(began.elapsed()))
+        self.blocking(OpenFile::sync).await.inspect(|()| self.open.io.pacing.committed(began.elapsed()))
     }
 
     async fn start_writeback(&self, range: Range<u64>) {
-        match self.open.io.background.has_journal() {
+        match self.open.io.pacing.has_journal() {
             true => writeback::write_back(&self.open.io, vec![(self.clone(), range)]).await,
             false => self.blocking(move |open| open.start_writeback(range)).await,
         }
@@ -199,7 +199,7 @@ impl File for TokioFile {
             let (began, bytes) = (Instant::now(), parts.iter().map(|part| part.len() as u64).sum());
             open.write_direct(offset, &parts)?;
             open.sync()?;
-            open.io.background.journal_written(bytes, began.elapsed());
+            open.io.pacing.journal_written(bytes, began.elapsed());
             Ok(())
         };
         self.open.io.journal.run(write).await
@@ -207,10 +207,10 @@ impl File for TokioFile {
 
     async fn write_zeros(&self, Range { mut start, end }: Range<u64>) -> Result<(), DiskError> {
         static ZEROS: [u8; PAGE as usize] = [0; PAGE as usize];
-        let background = &self.open.io.background;
+        let pacing = &self.open.io.pacing;
         while start < end {
-            let len = (end - start).min(background.piece_bytes()).min(ZEROS_BYTES_MAX);
-            let permit = background.transfer(len).await;
+            let len = (end - start).min(pacing.pace().piece_bytes).min(ZEROS_BYTES_MAX);
+            let permit = pacing.transfer(len).await;
             let parts = vec![Bytes::from_static(&ZEROS); (len / PAGE) as usize];
             self.blocking(move |open| {
                 let _permit = permit;
@@ -340,7 +340,7 @@ impl OpenFile {
             self.platform().disable_readahead(self.fd());
             Mutex::default()
         };
-        (self.io.can_probe_cache && self.io.background.has_journal())
+        (self.io.can_probe_cache && self.io.pacing.has_journal())
             .then(|| self.read_ahead.get_or_init(replace))
     }
 
@@ -353,8 +353,8 @@ impl OpenFile {
         let Range { mut start, end } = read_ahead.lock().expect("no holder panics").plan(read);
         let (end, mut running) = (end.min(size), Vec::new());
         while start < end {
-            let len = (end - start).min(self.io.background.piece_bytes());
-            let (open, permit) = (self.clone(), self.io.background.transfer(len).await);
+            let len = (end - start).min(self.io.pacing.pace().piece_bytes);
+            let (open, permit) = (self.clone(), self.io.pacing.transfer(len).await);
             running.push(self.io.reads.spawn(move || {
                 let _permit = permit;
                 let _ = open.read_rest(start, open.io.buffers.take(len as usize), 0);

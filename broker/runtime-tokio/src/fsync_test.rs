@@ -39,7 +39,7 @@ enum Call {
 impl Call {
     async fn succeeds(self, disk: TokioDisk, files: Vec<TokioFile>) -> bool {
         if matches!(self, Call::SyncAfterPacedWriteback | Call::SyncInBackground) {
-            disk.io.background.journal_written(4096, std::time::Duration::ZERO);
+            disk.io.pacing.journal_written(4096, std::time::Duration::ZERO);
         }
         match self {
             Call::SyncInBackground => disk.in_background(disk.sync_many(files)).await.is_ok(),

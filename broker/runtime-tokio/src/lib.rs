@@ -14,7 +14,6 @@
 //! write_many.rs     many writes in one call
 //! direct_io.rs      writes that bypass the page cache
 //! config_file.rs    files outside the data directory, such as keystores
-//! background.rs     makes background I/O wait for its budget
 //! read_ahead.rs     the ranges that cold reads load
 //! writeback.rs      writeback and fsyncs within that budget
 //! buffers.rs        the buffer pool for large reads
@@ -33,7 +32,6 @@
 // This crate is the adapter to real clocks, files and threads, which the other crates must not use directly.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
-mod background;
 mod bucket;
 mod buffers;
 mod config_file;
@@ -278,12 +276,12 @@ impl Runtime for TokioRuntime {
     fn disk_metrics(&self) -> Option<DiskMetrics> {
         let (dirs, (read_bytes, write_bytes)) = (self.dir_ios(), process_stats::device_bytes());
         let buckets = Vec::from_iter(dirs.iter().map(|io| io.fsyncs.buckets()));
-        let budgets = || dirs.iter().filter(|io| !io.shares_budget).map(|io| &io.background);
+        let paces = Vec::from_iter(dirs.iter().filter(|io| !io.shares_budget).map(|io| io.pacing.pace()));
         Some(DiskMetrics {
             fsyncs: std::array::from_fn(|bucket| buckets.iter().map(|counts| counts[bucket]).sum()),
             fsync_nanos: dirs.iter().map(|io| io.fsyncs.nanos()).sum(),
-            congested_nanos: budgets().map(|it| it.congested_nanos()).sum(),
-            background_limit: budgets().map(|it| it.limit()).fold(0, u64::saturating_add),
+            congested_nanos: paces.iter().map(|it| it.congested.as_nanos() as u64).sum(),
+            background_limit: paces.iter().map(|it| it.limit).fold(0, u64::saturating_add),
             read_bytes,
             write_bytes,
         })

@@ -47,12 +47,11 @@ fn directory_of_a_store_shares_the_budget_of_the_data_directory_on_its_device() 
     let (data, store) = (directory(), directory());
     let path = store.path().to_owned();
     let check = |rt: TokioRuntime| async move {
-        let limit = rt.disk_metrics().unwrap().background_limit;
         let store = rt.open_store_dir(&path).await.unwrap();
-        assert!(Arc::ptr_eq(&store.io.background, &rt.disk().io.background));
-        assert_eq!(rt.disk_metrics().unwrap().background_limit, limit);
+        assert!(Arc::ptr_eq(&store.io.pacing, &rt.disk().io.pacing));
+        assert!(store.io.shares_budget, "the metrics count the budget twice");
         let log_dir = rt.open_disk(&path, false).await.unwrap();
-        assert!(!Arc::ptr_eq(&log_dir.io.background, &rt.disk().io.background));
+        assert!(!Arc::ptr_eq(&log_dir.io.pacing, &rt.disk().io.pacing));
     };
     Threads::default().run(data.path(), check).unwrap();
 }

@@ -11,7 +11,7 @@ pub(crate) async fn write_many(
     disk: &TokioDisk,
     writes: Vec<FileWrite<TokioFile>>,
 ) -> Vec<Result<(), DiskError>> {
-    let is_paced = disk.io.background.has_journal();
+    let is_paced = disk.io.pacing.has_journal();
     let write = move |FileWrite { file, offset, parts, then }: FileWrite<TokioFile>| {
         file.blocking_calls().write(offset, &parts)?;
         match then {

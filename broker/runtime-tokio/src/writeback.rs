@@ -2,7 +2,7 @@
 
 use crate::dir_io::DirIo;
 use crate::file::TokioFile;
-use scheduler::OPERATION_BYTES;
+use runtime::Pace;
 use std::collections::VecDeque;
 use std::ops::Range;
 
@@ -14,8 +14,8 @@ pub(crate) async fn write_back(io: &DirIo, ranges: Vec<(TokioFile, Range<u64>)>)
     let mut ranges: VecDeque<_> = ranges.into_iter().filter(|(_, range)| !range.is_empty()).collect();
     let mut running = Vec::new();
     while !ranges.is_empty() {
-        let (piece, cost) = take_piece(&mut ranges, io.background.piece_bytes());
-        let permit = io.background.transfer(cost).await;
+        let (piece, cost) = take_piece(&mut ranges, io.pacing.pace());
+        let permit = io.pacing.transfer(cost).await;
         running.push(io.writes.spawn(move || {
             let _permit = permit;
             piece.iter().for_each(|(file, range)| file.blocking_calls().start_writeback(range.clone()));
@@ -28,12 +28,12 @@ pub(crate) async fn write_back(io: &DirIo, ranges: Vec<(TokioFile, Range<u64>)>)
 }
 
 /// Removes the ranges for one call, and returns them with their cost. Small ranges share a call.
-fn take_piece<F: Clone>(ranges: &mut VecDeque<(F, Range<u64>)>, size: u64) -> (Vec<(F, Range<u64>)>, u64) {
+fn take_piece<F: Clone>(ranges: &mut VecDeque<(F, Range<u64>)>, pace: Pace) -> (Vec<(F, Range<u64>)>, u64) {
     let (mut piece, mut total) = (Vec::new(), 0);
     while let Some((file, range)) = ranges.front_mut() {
-        let end = range.end.min(range.start + size);
-        let cost = (end - range.start).max(OPERATION_BYTES);
-        if total > 0 && total + cost > size {
+        let end = range.end.min(range.start + pace.piece_bytes);
+        let cost = (end - range.start).max(pace.operation_bytes);
+        if total > 0 && total + cost > pace.piece_bytes {
             break;
         }
         piece.push((file.clone(), range.start..end));
@@ -61,7 +61,7 @@ pub(crate) async fn sync_in_background(io: &DirIo, files: Vec<TokioFile>) -> Res
     write_back_growing(io, &files).await;
     let mut running = Vec::with_capacity(files.len());
     for file in files {
-        let permits = (io.background_threads.clone().acquire_owned().await, io.background.transfer(0).await);
+        let permits = (io.background_threads.clone().acquire_owned().await, io.pacing.transfer(0).await);
         running.push(io.writes.spawn(move || {
             let _permits = permits;
             file.blocking_calls().sync()
@@ -73,3 +73,7 @@ pub(crate) async fn sync_in_background(io: &DirIo, files: Vec<TokioFile>) -> Res
     }
     outcome
 }
+
+#[cfg(test)]
+#[path = "writeback_test.rs"]
+mod tests;

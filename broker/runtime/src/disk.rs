@@ -27,11 +27,12 @@
 //! not absolute and has no `..`. As on Unix, a handle stays usable after its file is renamed or removed.
 
 use crate::file_write::{failed_sync, write_in_turn};
-use crate::{FileRange, FileWrite};
+use crate::{FileRange, FileWrite, Pacer};
 use bytes::Bytes;
 use std::future::Future;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// A persistent directory tree. Cheap to clone.
 pub trait Disk: Clone + Send + Sync + 'static {
@@ -93,6 +94,9 @@ pub trait Disk: Clone + Send + Sync + 'static {
     fn in_background<F: Future + Send>(&self, work: F) -> impl Future<Output = F::Output> + Send {
         work
     }
+
+    /// Sets what decides when the I/O that yields may start. A disk whose calls take no time ignores it.
+    fn set_pacer(&self, _pacer: Option<Arc<dyn Pacer>>) {}
 
     /// Makes all files and names in the tree durable, whichever process wrote them. Returns `false` if the
     /// platform cannot do that in one call, if it would take too long, or if it failed. Nothing is guaranteed

@@ -53,6 +53,6 @@ pub(crate) async fn write_in_turn<D: Disk>(
 }
 
 /// Keeps a caller from taking a failed sync for a write that it may retry.
-pub(crate) fn failed_sync(error: DiskError) -> DiskError {
+pub fn failed_sync(error: DiskError) -> DiskError {
     if error.is_shortage() { DiskError { kind: DiskErrorKind::Io, ..error } } else { error }
 }

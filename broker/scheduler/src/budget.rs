@@ -47,12 +47,11 @@ impl Default for IoBudget {
 impl IoBudget {
     /// Records a durable write of the journal.
     pub fn journal_written(&mut self, bytes: u64, took: Duration, now: Instant) {
-        if self.is_journal_idle(now) {
-            self.device.idled();
-        }
+        self.device = self.device(now);
+        self.device.written(bytes, took);
         self.journal_idle_at = now + IDLE_AFTER;
         let was_limiting = std::mem::take(&mut self.was_limiting);
-        if self.device.written(bytes, took) {
+        if self.device.is_delayed(took) {
             self.window -= self.window / 4;
         } else if was_limiting {
             self.window += self.window / 64;
@@ -74,6 +73,11 @@ impl IoBudget {
     fn count_congestion(&mut self, took: Duration, now: Instant) {
         let (total, until) = self.congested;
         self.congested = (total + took.min(now.since(until)), now.max(until));
+    }
+
+    /// The log directory's estimate of its device.
+    pub fn device(&self, now: Instant) -> DeviceLoad {
+        if self.is_journal_idle(now) { self.device.idle() } else { self.device }
     }
 
     /// Whether no request has waited for the journal recently.

@@ -25,32 +25,41 @@ pub struct DeviceLoad {
 }
 
 impl DeviceLoad {
-    /// Records a durable write. Returns whether it has waited in a queue.
-    pub fn written(&mut self, bytes: u64, took: Duration) -> bool {
+    /// Records a durable write.
+    pub(crate) fn written(&mut self, bytes: u64, took: Duration) {
         let unloaded = self.unloaded.map_or(took, |before| took.min(before + before / 16_384));
         self.unloaded = Some(unloaded);
         self.mean_delay = (self.mean_delay * (MEAN_OF - 1) + (took - unloaded)) / MEAN_OF;
         self.mean_bytes = (self.mean_bytes * u64::from(MEAN_OF - 1) + bytes) / u64::from(MEAN_OF);
-        took - unloaded > self.queue_delay()
     }
 
-    /// Forgets the recent writes, after a time without any.
-    pub fn idled(&mut self) {
-        *self = DeviceLoad { unloaded: self.unloaded, ..DeviceLoad::default() };
+    /// The estimate without the recent writes.
+    pub(crate) fn idle(&self) -> DeviceLoad {
+        DeviceLoad { unloaded: self.unloaded, ..DeviceLoad::default() }
+    }
+
+    /// The time of a write that has nothing to wait for, or zero before the first write.
+    pub fn latency(&self) -> Duration {
+        self.unloaded.unwrap_or_default()
+    }
+
+    /// Whether a write that took this long has waited in a queue.
+    pub fn is_delayed(&self, took: Duration) -> bool {
+        took > self.latency() + self.queue_delay()
     }
 
     fn queue_delay(&self) -> Duration {
-        (self.unloaded.unwrap_or_default() / 2).max(QUEUE_DELAY_MIN)
+        (self.latency() / 2).max(QUEUE_DELAY_MIN)
     }
 
     /// Whether the recent writes have waited in a queue.
-    pub fn is_congested(&self) -> bool {
+    pub(crate) fn is_congested(&self) -> bool {
         self.mean_delay > self.queue_delay()
     }
 
     /// Whether a group commit took far longer than its few writes in series need.
     pub(crate) fn is_slow_commit(&self, took: Duration) -> bool {
-        took > SLOW_COMMIT_MIN.max(8 * self.unloaded.unwrap_or_default())
+        took > SLOW_COMMIT_MIN.max(8 * self.latency())
     }
 
     /// Whether the recent writes are large and slow, so that writing each byte twice limits the rate.
@@ -67,3 +76,7 @@ impl DeviceLoad {
         self.mean_bytes
     }
 }
+
+#[cfg(test)]
+#[path = "device_test.rs"]
+mod tests;

@@ -3,7 +3,7 @@
 //! | type | decides | instances |
 //! |---|---|---|
 //! | [`Scheduler`] | which appends are buffered or journaled, and when a log is written and fsynced | one for each shard of the directory, so that an append takes no lock |
-//! | [`DeviceLoad`] | whether the device is short of bandwidth or of operations | one for the journal |
+//! | [`DeviceLoad`] | the latency of the device, and whether it is short of bandwidth; the others use this estimate | one in the budget |
 //! | [`Linger`] | whether a round of the journal waits for more appends | one for the journal |
 //! | [`IoBudget`] | how much background I/O may be in flight | one for the directory |
 

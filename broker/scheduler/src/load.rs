@@ -6,6 +6,7 @@
 //! forth would pay for both ways, so it returns only when its fsyncs have become much smaller.
 
 use crate::budget::OPERATION_BYTES;
+use crate::scheduler::JournalStatus;
 use model::Instant;
 use model::time::Duration;
 
@@ -17,8 +18,6 @@ const BUSY_WINDOWS: u32 = 2;
 const BYTES_PER_APPEND: u64 = 64 << 10;
 /// The least time that a segment's fsync counts as, so that the fsyncs on a fast disk take little of the CPU.
 const SYNC_TIME_MIN: Duration = Duration::from_millis(1);
-/// Up to this size, a request to the journal measures the disk's latency and not its bandwidth.
-const SMALL_BYTES: u64 = 32 << 10;
 /// The least waiting bytes with which a log starts to bypass the journal.
 const BYPASS_BYTES_MIN: u64 = 64 << 10;
 /// A log returns to the journal after an fsync that is smaller than that limit by this factor.
@@ -54,14 +53,12 @@ pub(crate) struct Load {
     /// The bytes in the previous and in the current window.
     bytes: (u64, u64),
     busy_windows: u32,
-    /// The time of a small request to the journal that had little to wait for, if there has been one.
-    latency: Option<Duration>,
 }
 
 impl Load {
     pub(crate) fn new(rate_min: u64, shards: u32, now: Instant) -> Load {
         let (shards, window_end) = (shards.into(), now + WINDOW);
-        Load { rate_min, shards, window_end, appends: 0, bytes: (0, 0), busy_windows: 0, latency: None }
+        Load { rate_min, shards, window_end, appends: 0, bytes: (0, 0), busy_windows: 0 }
     }
 
     /// Counts an append.
@@ -75,14 +72,6 @@ impl Load {
         }
         self.appends += 1 + bytes / BYTES_PER_APPEND;
         self.bytes.1 += bytes;
-    }
-
-    /// Records a request that the journal has written. A slow one has mostly waited for others, so the
-    /// estimate falls at once and rises slowly.
-    pub(crate) fn journaled(&mut self, bytes: u64, took: Duration) {
-        if bytes <= SMALL_BYTES {
-            self.latency = Some(self.latency.map_or(took, |latency| took.min(latency + latency / 16_384)));
-        }
     }
 
     /// Whether the shard has enough appends to gain from the write buffer.
@@ -101,20 +90,25 @@ impl Load {
     }
 
     /// Whether a log with this many bytes waiting should bypass the journal.
-    pub(crate) fn start_bypass(&self, waiting: u64, lacks_bandwidth: bool) -> Option<Bypass> {
-        if lacks_bandwidth && self.has_bulk() && waiting >= BANDWIDTH_BYTES.0 {
+    pub(crate) fn start_bypass(&self, waiting: u64, journal: &JournalStatus) -> Option<Bypass> {
+        if journal.lacks_bandwidth && self.has_bulk() && waiting >= BANDWIDTH_BYTES.0 {
             Some(Bypass::Bandwidth { mean_bytes: BANDWIDTH_BYTES.0 })
         } else {
-            (self.is_busy() && waiting > BYPASS_BYTES_MIN && waiting > self.bypass_bytes())
+            (self.is_busy() && waiting > BYPASS_BYTES_MIN && waiting > self.bypass_bytes(journal))
                 .then_some(Bypass::LargeBacklog)
         }
     }
 
     /// The state of such a log after an fsync of this many bytes, unless it should return to the journal.
-    pub(crate) fn continue_bypass(&self, bypass: Bypass, synced: u64) -> Option<Bypass> {
+    pub(crate) fn continue_bypass(
+        &self,
+        bypass: Bypass,
+        synced: u64,
+        journal: &JournalStatus,
+    ) -> Option<Bypass> {
         match bypass {
             Bypass::LargeBacklog => {
-                (self.is_busy() && synced >= self.bypass_bytes() / RETURN_FACTOR).then_some(bypass)
+                (self.is_busy() && synced >= self.bypass_bytes(journal) / RETURN_FACTOR).then_some(bypass)
             }
             Bypass::Bandwidth { mean_bytes } => {
                 // The first fsync also covers all that the journal has made durable.
@@ -126,8 +120,8 @@ impl Load {
     }
 
     /// The bytes that all shards append during one fsync of a segment, which writes the inode too.
-    fn bypass_bytes(&self) -> u64 {
-        let sync_time = (2 * self.latency.unwrap_or_default()).max(SYNC_TIME_MIN);
+    fn bypass_bytes(&self, journal: &JournalStatus) -> u64 {
+        let sync_time = (2 * journal.latency).max(SYNC_TIME_MIN);
         let rate = u128::from((self.bytes.0.max(self.bytes.1) * self.shards).max(BYPASS_RATE_MIN));
         ((rate * sync_time.as_nanos() / WINDOW.as_nanos()) as u64).max(BYPASS_BYTES_MIN)
     }

@@ -11,21 +11,24 @@ fn run(load: &mut Load, from: Instant, seconds: u32, per_second: u32, bytes: u64
     from + WINDOW * seconds
 }
 
-fn continues(load: &Load, synced: u64) -> bool {
-    load.continue_bypass(Bypass::LargeBacklog, synced).is_some()
+fn journal(latency_micros: u64, lacks_bandwidth: bool) -> JournalStatus {
+    JournalStatus { latency: Duration::from_micros(latency_micros), lacks_bandwidth, ..Default::default() }
 }
 
-fn bypasses(load: &Load, waiting: u64) -> bool {
-    load.start_bypass(waiting, false).is_some()
+fn continues(load: &Load, latency_micros: u64, synced: u64) -> bool {
+    load.continue_bypass(Bypass::LargeBacklog, synced, &journal(latency_micros, false)).is_some()
+}
+
+fn bypasses(load: &Load, latency_micros: u64, waiting: u64) -> bool {
+    load.start_bypass(waiting, &journal(latency_micros, false)).is_some()
 }
 
 #[test]
 fn five_small_batches_bypass_the_journal_of_a_volume_only_if_it_lacks_bandwidth() {
     let mut load = Load::new(200, 1, Instant(0));
-    load.journaled(100, Duration::from_millis(1));
     run(&mut load, Instant(0), 3, 1000, 16_384);
     assert_eq!(
-        [false, true].map(|lacks| load.start_bypass(5 * 16_384, lacks)),
+        [false, true].map(|lacks| load.start_bypass(5 * 16_384, &journal(1000, lacks))),
         [None, Some(Bypass::Bandwidth { mean_bytes: BYPASS_BYTES_MIN })]
     );
 }
@@ -34,19 +37,22 @@ fn five_small_batches_bypass_the_journal_of_a_volume_only_if_it_lacks_bandwidth(
 fn backlog_that_is_not_worth_two_operations_uses_the_journal() {
     let mut load = Load::new(200, 1, Instant(0));
     run(&mut load, Instant(0), 3, 4000, 16_384);
-    assert_eq!(load.start_bypass(2 * 16_384, true), None);
-    let bypass = load.start_bypass(5 * 16_384, true).unwrap();
-    assert_eq!((0..8).try_fold(bypass, |bypass, _| load.continue_bypass(bypass, 2 * 16_384)), None);
+    assert_eq!(load.start_bypass(2 * 16_384, &journal(0, true)), None);
+    let bypass = load.start_bypass(5 * 16_384, &journal(0, true)).unwrap();
+    assert_eq!(
+        (0..8).try_fold(bypass, |bypass, _| load.continue_bypass(bypass, 2 * 16_384, &journal(0, true))),
+        None
+    );
 }
 
 #[test]
 fn few_large_batches_bypass_the_journal_of_a_slow_volume_until_they_become_rare() {
     let mut load = Load::new(200, 2, Instant(0));
     let now = run(&mut load, Instant(0), 3, 20, 250_000);
-    let bypass = load.start_bypass(250_000, true).unwrap();
-    assert!(!load.is_busy() && load.continue_bypass(bypass, 250_000).is_some());
+    let bypass = load.start_bypass(250_000, &journal(0, true)).unwrap();
+    assert!(!load.is_busy() && load.continue_bypass(bypass, 250_000, &journal(0, true)).is_some());
     run(&mut load, now, 3, 1, 250_000);
-    assert_eq!(load.continue_bypass(bypass, 250_000), None);
+    assert_eq!(load.continue_bypass(bypass, 250_000, &journal(0, true)), None);
 }
 
 #[test]
@@ -63,16 +69,13 @@ fn only_a_lasting_load_is_busy() {
 }
 
 #[test]
-fn slower_disk_needs_larger_fsyncs_but_a_queue_does_not() {
+fn slower_disk_needs_larger_fsyncs() {
     let mut load = Load::new(200, 1, Instant(0));
-    assert!(!bypasses(&load, u64::MAX));
+    assert!(!bypasses(&load, 0, u64::MAX));
     run(&mut load, Instant(0), 3, 1000, 100_000);
-    assert!(bypasses(&load, 100_001) && !bypasses(&load, 100_000));
-    assert!(continues(&load, 20_000) && !continues(&load, 19_999));
-    load.journaled(1 << 20, Duration::from_millis(1));
-    load.journaled(100, Duration::from_millis(4));
-    (0..50).for_each(|_| load.journaled(100, Duration::from_millis(400)));
-    assert!(bypasses(&load, 810_000) && !bypasses(&load, 800_000));
+    assert!(bypasses(&load, 0, 100_001) && !bypasses(&load, 0, 100_000));
+    assert!(continues(&load, 0, 20_000) && !continues(&load, 0, 19_999));
+    assert!(bypasses(&load, 4012, 810_000) && !bypasses(&load, 4012, 800_000));
 }
 
 proptest! {
@@ -85,10 +88,9 @@ proptest! {
         waiting in 1..4_000_000u64,
     ) {
         let mut load = Load::new(200, shards, Instant(0));
-        load.journaled(100, Duration::from_micros(latency_micros));
         run(&mut load, Instant(0), 3, per_second, bytes);
         let syncs = u64::from(shards * per_second) * bytes / waiting;
-        prop_assert!(!bypasses(&load, waiting) || (syncs <= 1000 && syncs * 2 * latency_micros <= 1_000_000));
-        prop_assert!(!bypasses(&load, waiting) || continues(&load, waiting));
+        prop_assert!(!bypasses(&load, latency_micros, waiting) || (syncs <= 1000 && syncs * 2 * latency_micros <= 1_000_000));
+        prop_assert!(!bypasses(&load, latency_micros, waiting) || continues(&load, latency_micros, waiting));
     }
 }

@@ -40,6 +40,8 @@ pub struct JournalStatus {
     pub release_below: u64,
     /// See [`DeviceLoad::lacks_bandwidth`](crate::DeviceLoad::lacks_bandwidth).
     pub lacks_bandwidth: bool,
+    /// See [`DeviceLoad::latency`](crate::DeviceLoad::latency).
+    pub latency: Duration,
 }
 
 /// Receives the work of one call. The caller then starts each kind of work as one request.
@@ -123,7 +125,7 @@ impl Scheduler {
     /// earlier appends that wait for the journal.
     pub fn plan_append(&mut self, key: PartitionKey, bytes: u64, backlog: u64, now: Instant) -> bool {
         self.load.appended(bytes, now);
-        if let Some(bypass) = self.load.start_bypass(backlog + bytes, self.syncs.status.lacks_bandwidth) {
+        if let Some(bypass) = self.load.start_bypass(backlog + bytes, &self.syncs.status) {
             self.logs.update(key, |state| state.bypass = state.bypass.or(Some(bypass)));
         }
         self.logs.get(key).is_some_and(|state| state.bypass.is_none())
@@ -196,11 +198,8 @@ impl Scheduler {
     }
 
     /// Records the end of the oldest request to the journal, which may have been declined.
-    pub fn journal_request_ended(&mut self, is_written: bool, now: Instant) {
-        let (bytes, began) = self.syncs.journal_request_ended();
-        if is_written {
-            self.load.journaled(bytes as u64, now.since(began));
-        }
+    pub fn journal_request_ended(&mut self) {
+        self.syncs.journal_request_ended();
     }
 
     /// Records the end of a group commit. Each of its logs needs [`Scheduler::synced`], now or later.
@@ -217,7 +216,9 @@ impl Scheduler {
             match result {
                 _ if state.is_removed => {}
                 SyncResult::Synced { bytes } => {
-                    state.bypass = state.bypass.and_then(|bypass| self.load.continue_bypass(bypass, bytes));
+                    state.bypass = state
+                        .bypass
+                        .and_then(|bypass| self.load.continue_bypass(bypass, bytes, &self.syncs.status));
                 }
                 SyncResult::NoSpace => {
                     state.lacks_space = true;

@@ -48,8 +48,8 @@ pub enum SyncResult {
 pub(crate) struct Syncs {
     settings: Settings,
     pub(crate) status: JournalStatus,
-    /// The bytes and the start of each outstanding request to the journal, oldest first.
-    outstanding: VecDeque<(usize, Instant)>,
+    /// The bytes of each outstanding request to the journal, oldest first.
+    outstanding: VecDeque<usize>,
     outstanding_bytes: usize,
     /// Whether a group commit is running, by priority.
     running: [bool; 3],
@@ -71,10 +71,8 @@ impl Syncs {
         self.outstanding.is_empty() && self.running == [false; 3]
     }
 
-    pub(crate) fn journal_request_ended(&mut self) -> (usize, Instant) {
-        let (bytes, began) = self.outstanding.pop_front().expect("each outcome has a request");
-        self.outstanding_bytes -= bytes;
-        (bytes, began)
+    pub(crate) fn journal_request_ended(&mut self) {
+        self.outstanding_bytes -= self.outstanding.pop_front().expect("each outcome has a request");
     }
 
     pub(crate) fn group_commit_ended(&mut self, priority: Priority) {
@@ -85,7 +83,7 @@ impl Syncs {
     }
 
     pub(crate) fn start(&mut self, logs: &mut LogTable, now: Instant, work: &mut dyn Logs) {
-        self.start_journal(logs, now, work);
+        self.start_journal(logs, work);
         self.release_pins(logs, now);
         if !self.is_running(Priority::Background) {
             self.start_background(logs, now, work);
@@ -105,7 +103,7 @@ impl Syncs {
         }
     }
 
-    fn start_journal(&mut self, logs: &mut LogTable, now: Instant, work: &mut dyn Logs) {
+    fn start_journal(&mut self, logs: &mut LogTable, work: &mut dyn Logs) {
         // The group commit that has ended may have made the journal usable for these logs.
         while !self.is_running(Priority::Urgent)
             && let Some((_, key)) = logs.first(Queue::Declined)
@@ -121,7 +119,7 @@ impl Syncs {
             logs.update(key, |state| state.uncovered = bytes.is_none().then_some(Uncovered::Declined));
         }
         if self.outstanding_bytes > before {
-            self.outstanding.push_back((self.outstanding_bytes - before, now));
+            self.outstanding.push_back(self.outstanding_bytes - before);
         }
     }
 

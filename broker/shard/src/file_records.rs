@@ -1,7 +1,8 @@
 //! Record batches that a response to a follower sends straight from a segment file.
 
 use runtime::FileRange;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
+use sync::Generation;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Maximum number of file ranges in all responses, since each keeps a file descriptor. Further reads are
@@ -13,8 +14,8 @@ const RANGES_MAX: usize = 64;
 pub struct FileRecords {
     /// The bytes that are not sent yet.
     pub range: FileRange,
-    /// A token that expires before the log is truncated.
-    pub log: Weak<()>,
+    /// It ends before the log is truncated.
+    pub log: Generation,
     /// From [`FileRangeLimit::try_acquire`].
     pub _permit: OwnedSemaphorePermit,
 }
@@ -22,7 +23,7 @@ pub struct FileRecords {
 impl FileRecords {
     /// Whether the range may have other bytes than when it was read.
     pub fn may_have_changed(&self) -> bool {
-        self.log.strong_count() == 0
+        !self.log.is_current()
     }
 }
 

@@ -23,7 +23,8 @@ use protocol::ErrorCode;
 use records::batch::BatchHeader;
 use replica::{Acks, Advance, Ends, Follower, Leader, LeaderConfig, Leadership, Step};
 use runtime::{Disk, Event};
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
+use sync::{Generation, Generations};
 
 /// A partition of which this broker has a replica.
 pub struct Partition<D: Disk> {
@@ -75,10 +76,10 @@ pub struct Partition<D: Disk> {
     pub traffic: Arc<TopicStats>,
     /// Token that is dropped when the log is closed or truncated. After that, other records may have the same
     /// directory name or offsets.
-    pub(super) open: Arc<()>,
+    pub(super) open: Generations,
     /// The token of a copy in another log directory. Compaction pauses while it lives. It is replaced when
     /// the log's files change in another way than by appends and removals.
-    pub(super) copy: Weak<()>,
+    pub(super) copy: Generation,
 }
 
 /// Settings and handles common to all partitions of a broker.
@@ -131,7 +132,7 @@ impl<D: Disk> Partition<D> {
         let ends = ends(&log);
         let follower = Follower::new(role.epoch(), None, config.durability(), ends, high_watermark);
         let state = RoleState::Follower(follower);
-        let (sequence_gate, open) = (SequenceGate::default(), Arc::new(()));
+        let (sequence_gate, open) = (SequenceGate::default(), Generations::default());
         let mut partition = Partition {
             host,
             key,
@@ -156,7 +157,7 @@ impl<D: Disk> Partition<D> {
             elected: None,
             traffic: traffic.clone(),
             open,
-            copy: Weak::new(),
+            copy: Generation::default(),
         };
         let role = partition.role_until_resumed(role.clone());
         let _initial = partition.set_role(role, now);
@@ -332,15 +333,17 @@ impl<D: Disk> Partition<D> {
     }
 
     /// Invalidates all reads in progress, before the log is truncated. Returns their token.
-    pub(crate) fn invalidate_reads(&mut self) -> Weak<()> {
+    pub(crate) fn invalidate_reads(&mut self) -> Generation {
         self.notify_watchers();
-        self.copy = Weak::new();
-        Arc::downgrade(&std::mem::take(&mut self.open))
+        self.copy = Generation::default();
+        let before = self.open.current();
+        self.open.advance();
+        before
     }
 
     /// A token for a read of the log's files. It is dead once the log is closed or its truncation has begun.
-    pub(super) fn read_token(&self) -> Weak<()> {
-        if self.log.is_truncating() { Weak::new() } else { Arc::downgrade(&self.open) }
+    pub(super) fn read_token(&self) -> Generation {
+        if self.log.is_truncating() { Generation::default() } else { self.open.current() }
     }
 
     /// Passes the start offset to the replication state: the log's to a leader, which reports it, and the

@@ -13,14 +13,15 @@ impl<R: Runtime> Shard<R> {
         self.finish_io().await;
         // Number of logs that the next start must recover.
         let mut unclean = self.open_queue.fail_queued(ErrorCode::NotLeaderOrFollower);
-        // A log that cannot be closed drops its pin, so it must not need the journal by then.
-        for (key, _) in self.partitions.iter().filter(|(_, it)| it.log.journal_pin().is_some()) {
+        // A log that cannot be closed gives up its journal files, so it must not need the journal by then.
+        for (key, _) in self.partitions.iter().filter(|(_, it)| it.log.needed_journal_file().is_some()) {
             self.scheduler.sync_now(*key);
         }
         self.finish_io().await;
         // A log still needs its journal files if the disk had no space for its buffer.
-        let pins = self.partitions.values().filter_map(|partition| partition.log.journal_pin());
-        pins.cloned().for_each(std::mem::forget);
+        for partition in self.partitions.values_mut().filter(|it| it.log.needed_journal_file().is_some()) {
+            partition.log.attached().keep_journal_files();
+        }
         self.stop_cleaning().await;
         self.complete_removals();
         self.high_watermarks.report(&mut self.partitions, &self.dir.checkpoints, self.rt.now());

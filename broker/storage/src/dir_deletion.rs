@@ -130,6 +130,7 @@ async fn remove_due<D: Disk>(
             return Ok(());
         }
         debug!(dir, "removing a directory");
+        assert!(is_deleted_dir(&dir), "{dir} was not renamed for deletion");
         let removed = remove(disk, Path::new(&dir)).await;
         failed = failed.and(removed.map_err(DeletionError::Remove));
     }

@@ -1,8 +1,8 @@
 //! Log directory failure: after a failed fsync or write, nothing more may be written.
 //!
-//! Each directory has a flag. The task that hits the error sets it, and every writer checks it. It is never
-//! cleared within a process. The flag of the metadata directory ends the process, so it also serves for the
-//! failures of the whole node.
+//! Each directory has a flag. The task that hits the error sets it, and [`LogDirFailure::unless_failed`]
+//! then refuses each write. It is never cleared within a process. The flag of the metadata directory ends the
+//! process, so it also serves for the failures of the whole node.
 
 use runtime::{DiskError, DiskErrorKind, OfflineReason};
 use std::sync::Arc;
@@ -50,6 +50,15 @@ impl LogDirFailure {
     /// Returns an error if the directory has failed.
     pub fn check(&self) -> Result<(), DiskError> {
         if self.has_failed() { Err(dir_failed_error()) } else { Ok(()) }
+    }
+
+    /// Runs `write`, unless the directory has failed.
+    pub async fn unless_failed<T>(
+        &self,
+        write: impl Future<Output = Result<T, DiskError>>,
+    ) -> Result<T, DiskError> {
+        self.check()?;
+        write.await
     }
 
     /// Waits until the directory fails, and returns the reason.

@@ -8,16 +8,17 @@
 //! declines tickets, and the shards fsync the segments. It gives up its disk space when the disk is full, and
 //! all but one small file when it is idle.
 
+use super::device::Device;
 use super::dir_failure::LogDirFailure;
 use super::disk_space::DiskSpaceMonitor;
 use super::disk_stall::StallWatch;
 use crate::deadline_timer::DeadlineTimer;
-use log::{JournalDone, JournalPin, JournalTicket, JournalWriter, UpkeepDone};
+use log::{JournalDone, JournalTicket, JournalUpkeep, JournalWriter, UpkeepDone};
 use model::config::BrokerSettings;
 use model::time::Duration;
 use model::{Instant, PartitionKey};
 use runtime::{DiskError, Event, OfflineReason, Runtime};
-use scheduler::{DeviceLoad, JOURNAL_FILES, JournalStatus, Linger, Wait};
+use scheduler::{JOURNAL_FILES, JournalStatus, Linger, Wait};
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{Notify, mpsc, oneshot};
@@ -54,7 +55,13 @@ struct SharedStatus {
 
 impl SharedStatus {
     fn publish(&self, status: JournalStatus) {
-        if *self.current.load() != status {
+        let before = *self.current.load();
+        assert!(before.next_file <= status.next_file, "{status:?} follows {before:?}");
+        assert!(
+            (before.release_below..=status.next_file).contains(&status.release_below),
+            "{status:?} follows {before:?}"
+        );
+        if before != status {
             self.current.publish(status);
             self.changed.notify_waiters();
         }
@@ -95,6 +102,7 @@ impl Journal {
         let seen = JournalStatus { next_file: first_file, ..JournalStatus::default() };
         let status = Arc::new(SharedStatus { current: Snapshot::new(seen), changed: Notify::new() });
         let file_bytes = settings.journal_bytes.div_ceil(JOURNAL_FILES);
+        let device = Device::attach(rt, disk.clone());
         let writer = JournalWriter::new(disk, first_file, file_bytes, JOURNAL_FILES as usize);
         let task = JournalTask {
             rt: rt.clone(),
@@ -105,7 +113,7 @@ impl Journal {
             declines_until: None,
             upkeep: None,
             linger: Linger::new(Duration::from_millis(settings.journal_linger_ms()), rt.now()),
-            device: DeviceLoad::default(),
+            device,
             written_at: rt.now(),
         };
         rt.spawn_detached("journal", task.run(inbox));
@@ -124,6 +132,7 @@ impl Journal {
         tickets: Vec<JournalTicket>,
         reply: mpsc::UnboundedSender<JournalOutcome>,
     ) {
+        assert_eq!(keys.len(), tickets.len(), "each ticket needs the key of its log");
         // The task ends only after the shards have stopped.
         let _ = self.requests.send(Request::Write(Write { keys, tickets, reply }));
     }
@@ -159,7 +168,7 @@ struct JournalTask<R: Runtime> {
     /// Set when a write has found no space.
     declines_until: Option<Instant>,
     linger: Linger,
-    device: DeviceLoad,
+    device: Device<R>,
     /// The end of the last round.
     written_at: Instant,
     /// The running upkeep.
@@ -222,7 +231,6 @@ impl<R: Runtime> JournalTask<R> {
             self.release_all(now);
         }
         if now >= self.written_at + CHECK_INTERVAL {
-            self.device.idled();
             self.publish_status();
         }
         let lacks_space = self.declines_until.is_some_and(|until| now < until + CHECK_INTERVAL);
@@ -274,21 +282,22 @@ impl<R: Runtime> JournalTask<R> {
         let written = self.write_frame(&tickets, timer).await;
         let mut tickets = tickets.into_iter();
         for Write { keys, reply, .. } in round {
-            let done = |pin: Option<JournalPin>| {
+            let done = |is_written| {
                 keys.into_iter()
                     .zip(tickets.by_ref())
-                    .map(|(key, ticket)| (key, ticket.done(pin.clone())))
+                    .map(|(key, ticket)| (key, ticket.done(is_written)))
                     .collect()
             };
             let _ = reply.send(written.clone().map(done));
         }
+        assert!(written.is_err() || tickets.len() == 0, "a ticket gets no result");
     }
 
     async fn write_frame(
         &mut self,
         tickets: &[JournalTicket],
         timer: &mut DeadlineTimer<'_, R>,
-    ) -> Result<Option<JournalPin>, DiskError> {
+    ) -> Result<bool, DiskError> {
         if !self.writer.has_file() {
             self.writer.set_zeroing(false);
             let upkeep = upkeep_outcome::<R>(&mut self.upkeep);
@@ -298,41 +307,53 @@ impl<R: Runtime> JournalTask<R> {
         }
         let declines = self.declines_until.is_some_and(|until| self.rt.now() < until);
         if declines || self.health.space.must_free_space() || self.health.failure.has_failed() {
-            return Ok(None);
+            return Ok(false);
         }
         let began = self.rt.now();
         let write = self.writer.write(tickets, || self.rt.draw());
         let written = self.health.stall.watch(&self.rt, timer, write).await;
         match &written {
-            Ok(Some(_)) => {
-                let bytes = tickets.iter().map(|ticket| ticket.bytes() as u64).sum();
-                if self.device.written(bytes, self.rt.now().since(began)) {
+            Ok(true) => {
+                // Unlike the estimate, this time includes the waits for the CPU.
+                if self.device.load().is_delayed(self.rt.now().since(began)) {
                     self.linger.round_was_delayed();
                 }
                 self.publish_status();
             }
-            Ok(None) => self.release_all(self.rt.now()),
+            Ok(false) => self.release_all(self.rt.now()),
             Err(error) => self.fail(error, OfflineReason::SyncFailed),
         }
         written
     }
 
     fn publish_status(&self) {
-        let (next_file, lacks_bandwidth) = (self.writer.next_number(), self.device.lacks_bandwidth());
-        self.status.publish(JournalStatus { next_file, lacks_bandwidth, ..*self.status.current.load() });
+        let (device, before) = (self.device.load(), *self.status.current.load());
+        // The estimate changes with each write, and each new status wakes the shards.
+        let has_moved = device.latency().abs_diff(before.latency) > before.latency / 32;
+        self.status.publish(JournalStatus {
+            next_file: self.writer.next_number(),
+            release_below: before.release_below,
+            lacks_bandwidth: device.lacks_bandwidth(),
+            latency: if has_moved { device.latency() } else { before.latency },
+        });
     }
 
     /// Zeros are a third write of each byte, which pays only for small frames and needs free space.
     fn update_zeroing(&mut self) {
         let has_space = self.declines_until.is_none_or(|until| self.rt.now() >= until + CHECK_INTERVAL);
-        self.writer.set_zeroing(has_space && !self.device.has_large_writes());
+        self.writer.set_zeroing(has_space && !self.device.load().has_large_writes());
     }
 
     /// Asks the shards to fsync all logs that need the journal, and declines tickets meanwhile.
     fn release_all(&mut self, now: Instant) {
         self.declines_until = Some(now + 2 * CHECK_INTERVAL);
-        let next_file = self.writer.next_number();
-        self.status.publish(JournalStatus { next_file, release_below: next_file, lacks_bandwidth: false });
+        let (next_file, latency) = (self.writer.next_number(), self.status.current.load().latency);
+        self.status.publish(JournalStatus {
+            next_file,
+            release_below: next_file,
+            lacks_bandwidth: false,
+            latency,
+        });
     }
 
     /// With `keeps_next`, the prepared file stays while another one does. A rare record would otherwise cost
@@ -358,20 +379,25 @@ impl<R: Runtime> JournalTask<R> {
 
     fn start_upkeep(&mut self, is_manifest_due: bool) {
         self.update_zeroing();
-        if !self.health.failure.has_failed()
-            && let Some(upkeep) =
-                self.writer.begin_upkeep(is_manifest_due, self.may_grow(), || self.rt.draw())
-        {
-            self.upkeep = Some(self.rt.spawn("journal upkeep", upkeep.run()));
-        }
+        let may_grow = self.may_grow();
+        self.spawn_upkeep(|writer, rt| writer.begin_upkeep(is_manifest_due, may_grow, || rt.draw()));
     }
 
     /// Creates a file if the journal has none. It takes no space until the node has had a record.
     fn prepare_first_file(&mut self) {
-        if self.is_enabled
-            && !self.health.failure.has_failed()
-            && let Some(upkeep) = self.writer.begin_first_file(|| self.rt.draw())
+        if self.is_enabled {
+            self.spawn_upkeep(|writer, rt| writer.begin_first_file(|| rt.draw()));
+        }
+    }
+
+    fn spawn_upkeep(
+        &mut self,
+        plan: impl FnOnce(&mut JournalWriter<R::Disk>, &R) -> Option<JournalUpkeep<R::Disk>>,
+    ) {
+        if !self.health.failure.has_failed()
+            && let Some(upkeep) = plan(&mut self.writer, &self.rt)
         {
+            assert!(self.upkeep.is_none(), "two upkeeps run at once");
             self.upkeep = Some(self.rt.spawn("journal upkeep", upkeep.run()));
         }
     }

@@ -4,7 +4,8 @@
 
 pub mod checkpoints;
 pub mod deadline_timer;
-pub(crate) mod dir_deletion;
+pub(crate) mod device;
+mod dir_deletion;
 pub mod dir_failure;
 pub mod dir_rename;
 pub mod disk_full;

@@ -174,7 +174,7 @@ impl Shard {
 
     fn end_journal_request(&mut self, is_written: bool) {
         let Some(tickets) = self.dir.journal.pop_front() else { return };
-        self.core.journal_request_ended(is_written, self.now);
+        self.core.journal_request_ended();
         let file = self.status.next_file;
         self.status.next_file += 1;
         for (key, then) in tickets {

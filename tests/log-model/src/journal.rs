@@ -14,6 +14,8 @@ const FILES_MAX: usize = 3;
 pub(crate) struct JournalTask {
     writer: JournalWriter<MemoryDisk>,
     tickets: Vec<(Issued, JournalTicket)>,
+    /// The written tickets that did not continue the durable end. Their files stay until the next fsync.
+    unused: Vec<Issued>,
     upkeep: Option<Task<Result<UpkeepDone<MemoryDisk>, DiskError>>>,
 }
 
@@ -29,7 +31,7 @@ impl JournalTask {
     pub(crate) fn new(env: &Environment, first_number: u64) -> JournalTask {
         let file_bytes = env.setup.journal_file_bytes.unwrap_or_default();
         let writer = JournalWriter::new(env.disk.clone(), first_number, file_bytes, FILES_MAX);
-        JournalTask { writer, tickets: Vec::new(), upkeep: None }
+        JournalTask { writer, tickets: Vec::new(), unused: Vec::new(), upkeep: None }
     }
 }
 
@@ -66,13 +68,14 @@ impl Process {
             return Ok(false);
         }
         let (issued, ticket) = self.journal.tickets.remove(0);
-        self.finish_ticket(issued, ticket.done(None)).map(|()| true)
+        self.finish_ticket(issued, ticket.done(false)).map(|()| true)
     }
 
     fn finish_ticket(&mut self, issued: Issued, done: JournalDone) -> Outcome {
         let partition = &mut self.partitions[issued.partition];
         let is_current = issued.truncations == partition.tasks.truncations;
-        if done.is_written() && is_current && issued.offsets.contains(&partition.expected.durable) {
+        let is_written = done.is_written();
+        if is_written && is_current && issued.offsets.contains(&partition.expected.durable) {
             partition.expected.durable = issued.offsets.end;
         }
         let needs_sync = is_current && partition.expected.durable < issued.offsets.end;
@@ -81,6 +84,7 @@ impl Process {
             needs_sync,
             "whether a ticket needs an fsync"
         );
+        self.journal.unused.extend((is_written && needs_sync).then_some(issued));
         partition.check_offsets()
     }
 
@@ -94,13 +98,19 @@ impl Process {
             self.finish_upkeep(Steps::All)?;
         }
         let (issued, tickets): (Vec<_>, Vec<_>) = self.journal.tickets.drain(..count).unzip();
-        let is_pinned = self.partitions.iter().any(|it| it.log.journal_pin().is_some() || it.is_syncing());
-        let pin = self.env.io(self.journal.writer.write(&tickets, || self.env.unique()))?;
-        ensure!(pin.is_some() || is_pinned || self.env.is_full(), "the journal reuses no unneeded file");
+        self.journal.unused.retain(|issued| {
+            let partition = &self.partitions[issued.partition];
+            issued.truncations == partition.tasks.truncations
+                && partition.log.recovery_point() < issued.offsets.end
+        });
+        let is_needed = !self.journal.unused.is_empty()
+            || self.partitions.iter().any(|it| it.log.needed_journal_file().is_some() || it.is_syncing());
+        let is_written = self.env.io(self.journal.writer.write(&tickets, || self.env.unique()))?;
+        ensure!(is_written || is_needed || self.env.is_full(), "the journal reuses no unneeded file");
         for (issued, ticket) in issued.into_iter().zip(tickets) {
-            self.finish_ticket(issued, ticket.done(pin.clone()))?;
+            self.finish_ticket(issued, ticket.done(is_written))?;
         }
-        Ok(pin.is_some())
+        Ok(is_written)
     }
 
     pub(crate) fn upkeep(&mut self, steps: Steps) -> Outcome<bool> {

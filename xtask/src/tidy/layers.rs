@@ -50,7 +50,7 @@ const LAYERS: &[Layer] = &[
     Layer::adapter("tidemark-memory-disk", &["tidemark-runtime"]),
     Layer::shell(
         "tidemark-log",
-        &["tidemark-memory-disk", "tidemark-model", "tidemark-records", "tidemark-runtime"],
+        &["tidemark-memory-disk", "tidemark-model", "tidemark-records", "tidemark-runtime", "tidemark-sync"],
     ),
     Layer::pure("tidemark-tiering", &["tidemark-model", "tidemark-records"]),
     Layer::shell(
@@ -197,10 +197,7 @@ const LAYERS: &[Layer] = &[
             "tidemark-tls",
         ],
     ),
-    Layer::adapter(
-        "tidemark-runtime-tokio",
-        &["tidemark-model", "tidemark-runtime", "tidemark-scheduler", "tidemark-sync"],
-    ),
+    Layer::adapter("tidemark-runtime-tokio", &["tidemark-model", "tidemark-runtime", "tidemark-sync"]),
     Layer::adapter(
         "tidemark-cli",
         &[

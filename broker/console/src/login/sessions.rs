@@ -5,7 +5,7 @@ use model::security::{KafkaPrincipal, Secret};
 use model::time::{Duration, Instant};
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
+use sync::{Generations, Permits};
 
 /// Maximum number of sessions. At the limit, the principal with the most loses its least recently used one.
 const SESSIONS_MAX: usize = 1024;
@@ -39,8 +39,10 @@ struct Entry {
     authorization: Secret,
     created: Instant,
     used: Instant,
-    /// Each request in progress has a weak reference to it, and ends when the entry is dropped.
-    requests: Arc<()>,
+    /// The requests in progress.
+    requests: Permits,
+    /// Its end also ends those requests.
+    life: Generations,
 }
 
 #[derive(Default)]
@@ -52,8 +54,8 @@ impl Sessions {
         if self.0.len() >= SESSIONS_MAX {
             self.evict();
         }
-        self.0
-            .insert(id, Entry { principal, authorization, created: now, used: now, requests: Arc::new(()) });
+        let (requests, life) = Default::default();
+        self.0.insert(id, Entry { principal, authorization, created: now, used: now, requests, life });
     }
 
     /// The `Authorization` header of a session that has not ended, and a login that ends with the session.
@@ -65,8 +67,12 @@ impl Sessions {
         self.expire(now());
         let entry = self.0.get_mut(&id)?;
         entry.used = now();
-        let (request, end) = (Arc::downgrade(&entry.requests), entry.created + AGE_MAX);
-        Some((entry.authorization.clone(), Login::new(move || request.strong_count() > 0 && now() < end)))
+        let (request, life, end) = (entry.requests.take(), entry.life.current(), entry.created + AGE_MAX);
+        let is_valid = move || {
+            let _in_progress = &request;
+            life.is_current() && now() < end
+        };
+        Some((entry.authorization.clone(), Login::new(is_valid)))
     }
 
     pub fn remove(&mut self, id: SessionId) {
@@ -74,7 +80,7 @@ impl Sessions {
     }
 
     fn expire(&mut self, now: Instant) {
-        let is_in_use = |entry: &Entry| now < entry.used + IDLE_MAX || Arc::weak_count(&entry.requests) > 0;
+        let is_in_use = |entry: &Entry| now < entry.used + IDLE_MAX || entry.requests.in_use() > 0;
         self.0.retain(|_, entry| is_in_use(entry) && now < entry.created + AGE_MAX);
     }
 

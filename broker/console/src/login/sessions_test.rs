@@ -1,6 +1,7 @@
 //! Tests the expiry and the eviction of sessions.
 
 use super::*;
+use std::sync::Arc;
 
 const START: Instant = Instant(0);
 

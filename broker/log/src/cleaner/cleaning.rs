@@ -29,7 +29,7 @@ use records::batch::{BatchError, BatchHeader, records};
 use runtime::{Disk, DiskError};
 use std::collections::BTreeSet;
 use std::future::Future;
-use std::sync::Weak;
+use sync::Generation;
 
 /// The callbacks that a cleaning needs from its caller.
 pub trait Host<D: Disk>: Send {
@@ -89,8 +89,8 @@ pub struct Cleaning<D: Disk> {
     pub(super) aborted_in_files: BTreeSet<Offset>,
     /// Whether segments below the log start offset still exist. The cleaning does not read them.
     pub(super) has_deleted_segments: bool,
-    /// A token that expires when the log is truncated or closed.
-    pub(super) alive: Weak<()>,
+    /// Current until the log is truncated or closed.
+    pub(super) generation: Generation,
     pub(super) keeps_tombstones: bool,
 }
 
@@ -220,15 +220,15 @@ impl<D: Disk> Cleaning<D> {
     ) -> Result<bool, CleanerError> {
         let new = target.finish().await.map_err(CleanerError::of_write)?;
         let old = target.group.iter().map(|(segment, _)| *segment).collect();
-        let (origin, alive) = (Origin::Compaction, self.alive.clone());
-        host.replace(Replacement { old, new, origin, transactions, alive }).await?;
+        let (origin, generation) = (Origin::Compaction, self.generation.clone());
+        host.replace(Replacement { old, new, origin, transactions, generation }).await?;
         Ok(true)
     }
 
     /// Classifies a read error. After a truncation or close, it only means that the cleaning was cancelled.
     fn read_error(&self, error: ReadError) -> CleanerError {
         match error {
-            _ if self.alive.strong_count() == 0 => CleanerError::Over,
+            _ if !self.generation.is_current() => CleanerError::Over,
             ReadError::Disk(error) if error.is_shortage() => CleanerError::Full(error),
             error => CleanerError::Unreadable(error),
         }
@@ -270,7 +270,7 @@ impl<'a, D: Disk> SegmentReader<'a, D> {
     }
 
     async fn next(&mut self) -> Result<Option<(BatchHeader, Bytes)>, CleanerError> {
-        if self.cleaning.alive.strong_count() == 0 {
+        if !self.cleaning.generation.is_current() {
             return Err(CleanerError::Over);
         }
         let failed = |error: DiskError| self.cleaning.read_error(error.into());

@@ -14,7 +14,7 @@ use crate::view::LogView;
 use model::{Offset, Timestamp};
 use records::batch::{BatchHeader, HEADER_LEN};
 use runtime::{Disk, File};
-use std::sync::{Arc, Weak};
+use sync::Generation;
 
 /// The thresholds that determine when a log is cleaned.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -80,7 +80,7 @@ impl<D: Disk> Log<D> {
         if self.last_stable_offset(self.end.0) < up_to || self.damaged_segments().next().is_some() {
             return None;
         }
-        let alive = self.compaction.begin();
+        let generation = self.compaction.begin();
         Some(Cleaning {
             keeps_tombstones: false,
             view: self.view(),
@@ -92,14 +92,14 @@ impl<D: Disk> Log<D> {
             aborted: self.aborted_transactions(),
             aborted_in_files: self.producer_state.transactions.unsaved_removals.clone(),
             has_deleted_segments: self.has_deletable_segments(),
-            alive,
+            generation,
         })
     }
 
     /// Ends a cleaning. `to` is the new first dirty offset, or `None` if the cleaning did not finish.
     pub fn end_cleaning(&mut self, to: Option<Offset>) {
-        // The token is `None` if the log was truncated meanwhile.
-        if self.compaction.cleaning.take().is_some()
+        // A truncation may have ended it already.
+        if self.compaction.end()
             && let Some(to) = to
         {
             self.compaction.clean_to = self.compaction.clean_to.max(to);
@@ -111,9 +111,9 @@ impl<D: Disk> Log<D> {
         self.compaction.cleaning.is_some()
     }
 
-    /// Whether `alive` is the token of the running cleaning.
-    pub(crate) fn is_cleaned_by(&self, alive: &Weak<()>) -> bool {
-        self.compaction.cleaning.as_ref().is_some_and(|cleaning| Arc::as_ptr(cleaning) == alive.as_ptr())
+    /// Whether this is the running cleaning or repair.
+    pub(crate) fn is_cleaned_by(&self, generation: &Generation) -> bool {
+        self.compaction.cleaning.as_ref() == Some(generation)
     }
 }
 

@@ -15,6 +15,7 @@ use boot_id::BootFile;
 use clean_shutdown::CleanShutdown;
 use clock_file::{ClockFile, ClockJump};
 use std::sync::Arc;
+use sync::Generations;
 
 use crate::{JournalReplay, PartitionName, Recovery, journal};
 use meta_properties::MetaProperties;
@@ -107,6 +108,8 @@ pub struct Directory<D: Disk> {
     pending_boot_file: Option<BootFile>,
     /// The journal of earlier processes. It is kept until `unreplayed` is empty.
     journal: Arc<JournalReplay>,
+    /// Advances when `journal` has been removed.
+    journals: Generations,
     /// Logs that have not been opened since an unclean shutdown. They may need `journal`.
     unreplayed: BTreeSet<PartitionName>,
     /// The checkpoint as read at startup. The caller tracks later values.
@@ -147,6 +150,7 @@ impl<D: Disk> Directory<D> {
             unrecovered: BTreeSet::new(),
             pending_boot_file: None,
             journal: Arc::default(),
+            journals: Generations::default(),
             unreplayed: BTreeSet::new(),
             recovery_points,
             log_starts,
@@ -218,7 +222,9 @@ impl<D: Disk> Directory<D> {
             if !self.killed {
                 self.unrecovered = partitions_in(&listing).collect();
             }
-            self.journal = Arc::new(JournalReplay::read_listed(&self.disk, &listing).await?);
+            let mut journal = JournalReplay::read_listed(&self.disk, &listing).await?;
+            journal.generation = self.journals.current();
+            self.journal = Arc::new(journal);
             self.unreplayed = partitions_in(&listing).collect();
         } else {
             // An old manifest or permission to lose records must not apply to a later journal.
@@ -295,6 +301,7 @@ impl<D: Disk> Directory<D> {
         if self.unreplayed.is_empty() && !self.journal.is_empty() {
             self.journal.remove_files(&self.disk).await?;
             self.journal = Arc::default();
+            self.journals.advance();
         }
         self.unrecovered.remove(partition);
         if self.unrecovered.is_empty()

@@ -159,7 +159,7 @@ fn lost_frame_after_a_kill_is_a_loss_only_if_appends_were_buffered() {
         } else {
             finish(log.append(&batches)).unwrap();
         }
-        finish(writer.write(&[log.begin_journal().unwrap()], || 1)).unwrap().unwrap();
+        assert!(finish(writer.write(&[log.begin_journal().unwrap()], || 1)).unwrap());
         change(&disk, 0, |bytes| bytes[0] ^= 1);
         remove_copy_from_manifest(&disk);
         let (mut log, journal) = open(&disk, "t-0");
@@ -194,7 +194,7 @@ fn entry_that_follows_a_declined_ticket_is_no_loss() {
         append(&mut log, b"not acknowledged");
         log.begin_journal().unwrap()
     });
-    finish(JournalWriter::new(disk.clone(), 0, BLOCK, 2).write(&[written], || 1)).unwrap().unwrap();
+    assert!(finish(JournalWriter::new(disk.clone(), 0, BLOCK, 2).write(&[written], || 1)).unwrap());
     lose_segment(&disk, synced);
     assert_eq!(restored_end(&disk, "t-0"), Some(1));
 }
@@ -211,7 +211,8 @@ fn lost_frame_does_not_affect_a_log_that_is_known_to_be_complete() {
     let ends = ["t-0", "t-1", "new-0"].map(|dir| restored_end(&disk, dir));
     assert_eq!(ends, [Some(4), None, Some(0)]);
 
-    let (mut log, journal) = open(&disk, "t-1");
+    let ((mut log, mut journal), mut journals) = (open(&disk, "t-1"), sync::Generations::default());
+    journal.generation = journals.current();
     finish(log.replay_journal(&disk, &journal, OnLoss::Fail { was_killed: true }))
         .expect("a kill loses no write to a segment");
     log.use_journal(true);
@@ -223,7 +224,7 @@ fn lost_frame_does_not_affect_a_log_that_is_known_to_be_complete() {
         !log.durability.journal.tokens.is_empty()
     };
     assert!(!gets_token());
-    drop(journal);
+    journals.advance();
     assert!(gets_token());
 }
 

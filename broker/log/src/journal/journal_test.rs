@@ -54,8 +54,8 @@ pub(super) fn commit(writer: &mut JournalWriter<MemoryDisk>, logs: &mut [TestLog
     logs.iter_mut().for_each(|log| append(log, b"journaled"));
     let tickets: Vec<_> = logs.iter_mut().map(|log| log.begin_journal().unwrap()).collect();
     let salt = writer.next_number() + 77;
-    let pin = finish(writer.write(&tickets, || salt)).unwrap();
-    logs.iter_mut().zip(tickets).all(|(log, ticket)| log.finish_journal(ticket.done(pin.clone())).is_some())
+    let is_written = finish(writer.write(&tickets, || salt)).unwrap();
+    logs.iter_mut().zip(tickets).all(|(log, ticket)| log.finish_journal(ticket.done(is_written)).is_some())
 }
 
 pub(super) fn journal_files(disk: &MemoryDisk) -> Vec<String> {
@@ -277,7 +277,7 @@ fn entries_do_not_continue_a_log_that_another_program_rewrote() {
     append(&mut log, b"old");
     let ticket = log.begin_journal().unwrap();
     let mut writer = JournalWriter::new(disk.clone(), 0, 1 << 20, 4);
-    finish(writer.write(&[ticket], || 1)).unwrap().unwrap();
+    assert!(finish(writer.write(&[ticket], || 1)).unwrap());
     // Without its tokens in memory, the log truncates as a release without a journal does.
     log.durability.journal.tokens.clear();
     finish(log.truncate(base)).unwrap();

@@ -17,6 +17,7 @@
 //! | `format` | file names and frames |
 //! | `checksum` | the checksum of an entry's batches |
 //! | `tickets` | a log's side: its tokens, and the appends that it has not handed to the journal yet |
+//! | `needed_files` | the files that a log needs, which it shares with the writer |
 //! | `writer` | writes frames, and reuses the files that no log needs |
 //! | `upkeep` | writes the manifest and prepares the next file, beside the frames |
 //! | `frames` | finds the frames of an earlier process, and restores corrupt entries from their copy |
@@ -34,6 +35,7 @@ mod inspect;
 mod integrity;
 pub(crate) mod kafka_guard;
 mod manifest;
+mod needed_files;
 mod removal;
 mod replay;
 mod tickets;
@@ -49,7 +51,7 @@ pub use replay::{JournalReplay, OnLoss, Replayed, RestoreError};
 pub use tickets::{JournalDone, JournalTicket, TICKET_BYTES_MAX};
 pub(crate) use tickets::{JournalState, create_token};
 pub use upkeep::{JournalUpkeep, UpkeepDone};
-pub use writer::{JournalPin, JournalWriter};
+pub use writer::JournalWriter;
 
 #[cfg(test)]
 #[path = "corruption_test.rs"]

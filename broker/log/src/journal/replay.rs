@@ -19,7 +19,7 @@ use records::batch::{BatchHeader, split};
 use runtime::{Disk, DiskError, EntryKind, OpenMode};
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Arc;
+use sync::Generation;
 
 /// The entries in the journal files of earlier processes.
 #[derive(Debug, Default)]
@@ -37,8 +37,8 @@ pub struct JournalReplay {
     was_buffered: bool,
     is_loss_accepted: bool,
     is_quarantine_requested: bool,
-    /// Lets the logs see when the directory has removed this journal.
-    alive: Arc<()>,
+    /// Current until the [`Directory`](crate::Directory) that has read this journal removes it.
+    pub(crate) generation: Generation,
 }
 
 #[derive(Debug)]
@@ -244,7 +244,7 @@ impl<D: Disk> Log<D> {
         }
         // A later replay of the same journal must neither change the log nor report a loss.
         if journal.integrity.last_lost.is_some() {
-            self.durability.journal.corrupt_journal = Arc::downgrade(&journal.alive);
+            self.durability.journal.corrupt_journal = journal.generation.clone();
         }
         if unreached.is_some() || journal.integrity.last_lost.is_some() || on_loss == OnLoss::Repair {
             // The log may get other records at its entries' offsets, and a replay must not mix the two.

@@ -9,7 +9,8 @@
 //! A replay can only continue a log. So a ticket starts where the durable end or the previous ticket ends,
 //! and after an append that the journal did not get, the log needs an fsync of its segments.
 
-use super::{JournalPin, checksum, format};
+use super::needed_files::{NeededFiles, SharedNeeds};
+use super::{checksum, format};
 use crate::append::pieces;
 use crate::checkpoint::non_retriable;
 use crate::{AppendBatch, Log};
@@ -17,7 +18,7 @@ use bytes::Bytes;
 use model::{DurableEnd, Offset};
 use runtime::{Disk, DiskError, OpenMode};
 use std::path::Path;
-use std::sync::Weak;
+use sync::Generation;
 
 /// Maximum bytes in one ticket. Writing more than this twice costs more than an fsync of the segment.
 pub const TICKET_BYTES_MAX: usize = 256 << 10;
@@ -31,9 +32,9 @@ pub(crate) struct JournalState {
     pub(crate) tokens: Vec<u64>,
     /// The token that the next fsync of the log creates.
     pub(crate) next_token: Option<u64>,
-    /// Alive while the directory has an earlier journal with lost frames. The log creates no token meanwhile,
-    /// because the next start would have to assume that those frames had entries with that token.
-    pub(super) corrupt_journal: Weak<()>,
+    /// Current while the directory has an earlier journal with lost frames. The log creates no token
+    /// meanwhile, because the next start would have to assume that those frames had entries with that token.
+    pub(super) corrupt_journal: Generation,
     /// The appends that no ticket covers. They end at the log end.
     pending: Option<Appends>,
     /// Whether the next append needs an fsync of the segments.
@@ -42,10 +43,10 @@ pub(crate) struct JournalState {
     issued: Option<Offset>,
     /// The bytes of the outstanding tickets.
     issued_bytes: usize,
-    /// Keeps the entries that are above the recovery point.
-    pin: Option<JournalPin>,
-    /// The value of `pin` when the running fsync began. It stays here if that fsync fails.
-    syncing_pin: Option<JournalPin>,
+    /// The files of the entries since the last truncation.
+    needed: NeededFiles,
+    /// The log end when the running fsync began.
+    syncing_to: Option<Offset>,
 }
 
 /// Consecutive appends.
@@ -92,21 +93,20 @@ impl JournalState {
         self.skips_next = true;
     }
 
-    /// Records the start of an fsync that covers all appends.
-    pub(crate) fn sync_began(&mut self) {
-        self.pending = None;
-        self.syncing_pin = self.syncing_pin.take().or(self.pin.take());
+    /// Records the start of an fsync that covers all appends, which end at `end`.
+    pub(crate) fn sync_began(&mut self, end: Offset) {
+        (self.pending, self.syncing_to) = (None, Some(end));
     }
 
-    /// Records that this fsync has not taken place.
-    pub(crate) fn sync_abandoned(&mut self) {
-        self.pin = self.syncing_pin.take().or(self.pin.take());
+    /// Records the end of that fsync, which may not have taken place.
+    pub(crate) fn sync_ended(&mut self, recovery_point: Offset) {
+        self.syncing_to = None;
+        self.needed.release(recovery_point);
     }
 
-    /// Records the success of that fsync. `covers_all` is whether it has reached the durable end.
-    pub(crate) fn sync_succeeded(&mut self, covers_all: bool) {
-        self.syncing_pin = None;
-        self.pin.take_if(|_| covers_all);
+    /// Records a truncation or a reset. No earlier entry applies to the log any more.
+    pub(crate) fn truncated(&mut self) {
+        (self.needed, self.syncing_to) = (NeededFiles::default(), None);
     }
 }
 
@@ -118,7 +118,8 @@ pub struct JournalTicket {
     /// The durable end when the ticket was issued.
     durable: Offset,
     appends: Appends,
-    to: Offset,
+    pub(super) to: Offset,
+    pub(super) needs: SharedNeeds,
     /// Whether the segment's file may lack the batches.
     pub(super) is_buffered: bool,
 }
@@ -131,14 +132,13 @@ pub struct JournalDone {
     from: Offset,
     to: Offset,
     bytes: usize,
-    /// `None` if the journal did not take the ticket.
-    pin: Option<JournalPin>,
+    is_written: bool,
 }
 
 impl JournalDone {
     /// Whether the journal has taken the ticket.
     pub fn is_written(&self) -> bool {
-        self.pin.is_some()
+        self.is_written
     }
 }
 
@@ -149,8 +149,14 @@ impl JournalTicket {
     }
 
     /// The result, given what [`JournalWriter::write`](super::JournalWriter::write) returned for it.
-    pub fn done(self, pin: Option<JournalPin>) -> JournalDone {
-        JournalDone { token: self.token, from: self.appends.from, to: self.to, bytes: self.bytes(), pin }
+    pub fn done(self, is_written: bool) -> JournalDone {
+        JournalDone {
+            token: self.token,
+            from: self.appends.from,
+            to: self.to,
+            bytes: self.bytes(),
+            is_written,
+        }
     }
 
     pub(super) fn entries(&self) -> impl Iterator<Item = format::Entry> {
@@ -176,10 +182,7 @@ impl<D: Disk> Log<D> {
     /// Makes the next fsync create a token with a `random` value, if the log has small appends and needs one.
     pub fn prepare_journal(&mut self, random: impl FnOnce() -> u64) {
         let journal = &mut self.durability.journal;
-        if journal.tokens.is_empty()
-            && journal.pending.is_some()
-            && journal.corrupt_journal.strong_count() == 0
-        {
+        if journal.tokens.is_empty() && journal.pending.is_some() && !journal.corrupt_journal.is_current() {
             journal.next_token = Some(random());
         }
     }
@@ -208,16 +211,23 @@ impl<D: Disk> Log<D> {
         let token = *journal.tokens.last().filter(|_| !is_failed)?;
         let continues = journal.continues_at(journal.pending.as_ref()?.from, durable);
         let appends = journal.pending.take_if(|_| continues)?;
-        journal.issued = Some(self.end.0);
+        let (to, needs) = (self.end.0, journal.needed.share());
+        assert!(
+            appends.from <= to && durable <= to,
+            "a ticket from {} to {to}, durable to {durable}",
+            appends.from
+        );
+        assert!(appends.bytes <= TICKET_BYTES_MAX, "a ticket of {} bytes", appends.bytes);
+        journal.issued = Some(to);
         journal.issued_bytes += appends.bytes;
         let (key, is_buffered) = (format::key(&self.dir, token), self.buffered_bytes() > 0);
-        Some(JournalTicket { token, key, durable, appends, to: self.end.0, is_buffered })
+        Some(JournalTicket { token, key, durable, appends, to, needs, is_buffered })
     }
 
     /// Completes a ticket. Returns the durable end, or `None` if the ticket's appends need an fsync of the
     /// segments instead.
     pub fn finish_journal(&mut self, done: JournalDone) -> Option<DurableEnd> {
-        let JournalDone { token, from, to, bytes, pin } = done;
+        let JournalDone { token, from, to, bytes, is_written } = done;
         let issued_bytes = &mut self.durability.journal.issued_bytes;
         *issued_bytes = issued_bytes.saturating_sub(bytes);
         let durable = self.durable_end();
@@ -225,19 +235,27 @@ impl<D: Disk> Log<D> {
         if !self.durability.journal.tokens.contains(&token) || to <= durable.0 {
             return Some(durable);
         }
-        let Some(pin) = pin.filter(|_| from <= durable.0 && !self.is_failed()) else {
+        if !is_written || from > durable.0 || self.is_failed() {
             self.durability.journal.issued = None;
             return None;
-        };
-        self.durability.journal.pin.get_or_insert(pin);
+        }
         self.durability.journaled(DurableEnd(to));
         self.assert_invariants();
         Some(DurableEnd(to))
     }
 
-    /// The oldest journal file that the log needs, apart from those that a running fsync will release.
-    pub fn journal_pin(&self) -> Option<&JournalPin> {
-        self.durability.journal.pin.as_ref()
+    /// The number of the lowest journal file that the log needs, apart from those that a running fsync will
+    /// release.
+    pub fn needed_journal_file(&self) -> Option<u64> {
+        let journal = &self.durability.journal;
+        let synced = journal.syncing_to.unwrap_or(self.recovery_point());
+        if synced < self.durable_end().0 { journal.needed.lowest_above(synced) } else { None }
+    }
+
+    /// Keeps the journal files that the log needs when it is dropped, because the next process must replay
+    /// them. Otherwise a log that is dropped counts as deleted.
+    pub fn keep_journal_files(&mut self) {
+        self.durability.journal.needed.is_kept = true;
     }
 
     /// Fsyncs the segments, and durably invalidates all of the log's entries. An error marks the log as
@@ -260,6 +278,12 @@ impl<D: Disk> Log<D> {
 
     /// Removes the tokens. The segments must be durable up to the log end.
     pub(crate) async fn remove_tokens(&mut self) -> Result<(), DiskError> {
+        assert_eq!(
+            self.recovery_point(),
+            self.end.0,
+            "{} gives up entries that it needs",
+            self.dir.display()
+        );
         self.durability.journal.issued = None;
         for token in std::mem::take(&mut self.durability.journal.tokens) {
             self.disk.remove_file(&format::token_path(&self.dir, token)).await?;

@@ -8,7 +8,7 @@ use super::removal::remove_durably;
 use crate::checkpoint::{non_retriable, replace_or_remove};
 use runtime::{Disk, DiskError, File, OpenMode};
 use std::path::Path;
-use std::sync::Weak;
+use sync::Generation;
 
 /// The zeros that are written between two checks whether the journal needs the file.
 const ZEROS_STEP: u64 = 256 << 10;
@@ -39,8 +39,8 @@ pub(super) struct NextFile {
     pub(super) written: u64,
     /// The length up to which the other blocks get zeros.
     pub(super) zeros_to: u64,
-    /// Alive until a frame waits for the file.
-    pub(super) has_time: Weak<()>,
+    /// Current while the file should get zeros, which ends when a frame waits for it.
+    pub(super) zeroing: Generation,
 }
 
 /// The result of an upkeep.
@@ -84,6 +84,7 @@ impl NextFile {
     /// Reuses the spare file or creates one, and makes its name durable.
     async fn prepare<D: Disk>(&mut self, disk: &D) -> Result<D::File, DiskError> {
         let file = if let Some(spare) = self.spare {
+            assert!(spare.number < self.id.number, "{spare:?} is reused as {:?}", self.id);
             let file = disk.open(&spare.path(), OpenMode::Write).await?;
             disk.rename(&spare.path(), &self.id.path()).await?;
             file
@@ -102,7 +103,7 @@ impl NextFile {
     /// Writes the file's blocks, so that the fsync of a frame changes no metadata. A full disk ends that.
     async fn write_zeros(&mut self, file: &impl File) -> Result<(), DiskError> {
         let before = self.written;
-        while self.written < self.zeros_to && self.has_time.strong_count() > 0 {
+        while self.written < self.zeros_to && self.zeroing.is_current() {
             let end = self.zeros_to.min(self.written + ZEROS_STEP);
             match file.write_zeros(self.written..end).await {
                 Err(error) if error.is_shortage() => break,

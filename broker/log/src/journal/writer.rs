@@ -1,8 +1,7 @@
 //! Writes the journal's frames, and reuses the files that no log needs.
 //!
 //! ```text
-//! prepared ─▶ active ─▶ full ─▶ spare, once it and all older files are unpinned ─▶ prepared again, or
-//! removed
+//! prepared ─▶ active ─▶ full ─▶ spare, once no log needs it or an older file ─▶ prepared again, or removed
 //! ```
 //!
 //! An fsync of overwritten blocks changes no file metadata, so it takes one device write and not three.
@@ -10,40 +9,24 @@
 
 use super::format::{self, Entry, FileId, FrameCopy};
 use super::manifest::{self, Manifest};
+use super::needed_files::NeedingLogs;
 use super::removal::remove_durably;
 use super::tickets::JournalTicket;
 use super::upkeep::{JournalUpkeep, ManifestChange, NextFile, UpkeepDone};
 use runtime::{Disk, DiskError, File, OpenMode};
 use std::collections::VecDeque;
 use std::path::Path;
-use std::sync::Arc;
+use sync::Generations;
 
 /// The zeros in the file of a journal that has little traffic.
 const SMALL_FILE_BYTES: u64 = 1 << 20;
 
-/// Keeps a journal file and all later ones from being reused or removed. Cheap to clone.
-#[derive(Clone, Debug)]
-pub struct JournalPin(Arc<FileId>);
-
-impl JournalPin {
-    /// The file's number. Each new file has the next number.
-    pub fn number(&self) -> u64 {
-        self.0.number
-    }
-}
-
 struct JournalFile {
-    pin: JournalPin,
+    id: FileId,
     /// The end of its last fsynced frame.
     fsynced: u64,
     /// The bytes whose blocks had been written before its first frame.
     written: u64,
-}
-
-impl JournalFile {
-    fn is_unpinned(&self) -> bool {
-        Arc::strong_count(&self.pin.0) == 1
-    }
 }
 
 /// The journal files of this process.
@@ -59,8 +42,9 @@ pub struct JournalWriter<D: Disk> {
     active: Option<(D::File, u64)>,
     /// The file that follows the active one, and its written bytes. It has no frames, and is not in `files`.
     prepared: Option<(FileId, D::File, u64)>,
-    /// Set while prepared files get zeros. Dropping it also stops a running upkeep from writing more of them.
-    zeroing: Option<Arc<()>>,
+    logs: NeedingLogs,
+    /// Set while prepared files get zeros. Its end also stops a running upkeep from writing more of them.
+    zeroing: Option<Generations>,
     /// The number of the first file, which names the process's other files.
     first_number: u64,
     /// Whether the file exists that says that the logs buffer appends.
@@ -84,6 +68,7 @@ impl<D: Disk> JournalWriter<D> {
             files: VecDeque::new(),
             active: None,
             prepared: None,
+            logs: NeedingLogs::default(),
             zeroing: None,
             first_number,
             is_marked_buffered: false,
@@ -95,15 +80,15 @@ impl<D: Disk> JournalWriter<D> {
 
     /// Durably writes the tickets as one frame. `random` returns the salt for a new file.
     ///
-    /// Returns `None` if the journal has its maximum size or the disk is full. After an error the caller must
+    /// Returns false if the journal has its maximum size or the disk is full. After an error the caller must
     /// take the log directory offline.
     pub async fn write(
         &mut self,
         tickets: &[JournalTicket],
         random: impl FnOnce() -> u64,
-    ) -> Result<Option<JournalPin>, DiskError> {
+    ) -> Result<bool, DiskError> {
         match self.write_frame(tickets, random).await {
-            Err(error) if error.is_shortage() => Ok(None),
+            Err(error) if error.is_shortage() => Ok(false),
             result => result,
         }
     }
@@ -112,12 +97,12 @@ impl<D: Disk> JournalWriter<D> {
         &mut self,
         tickets: &[JournalTicket],
         random: impl FnOnce() -> u64,
-    ) -> Result<Option<JournalPin>, DiskError> {
+    ) -> Result<bool, DiskError> {
         let needs_file = !self.has_file();
         if needs_file {
             let next_file = self.plan_next_file(random, 0);
             if next_file.is_none() {
-                return Ok(None);
+                return Ok(false);
             }
             // The manifest is written after the first frame, unless it must stop listing the spare first.
             let is_listed =
@@ -130,30 +115,38 @@ impl<D: Disk> JournalWriter<D> {
         if self.prefers_prepared(format::frame_len(&entries))
             && let Some((id, file, written)) = self.prepared.take()
         {
+            assert_eq!(id.number, self.next_number, "the files' numbers have a gap");
+            assert!(self.files.len() < self.files_max, "the journal exceeds {} files", self.files_max);
             self.next_number += 1;
-            self.files.push_back(JournalFile { pin: JournalPin(Arc::new(id)), fsynced: 0, written });
+            self.files.push_back(JournalFile { id, fsynced: 0, written });
             self.active = Some((file, 0));
         }
         // After a failed write the file stays inactive.
-        let Some((file, position)) = self.active.take() else { return Ok(None) };
+        let Some((file, position)) = self.active.take() else { return Ok(false) };
         if !self.is_marked_buffered && tickets.iter().any(|ticket| ticket.is_buffered) {
             // It matters only after a kill, so it needs no fsync.
             self.disk.open(Path::new(&format::buffered_name(self.first_number)), OpenMode::Truncate).await?;
             self.is_marked_buffered = true;
         }
         let last = self.files.back_mut().expect("the active file is listed");
-        let pin = last.pin.clone();
+        assert_eq!(position, last.fsynced, "a frame does not follow the last one of {:?}", last.id);
+        assert!(
+            position.is_multiple_of(format::BLOCK),
+            "a frame at {position} shares a block with an fsynced one"
+        );
         let data = tickets.iter().flat_map(JournalTicket::pieces).cloned().chain(copy);
-        let frame = format::encode((pin.0.salt, position), &entries, data);
+        let frame = format::encode((last.id.salt, position), &entries, data);
+        let next = position + frame.iter().map(|part| part.len() as u64).sum::<u64>();
+        assert_eq!(next - position, format::frame_len(&entries), "a frame differs from its entries");
         file.write_durably(position, frame).await?;
-        let next = position + format::frame_len(&entries);
         last.fsynced = next;
-        self.last_frame = Some(FrameCopy { file: *pin.0, position, entries });
+        tickets.iter().for_each(|ticket| self.logs.add(&ticket.needs, last.id.number, ticket.to));
+        self.last_frame = Some(FrameCopy { file: last.id, position, entries });
         self.active = (next < self.file_bytes).then_some((file, next));
         if needs_file {
             self.update_manifest().await?;
         }
-        Ok(Some(pin))
+        Ok(true)
     }
 
     /// Whether a frame of `len` bytes should start the prepared file.
@@ -221,7 +214,8 @@ impl<D: Disk> JournalWriter<D> {
         }
         self.is_upkeep_running = true;
         let bytes = if self.zeroing.is_some() { SMALL_FILE_BYTES.min(self.file_bytes) } else { 0 };
-        Some(self.plan_upkeep(false, self.plan_next_file(random, bytes)))
+        let next_file = self.plan_next_file(random, bytes);
+        Some(self.plan_upkeep(false, next_file))
     }
 
     /// Completes an upkeep. Returns false if the disk is full.
@@ -233,7 +227,10 @@ impl<D: Disk> JournalWriter<D> {
             None => {}
         }
         if let Some((NextFile { id, spare, written, .. }, file)) = done.next_file {
-            self.files.drain(..usize::from(spare.is_some()));
+            assert!(self.prepared.is_none(), "{id:?} is a second prepared file");
+            if let Some(spare) = spare {
+                assert_eq!(self.take_oldest(), spare, "another file than the oldest was reused");
+            }
             self.prepared = Some((id, file, written));
         }
         done.has_space
@@ -249,7 +246,7 @@ impl<D: Disk> JournalWriter<D> {
         Ok(self.finish_upkeep(done))
     }
 
-    fn plan_upkeep(&self, updates_manifest: bool, next_file: Option<NextFile>) -> JournalUpkeep<D> {
+    fn plan_upkeep(&mut self, updates_manifest: bool, next_file: Option<NextFile>) -> JournalUpkeep<D> {
         let manifest = updates_manifest.then(|| self.needed_files()).filter(|new| *new != self.manifest);
         JournalUpkeep {
             disk: self.disk.clone(),
@@ -260,9 +257,9 @@ impl<D: Disk> JournalWriter<D> {
     }
 
     /// Returns `None` if the journal has its maximum size.
-    fn plan_next_file(&self, random: impl FnOnce() -> u64, bytes: u64) -> Option<NextFile> {
+    fn plan_next_file(&mut self, random: impl FnOnce() -> u64, bytes: u64) -> Option<NextFile> {
         let is_inactive = self.files.len() > usize::from(self.active.is_some());
-        let spare = (is_inactive && self.has_spare()).then(|| *self.files[0].pin.0);
+        let spare = (is_inactive && self.spares() > 0).then(|| self.files[0].id);
         let id = || FileId { number: self.next_number, salt: random() };
         (spare.is_some() || self.files.len() < self.files_max).then(id).map(|id| NextFile {
             id,
@@ -270,28 +267,40 @@ impl<D: Disk> JournalWriter<D> {
             allocate: (bytes > 0).then_some(bytes),
             written: spare.map_or(0, |_| self.files[0].written.max(self.files[0].fsynced)),
             zeros_to: bytes / format::BLOCK * format::BLOCK,
-            has_time: self.zeroing.as_ref().map(Arc::downgrade).unwrap_or_default(),
+            zeroing: self.zeroing.as_ref().map(Generations::current).unwrap_or_default(),
         })
     }
 
     /// The content of the manifest, or `None` if no file is needed.
-    fn needed_files(&self) -> Option<Manifest> {
-        // The active file is always listed, because a log may pin it with the next frame.
+    fn needed_files(&mut self) -> Option<Manifest> {
+        // The active file is always listed, because a log may need it after the next frame.
         let inactive = self.files.len() - usize::from(self.active.is_some());
-        let spares = self.files.iter().take(inactive).take_while(|file| file.is_unpinned()).count();
+        let spares = self.spares().min(inactive);
         let lengths = self.files.iter().skip(spares).map(|file| file.fsynced).collect();
-        let first = self.files.get(spares)?.pin.number();
+        let first = self.files.get(spares)?.id.number;
         Some(Manifest { first, lengths, last_frame: self.last_frame.clone() })
     }
 
     /// Whether the manifest on the disk lists the oldest file.
     fn lists_oldest(&self) -> bool {
-        self.manifest.as_ref().is_some_and(|manifest| manifest.first <= self.files[0].pin.number())
+        self.manifest.as_ref().is_some_and(|manifest| manifest.first <= self.files[0].id.number)
     }
 
-    /// Whether no log needs the oldest file.
-    fn has_spare(&self) -> bool {
-        self.files.front().is_some_and(JournalFile::is_unpinned)
+    /// The number of the oldest files in which no log has an entry above its recovery point.
+    fn spares(&mut self) -> usize {
+        let Some(lowest) = self.logs.lowest() else { return self.files.len() };
+        let index = self.files.iter().position(|file| file.id.number == lowest);
+        index.expect("a log needs a file that was reused or removed")
+    }
+
+    /// Stops tracking the oldest file, which is reused or removed.
+    fn take_oldest(&mut self) -> FileId {
+        let id = self.files[0].id;
+        assert!(self.spares() > 0, "{id:?} has an entry above a recovery point");
+        assert!(self.files.len() > usize::from(self.active.is_some()), "{id:?} is active");
+        assert!(!self.lists_oldest(), "the manifest still lists {id:?}");
+        self.files.pop_front();
+        id
     }
 
     /// The number of the next new file.
@@ -327,7 +336,7 @@ impl<D: Disk> JournalWriter<D> {
     /// As [`JournalWriter::remove_spare`], but keeps the prepared file.
     pub async fn remove_oldest(&mut self) -> Result<bool, DiskError> {
         assert!(!self.is_upkeep_running, "an upkeep is running");
-        if !self.has_spare() {
+        if self.spares() == 0 {
             return Ok(false);
         }
         if self.files.len() == 1 {
@@ -336,7 +345,7 @@ impl<D: Disk> JournalWriter<D> {
         if self.lists_oldest() {
             self.update_manifest().await?;
         }
-        let spare = self.files.pop_front().expect("checked above").pin.0.path();
+        let spare = self.take_oldest().path();
         self.disk.remove_file(&spare).await?;
         if self.files.is_empty() && std::mem::take(&mut self.is_marked_buffered) {
             remove_durably(&self.disk, &[format::buffered_name(self.first_number)]).await?;

@@ -82,8 +82,8 @@ fn records_after_a_corrupt_entry_of_the_journal_are_recovered() {
                 finish(log.sync_now()).unwrap();
                 continue;
             };
-            let (pin, [ticket]) = (finish(writer.write(&tickets, || 9)).unwrap(), tickets);
-            assert!(log.finish_journal(ticket.done(pin)).is_some());
+            let (is_written, [ticket]) = (finish(writer.write(&tickets, || 9)).unwrap(), tickets);
+            assert!(log.finish_journal(ticket.done(is_written)).is_some());
         }
     });
     change(&disk, &segment(0), |content| content.truncate(2 * BATCH_LEN));

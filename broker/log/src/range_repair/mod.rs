@@ -24,7 +24,8 @@ use model::Offset;
 use records::batch::{BatchHeader, check_crc, split};
 use runtime::Disk;
 use std::pin::Pin;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
+use sync::Generation;
 
 /// Bytes per read of an inspection.
 const STEP_BYTES: usize = 1 << 20;
@@ -65,7 +66,7 @@ pub struct Verdict {
     /// Whether the inspection has repaired that defect.
     pub is_repaired: bool,
     end: ScrubPosition,
-    alive: Weak<()>,
+    generation: Generation,
 }
 
 /// One step of a repair, with the log state that it needs.
@@ -78,8 +79,8 @@ pub struct RangeRepair<D: Disk> {
     has_remote_prefix: bool,
     /// Whether compaction may have changed the segment, or later ones.
     is_compacted: bool,
-    /// A token that expires when the log is truncated or closed.
-    alive: Weak<()>,
+    /// Current until the log is truncated or closed.
+    generation: Generation,
 }
 
 impl<D: Disk> Log<D> {
@@ -94,15 +95,15 @@ impl<D: Disk> Log<D> {
             scrub.allow_gap();
         }
         let is_compacted = is_compacted || self.clean_to() > base.max(self.start);
-        let (config, alive) = (self.config.clone(), self.compaction.begin());
+        let (config, generation) = (self.config.clone(), self.compaction.begin());
         let aborted = self.aborted_transactions();
         let (start, has_remote_prefix) = (self.start, self.has_remote_prefix());
-        Some(RangeRepair { scrub, config, aborted, start, has_remote_prefix, is_compacted, alive })
+        Some(RangeRepair { scrub, config, aborted, start, has_remote_prefix, is_compacted, generation })
     }
 
     /// Records the result of an inspection, before [`Log::end_cleaning`]. Returns false if it is outdated.
     pub fn record_verdict(&mut self, verdict: &Verdict) -> bool {
-        if !self.is_cleaned_by(&verdict.alive) {
+        if !self.is_cleaned_by(&verdict.generation) {
             return false;
         }
         let defect = verdict.evidence.as_ref().filter(|_| !verdict.is_repaired).map(|it| it.defect);
@@ -159,7 +160,7 @@ impl<D: Disk> RangeRepair<D> {
             },
             _ => false,
         };
-        Ok(Verdict { base, evidence, is_repaired, end, alive: self.alive.clone() })
+        Ok(Verdict { base, evidence, is_repaired, end, generation: self.generation.clone() })
     }
 
     async fn replace_indexes(
@@ -190,13 +191,13 @@ impl<D: Disk> RangeRepair<D> {
         origin: Origin,
         host: &mut impl Host<D>,
     ) -> Result<(), CleanerError> {
-        let (transactions, alive) = (Default::default(), self.alive.clone());
-        host.replace(Replacement { old, new, origin, transactions, alive }).await
+        let (transactions, generation) = (Default::default(), self.generation.clone());
+        host.replace(Replacement { old, new, origin, transactions, generation }).await
     }
 
     /// Reports progress. Fails if the step is cancelled.
     async fn moved(&self, bytes: u64, host: &mut impl Host<D>) -> Result<(), CleanerError> {
-        (host.moved(bytes).await && self.alive.strong_count() > 0).then_some(()).ok_or(CleanerError::Over)
+        (host.moved(bytes).await && self.generation.is_current()).then_some(()).ok_or(CleanerError::Over)
     }
 }
 

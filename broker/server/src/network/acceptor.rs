@@ -4,7 +4,7 @@
 //! would wait behind the clients in the kernel's queue. It passes such connections to `over_limit`, and
 //! admits those that wait in the order of their first requests.
 
-use super::admission::{Admission, ConnectionCount, Verdict};
+use super::admission::{Admission, ListenerGroup, Verdict};
 use super::connection::{self, Accepted, Port};
 use super::http::HttpServer;
 use super::login::LoginClient;
@@ -16,6 +16,7 @@ use model::time::Duration;
 use runtime::{Listener, Runtime, Stream, Task};
 use std::net::SocketAddr;
 use std::sync::Arc;
+use sync::Permits;
 use tokio::sync::{Semaphore, SetOnce, mpsc};
 use tracing::debug;
 
@@ -57,12 +58,12 @@ impl<R: Runtime> Acceptors<R> {
         http: &Arc<HttpServer>,
         force_close: &Arc<SetOnce<()>>,
     ) -> Acceptors<R> {
-        let counts = ConnectionCount::shared(listeners.len());
-        let open = |((listener, port), count)| {
+        let group = ListenerGroup { connections: Permits::default(), listeners: listeners.len() };
+        let open = |(listener, port)| {
             let (context, http, force_close) = (context.clone(), http.clone(), force_close.clone());
             let (queue, waiting) = mpsc::channel(over_limit_max);
             let acceptor = Acceptor {
-                admission: Admission::new(rt.clone(), port, context.clone(), permits.clone(), count),
+                admission: Admission::new(rt.clone(), port, context.clone(), permits.clone(), group.clone()),
                 buffers: context.settings.socket_buffers(),
                 shared: Shared { rt: rt.clone(), port, context, http, force_close },
                 over_limit: PendingLogins::default(),
@@ -71,7 +72,7 @@ impl<R: Runtime> Acceptors<R> {
             };
             rt.spawn("accept", acceptor.run(listener, waiting))
         };
-        Acceptors { accepting: listeners.into_iter().zip(counts).map(open).collect(), permits }
+        Acceptors { accepting: listeners.into_iter().map(open).collect(), permits }
     }
 
     /// Stops accepting connections.

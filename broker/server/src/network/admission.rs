@@ -11,7 +11,7 @@
 use super::acceptor::ConnectionPermits;
 use super::connection::Port;
 use super::connection_quota;
-use super::connections_per_ip::{ConnectionsPerIp, IpPermit};
+use super::connections_per_ip::ConnectionsPerIp;
 use super::login::pending::{PendingLogin, PendingLogins};
 use crate::context::Context;
 use crate::handlers::ListenerType;
@@ -22,37 +22,30 @@ use runtime::Runtime;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
+use sync::{Permit, Permits};
 use tokio::sync::OwnedSemaphorePermit;
 use tracing::{debug, warn};
 
 /// Timeout for resolving all hosts in `max.connections.per.ip.overrides`.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Counts connections. Each counted connection holds a clone, and so does each owner of the count.
+/// The connections of all listeners of one type.
 #[derive(Clone)]
-pub(super) struct ConnectionCount {
-    references: Arc<()>,
-    owners: usize,
+pub(super) struct ListenerGroup {
+    pub(super) connections: Permits,
+    pub(super) listeners: usize,
 }
 
-impl ConnectionCount {
-    /// A count for each of `owners`, which all show the same number.
-    pub(super) fn shared(owners: usize) -> Vec<ConnectionCount> {
-        vec![ConnectionCount { references: Arc::new(()), owners }; owners]
-    }
-
-    /// At least one connection is always allowed, so that an operator who set the limit to 0 can raise it
-    /// again.
-    fn has_reached(&self, max: usize) -> bool {
-        Arc::strong_count(&self.references).saturating_sub(self.owners) >= max.max(1)
-    }
+/// At least one connection is always allowed, so that an operator who set the limit to 0 can raise it again.
+fn has_reached(connections: &Permits, max: usize) -> bool {
+    connections.in_use() >= max.max(1)
 }
 
 /// What an admitted connection holds until it ends.
 pub(super) struct Slot {
     _descriptor: OwnedSemaphorePermit,
-    _of_address: IpPermit,
-    _counts: [ConnectionCount; 2],
+    _of_address: Permit,
+    _counts: [Permit; 2],
 }
 
 /// What becomes of a connection.
@@ -71,9 +64,8 @@ pub(super) struct Admission<R> {
     port: Port,
     context: Arc<Context>,
     permits: ConnectionPermits,
-    /// The connections of all listeners of this type.
-    of_type: ConnectionCount,
-    of_listener: ConnectionCount,
+    of_type: ListenerGroup,
+    of_listener: Permits,
     /// Once the next connection has been charged to the creation rates, the time at which they allow it.
     allowed_at: Option<Instant>,
     pending_logins: PendingLogins,
@@ -94,7 +86,7 @@ impl<R: Runtime> Admission<R> {
         port: Port,
         context: Arc<Context>,
         permits: ConnectionPermits,
-        of_type: ConnectionCount,
+        of_type: ListenerGroup,
     ) -> Admission<R> {
         Admission {
             rt,
@@ -102,7 +94,7 @@ impl<R: Runtime> Admission<R> {
             context,
             permits,
             of_type,
-            of_listener: ConnectionCount::shared(1).remove(0),
+            of_listener: Permits::default(),
             allowed_at: None,
             pending_logins: PendingLogins::default(),
             per_ip: ConnectionsPerIp::default(),
@@ -114,20 +106,20 @@ impl<R: Runtime> Admission<R> {
     pub(super) async fn decide(&mut self, ip: IpAddr) -> Option<Verdict> {
         let (broker, listener) = self.limits();
         if !self.is_within_rates(&broker, listener).await
-            || self.of_type.has_reached(broker.max)
-            || listener.max.is_some_and(|max| self.of_listener.has_reached(max))
+            || has_reached(&self.of_type.connections, broker.max)
+            || listener.max.is_some_and(|max| has_reached(&self.of_listener, max))
         {
             return None;
         }
         let descriptor = self.permits.free.clone().try_acquire_owned().ok()?;
         self.allowed_at = None;
-        let slots = broker.max.min(self.permits.max as usize) / self.of_type.owners;
+        let slots = broker.max.min(self.permits.max as usize) / self.of_type.listeners;
         let slots = listener.max.map_or(slots, |max| slots.min(max));
         let of_address = match self.admit_address(ip, broker).await {
             Ok(permit) => permit,
             Err(verdict) => return Some(verdict),
         };
-        let counts = [self.of_type.clone(), self.of_listener.clone()];
+        let counts = [self.of_type.connections.take(), self.of_listener.take()];
         let slot = Slot { _descriptor: descriptor, _of_address: of_address, _counts: counts };
         if self.port.secured_listener(&self.context).is_none() {
             return Some(Verdict::Admitted(slot, None));
@@ -172,7 +164,7 @@ impl<R: Runtime> Admission<R> {
         self.allowed_at <= Some(self.rt.now())
     }
 
-    async fn admit_address(&mut self, ip: IpAddr, limits: ConnectionLimits) -> Result<IpPermit, Verdict> {
+    async fn admit_address(&mut self, ip: IpAddr, limits: ConnectionLimits) -> Result<Permit, Verdict> {
         if limits.overrides != self.overrides.configured {
             self.overrides = resolve(&self.rt, limits.overrides).await;
         }

@@ -59,7 +59,7 @@ impl<R: Runtime> Manager<R> {
         let (store, partition) = (self.owned_store()?, &log.view.partition);
         let exported = log.files.export(local.base).await?;
         // The name may have been another log's by the time that the file was opened.
-        if log.open.strong_count() == 0 {
+        if !log.open.is_current() {
             return Err(JobError::Cluster("the log has been truncated or closed".to_owned()));
         }
         let Attempt { segment, facts, by } = self.begin_attempt(log, local, &exported).await?;

@@ -57,7 +57,7 @@ impl<R: Runtime> Manager<R> {
         let first = quota.queue.acquire().await;
         quota.paid(&self.rt).await;
         let current = self.describe(key).await.filter(|it| {
-            it.open.ptr_eq(&log.open)
+            it.open == log.open
                 && it.summary.led_in.is_some()
                 && it
                     .segments

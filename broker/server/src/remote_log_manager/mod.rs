@@ -40,8 +40,8 @@ use shard::remote_reads::MovedFetch;
 use shard::remote_reads::failures::Operation;
 use shard::tiered::{LogSummary, TierChange, TierRequest, TieredLog};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Weak};
-use sync::Locked;
+use std::sync::Arc;
+use sync::{Generation, Locked};
 use tiering::{Author, RemoteSegment, Retention};
 use tokio::sync::{Semaphore, oneshot};
 use tracing::warn;
@@ -79,7 +79,7 @@ struct Manager<R: Runtime> {
 #[derive(Default)]
 struct Memo {
     /// The token of the log that `timestamps`, `attempt` and `lost` describe.
-    open: Weak<()>,
+    open: Generation,
     /// The latest timestamp of sealed segments, by their base offsets.
     timestamps: BTreeMap<Offset, Timestamp>,
     attempt: Option<copy::Attempt>,
@@ -360,7 +360,7 @@ impl<R: Runtime> Manager<R> {
     /// The memo of `log`, without what describes the records before a truncation.
     fn with_memo_of<T>(&self, log: &TieredLog, action: impl FnOnce(&mut Memo) -> T) -> T {
         self.with_memo(log.view.partition.key, |memo| {
-            if !memo.open.ptr_eq(&log.open) || log.open.strong_count() == 0 {
+            if memo.open != log.open || !log.open.is_current() {
                 (memo.open, memo.timestamps, memo.attempt) = (log.open.clone(), BTreeMap::new(), None);
                 memo.lost.clear();
             }

@@ -76,6 +76,10 @@ impl<R: Runtime> AlterPartitionManager<R> {
         while proposed.proposals.recv_many(&mut taken, REQUEST_PARTITIONS_MAX).await > 0 {
             // A partition's later proposal supersedes its earlier one.
             let pending: PendingProposals = taken.drain(..).collect();
+            for (key, proposal) in &pending {
+                let has_leader = proposal.isr.iter().any(|(id, _)| *id == self.me);
+                assert!(has_leader, "the leader of {key} proposes an ISR without itself: {proposal:?}");
+            }
             self.hand_over(&pending).await;
             let results = match self.send(&pending).await {
                 Some(results) => results,

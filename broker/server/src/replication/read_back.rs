@@ -56,6 +56,7 @@ impl ReadBack {
                 self.stall(rt.now(), &copies);
                 break;
             };
+            assert!(next > self.next, "a read at {} continues at {next}", self.next);
             (self.next, self.stalled_at, self.has_warned) = (next, None, false);
         }
         Ok(self.next >= end)

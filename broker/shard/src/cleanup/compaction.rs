@@ -22,9 +22,10 @@ use model::time::Duration;
 use model::{Instant, Offset, PartitionKey, Timestamp};
 use runtime::{Disk, Event, OfflineReason, Runtime};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use storage::dir_failure::LogDirFailure;
 use storage::disk_space::DiskSpaceMonitor;
+use sync::Generation;
 use tokio::sync::{SetOnce, mpsc, oneshot};
 use tracing::{error, warn};
 
@@ -102,7 +103,7 @@ impl<R: Runtime> Shard<R> {
         for (key, partition) in
             self.partitions.iter().filter(|(_, partition)| partition.config.cleanup.compact)
         {
-            let is_moving = partition.copy.strong_count() > 0;
+            let is_moving = partition.copy.is_current();
             if partition.log.is_truncating()
                 || is_moving
                 || self.cleaning.covers(*key)
@@ -135,7 +136,7 @@ impl<R: Runtime> Shard<R> {
             return None;
         }
         let now = self.retention_time();
-        let partition = self.partitions.get_mut(&key).filter(|it| it.copy.strong_count() == 0)?;
+        let partition = self.partitions.get_mut(&key).filter(|it| !it.copy.is_current())?;
         // The log may have been truncated since the cleaner chose `up_to`.
         if partition.last_stable_offset() < up_to {
             return None;
@@ -166,7 +167,7 @@ impl<R: Runtime> Shard<R> {
 
     /// Records that a job has begun to work on the log's sealed segments.
     pub(crate) fn begin_compaction_job(&mut self, key: PartitionKey, rate: IoRateLimit) -> CompactionHost<R> {
-        self.partitions.get_mut(&key).expect("checked by the caller").copy = Weak::new();
+        self.partitions.get_mut(&key).expect("checked by the caller").copy = Generation::default();
         let cancelled = Arc::new(SetOnce::new());
         let throttler = IoThrottler::new(self.rt.clone(), rate, cancelled.clone());
         let (dir_failure, shard) = (self.dir.failure.clone(), self.cleaning.sender.clone());

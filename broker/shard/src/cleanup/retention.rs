@@ -23,7 +23,7 @@ use model::time::Duration;
 use model::{Instant, Offset, PartitionKey, RetentionClock, Timestamp};
 use runtime::{Disk, OfflineReason, Runtime};
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::Weak;
+use sync::Generation;
 use tracing::{error, warn};
 
 /// Maximum number of logs that one task checks.
@@ -84,7 +84,7 @@ impl Schedule {
 pub(crate) struct CheckedLog {
     key: PartitionKey,
     /// Alive while the log has not been closed or truncated.
-    open: Weak<()>,
+    open: Generation,
     result: Result<RetentionResult, ReadError>,
 }
 
@@ -222,7 +222,7 @@ impl<R: Runtime> Shard<R> {
         key: PartitionKey,
         CheckedLog { open, result, .. }: CheckedLog,
     ) {
-        let Some(partition) = self.partitions.get_mut(&key).filter(|_| open.strong_count() > 0) else {
+        let Some(partition) = self.partitions.get_mut(&key).filter(|_| open.is_current()) else {
             return;
         };
         let to = match result {
@@ -241,7 +241,7 @@ impl<R: Runtime> Shard<R> {
         }
     }
 
-    fn queue_roll(&mut self, key: PartitionKey, to: Offset, open: Weak<()>) {
+    fn queue_roll(&mut self, key: PartitionKey, to: Offset, open: Generation) {
         if self.retention.expired.insert(key) {
             self.operations.push(key, Operation::RollExpired(to, open));
         }
@@ -249,8 +249,8 @@ impl<R: Runtime> Shard<R> {
 
     /// Rolls the active segment of a fully expired log, unless it has new records. The older segments are
     /// deleted either way.
-    pub(crate) fn roll_expired(&mut self, key: PartitionKey, to: Offset, open: Weak<()>) -> Progress {
-        if !self.dir.failure.has_failed() && open.strong_count() > 0 {
+    pub(crate) fn roll_expired(&mut self, key: PartitionKey, to: Offset, open: Generation) -> Progress {
+        if !self.dir.failure.has_failed() && open.is_current() {
             let log = &self.partitions[&key].log;
             if log.end().0 == to && log.active_base() < to {
                 return match self.lacking(key, &[Resource::SealedFile, Resource::ActiveFile]) {

@@ -17,7 +17,8 @@ use protocol::ErrorCode;
 use records::batch::{BatchHeader, check_crc};
 use replica::{Fetched, Fit, Step};
 use runtime::Disk;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
+use sync::Generation;
 use tracing::error;
 
 /// An offset that no log reaches.
@@ -404,7 +405,7 @@ impl VisibleOffsets {
 struct ReadValidator {
     key: PartitionKey,
     /// Dead once the log is closed or truncated. The files may then belong to another log of the same name.
-    open: Weak<()>,
+    open: Generation,
     corruption: CorruptionReporter,
     /// Whether other replicas may have an intact copy.
     has_others: bool,
@@ -413,7 +414,7 @@ struct ReadValidator {
 impl ReadValidator {
     /// Converts a read's result, and rejects it if the log has changed meanwhile.
     fn read<T>(&self, read: Result<T, ReadError>) -> Result<T, ErrorCode> {
-        if self.open.strong_count() == 0 {
+        if !self.open.is_current() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         read.map_err(|error| {

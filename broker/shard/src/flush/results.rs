@@ -17,8 +17,7 @@ impl<R: Runtime> Shard<R> {
         match outcome {
             Outcome::JournalStatusChanged => {}
             Outcome::Journaled(outcome) => {
-                let is_written = outcome.iter().flatten().next().is_some_and(|(_, done)| done.is_written());
-                self.scheduler.journal_request_ended(is_written, now);
+                self.scheduler.journal_request_ended();
                 let Ok(done) = outcome else { return self.fail_dir(OfflineReason::SyncFailed) };
                 done.into_iter()
                     .for_each(|(key, done)| self.apply_event(key, LogEvent::Journaled(done), now));
@@ -45,7 +44,8 @@ impl<R: Runtime> Shard<R> {
 
     pub(crate) fn log_journaled(&mut self, key: PartitionKey, done: JournalDone, now: Instant) {
         let Some(partition) = self.partitions.get_mut(&key) else { return };
-        let (before, was_pinning) = (partition.sync_progress(), partition.log.journal_pin().is_some());
+        let (before, was_pinning) =
+            (partition.sync_progress(), partition.log.needed_journal_file().is_some());
         let Some(end) = partition.log.attached().finish_journal(done) else {
             return self.scheduler.sync_now(key);
         };

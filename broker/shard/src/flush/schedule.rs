@@ -5,7 +5,7 @@ use crate::operations::Progress;
 use crate::operations::jobs::Job;
 use crate::partition::Partition;
 use crate::{Partitions, Shard};
-use log::{AppendError, JournalPin, Log};
+use log::{AppendError, Log};
 use model::config::Durability;
 use model::time::Duration;
 use model::{Instant, Offset, PartitionKey};
@@ -63,7 +63,7 @@ impl<R: Runtime> Logs for Tickets<'_, R> {
 }
 
 pub(super) fn usage<D: Disk>(log: &Log<D>) -> LogUsage {
-    let pinned_file = log.journal_pin().map(JournalPin::number);
+    let pinned_file = log.needed_journal_file();
     LogUsage { buffer_memory: log.buffer_memory(), dirty_bytes: log.dirty_bytes(), pinned_file }
 }
 

@@ -30,7 +30,7 @@ use appends::Append;
 use bytes::Bytes;
 use model::{Offset, PartitionKey};
 use runtime::Runtime;
-use std::sync::Weak;
+use sync::Generation;
 
 /// The waiting operations from which a shard receives no further message.
 pub(super) const OPERATIONS_MAX: usize = 65_536;
@@ -49,9 +49,9 @@ pub enum Operation {
     /// Write the active segment back if its file was removed.
     CheckActiveFile,
     /// Roll a log whose records have expired up to this offset, unless it was truncated since.
-    RollExpired(Offset, Weak<()>),
+    RollExpired(Offset, Generation),
     /// Store the producer snapshot at this offset, unless the log was truncated since its rebuild.
-    RestoreProducers(Offset, Bytes, Weak<()>),
+    RestoreProducers(Offset, Bytes, Generation),
     /// A message that concerns only this partition.
     Message(Message),
 }

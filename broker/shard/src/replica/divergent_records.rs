@@ -18,8 +18,8 @@ use model::{Instant, LeaderEpoch, PartitionKey};
 use replica::DivergentRecords;
 use runtime::Runtime;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
 use storage::set_aside::{CopyRequest, CopyResults, LostRecords};
+use sync::{Generation, Generations};
 use tokio::sync::mpsc;
 
 /// A shard's requests. Size limit of each collection: one for each partition.
@@ -35,7 +35,7 @@ pub(crate) struct DivergentCopies {
 struct DivergentCopy {
     records: DivergentRecords,
     /// The partition's token at the request. The records are other ones once it is dropped.
-    open: Weak<()>,
+    open: Generation,
     state: CopyState,
 }
 
@@ -74,16 +74,16 @@ impl DivergentCopies {
     }
 
     /// Keeps a copy valid while its truncation runs, because that may find the disk full and be repeated.
-    pub(super) fn token_replaced(&mut self, key: PartitionKey, old: &Weak<()>, new: &Arc<()>) {
-        let is_valid = |copy: &&mut DivergentCopy| copy.state == CopyState::Done && copy.open.ptr_eq(old);
+    pub(super) fn token_replaced(&mut self, key: PartitionKey, old: &Generation, new: &Generations) {
+        let is_valid = |copy: &&mut DivergentCopy| copy.state == CopyState::Done && copy.open == *old;
         if let Some(copy) = self.copies.get_mut(&key).filter(is_valid) {
-            copy.open = Arc::downgrade(new);
+            copy.open = new.current();
         }
     }
 
     /// Whether the follower may truncate these records.
     pub(super) fn is_done(&self, key: PartitionKey, records: DivergentRecords) -> bool {
-        let is_current = |copy: &DivergentCopy| copy.records == records && copy.open.strong_count() > 0;
+        let is_current = |copy: &DivergentCopy| copy.records == records && copy.open.is_current();
         self.copies.get(&key).is_some_and(|copy| copy.state == CopyState::Done && is_current(copy))
     }
 }
@@ -110,8 +110,7 @@ impl<R: Runtime> Shard<R> {
             committed_to: records.committed_to,
             is_accepted: self.dir.set_aside.accepted_losses.covers(key, &partition.config, epoch),
         };
-        let copy =
-            DivergentCopy { records, open: Arc::downgrade(&partition.open), state: CopyState::Copying };
+        let copy = DivergentCopy { records, open: partition.open.current(), state: CopyState::Copying };
         self.divergent.copies.insert(key, copy);
         self.divergent.searching += 1;
         self.start_job(key, Job::FindSuffix(lost))
@@ -150,7 +149,7 @@ impl<R: Runtime> Shard<R> {
         for (key, may_truncate) in results {
             let copy = self.divergent.copies.get_mut(&key).expect("a request is kept until its result");
             copy.state = if may_truncate { CopyState::Done } else { CopyState::Failed };
-            if copy.open.strong_count() == 0 {
+            if !copy.open.is_current() {
                 self.divergent.forget(key);
             }
             self.update_fetcher(key);

@@ -24,9 +24,9 @@ use records::batch::BatchHeader;
 use runtime::{Disk, DiskError, Runtime};
 use std::collections::BTreeMap;
 use std::pin::Pin;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use storage::checkpoints::ClosedLog;
-use sync::Locked;
+use sync::{Generation, Locked};
 use tokio::sync::oneshot;
 
 /// Maximum time for which appends wait while the log settles.
@@ -42,7 +42,7 @@ pub type SharedGate = Arc<Locked<SequenceGate>>;
 pub enum MoveStep {
     /// Pause compaction while `copy` lives. The reply is dropped if the log is not open.
     Round {
-        copy: Weak<()>,
+        copy: Generation,
         /// A segment in which the last round has found corruption.
         suspect: Option<Offset>,
         reply: oneshot::Sender<RoundStart>,
@@ -61,7 +61,7 @@ pub struct RoundStart {
 
 /// A request to give up a log. The reply is dropped if that is not possible now.
 pub struct CloseRequest {
-    pub copy: Weak<()>,
+    pub copy: Generation,
     /// The partition epoch in the metadata from which the target will get its role.
     pub partition_epoch: PartitionEpoch,
     /// False at first.
@@ -117,10 +117,10 @@ impl<R: Runtime> Shard<R> {
         Progress::Done
     }
 
-    fn begin_round(&mut self, key: PartitionKey, copy: Weak<()>) -> Option<RoundStart> {
+    fn begin_round(&mut self, key: PartitionKey, copy: Generation) -> Option<RoundStart> {
         let is_repairing = self.needs_repair(key);
         let partition = self.partitions.get_mut(&key).filter(|_| !self.dir.failure.has_failed())?;
-        let is_continued = std::mem::replace(&mut partition.copy, copy).ptr_eq(&partition.copy);
+        let is_continued = std::mem::replace(&mut partition.copy, copy) == partition.copy;
         if !is_repairing {
             self.cleaning.cancel(key);
         }
@@ -140,7 +140,7 @@ impl<R: Runtime> Shard<R> {
             });
             let has_known_start =
                 partition.pending_log_start.is_none() && partition.start_before_loss().is_none();
-            partition.copy.ptr_eq(&request.copy) && has_known_isr && has_known_start
+            partition.copy == request.copy && has_known_isr && has_known_start
         };
         let is_in_use = self.dir.failure.has_failed() || self.cleaning.covers(key) || self.needs_repair(key);
         let Some(partition) =
@@ -168,7 +168,7 @@ impl<R: Runtime> Shard<R> {
         let log = &partition.log;
         let may_commit = partition.leader().is_ok_and(|leader| leader.admit(replica::Acks::All).is_ok());
         (!may_commit || partition.high_watermark() == log.end().0)
-            && log.journal_pin().is_none()
+            && log.needed_journal_file().is_none()
             && log.recovery_point() == log.end().0
             && !self.changes_files(partition.key)
     }

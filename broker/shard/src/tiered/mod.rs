@@ -18,7 +18,8 @@ use runtime::OfflineReason;
 use runtime::{Disk, File, Runtime};
 use std::collections::BTreeSet;
 use std::pin::Pin;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
+use sync::Generation;
 use tiering::{LocalSegment, TopicPartition};
 use tokio::sync::oneshot;
 use tracing::{error, warn};
@@ -31,7 +32,7 @@ pub enum TierRequest {
     Measure(Arc<BTreeSet<TopicId>>, oneshot::Sender<Vec<MeasuredLog>>),
     Describe(PartitionKey, oneshot::Sender<Option<TieredLog>>),
     /// It is dropped unless the token of [`TieredLog::open`] is alive.
-    Change(PartitionKey, Weak<()>, TierChange),
+    Change(PartitionKey, Generation, TierChange),
 }
 
 /// A log, with the offsets and the size of each local segment. The last is the active one.
@@ -75,7 +76,7 @@ pub struct TieredLog {
     /// The time for retention.
     pub now: Timestamp,
     /// Alive until the log is closed or truncated.
-    pub open: Weak<()>,
+    pub open: Generation,
     pub files: Box<dyn SegmentFiles>,
 }
 
@@ -197,9 +198,7 @@ impl<R: Runtime> Shard<R> {
                 let _ = reply.send(led.map(|it| (it.replica_view(), it.log.segment_extents())).collect());
             }
             TierRequest::Describe(key, reply) => drop(reply.send(self.describe_tiered(key))),
-            TierRequest::Change(key, open, change) if open.strong_count() > 0 => {
-                self.change_tiers(key, change)
-            }
+            TierRequest::Change(key, open, change) if open.is_current() => self.change_tiers(key, change),
             TierRequest::Change(..) => {}
         }
     }
@@ -304,9 +303,9 @@ impl<R: Runtime> Shard<R> {
         key: PartitionKey,
         at: Offset,
         content: Bytes,
-        open: &Weak<()>,
+        open: &Generation,
     ) -> Progress {
-        if self.dir.failure.has_failed() || open.strong_count() == 0 {
+        if self.dir.failure.has_failed() || !open.is_current() {
             return Progress::Done;
         }
         self.start_job(key, Job::RestoreProducers(at, content))

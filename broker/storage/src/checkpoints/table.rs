@@ -60,6 +60,14 @@ impl CheckpointTable {
         self.has_unknown_file || self.unsaved.contains(name)
     }
 
+    /// Whether the files have every change, other than a higher recovery point or high watermark.
+    pub(super) fn is_saved(&self) -> bool {
+        self.unsaved.is_empty()
+            && !self.has_unknown_file
+            && !self.cleaned_changed
+            && !self.high_watermark_lowered
+    }
+
     pub(super) fn remove(&mut self, name: &PartitionName) {
         self.recovery_points.remove(name);
         self.log_starts.remove(name);

@@ -39,6 +39,8 @@ const PAUSE_MIN: Duration = Duration::from_millis(50);
 /// The pause for each log, because every write lists all of them.
 const PAUSE_PER_LOG: Duration = Duration::from_micros(100);
 
+const NO_RECOVERY_POINTS: &str = "cannot write the recovery points; the next recovery will take longer";
+
 pub(super) struct CheckpointTask<R: Runtime> {
     rt: R,
     directory: Directory<R::Disk>,
@@ -221,6 +223,10 @@ impl<R: Runtime> CheckpointTask<R> {
         let name = points.name.clone();
         self.table.remove_cleaned(&name);
         if let Some(to) = truncate_to {
+            assert!(
+                points.recovery_point <= to,
+                "the checkpoint would be beyond the log end {to}: {points:?}"
+            );
             self.table.truncate(&name, to);
         }
         self.table.record(points);
@@ -239,10 +245,8 @@ impl<R: Runtime> CheckpointTask<R> {
         if self.waiting.is_empty() {
             return;
         }
-        let written = match self.dir_failure.has_failed() {
-            true => Err(dir_failed_error()),
-            false => self.table.write(&self.directory).await,
-        };
+        let written = self.dir_failure.unless_failed(self.table.write(&self.directory)).await;
+        assert!(written.is_err() || self.table.is_saved(), "a caller would rely on an unsaved checkpoint");
         (self.handled, self.waiting_until) = (0, self.rt.now() + TRUNCATIONS_PAUSE);
         for reply in self.waiting.drain(..) {
             let _ = reply.send(written.clone());
@@ -253,10 +257,7 @@ impl<R: Runtime> CheckpointTask<R> {
         for (name, to) in offsets {
             self.table.set_log_start(name, to);
         }
-        if self.dir_failure.has_failed() {
-            return Ok(());
-        }
-        self.directory.write_log_starts(&self.table.log_starts).await
+        self.dir_failure.unless_failed(self.directory.write_log_starts(&self.table.log_starts)).await
     }
 
     fn checkpointed_state(&mut self, name: &PartitionName) -> CheckpointedState {
@@ -283,109 +284,81 @@ impl<R: Runtime> CheckpointTask<R> {
             self.directory.discard_checkpoints(name);
             self.closed_at.remove(name);
         }
-        self.dir_failure.check()?;
-        self.table.write_all(&self.directory).await
+        self.dir_failure.unless_failed(self.table.write_all(&self.directory)).await
     }
 
     async fn adopt(&mut self, name: PartitionName, log: ClosedLog) -> Result<(), DiskError> {
         self.directory.discard_checkpoints(&name);
         self.table.replace(name.clone(), log);
         self.closed_at.insert(name, log.recovery);
-        self.dir_failure.check()?;
-        self.table.write_all(&self.directory).await
+        self.dir_failure.unless_failed(self.table.write_all(&self.directory)).await
     }
 
     /// Saves the time if the directory has none. Otherwise the next start would accept any wall clock.
     async fn write_first_time(&mut self) {
-        if self.directory.last_time().is_none()
-            && let Err(error) = self.directory.write_clock(Timestamp(self.rt.wall_ms()), None).await
-        {
-            warn!(%error, "cannot save the time; the next start may not detect a wrong clock");
-            self.handle_write_error(&error);
+        if self.directory.last_time().is_none() {
+            let written = self.directory.write_clock(Timestamp(self.rt.wall_ms()), None).await;
+            self.check(written, "cannot save the time; the next start may not detect a wrong clock");
         }
     }
 
     async fn write_clock(&mut self) {
         let (time, jump) = self.read_clock();
-        if !self.dir_failure.has_failed()
-            && let Err(error) = self.directory.write_clock(time, jump).await
-        {
-            warn!(%error, "cannot save the time; a restart may delay time-based retention");
-            self.handle_write_error(&error);
-        }
+        let written = self.dir_failure.unless_failed(self.directory.write_clock(time, jump)).await;
+        self.check(written, "cannot save the time; a restart may delay time-based retention");
     }
 
     /// The periodic write of the checkpoints and the current time.
     async fn write_changes(&mut self) {
         self.changed = false;
         self.next_write = self.rt.now() + WRITE_INTERVAL;
-        if self.dir_failure.has_failed() {
-            return;
-        }
         let (time, jump) = self.read_clock();
         let write = async {
             self.table.write(&self.directory).await?;
             self.directory.write_clock(time, jump).await
         };
-        let written = write.await;
-        self.check_recovery_points(written);
+        let written = self.dir_failure.unless_failed(write).await;
+        self.check(written, NO_RECOVERY_POINTS);
     }
 
     async fn write_early(&mut self) {
         self.early_write = None;
-        if !self.dir_failure.has_failed() {
-            let written = self.table.write_raised(&self.directory).await;
-            self.check_recovery_points(written);
-            self.pause_until = self.rt.now() + pause(self.table.recovery_points.len());
-        }
-    }
-
-    fn check_recovery_points(&mut self, written: Result<(), DiskError>) {
-        if let Err(error) = written {
-            warn!(%error, "cannot write the recovery points; the next recovery will take longer");
-            self.handle_write_error(&error);
-        }
+        let written = self.dir_failure.unless_failed(self.table.write_raised(&self.directory)).await;
+        self.check(written, NO_RECOVERY_POINTS);
+        self.pause_until = self.rt.now() + pause(self.table.recovery_points.len());
     }
 
     async fn write_high_watermarks(&mut self) {
         self.high_watermarks_at = None;
-        if !self.dir_failure.has_failed()
-            && let Err(error) = self.directory.write_high_watermarks(&self.table.high_watermarks).await
-        {
-            warn!(%error, "cannot write the high watermarks; they will be stale after a restart");
-            self.handle_write_error(&error);
-        }
+        let write = self.directory.write_high_watermarks(&self.table.high_watermarks);
+        let written = self.dir_failure.unless_failed(write).await;
+        self.check(written, "cannot write the high watermarks; they will be stale after a restart");
     }
 
     async fn write_fact(&mut self, fact: LifecycleFact) {
-        if self.dir_failure.has_failed() {
-            return;
-        }
-        let written = match &fact {
-            LifecycleFact::Boot { boot, incarnation } => {
-                self.directory.write_boot(boot, *incarnation, None).await
+        let write = async {
+            match fact {
+                LifecycleFact::Boot { boot, incarnation } => {
+                    self.directory.write_boot(&boot, incarnation, None).await
+                }
+                LifecycleFact::Registered { incarnation, epoch, last_online } => {
+                    self.directory.record_registered(incarnation, epoch, last_online).await
+                }
+                LifecycleFact::RolledBack => {
+                    self.age.is_rolled_back = true;
+                    self.directory.record_rollback().await
+                }
+                LifecycleFact::Reported => self.directory.record_reported().await,
             }
-            LifecycleFact::Registered { incarnation, epoch, last_online } => {
-                self.directory.record_registered(*incarnation, *epoch, last_online.clone()).await
-            }
-            LifecycleFact::RolledBack => {
-                self.age.is_rolled_back = true;
-                self.directory.record_rollback().await
-            }
-            LifecycleFact::Reported => self.directory.record_reported().await,
         };
-        if let Err(error) = written {
-            warn!(%error, "cannot write a marker file; the next start may count as one after a power loss");
-            self.handle_write_error(&error);
-        }
+        let written = self.dir_failure.unless_failed(write).await;
+        self.check(written, "cannot write a marker file; the next start may count as one after a power loss");
     }
 
     /// Records that the log of `name` has been opened or removed, which may write a marker file. Until there
     /// is space for that file, the next start treats corruption as torn writes, as after a power loss.
     async fn mark_recovered(&mut self, name: &PartitionName) {
-        if !self.dir_failure.has_failed()
-            && let Err(error) = self.directory.recovered(name).await
-        {
+        if let Err(error) = self.dir_failure.unless_failed(self.directory.recovered(name)).await {
             self.handle_write_error(&error);
         }
         self.progress.update(self.directory.logs_to_recover(), self.rt.now());
@@ -424,6 +397,7 @@ impl<R: Runtime> CheckpointTask<R> {
                 return Ok(false);
             }
         }
+        assert!(self.table.is_saved(), "the clean-shutdown file would cover outdated checkpoints");
         self.directory.close(epoch).await?;
         Ok(true)
     }
@@ -433,6 +407,14 @@ impl<R: Runtime> CheckpointTask<R> {
         let (time, jump) = self.clock.read(self.rt.now(), Timestamp(self.rt.wall_ms()));
         self.clock_at = jump.map(|_| self.rt.now() + CLOCK_INTERVAL);
         (time, jump)
+    }
+
+    /// Handles the result of a background write. A refused one is no news.
+    fn check(&self, written: Result<(), DiskError>, message: &str) {
+        if let Some(error) = written.err().filter(|error| *error != dir_failed_error()) {
+            warn!(%error, "{message}");
+            self.handle_write_error(&error);
+        }
     }
 
     /// Fails the log directory after an error of a background write, unless the disk is full.

@@ -158,6 +158,7 @@ impl<R: Runtime> SetAsideTask<R> {
     }
 
     async fn delete(&mut self, name: &AsideName) -> Result<(), DiskError> {
+        assert_ne!(name.kind, AsideKind::Committed, "only the operator deletes {}", name.dir());
         self.rename(&name.dir(), &name.deleted_dir()).await?;
         self.inventory.dirs.remove(&name.dir());
         self.handles.dir_deleter.wake();
@@ -297,6 +298,7 @@ impl<R: Runtime> SetAsideTask<R> {
     }
 
     fn report_dropped(&self, records: &LostRecords, dir: &str) {
+        assert!(records.committed_to.is_none() || records.is_accepted, "{dir} would lose committed records");
         let (from, end) = (records.offsets.start, records.offsets.end);
         self.report_event(records);
         match records.committed_to {

@@ -5,12 +5,9 @@ use std::collections::BTreeSet;
 
 /// The methods that `broker/runtime-tokio` implements, and for which `sim/runtime` has the trait's default.
 pub(super) const RUNTIME_METHODS: &[&str] = &[
-    "Disk::in_background",
     "Disk::prefetch",
     "Disk::release_preallocated",
     "Disk::write_many",
-    "File::read_once",
-    "File::write_durably",
     "Runtime::compute",
     "Runtime::disk_metrics",
     "Runtime::latencies",

@@ -6,12 +6,19 @@ use super::perform::{DiskRequest, DiskResponse, FileRef};
 use super::state::DiskId;
 use crate::runtime::Process;
 use ::runtime::{
-    Disk, DiskError, DiskErrorKind, Entry, File, FileRange, FsyncResults, FsyncTarget, OpenMode,
+    Disk, DiskError, DiskErrorKind, Entry, File, FileRange, FsyncResults, FsyncTarget, OpenMode, Pacer,
+    Pacing,
 };
 use bytes::Bytes;
+use model::Instant;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+
+tokio::task_local! {
+    /// Set within [`Disk::in_background`].
+    static IN_BACKGROUND: ();
+}
 
 /// A disk of a simulated process's machine.
 #[derive(Clone)]
@@ -19,6 +26,7 @@ pub struct SimDisk {
     pub(super) process: Process,
     pub(super) id: DiskId,
     fsync_results: Arc<FsyncResults>,
+    pacing: Arc<Pacing>,
 }
 
 /// An open file of a simulated process.
@@ -39,11 +47,18 @@ pub struct SimLock {
 
 impl SimDisk {
     pub(super) fn new(process: Process, id: DiskId) -> SimDisk {
-        SimDisk { process, id, fsync_results: Arc::default() }
+        let pacing = Pacing::new(|| IN_BACKGROUND.try_with(|()| ()).is_ok());
+        SimDisk { process, id, fsync_results: Arc::default(), pacing }
+    }
+
+    fn now(&self) -> Instant {
+        let state = self.process.shared.lock();
+        state.machine(self.process.node).clock.now(state.queue.now())
     }
 
     /// Executes an fsync under the rule that the real disk follows.
     async fn fsync(&self, targets: Vec<FsyncTarget>, request: DiskRequest) -> Result<(), DiskError> {
+        let _permit = self.pacing.operation().await;
         let running: Vec<_> = targets.into_iter().map(|target| self.fsync_results.begin(target)).collect();
         let result = self.execute(request).await;
         // A directory that cannot be opened gets no fsync.
@@ -120,6 +135,7 @@ impl Disk for SimDisk {
     }
 
     async fn remove_file(&self, path: &Path) -> Result<(), DiskError> {
+        let _permit = self.pacing.operation().await;
         self.execute(DiskRequest::RemoveFile { path: path.to_owned() }).await
     }
 
@@ -135,7 +151,18 @@ impl Disk for SimDisk {
     async fn sync_many(&self, files: Vec<SimFile>) -> Result<(), DiskError> {
         let targets = files.iter().map(SimFile::target).collect();
         let files = files.into_iter().map(|file| file.file).collect();
-        self.fsync(targets, DiskRequest::Sync { files, below: Vec::new() }).await
+        let began = self.now();
+        self.fsync(targets, DiskRequest::Sync { files, below: Vec::new() }).await?;
+        self.pacing.committed(self.now().since(began));
+        Ok(())
+    }
+
+    fn in_background<F: Future + Send>(&self, work: F) -> impl Future<Output = F::Output> + Send {
+        IN_BACKGROUND.scope((), work)
+    }
+
+    fn set_pacer(&self, pacer: Option<Arc<dyn Pacer>>) {
+        self.pacing.set(pacer);
     }
 
     async fn sync_all(&self) -> bool {
@@ -197,6 +224,11 @@ impl File for SimFile {
         }
     }
 
+    async fn read_once(&self, offset: u64, len: usize) -> Result<Bytes, DiskError> {
+        let _permit = self.disk.pacing.transfer(len as u64).await;
+        self.read_at(offset, len).await
+    }
+
     async fn cached_range(&self, offset: u64, len: usize) -> Option<FileRange> {
         let bytes = self.read_at(offset, len).await.ok().filter(|bytes| bytes.len() == len)?;
         Some(FileRange::new(Arc::new(bytes), 0, len))
@@ -226,8 +258,17 @@ impl File for SimFile {
     }
 
     async fn start_writeback(&self, range: Range<u64>) {
+        let _permit = self.disk.pacing.transfer(range.end.saturating_sub(range.start)).await;
         let started = self.execute(DiskRequest::Writeback { file: self.file.clone(), end: range.end }).await;
         started.expect("only the next fsync reports a failed writeback");
+    }
+
+    async fn write_durably(&self, offset: u64, parts: Vec<Bytes>) -> Result<(), DiskError> {
+        let (began, bytes) = (self.disk.now(), parts.iter().map(|part| part.len() as u64).sum());
+        self.write_at(offset, parts).await?;
+        self.sync().await.map_err(::runtime::failed_sync)?;
+        self.disk.pacing.journal_written(bytes, self.disk.now().since(began));
+        Ok(())
     }
 
     /// Writes only a file's first block. That meets the same faults as all of them, and takes little memory.

@@ -53,7 +53,7 @@ impl Partition {
         }
         ensure_eq!(self.log.finish_sync(done).0, *durable, "the durable end after an fsync");
         ensure!(
-            self.log.journal_pin().is_none() || recovery_point < durable,
+            self.log.needed_journal_file().is_none() || recovery_point < durable,
             "an fsynced log pins the journal"
         );
         Ok(())

@@ -5,8 +5,8 @@
 //! ```
 //!
 //! The `-future` directory is the only durable record of a move. A copy is valid only while the shard knows
-//! its token, so a restart begins it again. A shutdown empties the directory, because Apache Kafka would take
-//! its files for a log that was closed cleanly.
+//! its generation, so a restart begins it again. A shutdown empties the directory, because Apache Kafka would
+//! take its files for a log that was closed cleanly.
 
 use super::discovery::Futures;
 use super::switch::{SwitchRequest, Switched, may_leave};
@@ -27,7 +27,7 @@ use std::sync::Arc;
 use storage::dir_rename;
 use storage::log_dir::LogDir;
 use storage::log_dirs::LogDirs;
-use sync::Snapshot;
+use sync::{Generations, Snapshot};
 use tokio::sync::{SetOnce, mpsc, oneshot};
 use tracing::{error, info, warn};
 
@@ -129,7 +129,8 @@ struct FutureDir {
 struct ActiveMove<D: Disk> {
     key: PartitionKey,
     source: usize,
-    token: Arc<()>,
+    /// The source pauses its compaction until this ends.
+    generation: Generations,
     copy: LogCopy<D>,
     /// The running round's beginning and bytes.
     round: Option<(Instant, u64)>,
@@ -329,9 +330,9 @@ impl<R: Runtime> Mover<R> {
         let copy = LogCopy::new(from, (self.dir.disk.clone(), future.dir.clone()));
         future.is_empty = false;
         info!(dir = %future.name, to = self.handles.dirs.data[self.index].path, "copying a replica to another log directory");
-        let token = Arc::new(());
+        let generation = Generations::default();
         self.active =
-            Some(ActiveMove { key, source, token, copy, round: None, suspect: None, blocked: None });
+            Some(ActiveMove { key, source, generation, copy, round: None, suspect: None, blocked: None });
         Ok(Some(Duration::ZERO))
     }
 
@@ -359,14 +360,14 @@ impl<R: Runtime> Mover<R> {
         let active = self.active.as_mut().expect("checked by the caller");
         let (key, (reply, response)) = (active.key, oneshot::channel());
         let round =
-            MoveStep::Round { copy: Arc::downgrade(&active.token), suspect: active.suspect.take(), reply };
+            MoveStep::Round { copy: active.generation.current(), suspect: active.suspect.take(), reply };
         let shards = self.handles.shards.of_dir(active.source);
         shards.send(shards.shard_of(key), Message::Move(key, Box::new(round))).await;
         // A hung source keeps the message waiting.
         let start = tokio::select! { biased;
             start = response => start.ok(),
             () = self.rt.sleep_until(self.rt.now() + BLOCKED_MAX) => {
-                // The shard may still take the token, after a change that this copy would not learn of.
+                // The shard may still begin the round, after a change that this copy would not learn of.
                 self.active = None;
                 self.futures.entry(key).and_modify(|it| it.not_before = self.rt.now() + BLOCKED_MAX);
                 return Ok(BACKOFF);
@@ -434,10 +435,10 @@ impl<R: Runtime> Mover<R> {
 
     async fn switch(&mut self) -> Duration {
         let active = self.active.take().expect("checked by the caller");
-        let (ActiveMove { key, source, token, copy, blocked, .. }, (reply, response)) =
+        let (ActiveMove { key, source, generation, copy, blocked, .. }, (reply, response)) =
             (active, oneshot::channel());
         let request =
-            SwitchRequest { key, source, target: self.index, copy, token: Arc::downgrade(&token), reply };
+            SwitchRequest { key, source, target: self.index, copy, generation: generation.current(), reply };
         let began = self.rt.now();
         let _ = self.handles.events.send(DirEvent::Switch(Box::new(request)));
         match response.await {
@@ -448,7 +449,7 @@ impl<R: Runtime> Mover<R> {
             }
             Ok(Switched::Postponed(copy)) => {
                 self.active =
-                    Some(ActiveMove { key, source, token, copy, round: None, suspect: None, blocked });
+                    Some(ActiveMove { key, source, generation, copy, round: None, suspect: None, blocked });
                 let backoff =
                     self.blocked("its followers lag, or a directory is busy or reported as offline");
                 // Appends have waited for this attempt, and get most of the time.

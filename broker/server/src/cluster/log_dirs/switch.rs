@@ -17,11 +17,11 @@ use runtime::{Disk, DiskError, Event, OfflineReason, Runtime};
 use shard::messages::Message;
 use shard::replica::moving::{CloseRequest, MoveStep, Released};
 use std::path::Path;
-use std::sync::Weak;
 use storage::checkpoints::ClosedLog;
 use storage::dir_failure::dir_failed_error;
 use storage::dir_rename;
 use storage::log_dirs::LogDirs;
+use sync::Generation;
 use tokio::sync::oneshot;
 use tracing::{error, info, warn};
 
@@ -37,7 +37,7 @@ pub(crate) struct SwitchRequest<D: Disk> {
     pub source: usize,
     pub target: usize,
     pub copy: LogCopy<D>,
-    pub token: Weak<()>,
+    pub generation: Generation,
     pub reply: oneshot::Sender<Switched<D>>,
 }
 
@@ -92,7 +92,7 @@ pub(super) async fn run<R: Runtime>(
         return request.postpone();
     }
     let (reply, released) = oneshot::channel();
-    let (copy, partition_epoch) = (request.token.clone(), partition.partition_epoch);
+    let (copy, partition_epoch) = (request.generation.clone(), partition.partition_epoch);
     let close = MoveStep::Close(CloseRequest { copy, partition_epoch, has_waited: false, reply });
     let _ = source.send(key, Message::Move(key, Box::new(close))).await;
     let Ok(Ok(Released { mut log, gate, close })) = guarded(source, async { Ok(released.await) }).await

@@ -13,7 +13,7 @@ use crate::handlers::bind_session::Binding;
 use crate::handlers::{ConnectionState, ListenerType};
 use crate::network::acceptor::ConnectionPermits;
 use crate::network::connection::serve_requests;
-use crate::network::connections_per_ip::{ConnectionsPerIp, IpPermit};
+use crate::network::connections_per_ip::ConnectionsPerIp;
 use crate::support::incidents::Incident;
 use client::RawConnection;
 use http::{BoxFuture, Duplex, Identity};
@@ -27,6 +27,7 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use sync::Locked;
+use sync::Permit;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SetOnce};
 use tracing::warn;
 
@@ -47,7 +48,7 @@ pub(super) struct Sessions<R> {
 }
 
 /// What one connection holds until it ends.
-type Permits = (IpPermit, OwnedSemaphorePermit, OwnedSemaphorePermit);
+type Permits = (Permit, OwnedSemaphorePermit, OwnedSemaphorePermit);
 
 /// Why a session has no connection.
 #[derive(Debug, thiserror::Error)]

@@ -12,7 +12,8 @@ use runtime::Runtime;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
+use sync::{Generation, Generations};
 use tokio::sync::SetOnce;
 
 /// Maximum pending logins of a listener, however many connections it may have.
@@ -27,6 +28,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(5);
 /// One connection's place among the pending logins, released on drop.
 pub(crate) struct PendingLogin {
     evict: Arc<SetOnce<()>>,
+    _login: Generations,
     /// Shared with the other pending logins of the address.
     pub(super) queue: AddressQueue,
 }
@@ -51,7 +53,9 @@ pub(crate) enum Admission {
 struct Entry {
     network: IpAddr,
     since: Instant,
-    evict: Weak<SetOnce<()>>,
+    evict: Arc<SetOnce<()>>,
+    /// Current until the login has ended.
+    login: Generation,
     queue: AddressQueue,
 }
 
@@ -81,7 +85,7 @@ impl PendingLogins {
     pub(crate) fn admit(&mut self, ip: IpAddr, now: Instant, slots: usize) -> Admission {
         let (network, max) = (network(ip), (slots / 2).clamp(1, PENDING_MAX));
         if self.0.len() >= max {
-            self.0.retain(|entry| entry.evict.strong_count() > 0);
+            self.0.retain(|entry| entry.login.is_current());
         }
         let same_network = self.0.iter().rev().find(|entry| entry.network == network);
         let queue = same_network.map(|entry| entry.queue.clone()).unwrap_or_default();
@@ -94,13 +98,17 @@ impl PendingLogins {
             if now < self.0[at].since + EVICT_AFTER && count(&at) <= own + 1 {
                 return if own > 0 { Admission::Rejected } else { Admission::Wait };
             }
-            if let Some(evict) = self.0.remove(at).evict.upgrade() {
-                let _ = evict.set(());
-            }
+            let _ = self.0.remove(at).evict.set(());
         }
-        let evict = Arc::new(SetOnce::new());
-        self.0.push(Entry { network, since: now, evict: Arc::downgrade(&evict), queue: queue.clone() });
-        Admission::Admitted(PendingLogin { evict, queue })
+        let (evict, login) = (Arc::new(SetOnce::new()), Generations::default());
+        self.0.push(Entry {
+            network,
+            since: now,
+            evict: evict.clone(),
+            login: login.current(),
+            queue: queue.clone(),
+        });
+        Admission::Admitted(PendingLogin { evict, _login: login, queue })
     }
 }
 

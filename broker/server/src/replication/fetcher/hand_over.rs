@@ -86,6 +86,8 @@ impl HandOver {
                 | ReplicatedPayload::Tiered(_) => Content::Other,
             };
             let partition = part.partition;
+            let position = (requested.epoch, requested.from);
+            assert_eq!((part.epoch, part.from), position, "{partition} gets the response to another fetch");
             if content != Content::Offsets {
                 session.processing(partition, number);
             }

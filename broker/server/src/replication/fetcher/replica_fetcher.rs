@@ -289,6 +289,11 @@ impl<R: Runtime> ReplicaFetcher<R> {
             Ok((_, pending)) => {
                 let reply_future = Box::pin(pending.response(sent_at + wait + REQUEST_TIMEOUT));
                 let due = sent_at + wait + OVERDUE_AFTER;
+                assert!(self.in_flight.len() < IN_FLIGHT_MAX, "too many fetches are in flight");
+                assert!(
+                    !begins || self.in_flight.is_empty(),
+                    "a response of the last session is outstanding"
+                );
                 self.in_flight.push_back(InFlightFetch { reply_future, number, begins, due });
             }
             Err(NodeClientError::UnsupportedVersion) => {

@@ -133,6 +133,7 @@ impl FollowerSession {
 
     /// The partition's position as of request `number`, if that is still its current position.
     pub fn requested_position(&self, key: PartitionKey, number: u64) -> Option<FetchPosition> {
+        assert!(number <= self.number, "a response to request {number}, which was not sent");
         let (position, since) = self.session.get(&key)?.as_ref()?;
         let current = *since <= number && self.assigned.get(&key) == Some(position);
         current.then_some(*position)
@@ -178,9 +179,12 @@ impl FollowerSession {
             }
         }
         if self.id == 0 {
+            assert_eq!(assigned.len(), self.assigned.len(), "a full fetch leaves out a partition");
+            assert_eq!(forgotten, [], "a full fetch has no session to remove from");
             return Some(SessionRequest { session: 0, epoch: 0, number, assigned, forgotten });
         }
         let epoch = self.epoch;
+        assert!(epoch > 0, "the epoch {epoch} would end session {}", self.id);
         self.epoch = if epoch == i32::MAX { 1 } else { epoch + 1 };
         Some(SessionRequest { session: self.id, epoch, number, assigned, forgotten })
     }
@@ -201,6 +205,7 @@ impl FollowerSession {
         self.set(key, None);
         self.processing.insert(key, Processing { number, is_awaited: true });
         self.awaited += 1;
+        assert!(self.awaited <= self.processing.len(), "a fetch waits for a partition that no shard has");
     }
 
     /// Whether a shard is processing the data of request `number`, and has assigned no position since.

@@ -5,7 +5,7 @@ use model::Instant;
 use model::time::Duration;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use sync::{Counter, Locked};
+use sync::{Counter, Locked, Permits};
 use tokio::sync::Semaphore;
 
 /// Maximum writes of one group in progress, so that its unavailable topic does not delay other groups.
@@ -29,6 +29,8 @@ pub struct GroupDeadLetters {
     /// Writes that have failed.
     pub failures: Counter,
     pub(super) writes: Semaphore,
+    /// The writes that run or wait for their turn.
+    pub(super) running: Permits,
     pub(super) retry_warning: WarningLimit,
     pub(super) drop_warning: WarningLimit,
 }
@@ -66,9 +68,7 @@ impl ShareService {
         let image = self.image.load();
         self.dead_letters.groups.with(|all| {
             if all.len().is_power_of_two() && !all.contains_key(id) {
-                all.retain(|id, it| {
-                    Arc::strong_count(it) > 1 || self.dead_letter_config(&image, id).is_some()
-                });
+                all.retain(|id, it| it.running.in_use() > 0 || self.dead_letter_config(&image, id).is_some());
             }
             let new = || GroupDeadLetters {
                 written: Counter::default(),
@@ -77,6 +77,7 @@ impl ShareService {
                 requests: Counter::default(),
                 failures: Counter::default(),
                 writes: Semaphore::new(GROUP_WRITES_MAX),
+                running: Permits::default(),
                 retry_warning: WarningLimit(Locked::new(Instant(0))),
                 drop_warning: WarningLimit(Locked::new(Instant(0))),
             };

@@ -12,6 +12,7 @@ use model::{LeaderEpoch, Offset};
 use protocol::ErrorCode;
 use runtime::yield_now;
 use std::sync::Arc;
+use sync::Permit;
 use tokio::sync::oneshot;
 use tracing::warn;
 
@@ -30,6 +31,7 @@ struct Write {
     key: SharePartitionKey,
     epoch: LeaderEpoch,
     group: Arc<GroupDeadLetters>,
+    _running: Permit,
     /// See [`Progress`].
     finished: usize,
 }
@@ -59,7 +61,8 @@ impl ShareService {
         letters: Vec<DeadLetter>,
     ) -> Progress {
         let (group, (mut reply, progress)) = (self.dead_letter_group(&key.group), oneshot::channel());
-        let write = Write { service: self.clone(), key: key.clone(), epoch, group, finished: 0 };
+        let _running = group.running.take();
+        let write = Write { service: self.clone(), key: key.clone(), epoch, group, _running, finished: 0 };
         self.spawn("dead-letters", async move {
             tokio::select! { biased;
                 () = reply.closed() => {}

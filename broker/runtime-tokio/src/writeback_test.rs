@@ -4,12 +4,34 @@ use crate::tests::directory;
 use crate::writeback::write_back_growing;
 use crate::{Threads, TokioDisk, TokioFile, TokioRuntime};
 use bytes::Bytes;
-use runtime::{Disk, File, OpenMode, Runtime};
+use runtime::{Disk, File, OpenMode, Pace, Pacer, Runtime};
 use std::num::NonZeroU64;
 use std::path::Path;
+use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Semaphore;
 
 const LEN: usize = (5 << 20) + 123;
+
+/// Lets every call start, unless the test holds the only permit.
+struct Gate(Semaphore);
+
+impl Pacer for Gate {
+    fn start(&self, _bytes: u64) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
+        Box::pin(async { drop(self.0.acquire().await) })
+    }
+
+    fn finish(&self, _bytes: u64) {}
+
+    fn journal_written(&self, _bytes: u64, _took: Duration) {}
+
+    fn committed(&self, _took: Duration) {}
+
+    fn pace(&self) -> Pace {
+        Pace { is_journal_active: true, piece_bytes: 96 << 10, ..Pace::UNPACED }
+    }
+}
 
 async fn create(disk: &TokioDisk, name: &str) -> TokioFile {
     disk.open(Path::new(name), OpenMode::CreateNew).await.unwrap()
@@ -19,18 +41,20 @@ async fn write_journal(journal: &TokioFile) {
     journal.write_durably(0, vec![Bytes::from(vec![7; 4096])]).await.unwrap();
 }
 
-fn run<F: Future>(test: impl FnOnce(TokioDisk) -> F) {
-    Threads::default().run(directory().path(), |rt: TokioRuntime| test(rt.disk().clone())).unwrap();
+fn run<F: Future>(test: impl FnOnce(TokioDisk, Arc<Gate>) -> F) {
+    let paced = |rt: TokioRuntime| {
+        let gate = Arc::new(Gate(Semaphore::new(1)));
+        rt.disk().set_pacer(Some(gate.clone()));
+        test(rt.disk().clone(), gate)
+    };
+    Threads::default().run(directory().path(), paced).unwrap();
 }
 
 #[test]
-fn only_background_fsyncs_beside_a_journal_wait_for_the_budget() {
-    run(|disk| async move {
+fn only_background_fsyncs_wait_for_the_budget() {
+    run(|disk, gate| async move {
         let (journal, file) = (create(&disk, "journal").await, create(&disk, "segment").await);
-        let first_in_line = disk.io.background.turn.acquire().await;
-        disk.in_background(file.sync()).await.unwrap();
-
-        write_journal(&journal).await;
+        let first_in_line = gate.0.acquire().await;
         let mut waiting = Box::pin(disk.in_background(file.sync()));
         assert!(tokio::time::timeout(Duration::from_millis(200), &mut waiting).await.is_err());
         file.sync().await.unwrap();
@@ -43,11 +67,11 @@ fn only_background_fsyncs_beside_a_journal_wait_for_the_budget() {
 
 #[test]
 fn appends_during_the_writeback_are_not_left_to_the_fsync() {
-    run(|disk| async move {
+    run(|disk, gate| async move {
         let files = [create(&disk, "sealed").await, create(&disk, "active").await];
         let content = vec![Bytes::from(vec![7; 3 << 20])];
         files[0].write_at(0, content.clone()).await.unwrap();
-        let first_in_line = disk.io.background.turn.acquire().await;
+        let first_in_line = gate.0.acquire().await;
         let mut writeback = Box::pin(write_back_growing(&disk.io, &files));
         assert!(tokio::time::timeout(Duration::from_millis(1), &mut writeback).await.is_err());
         files[1].write_at(0, content).await.unwrap();
@@ -59,7 +83,7 @@ fn appends_during_the_writeback_are_not_left_to_the_fsync() {
 
 #[test]
 fn cold_reads_in_pieces_return_what_was_written_in_pieces() {
-    run(|disk| async move {
+    run(|disk, _| async move {
         write_journal(&create(&disk, "journal").await).await;
         let (file, content) =
             (create(&disk, "segment").await, Bytes::from_iter((0..LEN).map(|at| (at % 251) as u8)));
@@ -81,7 +105,7 @@ fn cold_reads_in_pieces_return_what_was_written_in_pieces() {
 
 #[test]
 fn zeros_have_no_bytes_of_earlier_writes() {
-    run(|disk| async move {
+    run(|disk, _| async move {
         let file = create(&disk, "journal").await;
         write_journal(&file).await;
         file.write_zeros(4096..1 << 20).await.unwrap();
