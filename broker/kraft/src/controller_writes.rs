@@ -8,7 +8,8 @@
 
 pub(super) mod open_logs;
 
-use super::driver::{DriverError, KraftDriver};
+use super::driver::KraftDriver;
+use super::driver_error::DriverError;
 use super::handle::{CommitCallback, PlannedWrite, WriteContext, WriteOperation};
 use super::handovers::preferred_elections;
 use super::replica_limit::{limit_error_message, topics_over_limit};

@@ -1,35 +1,36 @@
 //! The KRaft driver: the one task that owns this node's quorum state, controller and metadata log.
 //!
-//! Each iteration feeds events to the Raft core (`raft_effects`), runs controller writes
+//! Each iteration feeds `quorum_events` to the Raft core (`raft_effects`), runs controller writes
 //! (`controller_writes`), and then fsyncs all new records at once so that they can commit. Nothing is written
 //! after a log directory failure.
 
 use super::cluster_size::ClusterSize;
 use super::committed_image::PublisherHandle;
 use super::controller_writes::PendingCommits;
+use super::driver_error::DriverError;
 use super::failure_detector::LivenessAlert;
 use super::handle::{INBOX_MAX, QuorumView, Request};
 use super::history::HistoryTracker;
-use super::log_replay::ReplayError;
-use super::members::voter_addresses::{AddressWarnings, FoundVoter};
-use super::members::{LeaderAddress, QuorumMembers};
+use super::leadership::QuorumLeadership;
+use super::members::QuorumMembers;
+use super::members::voter_addresses::AddressWarnings;
 use super::no_controller_warning::NoControllerWarning;
 use super::peers::Peers;
+use super::quorum_events::{EVENTS_MAX, PendingRaftRequest, QuorumEvent};
 use super::replay_check::ReplayChecker;
 use super::security_image::SecurityImage;
 use super::snapshot::SnapshotInProgress;
 use super::snapshot::policy::SnapshotPolicy;
 use super::timestamps::Purge;
 use crate::mutation_quotas::Mutations;
-use bytes::Bytes;
-use controller::{Controller, Decision, NodeEndpoint};
+use controller::{Controller, Decision};
 use log::snapshot::{Snapshots, Writer};
-use log::{AppendError, Log, PartitionName, TruncateError};
+use log::{Log, PartitionName};
 use model::config::BrokerSettings;
 use model::time::Duration;
-use model::{BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, PartitionKey, Timestamp, TopicId, Uuid};
-use raft::{Failure, Input, Quorum, RequestId, Response, Token};
-use runtime::{DiskError, Event, OfflineReason, Runtime};
+use model::{Instant, PartitionIndex, PartitionKey, Timestamp, TopicId, Uuid};
+use raft::{Input, Quorum, Token};
+use runtime::Runtime;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use storage::checkpoints::{Checkpoints, LogOffsets};
@@ -38,18 +39,9 @@ use storage::disk_full::DiskFullReporter;
 use storage::disk_space::DiskSpaceMonitor;
 use sync::Snapshot;
 use tokio::sync::{Notify, mpsc, oneshot};
-use tracing::{error, warn};
-
-/// Capacity of the quorum event queue. Further senders wait.
-pub(super) const EVENTS_MAX: usize = 256;
-
-/// Maximum time that a stopping leader waits for the other voters to acknowledge its resignation.
-const RESIGN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// An iteration that takes this long counts as a stall. It is half the broker heartbeat interval.
 const STALL_MIN: Duration = Duration::from_secs(1);
-/// Time in which a live majority elects a new active controller.
-const ELECTED_WITHIN: Duration = Duration::from_secs(3);
 /// Maximum time spent on requests before their records are fsynced, even if more are queued.
 const FLUSH_INTERVAL_MAX: Duration = Duration::from_millis(100);
 
@@ -120,113 +112,6 @@ pub struct KraftDriver<R: Runtime> {
     pub(super) replay_checker: Option<ReplayChecker>,
 }
 
-/// A Raft request that awaits its response.
-pub(super) struct PendingRaftRequest {
-    pub(super) bytes_max: usize,
-    pub(super) reply: oneshot::Sender<RaftReply>,
-}
-
-/// The quorum's leader, as far as this node knows.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct QuorumLeadership {
-    /// The quorum's epoch.
-    pub epoch: LeaderEpoch,
-    /// The leader. This node is named only once its controller is active. Another node stays named until it
-    /// has a successor, even if it is dead.
-    pub leader: Option<BrokerId>,
-    /// Since when there has been no contact with an active controller; `None` while there is.
-    pub no_controller_since: Option<Instant>,
-}
-
-impl QuorumLeadership {
-    /// The active controller, while this node is in contact with it.
-    pub fn active(self) -> Option<BrokerId> {
-        self.leader.filter(|_| self.no_controller_since.is_none())
-    }
-
-    /// Whether there has been no contact with an active controller for longer than an election takes.
-    pub fn lacks_controller(self, now: Instant) -> bool {
-        self.no_controller_since.is_some_and(|since| now >= since + ELECTED_WITHIN)
-    }
-}
-
-/// An event from another member of the quorum.
-pub(super) enum QuorumEvent {
-    /// A replica sent a request.
-    Request(InboundRaftRequest),
-    /// A voter responded.
-    Response(RequestId, Response),
-    /// A request to a voter failed.
-    Failure(RequestId, Failure),
-    /// The next request or response names a leader at this address.
-    Leader(LeaderAddress),
-    /// A search has found a voter.
-    Found(FoundVoter),
-    /// This controller belongs to another quorum with the same cluster ID.
-    OtherQuorum(NodeEndpoint),
-    /// This node is stopping and reads no more requests.
-    ListenersClosed,
-}
-
-/// A Raft request from another replica.
-pub(super) struct InboundRaftRequest {
-    /// The request.
-    pub(super) request: raft::Request,
-    /// Maximum bytes to fetch. The first batch may exceed it.
-    pub(super) bytes_max: usize,
-    /// Channel for the response.
-    pub(super) reply: oneshot::Sender<RaftReply>,
-}
-
-/// The response to another replica's Raft request.
-#[derive(Debug)]
-pub struct RaftReply {
-    /// The quorum's response, without the log or snapshot data.
-    pub response: Response,
-    /// Log batches or a snapshot chunk, within the requested size.
-    pub bytes: Bytes,
-    /// The log start offset.
-    pub log_start: Offset,
-}
-
-/// Why the task cannot continue.
-#[derive(Debug, thiserror::Error)]
-pub enum DriverError {
-    /// The disk failed.
-    #[error("{0}")]
-    Disk(DiskError),
-    /// The node is stopping, and a required write still finds the disk full.
-    #[error("{0}")]
-    Full(DiskError),
-    /// Another task has failed the log directory.
-    #[error("the data directory has failed")]
-    DirFailed,
-    /// An append failed. After [`AppendError::NoSpace`] the log is unchanged.
-    #[error("metadata log: {0}")]
-    Append(AppendError),
-    /// A truncation failed.
-    #[error("metadata log: {0}")]
-    Truncate(TruncateError),
-    /// The log can't be read.
-    #[error("{0}")]
-    Replay(ReplayError),
-    /// The controller cannot replay its own records. This is a bug, caught before they are appended.
-    #[error("cannot replay the controller's own records: {0}")]
-    Decision(controller::ReplayError),
-    /// The controller wrote while this node is not the quorum's leader. This is a bug.
-    #[error("the controller wrote records while not the leader of the metadata quorum")]
-    NotLeader,
-    /// This node's directory says that it is the only voter of a cluster that has continued without it.
-    #[error(
-        "this node was formatted as the only voter of a new cluster, or runs on an old copy of the only voter, but \
-         the controller at {}:{} has metadata that it lacks. Mount this node's volume. If that is lost, empty the \
-         directory and run `tidemark format --replacement`",
-        .0.host,
-        .0.port
-    )]
-    OtherQuorum(NodeEndpoint),
-}
-
 impl<R: Runtime> KraftDriver<R> {
     /// Runs until a stop request or a log directory failure. After a failure, requests get no response.
     pub async fn run(mut self) {
@@ -287,36 +172,8 @@ impl<R: Runtime> KraftDriver<R> {
             if self.quorum.next_deadline().is_some_and(|deadline| deadline <= self.rt.now()) {
                 self.process(Input::Tick).await?;
             }
-            let mut begun = woken;
-            for request in drained.drain(..) {
-                // Controller writes can be slow. Handle quorum events between them, so that voters do not
-                // wait and keep replicating.
-                while let Ok(event) = self.events.try_recv() {
-                    self.handle_event(event).await?;
-                }
-                if self.rt.now().since(begun) >= FLUSH_INTERVAL_MAX {
-                    self.flush().await?;
-                    begun = self.rt.now();
-                }
-                match request {
-                    Request::Write(decide) => self.decide(decide).await?,
-                    Request::ChangeVoters(attempt) => self.change_voters(attempt).await?,
-                    Request::Read(query) => {
-                        let (quorum, controller) = (&self.quorum, &self.controller);
-                        query(&QuorumView { quorum, controller, now: self.rt.now(), wall: self.wall() });
-                    }
-                    Request::Stop(stopped) => {
-                        if self.purge.is_some() {
-                            // Kafka may be the next to open this directory.
-                            wait_for_snapshot(&mut self.taking).await;
-                            self.flush().await?;
-                            self.maintain_snapshots().await?;
-                        }
-                        self.resign().await?;
-                        self.store_history(true).await?;
-                        return Ok(Some(stopped));
-                    }
-                }
+            if let Some(stopped) = self.handle_requests(&mut drained, woken).await? {
+                return Ok(Some(stopped));
             }
             // Check after handling the queued requests: a stall of this node must not expire broker sessions.
             if stalled || self.has_waited_since(woken) {
@@ -328,6 +185,39 @@ impl<R: Runtime> KraftDriver<R> {
             self.flush().await?;
             self.maintain_snapshots().await?;
         }
+    }
+
+    /// Handles the requests that the task took at `begun`, up to a stop request, whose reply channel it
+    /// returns.
+    async fn handle_requests(
+        &mut self,
+        drained: &mut Vec<Request>,
+        mut begun: Instant,
+    ) -> Result<Option<oneshot::Sender<()>>, DriverError> {
+        for request in drained.drain(..) {
+            // Controller writes can be slow. Handle quorum events between them, so that voters do not
+            // wait and keep replicating.
+            while let Ok(event) = self.events.try_recv() {
+                self.handle_event(event).await?;
+            }
+            if self.rt.now().since(begun) >= FLUSH_INTERVAL_MAX {
+                self.flush().await?;
+                begun = self.rt.now();
+            }
+            match request {
+                Request::Write(decide) => self.decide(decide).await?,
+                Request::ChangeVoters(attempt) => self.change_voters(attempt).await?,
+                Request::Read(query) => {
+                    let (quorum, controller) = (&self.quorum, &self.controller);
+                    query(&QuorumView { quorum, controller, now: self.rt.now(), wall: self.wall() });
+                }
+                Request::Stop(stopped) => {
+                    self.prepare_stop().await?;
+                    return Ok(Some(stopped));
+                }
+            }
+        }
+        Ok(None)
     }
 
     /// Whether heartbeats can reach the controller. Broker sessions must not expire while they cannot.
@@ -350,66 +240,6 @@ impl<R: Runtime> KraftDriver<R> {
         }
     }
 
-    async fn handle_event(&mut self, event: QuorumEvent) -> Result<(), DriverError> {
-        let input = match event {
-            QuorumEvent::Request(InboundRaftRequest { request, bytes_max, reply }) => {
-                let token = Token(self.next_token);
-                self.next_token += 1;
-                self.raft_requests.insert(token, PendingRaftRequest { bytes_max, reply });
-                Input::Request(token, request)
-            }
-            QuorumEvent::Response(id, response) => Input::Response(id, response),
-            QuorumEvent::Failure(id, failure) => Input::Failed(id, failure),
-            QuorumEvent::ListenersClosed => {
-                self.listeners_closed = true;
-                let config = self.quorum.config();
-                // A single voter can still commit the pending writes, and a follower can still fetch.
-                if self.quorum.leader() != Some(self.settings.node_id) || config.voters.is_only(config.me) {
-                    return Ok(());
-                }
-                Input::Resign
-            }
-            QuorumEvent::Leader(leader) => {
-                let known = self.members.controllers.load();
-                if let Some(controllers) = known.with_leader(leader, self.quorum.epoch()) {
-                    self.members.controllers.publish(controllers);
-                }
-                return Ok(());
-            }
-            QuorumEvent::OtherQuorum(at) => {
-                // A node that has handed the quorum over may lag behind it.
-                let config = self.quorum.config();
-                return if config.voters.is_only(config.me) {
-                    Err(DriverError::OtherQuorum(at))
-                } else {
-                    Ok(())
-                };
-            }
-            QuorumEvent::Found(voter) => {
-                self.use_found_address(&voter);
-                return Ok(());
-            }
-        };
-        self.process(input).await
-    }
-
-    /// Resigns leadership, and waits briefly for the other voters to acknowledge it.
-    async fn resign(&mut self) -> Result<(), DriverError> {
-        self.process(Input::Resign).await?;
-        self.flush().await?;
-        let end = self.rt.now() + RESIGN_TIMEOUT;
-        while self.quorum.is_announcing_resignation() {
-            let sleep = self.rt.sleep_until(end);
-            let event = tokio::select! { biased;
-                event = self.events.recv() => event,
-                () = sleep => None,
-            };
-            let Some(event) = event else { break };
-            self.handle_event(event).await?;
-        }
-        Ok(())
-    }
-
     /// Processes an input and its effects, then writes any activation records.
     pub(super) async fn process(&mut self, input: Input) -> Result<(), DriverError> {
         self.perform(input).await?;
@@ -417,7 +247,7 @@ impl<R: Runtime> KraftDriver<R> {
     }
 
     /// Fsyncs all appended records, processes the results, and publishes the leadership.
-    async fn flush(&mut self) -> Result<(), DriverError> {
+    pub(super) async fn flush(&mut self) -> Result<(), DriverError> {
         self.store_initial_voters().await?;
         while let Some(end) = self.sync().await? {
             self.publish_history();
@@ -431,49 +261,6 @@ impl<R: Runtime> KraftDriver<R> {
         self.store_history(false).await
     }
 
-    /// Publishes the quorum's leader within this process, and logs a warning if there has been none for long.
-    fn publish_leadership(&mut self) {
-        let me = self.settings.node_id;
-        let active = self.controller.active().is_some();
-        assert!(active || self.pending.is_empty(), "responses are pending on an inactive controller");
-        let leader = self.quorum.leader().filter(|leader| *leader != me || active);
-        let leader = leader.filter(|_| self.quorum.refused_truncation().is_none());
-        let before = *self.leadership.load();
-        let in_contact = leader.is_some() && self.quorum.has_live_leader();
-        let no_controller_since =
-            (!in_contact).then(|| before.no_controller_since.unwrap_or_else(|| self.rt.now()));
-        let leadership = QuorumLeadership { epoch: self.quorum.epoch(), leader, no_controller_since };
-        if before != leadership {
-            self.leadership.publish(leadership);
-            let known = self.members.controllers.load();
-            if let Some(controllers) = leader.and_then(|id| known.without_former_leader(id, leadership.epoch))
-            {
-                self.members.controllers.publish(controllers);
-            }
-            // If the queue is full, the detector is already awake.
-            let _ = self.alerts.try_send(LivenessAlert::LeaderChanged);
-        }
-        // A single voter needs no majority, so the cause is something else and is logged elsewhere.
-        let is_alone = self.quorum.config().voters.is_only(self.quorum.config().me);
-        let is_led = is_alone || leadership.active().is_some();
-        if let Some(lasted) = self.no_controller_warning.check(is_led, self.rt.now()) {
-            warn!(
-                seconds = lasted.as_secs(),
-                "no active controller: a majority of the controllers must be running and able to reach \
-                 each other; until then failed brokers are not replaced as leaders and topics cannot be \
-                 changed"
-            );
-            let controllers = self.members.controllers.load();
-            if controllers.stored.is_some() {
-                warn!(
-                    voters = controllers.voter_list(),
-                    "if the voters have moved from these addresses, list their new ones in \
-                     controller.quorum.bootstrap.servers on every node, and restart the nodes"
-                );
-            }
-        }
-    }
-
     /// The metadata log's checkpoint offsets. Recovery reports corruption below the recovery point instead of
     /// truncating it.
     pub(super) fn log_offsets(&self) -> LogOffsets {
@@ -481,72 +268,13 @@ impl<R: Runtime> KraftDriver<R> {
         LogOffsets { name: self.name.clone(), recovery_point, log_start }
     }
 
-    /// Fails if the log directory has failed.
-    pub(super) fn check_dir(&self) -> Result<(), DriverError> {
-        if self.dir_failure.has_failed() { Err(DriverError::DirFailed) } else { Ok(()) }
-    }
-
     pub(super) fn wall(&self) -> Timestamp {
         Timestamp(self.rt.wall_ms())
-    }
-
-    fn fail(&mut self, error: &DriverError) {
-        let why = match error {
-            // The task that failed the directory has logged the reason.
-            DriverError::DirFailed => return,
-            DriverError::Full(error) => {
-                warn!(%error, "stopping without closing the metadata log: {}", error.shortage());
-                return;
-            }
-            DriverError::Disk(_) => OfflineReason::SyncFailed,
-            DriverError::Truncate(TruncateError::Corrupt { .. }) => OfflineReason::Damaged,
-            DriverError::Append(_) | DriverError::Truncate(_) => OfflineReason::WriteFailed,
-            DriverError::Replay(_)
-            | DriverError::Decision(_)
-            | DriverError::NotLeader
-            | DriverError::OtherQuorum(_) => OfflineReason::MetadataFailed,
-        };
-        error!(%error, "the metadata task has failed; stopping");
-        self.fail_dir(why);
-    }
-
-    fn fail_dir(&self, why: OfflineReason) {
-        if self.dir_failure.fail(why) {
-            self.rt.report(Event::Fenced(why));
-        }
-    }
-
-    async fn close(mut self, stopped: oneshot::Sender<()>) {
-        // Finish the snapshot first: nothing may be written after the clean-shutdown file.
-        wait_for_snapshot(&mut self.taking).await;
-        if let Err(error) = self.discard_incoming().await {
-            return self.fail(&error);
-        }
-        let (log_start, name) = (self.log.start(), self.name.clone());
-        let (rt, dir_failure, checkpoints) = (self.rt, self.dir_failure, self.checkpoints);
-        if dir_failure.has_failed() {
-            return;
-        }
-        match self.log.close().await {
-            Ok(recovery_point) => {
-                checkpoints.record_closed(LogOffsets { name, recovery_point, log_start }).await;
-                let _ = stopped.send(());
-            }
-            Err(error) if error.is_shortage() => {
-                warn!(%error, "cannot close the metadata log: {}; the next start will recover it", error.shortage());
-            }
-            Err(error) => {
-                error!(%error, "the metadata log can't be closed");
-                if dir_failure.fail(OfflineReason::SyncFailed) {
-                    rt.report(Event::Fenced(OfflineReason::SyncFailed));
-                }
-            }
-        }
     }
 }
 
 /// Waits until the snapshot in progress, if any, has succeeded or failed.
-async fn wait_for_snapshot(taking: &mut Option<SnapshotInProgress>) {
+pub(super) async fn wait_for_snapshot(taking: &mut Option<SnapshotInProgress>) {
     if let Some(taking) = taking {
         taking.ended().await;
     }

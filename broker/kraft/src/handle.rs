@@ -6,10 +6,11 @@
 use super::balancer::BalancerMetrics;
 use super::committed_image::PublisherHandle;
 use super::controller_writes::open_logs::OpenLogChecker;
-use super::driver::{InboundRaftRequest, QuorumEvent, QuorumLeadership, RaftReply};
 use super::failure_detector::LivenessAlert;
 use super::handovers::HandoverSender;
+use super::leadership::QuorumLeadership;
 use super::members::{Controllers, LeaderAddress};
+use super::quorum_events::{InboundRaftRequest, QuorumEvent, RaftReply};
 use super::security_image::SecurityImage;
 use super::unclean_recovery::ElectionRequest;
 use super::voter_changes::ChangeAttempt;

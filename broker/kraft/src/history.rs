@@ -13,7 +13,8 @@
 //! Each later active controller adds itself to a second such config, the [`Activations`]. They tell an old
 //! copy from the original, which has the same identity.
 
-use super::driver::{DriverError, KraftDriver};
+use super::driver::KraftDriver;
+use super::driver_error::DriverError;
 use super::log_replay::{self, Batch};
 use super::no_controller_warning::NoControllerWarning;
 use crate::activations::{Activation, Activations, LastCommitted};

@@ -5,8 +5,8 @@
 //!                                                                          └▶ committed image ─▶ cluster::metadata_publisher
 //! ```
 //!
-//! - `driver` owns the quorum, the controller and the log. It carries out `raft_effects` and
-//!   `controller_writes`.
+//! - `driver` owns the quorum, the controller and the log. It takes `quorum_events`, carries out
+//!   `raft_effects` and `controller_writes`, and publishes the `leadership`, until `stop` or a `driver_error`.
 //! - `peers` sends requests to the other voters, and `wire` converts them to and from Kafka's RPCs.
 //! - `node_client` connects to another node, also for the server, and compares that node's history with its
 //!   own.
@@ -33,6 +33,7 @@ mod cluster_size;
 pub mod committed_image;
 mod controller_writes;
 mod driver;
+mod driver_error;
 pub mod error_codes;
 mod failure_detector;
 #[cfg(test)]
@@ -42,6 +43,7 @@ pub mod handovers;
 mod history;
 mod inspection;
 pub mod known_history;
+mod leadership;
 mod log_replay;
 mod login_failures;
 mod members;
@@ -51,6 +53,7 @@ pub mod node_client;
 pub mod node_security;
 mod other_quorum;
 mod peers;
+mod quorum_events;
 mod raft_effects;
 mod replay_check;
 mod replica_limit;
@@ -58,6 +61,7 @@ mod security_image;
 mod security_writes;
 mod snapshot;
 mod startup;
+mod stop;
 pub mod tiered_topics;
 mod timestamps;
 mod unclean_recovery;
@@ -65,10 +69,10 @@ mod unsupported_configs;
 mod voter_changes;
 pub mod wire;
 
-pub use driver::RaftReply;
 pub use handle::{Handle, QuorumView, RANDOM_PLACEHOLDER, ResultCallback, WriteObserver};
 pub use inspection::{Inspection, inspect};
 pub use members::{LeaderAddress, QuorumMembers};
+pub use quorum_events::RaftReply;
 pub use security_image::SecurityImage;
 pub use startup::{RecoveredQuorum, open};
 pub use voter_changes::{ChangeVoters, VoterError};

@@ -13,8 +13,10 @@
 //!
 //! The last two cases remain if the others were down at the start, so the only voter keeps asking.
 
-use super::driver::{DriverError, KraftDriver, QuorumEvent};
+use super::driver::KraftDriver;
+use super::driver_error::DriverError;
 use super::members::QuorumMembers;
+use super::quorum_events::QuorumEvent;
 use crate::node_client::NodeClient;
 use controller::NodeEndpoint;
 use model::LeaderEpoch;

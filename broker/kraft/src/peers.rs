@@ -9,13 +9,13 @@
 //! (`voter_addresses`).
 
 use super::cluster_size::ClusterSize;
-use super::driver::QuorumEvent;
 use super::failure_detector::LivenessAlert;
 use super::failure_detector::probe::{ProbeResult, probe_node};
 use super::history::NEXT_STEP;
 use super::members::voter_addresses::{AddressCheck, SearchSchedule};
 use super::members::{LeaderAddress, QuorumMembers};
 use super::no_controller_warning::NoControllerWarning;
+use super::quorum_events::QuorumEvent;
 use super::wire;
 use super::wire::InvalidResponse;
 use crate::known_history::Mismatch;

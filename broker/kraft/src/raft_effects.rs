@@ -3,8 +3,10 @@
 //! An input that results from an effect (`Appended`) therefore always refers to the latest state. The driver
 //! fsyncs every append in `flush`, before anything relies on it.
 
-use super::driver::{DriverError, KraftDriver, METADATA, PendingRaftRequest, RaftReply};
+use super::driver::{KraftDriver, METADATA};
+use super::driver_error::DriverError;
 use super::log_replay::ReplayError;
+use super::quorum_events::{PendingRaftRequest, RaftReply};
 use super::replay_check::ReplayChecker;
 use super::{log_replay, timestamps};
 use crate::accepted_losses;

@@ -8,16 +8,18 @@ use super::balancer::Balancer;
 use super::committed_image::PublisherHandle;
 use super::controller_writes::PendingCommits;
 use super::controller_writes::open_logs;
-use super::driver::{EVENTS_MAX, KraftDriver, METADATA, QuorumLeadership};
+use super::driver::{KraftDriver, METADATA};
 use super::failure_detector::{ALERTS_MAX, FailureDetector, LivenessAlert};
-use super::handle::{Handle, INBOX_MAX};
+use super::handle::{Handle, INBOX_MAX, Request};
 use super::handovers;
 use super::history::HistoryTracker;
 use super::inspection::Inspection;
+use super::leadership::QuorumLeadership;
 use super::members::QuorumMembers;
 use super::members::voter_addresses::AddressWarnings;
 use super::no_controller_warning::NoControllerWarning;
 use super::peers::Peers;
+use super::quorum_events::{EVENTS_MAX, QuorumEvent};
 use super::security_image::{Observer, SecurityImage};
 use super::snapshot::policy::SnapshotPolicy;
 use super::snapshot::restore::{Restored, restore};
@@ -154,58 +156,46 @@ impl<R: Runtime> RecoveredQuorum<R> {
         checkpoints: &Checkpoints,
         dir_failure: &LogDirFailure,
     ) -> (Handle, ControllerTasks) {
-        let RecoveredQuorum {
-            name, log, quorum, controller, snapshots, shelf, purge, space, replicas, ..
-        } = self;
-        let (requests, inbox) = mpsc::channel(INBOX_MAX);
-        let (events, event_receiver) = mpsc::channel(EVENTS_MAX);
-        let (alerts, alert_receiver) = mpsc::channel(ALERTS_MAX);
-        let peers = Peers::new(rt, settings, &replicas, &events, &alerts);
-        let leadership = Arc::new(Snapshot::new(QuorumLeadership::default()));
-        let stopping = Arc::new(Notify::new());
-        let stuck = Arc::new(Snapshot::new(None));
+        let (handle, Inboxes { requests, events, alert_receiver, requested }) =
+            new_handle(rt, settings, applied, &self.replicas);
+        let peers = Peers::new(rt, settings, &self.replicas, &handle.events, &handle.alerts);
         let [leaderless, commits] = [(); 2].map(|()| Arc::new(Notify::new()));
-        let observer = settings.security().authorizer.map(|_| {
-            let rt = rt.clone();
-            Box::new(move |event| rt.report(event)) as Observer
-        });
-        let security_image = Arc::new(SecurityImage::new(applied.latest(), observer));
         let (balancing, rounds) = mpsc::channel(handovers::ROUNDS_MAX);
         let driver = KraftDriver {
             rt: rt.clone(),
             settings: settings.clone(),
-            name,
-            log,
-            quorum,
-            controller,
+            name: self.name,
+            log: self.log,
+            quorum: self.quorum,
+            controller: self.controller,
             history: self.history,
-            snapshots,
-            snapshot_policy: shelf,
+            snapshots: self.snapshots,
+            snapshot_policy: self.shelf,
             taking: None,
             incoming: None,
-            purge,
-            applied: applied.clone(),
-            security_image: security_image.clone(),
+            purge: self.purge,
+            applied: handle.applied.clone(),
+            security_image: handle.security_image.clone(),
             checkpoints: checkpoints.clone(),
             dir_failure: dir_failure.clone(),
             mutations: Mutations::new(Duration::from_secs(settings.mutation_window_seconds)),
             pending: PendingCommits::default(),
             activation: VecDeque::new(),
-            requests: inbox,
-            stopping: stopping.clone(),
+            requests,
+            stopping: handle.stopping.clone(),
             full: DiskFullReporter::default(),
-            space,
-            stuck: stuck.clone(),
-            events: event_receiver,
+            space: self.space,
+            stuck: handle.stuck.clone(),
+            events,
             peers,
-            members: replicas.clone(),
-            alerts: alerts.clone(),
+            members: self.replicas.clone(),
+            alerts: handle.alerts.clone(),
             leaderless: leaderless.clone(),
             commits: commits.clone(),
             balancing,
             raft_requests: BTreeMap::new(),
             next_token: 0,
-            leadership: leadership.clone(),
+            leadership: handle.leadership.clone(),
             listeners_closed: false,
             no_controller_warning: NoControllerWarning::default(),
             address_warnings: AddressWarnings::default(),
@@ -213,31 +203,56 @@ impl<R: Runtime> RecoveredQuorum<R> {
         };
         checkpoints.record(driver.log_offsets());
         rt.spawn_detached("metadata", driver.run());
-        let (recoveries, requested) = mpsc::channel(ELECTION_REQUESTS_MAX);
-        let handle = Handle {
-            requests,
-            stopping,
-            stuck,
-            events,
-            applied,
-            security_image,
-            leadership,
-            controllers: replicas.controllers.clone(),
-            security: Arc::new(settings.security()),
-            alerts,
-            recoveries,
-            open_logs: open_logs::checker(rt, settings, &replicas.security),
-            handovers: handovers::sender(rt, settings, &replicas.security),
-            balancer: Arc::default(),
-            rejects_writes: None,
-            observer: None,
-        };
-        let security = replicas.security;
+        let security = self.replicas.security;
         (
             handle.clone(),
             ControllerTasks { handle, leaderless, commits, requested, rounds, alert_receiver, security },
         )
     }
+}
+
+/// The receiving ends of a [`Handle`].
+struct Inboxes {
+    requests: mpsc::Receiver<Request>,
+    events: mpsc::Receiver<QuorumEvent>,
+    alert_receiver: mpsc::Receiver<LivenessAlert>,
+    requested: mpsc::Receiver<ElectionRequest>,
+}
+
+fn new_handle<R: Runtime>(
+    rt: &R,
+    settings: &BrokerSettings,
+    applied: PublisherHandle,
+    replicas: &QuorumMembers,
+) -> (Handle, Inboxes) {
+    let (requests, inbox) = mpsc::channel(INBOX_MAX);
+    let (events, event_receiver) = mpsc::channel(EVENTS_MAX);
+    let (alerts, alert_receiver) = mpsc::channel(ALERTS_MAX);
+    let (recoveries, requested) = mpsc::channel(ELECTION_REQUESTS_MAX);
+    let observer = settings.security().authorizer.map(|_| {
+        let rt = rt.clone();
+        Box::new(move |event| rt.report(event)) as Observer
+    });
+    let security_image = Arc::new(SecurityImage::new(applied.latest(), observer));
+    let handle = Handle {
+        requests,
+        stopping: Arc::default(),
+        stuck: Arc::new(Snapshot::new(None)),
+        events,
+        applied,
+        security_image,
+        leadership: Arc::new(Snapshot::new(QuorumLeadership::default())),
+        controllers: replicas.controllers.clone(),
+        security: Arc::new(settings.security()),
+        alerts,
+        recoveries,
+        open_logs: open_logs::checker(rt, settings, &replicas.security),
+        handovers: handovers::sender(rt, settings, &replicas.security),
+        balancer: Arc::default(),
+        rejects_writes: None,
+        observer: None,
+    };
+    (handle, Inboxes { requests: inbox, events: event_receiver, alert_receiver, requested })
 }
 
 impl ControllerTasks {

@@ -9,7 +9,8 @@
 //!   the roll is committed, and deletes the older segments. Each step is crash-safe by itself, and the next
 //!   start repeats whatever is missing, because it scans the files again.
 
-use super::driver::{DriverError, KraftDriver};
+use super::driver::KraftDriver;
+use super::driver_error::DriverError;
 use bytes::{Bytes, BytesMut};
 use log::AppendError;
 use model::time::Duration;

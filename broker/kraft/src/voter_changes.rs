@@ -5,7 +5,8 @@
 //! the caller awaits outside the metadata task. The second validates the change again, and appends it.
 
 use super::controller_writes::PendingCommits;
-use super::driver::{DriverError, KraftDriver};
+use super::driver::KraftDriver;
+use super::driver_error::DriverError;
 use super::error_codes;
 use super::handle::{Handle, Request};
 use super::members::asks_for_dynamic_quorum;

@@ -13,7 +13,8 @@
 pub(crate) mod policy;
 pub(crate) mod restore;
 
-use super::driver::{DriverError, KraftDriver, METADATA};
+use super::driver::{KraftDriver, METADATA};
+use super::driver_error::DriverError;
 use super::log_replay::ReplayError;
 
 use bytes::Bytes;

@@ -201,13 +201,7 @@ pub(super) async fn serve_requests<R: Runtime, S: Stream>(
         | CloseReason::Login
         | CloseReason::SendLimit(_)
         | CloseReason::Http => {
-            let ended = tokio::select! { biased;
-                ended = &mut responder_task => ended.ok().flatten(),
-                () = rt.sleep_until(rt.now() + idle_max.min(DRAIN_TIMEOUT)) => {
-                    responder_task.abort();
-                    None
-                }
-            };
+            let ended = await_responder(rt, &mut responder_task, idle_max.min(DRAIN_TIMEOUT)).await;
             let ((reader, ahead), Ended::Drained(writer)) = reader.zip(ended)? else { return None };
             if let CloseReason::Http = end {
                 let mut handed_over = HttpConnection::of_halves::<S>((reader, writer), ahead);
@@ -223,15 +217,34 @@ pub(super) async fn serve_requests<R: Runtime, S: Stream>(
             drop(connection);
             // The responder has closed the queue, so it has ended.
             if let Ok(Some(Ended::Evicted(_socket))) = responder_task.await {
-                let ms = CLOSE_DELAY_MS.start + rt.draw() % (CLOSE_DELAY_MS.end - CLOSE_DELAY_MS.start);
-                tokio::select! { biased;
-                    () = context.closing() => {}
-                    () = rt.sleep_until(rt.now() + Duration::from_millis(ms)) => {}
-                }
+                delay_close(rt, context).await;
             }
         }
     }
     None
+}
+
+/// The result of the responder's task. Aborts the task after `timeout`.
+async fn await_responder<R: Runtime, T: Send + 'static>(
+    rt: &R,
+    task: &mut R::Task<Option<T>>,
+    timeout: Duration,
+) -> Option<T> {
+    tokio::select! { biased;
+        ended = &mut *task => ended.ok().flatten(),
+        () = rt.sleep_until(rt.now() + timeout) => {
+            task.abort();
+            None
+        }
+    }
+}
+
+async fn delay_close<R: Runtime>(rt: &R, context: &Context) {
+    let ms = CLOSE_DELAY_MS.start + rt.draw() % (CLOSE_DELAY_MS.end - CLOSE_DELAY_MS.start);
+    tokio::select! { biased;
+        () = context.closing() => {}
+        () = rt.sleep_until(rt.now() + Duration::from_millis(ms)) => {}
+    }
 }
 
 async fn linger<R: Runtime>(

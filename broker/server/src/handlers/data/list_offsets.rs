@@ -113,22 +113,30 @@ async fn apply(
         topics.push(ListOffsetsTopicResponse { name: topic.name, partitions });
     }
     for ((topic, partition), result) in queries.run(context).await {
-        let response = &mut topics[topic].partitions[partition];
-        response.error_code = ErrorCode::None as i16;
         let query = searches.remove(&(topic, partition));
-        match resolve(context, memory, (requester, deadline), query, result).await {
+        let found = resolve(context, memory, (requester, deadline), query, result).await;
+        set_result(&mut topics[topic].partitions[partition], found, request_ctx.version);
+    }
+
+    fn set_result(
+        response: &mut ListOffsetsPartitionResponse,
+        found: Result<Option<FoundOffset>, ErrorCode>,
+        version: i16,
+    ) {
+        response.error_code = ErrorCode::None as i16;
+        match found {
             Ok(Some(found)) => {
                 response.offset = found.offset.0;
                 response.timestamp = found.timestamp.0;
                 // The field exists from version 4 on, and is not ignorable in earlier versions.
-                if request_ctx.version >= 4 {
+                if version >= 4 {
                     response.leader_epoch = found.epoch.0;
                 }
             }
             // No record matches: the fields keep their default of -1.
             Ok(None) => {}
             // Older clients don't know that code.
-            Err(ErrorCode::OffsetNotAvailable) if request_ctx.version < 5 => {
+            Err(ErrorCode::OffsetNotAvailable) if version < 5 => {
                 response.error_code = ErrorCode::LeaderNotAvailable as i16;
             }
             Err(code) => response.error_code = code as i16,

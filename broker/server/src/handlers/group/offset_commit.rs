@@ -83,22 +83,29 @@ pub(crate) async fn apply(
         GroupRequest::ClassicCommit(commit)
     };
     Ok(routing::submit(context, request_ctx, &group, commit, move |result| {
-        let codes: Vec<ErrorCode> = match result {
-            Ok(GroupResponse::Committed(committed)) => {
-                let error_code = |why| match error_codes::group(why) {
-                    // Older clients expect ILLEGAL_GENERATION for an unknown group.
-                    ErrorCode::GroupIdNotFound if version < NOT_FOUND_FROM => ErrorCode::IllegalGeneration,
-                    code => code,
-                };
-                let code = |committed: Result<(), _>| committed.map_or_else(error_code, |()| ErrorCode::None);
-                committed.into_iter().map(code).collect()
-            }
-            Ok(other) => routing::unexpected_response(&other),
-            Err(code) => vec![code; count],
-        };
         let partitions = topics.iter_mut().flat_map(|topic| &mut topic.partitions);
-        merge_results(partitions.map(|partition| &mut partition.error_code), codes.into_iter());
+        merge_results(
+            partitions.map(|partition| &mut partition.error_code),
+            codes(result, count, version).into_iter(),
+        );
         OffsetCommitResponse { topics, ..OffsetCommitResponse::default() }
     })
     .await)
+}
+
+/// The error code of each of the `count` offsets that the coordinator got.
+fn codes(result: Result<GroupResponse, ErrorCode>, count: usize, version: i16) -> Vec<ErrorCode> {
+    match result {
+        Ok(GroupResponse::Committed(committed)) => {
+            let error_code = |why| match error_codes::group(why) {
+                // Older clients expect ILLEGAL_GENERATION for an unknown group.
+                ErrorCode::GroupIdNotFound if version < NOT_FOUND_FROM => ErrorCode::IllegalGeneration,
+                code => code,
+            };
+            let code = |committed: Result<(), _>| committed.map_or_else(error_code, |()| ErrorCode::None);
+            committed.into_iter().map(code).collect()
+        }
+        Ok(other) => routing::unexpected_response(&other),
+        Err(code) => vec![code; count],
+    }
 }

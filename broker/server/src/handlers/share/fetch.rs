@@ -101,17 +101,8 @@ pub(crate) async fn handle(
     Ok(Outcome::Delayed(Box::pin(async move {
         let (mut applied, mut results) = match applied {
             Ok(applied) => applied,
-            Err(Failure { code, message }) => {
-                if code == ErrorCode::ShareSessionLimitReached {
-                    // As in Kafka, because clients retry without a backoff.
-                    wait_until(&context, limits.deadline).await;
-                }
-                let response = ShareFetchResponse {
-                    error_code: code as i16,
-                    error_message: message,
-                    ..Default::default()
-                };
-                return encode(&request_ctx, &response, Vec::new());
+            Err(failure) => {
+                return encode(&request_ctx, &rejection(&context, failure, limits.deadline).await, Vec::new());
             }
         };
         // A member that only waits for its write should hold no locks, which other members could use. With
@@ -136,6 +127,18 @@ pub(crate) async fn handle(
         let lease = (length > UNPOOLED_BYTES).then(|| context.pools.clients.responses.charge(length));
         Ok(EncodedResponse { lease, ..encoded })
     })))
+}
+
+async fn rejection(
+    context: &Context,
+    Failure { code, message }: Failure,
+    deadline: Instant,
+) -> ShareFetchResponse {
+    if code == ErrorCode::ShareSessionLimitReached {
+        // As in Kafka, because clients retry without a backoff.
+        wait_until(context, deadline).await;
+    }
+    ShareFetchResponse { error_code: code as i16, error_message: message, ..Default::default() }
 }
 
 fn limits(

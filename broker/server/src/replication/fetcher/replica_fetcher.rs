@@ -168,21 +168,10 @@ impl<R: Runtime> ReplicaFetcher<R> {
                 }
             };
             tokio::select! { biased;
-                update = wanted.recv() => {
-                    if update.is_none() {
-                        return;
-                    }
-                    // One group commit updates several partitions. Drain them all into one request.
-                    let mut next = update;
-                    while let Some((key, position)) = next {
-                        has_new_position |= position.is_some();
-                        match position {
-                            Some(position) => self.session_state.assign(key, position),
-                            None => self.session_state.remove(key),
-                        }
-                        next = wanted.try_recv().ok();
-                    }
-                }
+                update = wanted.recv() => match update {
+                    Some(first) => has_new_position = self.update_positions(first, &mut wanted),
+                    None => return,
+                },
                 reply = self.hand_over.next_reply() => {
                     for (part, next) in reply {
                         if part.resume(&mut self.session_state, next) {
@@ -190,19 +179,7 @@ impl<R: Runtime> ReplicaFetcher<R> {
                         }
                     }
                 }
-                reply_future = reply_future => {
-                    let InFlightFetch { number, begins, .. } = self.in_flight.pop_front().expect("the response belongs to a fetch in flight");
-                    match reply_future {
-                        Ok(response) => {
-                            self.has_reconnected = false;
-                            if self.lost.load().is_some() {
-                                self.lost.publish(None);
-                            }
-                            self.handle_response(response, number, begins).await;
-                        }
-                        Err(error) => self.failed(&error.to_string()),
-                    }
-                }
+                result = reply_future => self.fetch_ended(result).await,
                 // This branch comes after the response's: a response that arrived while the task was busy is
                 // not overdue.
                 () = std::future::ready(()), if is_overdue => {
@@ -212,6 +189,40 @@ impl<R: Runtime> ReplicaFetcher<R> {
                 }
                 () = timer.until(deadline.unwrap_or_default()), if deadline.is_some() => {}
             }
+        }
+    }
+
+    /// Applies all queued updates, so that one request reports the partitions of a group commit. Returns
+    /// whether any partition has a new position.
+    fn update_positions(
+        &mut self,
+        first: PositionUpdate,
+        queued: &mut mpsc::UnboundedReceiver<PositionUpdate>,
+    ) -> bool {
+        let mut has_new_position = false;
+        for (key, position) in std::iter::successors(Some(first), |_| queued.try_recv().ok()) {
+            has_new_position |= position.is_some();
+            match position {
+                Some(position) => self.session_state.assign(key, position),
+                None => self.session_state.remove(key),
+            }
+        }
+        has_new_position
+    }
+
+    /// Handles the result of the oldest fetch in flight.
+    async fn fetch_ended(&mut self, result: Result<FetchResponse, CallError>) {
+        let InFlightFetch { number, begins, .. } =
+            self.in_flight.pop_front().expect("the response belongs to a fetch in flight");
+        match result {
+            Ok(response) => {
+                self.has_reconnected = false;
+                if self.lost.load().is_some() {
+                    self.lost.publish(None);
+                }
+                self.handle_response(response, number, begins).await;
+            }
+            Err(error) => self.failed(&error.to_string()),
         }
     }
 

@@ -61,7 +61,7 @@ use model::time::Duration;
 use model::{BrokerEpoch, BrokerId, Instant};
 use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use serve::{Requester, serve};
-use session::{FetchSession, SessionAction};
+use session::{FetchSession, ResolvedFetch, SessionAction};
 use slots::Readable;
 use std::sync::Arc;
 use sync::Snapshot;
@@ -195,8 +195,8 @@ async fn apply(
             None => None,
         };
         let (session, reserved) = entry.map(|entry| (entry.session, entry.reserved)).unzip();
-        let mut reserved = reserved.unwrap_or_default();
-        let mut resolved = match session::resolve(session, &mut request, request_ctx.version, id) {
+        let reserved = reserved.unwrap_or_default();
+        let resolved = match session::resolve(session, &mut request, request_ctx.version, id) {
             Ok(resolved) => resolved,
             Err((code, session)) => {
                 let entry = session.map(|session| SessionEntry { session, reserved });
@@ -218,20 +218,8 @@ async fn apply(
             let response = FetchResponse { throttle_time_ms, session_id, ..FetchResponse::default() };
             return encode(&request_ctx, &response, Vec::new());
         }
-        let is_follower = follower(&request).is_some();
-        if matches!(resolved.session_action, SessionAction::Create(_)) {
-            // The session that this one replaces releases its slot first.
-            reserved = Reserved::default();
-            reserved.slot = if is_follower { None } else { context.fetch_session() };
-        }
-        let pool = &context.pools.of_fetch(is_follower).sessions;
-        let keeps_session = resolved.session_action.session().is_some_and(|session| {
-            (is_follower || reserved.slot.is_some())
-                && reserved.fit(pool, session.len(), session.name_bytes())
-        });
-        if !keeps_session {
-            (resolved, reserved) = (resolved.without_session(), Reserved::default());
-        }
+        let (resolved, reserved) =
+            reserve_session(&context, follower(&request).is_some(), resolved, reserved);
         let requester = Requester { account, history: *history.load(), readable };
         let (response_result, session) =
             serve(&context, request_ctx, request, resolved, preempted, requester).await;
@@ -240,6 +228,25 @@ async fn apply(
         response_result
     });
     Ok(Outcome::Delayed(delayed))
+}
+
+/// Reserves a slot and memory for the fetch's session. If either is short, the fetch gets no session.
+fn reserve_session(
+    context: &Context,
+    is_follower: bool,
+    resolved: ResolvedFetch,
+    mut reserved: Reserved,
+) -> (ResolvedFetch, Reserved) {
+    if matches!(resolved.session_action, SessionAction::Create(_)) {
+        // The session that this one replaces releases its slot first.
+        reserved = Reserved::default();
+        reserved.slot = if is_follower { None } else { context.fetch_session() };
+    }
+    let pool = &context.pools.of_fetch(is_follower).sessions;
+    let keeps_session = resolved.session_action.session().is_some_and(|session| {
+        (is_follower || reserved.slot.is_some()) && reserved.fit(pool, session.len(), session.name_bytes())
+    });
+    if keeps_session { (resolved, reserved) } else { (resolved.without_session(), Reserved::default()) }
 }
 
 /// The ID of the fetching follower, and its broker epoch if the request has one. `None` for a consumer.
