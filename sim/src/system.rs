@@ -4,10 +4,11 @@
 
 mod log_commands;
 
+use formatter::{Formatting, InitialControllers, InitialFeatures, format_directories};
 use model::config::BrokerSettings;
 use model::security::ScramMechanism;
 use sasl::scram::{self, ScramUser};
-use server::{Broker, Formatting, InitialControllers, StartError, Stopped};
+use server::{Broker, StartError, Stopped};
 use sim_harness::harness::{BrokerSpec, Format, Stop};
 use sim_runtime::runtime::{Boxed, SimRuntime};
 use sim_scenario::ports::CONTROLLER_PORT;
@@ -62,11 +63,12 @@ async fn serve(runtime: SimRuntime, spec: BrokerSpec, mut stop: Stop) -> Result<
     // With several directories, the harness asks for the format only while one of them needs it.
     let ignore_formatted = settings.directories().len() > 1;
     if let Some(format) = spec.format
-        && (ignore_formatted || server::identity(&runtime).await.map_err(|e| e.to_string())?.is_none())
+        && (ignore_formatted || formatter::identity(&runtime).await.map_err(|e| e.to_string())?.is_none())
     {
         let formatting = Formatting { replacement: format == Format::Replacement, ignore_formatted };
         let users = Vec::from_iter(scram.map(node_user));
-        server::format_with_quorum(&runtime, &settings, formatting, &users, initial.as_ref())
+        let features = InitialFeatures::default();
+        format_directories(&runtime, &settings, formatting, &users, initial.as_ref(), &features)
             .await
             .map_err(|e| e.to_string())?;
     }

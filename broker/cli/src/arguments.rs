@@ -185,7 +185,7 @@ pub struct Format {
     /// Create a quorum with these dynamic voters. Give the same list to all of them.
     #[arg(short = 'I', long, value_name = "ID@HOST:PORT:DIRECTORY_ID,…", value_delimiter = ',')]
     #[arg(group = "voters", conflicts_with = "replacement")]
-    pub initial_controllers: Vec<server::InitialController>,
+    pub initial_controllers: Vec<formatter::InitialController>,
 
     /// Join the quorum at controller.quorum.bootstrap.servers as an observer.
     #[arg(short = 'N', long, group = "voters")]

@@ -4,8 +4,8 @@
 //! finished. No acknowledged data is lost, a warning says that the next start runs log recovery, and a
 //! supervisor has no reason to restart the process.
 
+use formatter::StartError;
 use runtime::OfflineReason;
-use server::StartError;
 use std::fmt;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};

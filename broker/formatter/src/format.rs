@@ -11,7 +11,6 @@
 
 use crate::bootstrap::{self, CREDENTIAL_BYTES_MAX, CREDENTIALS_MAX};
 use crate::error::StartError;
-use crate::format_all::format_directories;
 use crate::initial_features::InitialFeatures;
 use crate::initial_voters::{self, InitialControllers};
 use bytes::Bytes;
@@ -50,53 +49,6 @@ pub enum Formatted {
     Now(MetaProperties),
     /// The directory was already formatted and is unchanged.
     Before(MetaProperties),
-}
-
-/// Durably formats the data directories of the node that `settings` describe. The cluster ID is
-/// `settings.cluster_id`, or a random one for a single-node cluster. After an error or a crash, the directory
-/// is either formatted or can be formatted again.
-pub async fn format<R: Runtime>(
-    rt: &R,
-    settings: &BrokerSettings,
-    formatting: Formatting,
-) -> Result<Formatted, StartError> {
-    format_with_users(rt, settings, formatting, &[]).await
-}
-
-/// As [`format()`], with the SCRAM users of a new cluster. The first active controller writes its users to
-/// the metadata log, so give all controllers the same ones. Until then, each controller accepts its own.
-pub async fn format_with_users<R: Runtime>(
-    rt: &R,
-    settings: &BrokerSettings,
-    formatting: Formatting,
-    users: &[ScramUser],
-) -> Result<Formatted, StartError> {
-    format_with_quorum(rt, settings, formatting, users, None).await
-}
-
-/// As [`format_with_users`], for a quorum with dynamic voters if `initial` is given.
-pub async fn format_with_quorum<R: Runtime>(
-    rt: &R,
-    settings: &BrokerSettings,
-    formatting: Formatting,
-    users: &[ScramUser],
-    initial: Option<&InitialControllers>,
-) -> Result<Formatted, StartError> {
-    format_with_features(rt, settings, formatting, users, initial, &InitialFeatures::default()).await
-}
-
-/// As [`format_with_quorum`], with the feature levels of a new cluster.
-pub async fn format_with_features<R: Runtime>(
-    rt: &R,
-    settings: &BrokerSettings,
-    formatting: Formatting,
-    users: &[ScramUser],
-    initial: Option<&InitialControllers>,
-    features: &InitialFeatures,
-) -> Result<Formatted, StartError> {
-    let all = format_directories(rt, settings, formatting, users, initial, features).await?;
-    let own = all.into_iter().find(|(path, _)| path == settings.metadata_dir());
-    Ok(own.expect("every node has a metadata directory").1)
 }
 
 /// Formats the directory with the metadata log.

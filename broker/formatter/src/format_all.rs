@@ -14,8 +14,13 @@ use runtime::{Disk, Runtime};
 use sasl::scram::ScramUser;
 use std::path::{Path, PathBuf};
 
-/// As `format_with_features`. Returns the result for each directory, in the order of
-/// `BrokerSettings::directories`.
+/// Durably formats the directories of the node that `settings` describe, and returns the result for each, in
+/// the order of `BrokerSettings::directories`. After an error or a crash, a directory is either formatted or
+/// can be formatted again.
+///
+/// The cluster ID is `settings.cluster_id`, or a random one for a single-node cluster. The quorum has dynamic
+/// voters if `initial` is given. The first active controller writes its `users` and `features` to the
+/// metadata log, so give all controllers the same ones. Until then, each controller accepts its own users.
 pub async fn format_directories<R: Runtime>(
     rt: &R,
     settings: &BrokerSettings,

@@ -6,9 +6,13 @@
 pub mod bootstrap;
 pub mod dir_survey;
 mod error;
-pub mod format;
-pub mod format_all;
-pub mod initial_features;
-pub mod initial_voters;
+mod format;
+mod format_all;
+mod initial_features;
+mod initial_voters;
 
 pub use error::StartError;
+pub use format::{Formatted, Formatting, check_identity, identify, identity, random_cluster_id};
+pub use format_all::{format_directories, format_new_node};
+pub use initial_features::InitialFeatures;
+pub use initial_voters::{InitialController, InitialControllers, new_voter};

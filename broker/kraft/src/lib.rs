@@ -6,7 +6,8 @@
 //! ```
 //!
 //! - `driver` owns the quorum, the controller and the log. It takes `quorum_events`, carries out
-//!   `raft_effects` and `controller_writes`, and publishes the `leadership`, until `stop` or a `driver_error`.
+//!   `raft_effects` and `controller_writes`, and publishes the `leadership`. It ends in `stop` or in
+//!   a `driver_error`.
 //! - `peers` sends requests to the other voters, and `wire` converts them to and from Kafka's RPCs.
 //! - `node_client` connects to another node, also for the server, and compares that node's history with its
 //!   own.

@@ -8,7 +8,7 @@ use super::wire::{FetchLimits, LocalReplica};
 use crate::known_history::KnownHistory;
 use crate::node_security::NodeSecurity;
 use controller::NodeEndpoint;
-use formatter::initial_voters::new_voter;
+use formatter::new_voter;
 use log::MetaProperties;
 use model::config::{BrokerSettings, Endpoint};
 use model::{BrokerId, CollectByInsert, LeaderEpoch};

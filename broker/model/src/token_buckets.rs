@@ -48,7 +48,8 @@ impl RecentCharges {
     }
 }
 
-/// All buckets, by the entity that is charged. Size limit: the entities that were charged within a window or are still throttled.
+/// All buckets, by the entity that is charged. Size limit: the entities that were charged within a window
+/// or are still throttled.
 pub struct Buckets<K> {
     window: Duration,
     /// The limit of a deficit that recent charges do not account for, as the time that refills it. This is

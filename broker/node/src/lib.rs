@@ -9,11 +9,13 @@
 mod systemd;
 
 use cli::{Exit, FormatNotes, Node, READY, Signals, console_url};
+use console::Console;
 use model::config::BrokerSettings;
 use runtime_tokio::{Threads, TokioRuntime, descriptors_max};
-use server::{Broker, StartError, Stopped};
+use server::{Broker, Host, StartError, Stopped};
 use std::path::PathBuf;
 use std::pin::Pin;
+use std::sync::Arc;
 use systemd::State;
 use tracing::{info, warn};
 
@@ -29,14 +31,17 @@ pub fn run(Node { settings, supervised, notes, loggers }: Node) -> Result<(), Ex
     served.map_err(|error| Exit::Directory { path: data_dir, why: error.to_string() })?
 }
 
-/// [`Broker::start_reporting`] in a box, so that the caller does not compile the generic broker again.
+/// [`Broker::start_in`] with the console. It is boxed, so that the caller does not compile the generic broker
+/// again.
 #[inline(never)]
 pub fn start(
     rt: TokioRuntime,
     settings: BrokerSettings,
     lacks_controller: fn(),
 ) -> Pin<Box<dyn Future<Output = Result<Broker<TokioRuntime>, StartError>> + Send>> {
-    Box::pin(Broker::start_reporting(rt, settings, descriptors_max(), lacks_controller))
+    let console = Arc::new(Console::default());
+    let host = Host { descriptors_max: descriptors_max(), lacks_controller, console: Some(console) };
+    Box::pin(Broker::start_in(rt, settings, host))
 }
 
 async fn serve(

@@ -8,6 +8,8 @@ mod request_tasks;
 mod startup;
 mod storage_tasks;
 
+pub use startup::Host;
+
 use crate::cluster::broker_lifecycle::Leave;
 use crate::cluster::log_dirs::mover::MoversStop;
 use crate::context::Context;

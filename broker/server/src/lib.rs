@@ -49,12 +49,5 @@ mod startup_checks;
 mod support;
 mod transactions;
 
-pub use broker::{Broker, Stopped};
+pub use broker::{Broker, Host, Stopped};
 pub use formatter::StartError;
-pub use formatter::format::{
-    Formatted, Formatting, format, format_with_quorum, format_with_users, identity, random_cluster_id,
-};
-pub use formatter::initial_voters::{InitialController, InitialControllers};
-pub use formatter::{
-    format::format_with_features, format_all::format_directories, initial_features::InitialFeatures,
-};

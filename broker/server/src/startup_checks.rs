@@ -4,7 +4,6 @@
 use crate::network::listeners;
 use formatter::StartError;
 use formatter::dir_survey::{self, Surveyed};
-use formatter::format;
 use kraft::Inspection;
 use kraft::node_security::NodeSecurity;
 use model::config::BrokerSettings;
@@ -37,7 +36,7 @@ async fn check_identities<R: Runtime>(
     settings: &BrokerSettings,
     others: &[Surveyed<R::Disk>],
 ) -> Vec<StartError> {
-    let own = if others.is_empty() { None } else { format::identity(rt).await.ok() };
+    let own = if others.is_empty() { None } else { formatter::identity(rt).await.ok() };
     let mut errors =
         own.as_ref().map_or(Vec::new(), |own| dir_survey::conflicts(settings, own.as_ref(), others));
     // Each of these explains the later ones.
@@ -47,7 +46,7 @@ async fn check_identities<R: Runtime>(
     };
     match first.or_else(|| dir_survey::lost_metadata(others).filter(|_| own == Some(None))) {
         Some(error) => errors.push(error),
-        None => errors.extend(format::check_identity(rt.disk(), settings).await.err()),
+        None => errors.extend(formatter::check_identity(rt.disk(), settings).await.err()),
     }
     errors
 }

@@ -84,7 +84,7 @@ impl Layout {
 fn defaults<'a>(nodes: usize) -> BTreeMap<&'a str, String> {
     let replicas = nodes.min(REPLICAS);
     BTreeMap::from([
-        ("tidemark.cluster.id", server::random_cluster_id(|| RandomState::new().hash_one(0)).to_string()),
+        ("tidemark.cluster.id", formatter::random_cluster_id(|| RandomState::new().hash_one(0)).to_string()),
         ("default.replication.factor", replicas.to_string()),
         ("min.insync.replicas", (replicas - 1).max(1).to_string()),
         ("tidemark.disk.reserve.bytes", "0".to_owned()),

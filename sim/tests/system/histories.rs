@@ -5,9 +5,9 @@ use super::*;
 use crate::admin_requests;
 use crate::runtime::{NodeHandle, World};
 use ::runtime::Runtime;
+use formatter::{Formatting, InitialControllers, InitialFeatures, format_directories};
 use model::Uuid;
 use model::time::Duration;
-use server::{Formatting, InitialControllers};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -235,7 +235,8 @@ fn format_and_boot(nodes: &[NodeHandle], node: usize, voters: usize) {
     nodes[node].boot(move |runtime| async move {
         let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
         let formatting = Formatting { ignore_formatted: true, ..Formatting::default() };
-        server::format_with_quorum(&runtime, &settings, formatting, &[], initial.as_ref()).await.unwrap();
+        let features = InitialFeatures::default();
+        format_directories(&runtime, &settings, formatting, &[], initial.as_ref(), &features).await.unwrap();
         start_broker(runtime, settings, 1024).await.unwrap().stopped().await;
     });
 }

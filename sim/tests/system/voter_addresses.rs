@@ -4,6 +4,7 @@ use super::*;
 use crate::runtime::{NodeHandle, World};
 use ::client::{Connection, single};
 use ::runtime::Runtime;
+use formatter::{Formatting, InitialControllers, InitialFeatures, format_directories};
 use model::Uuid;
 use model::time::Duration;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
@@ -11,7 +12,6 @@ use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, DescribeQuorumResponse, RequestedPartitionData, RequestedTopicData,
 };
 use protocol::{ErrorCode, Request};
-use server::{Formatting, InitialControllers};
 use std::net::SocketAddr;
 
 /// The controller ports of nodes 1 to 3 when they are formatted.
@@ -69,9 +69,10 @@ impl Fixture {
         self.nodes[node].boot(move |runtime| async move {
             let pairs = pairs.into_iter().map(|(key, value)| (key.to_owned(), value));
             let (settings, _) = BrokerSettings::from_pairs(pairs).unwrap();
-            if server::identity(&runtime).await.unwrap().is_none() {
+            if formatter::identity(&runtime).await.unwrap().is_none() {
                 let formatting = Formatting::default();
-                server::format_with_quorum(&runtime, &settings, formatting, &[], Some(&initial))
+                let features = InitialFeatures::default();
+                format_directories(&runtime, &settings, formatting, &[], Some(&initial), &features)
                     .await
                     .unwrap();
             }

@@ -172,7 +172,6 @@ const LAYERS: &[Layer] = &[
         &[
             "tidemark-balancer",
             "tidemark-client",
-            "tidemark-console",
             "tidemark-controller",
             "tidemark-coordinator",
             "tidemark-formatter",
@@ -204,6 +203,7 @@ const LAYERS: &[Layer] = &[
             "tidemark-balancer",
             "tidemark-client",
             "tidemark-formats",
+            "tidemark-formatter",
             "tidemark-log",
             "tidemark-model",
             "tidemark-records",
@@ -211,24 +211,23 @@ const LAYERS: &[Layer] = &[
             "tidemark-runtime-tokio",
             "tidemark-sasl",
             "tidemark-schema",
-            "tidemark-server",
             "tidemark-tls",
         ],
     ),
     Layer::adapter(
         "tidemark-node",
-        &["tidemark-cli", "tidemark-model", "tidemark-runtime-tokio", "tidemark-server"],
+        &["tidemark-cli", "tidemark-console", "tidemark-model", "tidemark-runtime-tokio", "tidemark-server"],
     ),
     Layer::adapter("tidemark", &["tidemark-cli", "tidemark-node"]),
     Layer::adapter(
         "tidemark-test-cluster",
         &[
             "tidemark-client",
+            "tidemark-formatter",
             "tidemark-model",
             "tidemark-node",
             "tidemark-runtime",
             "tidemark-runtime-tokio",
-            "tidemark-server",
         ],
     ),
     Layer::adapter(
@@ -313,6 +312,7 @@ const LAYERS: &[Layer] = &[
         "tidemark-sim",
         &[
             "tidemark-client",
+            "tidemark-formatter",
             "tidemark-log",
             "tidemark-model",
             "tidemark-protocol",

@@ -9,13 +9,13 @@ use super::local;
 use crate::arguments::{Arguments, Format};
 use crate::exit::Exit;
 use crate::settings::{self, FirstStart};
+use formatter::{Formatted, Formatting, InitialControllers, InitialFeatures, StartError};
 use model::ClusterId;
 use model::config::BrokerSettings;
 use model::text::escape;
 use runtime::Runtime;
 use runtime_tokio::Threads;
 use sasl::scram::{self, ScramUser, parse_add_scram};
-use server::{Formatted, Formatting, InitialControllers, InitialFeatures, StartError};
 use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 use tracing::info;
@@ -106,7 +106,8 @@ impl Plan {
             for argument in &add_scram {
                 users.push(scram_user(&rt, argument)?);
             }
-            server::format_directories(&rt, &settings, formatting, &users, initial.as_ref(), &features).await
+            formatter::format_directories(&rt, &settings, formatting, &users, initial.as_ref(), &features)
+                .await
         });
         let formatted = formatted
             .map_err(|error| Exit::Directory { path: data_dir.to_owned(), why: error.to_string() })?;
@@ -123,5 +124,5 @@ fn scram_user(rt: &impl Runtime, argument: &str) -> Result<ScramUser, StartError
 /// Generates an ID for a new cluster.
 pub fn random_uuid() -> ClusterId {
     // `RandomState` is the standard library's only access to the system's random numbers.
-    server::random_cluster_id(|| RandomState::new().hash_one(std::process::id()))
+    formatter::random_cluster_id(|| RandomState::new().hash_one(std::process::id()))
 }

@@ -1,5 +1,5 @@
-//! Filters events by the name of their logger. That is their module's path, except that the crates of a broker
-//! all log below `tidemark_server`, so that one directive covers a broker.
+//! Filters events by the name of their logger. That is their module's path, except that all crates of a
+//! broker log below `tidemark_server`, so that one directive covers a broker.
 
 use std::borrow::Cow;
 use tracing::subscriber::Interest;

@@ -9,8 +9,8 @@ mod stores;
 use super::Problems;
 use super::environment::{CFG_PREFIX, Environment};
 use super::listeners::{Declared, Given, declared, is_broker, value};
+use formatter::InitialController;
 use model::security::{ScramMechanism, Secret};
-use server::InitialController;
 use std::path::{Path, PathBuf};
 
 /// The directory in which the image's users mount files, unless `KAFKA_MOUNTED_CONF_DIR` names another.

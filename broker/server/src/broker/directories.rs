@@ -3,10 +3,8 @@
 //! An error in the metadata directory ends the start. Any other directory stays offline instead.
 
 use crate::cluster::broker_lifecycle::PreviousRun;
-use formatter::StartError;
 use formatter::dir_survey::{DirState, Surveyed, within_timeout};
-use formatter::format::identify;
-use formatter::format_all::format_new_node;
+use formatter::{StartError, format_new_node, identify};
 use log::{Directory, IncompleteReplicas, MetaProperties, Predecessor, Registrations};
 use model::Uuid;
 use model::config::BrokerSettings;

@@ -22,6 +22,7 @@ use crate::startup_checks;
 use crate::support::fd_budget::FdBudget;
 use formatter::StartError;
 use formatter::dir_survey::Surveyed;
+use http::Frontend;
 use kraft::Inspection;
 use kraft::node_security::NodeSecurity;
 use model::BrokerEpoch;
@@ -39,8 +40,19 @@ use tracing::{info, warn};
 /// Interval between checks of whether a starting broker lacks a controller.
 const CONTROLLER_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
+/// What a broker gets from the program that runs it.
+pub struct Host {
+    /// The process's limit of file descriptors.
+    pub descriptors_max: u64,
+    /// Called if the start has to wait for other nodes, because there has been no active controller for
+    /// longer than an election takes.
+    pub lacks_controller: fn(),
+    /// The web console. The broker serves it unless its settings disable it.
+    pub console: Option<Arc<dyn Frontend>>,
+}
+
 impl<R: Runtime> Broker<R> {
-    /// Starts a broker. It serves clients when this returns.
+    /// Starts a broker without the web console. It serves clients when this returns.
     ///
     /// The caller resolves `settings.shards`, which must not be 0, and supplies the process's file descriptor
     /// limit as `descriptors_max`.
@@ -49,17 +61,12 @@ impl<R: Runtime> Broker<R> {
         settings: BrokerSettings,
         descriptors_max: u64,
     ) -> Result<Broker<R>, StartError> {
-        Broker::start_reporting(rt, settings, descriptors_max, || ()).await
+        Broker::start_in(rt, settings, Host { descriptors_max, lacks_controller: || (), console: None }).await
     }
 
-    /// Like [`Broker::start`]. It calls `lacks_controller` if the start has to wait for other nodes, because
-    /// there has been no active controller for longer than an election takes.
-    pub async fn start_reporting(
-        rt: R,
-        settings: BrokerSettings,
-        descriptors_max: u64,
-        lacks_controller: fn(),
-    ) -> Result<Broker<R>, StartError> {
+    /// Like [`Broker::start`], with all that a program can supply.
+    pub async fn start_in(rt: R, settings: BrokerSettings, host: Host) -> Result<Broker<R>, StartError> {
+        let Host { descriptors_max, lacks_controller, console } = host;
         let Checked { listeners, logins, login_tasks, security, inspection, others } =
             check(&rt, &settings).await?;
         let (directories, incarnation) = open_all(&rt, &settings, others).await?;
@@ -89,7 +96,7 @@ impl<R: Runtime> Broker<R> {
         let over_limit =
             descriptors.over_limit_per_listener(clients.len() + http_only.len() + controllers.len());
         let permits = ConnectionPermits::new(descriptors.connections_max);
-        let mut broker = startup.broker(*addr, tasks, permits.clone(), movers);
+        let mut broker = startup.broker(*addr, tasks, permits.clone(), movers, console);
         if let Some((_, addr)) = controllers.first() {
             info!(%addr, "listening for controllers and brokers");
             let permits = ConnectionPermits::new(descriptors.controllers_max);
@@ -231,10 +238,12 @@ impl<R: Runtime> Startup<R> {
         tasks: RequestTasks,
         permits: ConnectionPermits,
         movers: MoversStop,
+        console: Option<Arc<dyn Frontend>>,
     ) -> Broker<R> {
         let RequestTasks { context, stop_transactions } = tasks;
         let force_close = Arc::new(SetOnce::new());
-        let http = HttpServer::new(&self.rt, &context, self.security.clone(), permits, force_close.clone());
+        let http =
+            HttpServer::new(&self.rt, &context, self.security.clone(), permits, force_close.clone(), console);
         Broker {
             rt: self.rt.clone(),
             addr,

@@ -9,13 +9,13 @@ mod supervisor;
 use crate::arguments::{Arguments, Local, NODES_MAX};
 use crate::exit::Exit;
 use crate::settings;
+use formatter::{Formatting, InitialFeatures, format_directories, random_cluster_id};
 use layout::{Layout, NodePlan, broker_dir, check_free, node_dir};
 use model::config::BrokerSettings;
 use model::{BrokerId, ClusterId};
 use runtime::Runtime;
 use runtime_tokio::{Threads, TokioRuntime};
 use security::SecurityFiles;
-use server::{Formatting, random_cluster_id};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -96,7 +96,7 @@ async fn format(
     let mut known: BTreeMap<u16, (TokioRuntime, Option<ClusterId>)> = BTreeMap::new();
     for node in nodes {
         let disk = TokioRuntime::new(&node.dir).map_err(|error| failed(node, error.to_string()))?;
-        let meta = server::identity(&disk).await.map_err(|error| Exit::start(&error, &node.dir))?;
+        let meta = formatter::identity(&disk).await.map_err(|error| Exit::start(&error, &node.dir))?;
         known.insert(node.id, (disk, meta.map(|meta| meta.cluster)));
     }
     let old = running.or_else(|| known.values().find_map(|(_, cluster)| cluster.clone()));
@@ -120,9 +120,8 @@ async fn format(
         }
         settings.cluster_id = Some(cluster.clone());
         let formatting = Formatting { replacement, ignore_formatted: false };
-        let formatted =
-            server::format_with_users(disk, &settings, formatting, users.as_deref().unwrap_or_default())
-                .await;
+        let (users, features) = (users.as_deref().unwrap_or_default(), InitialFeatures::default());
+        let formatted = format_directories(disk, &settings, formatting, users, None, &features).await;
         formatted.map_err(|error| Exit::start(&error, &node.dir))?;
     }
     Ok(cluster)

@@ -3,7 +3,7 @@
 //! | the directory is | the broker |
 //! |---|---|
 //! | failed | reports it as offline until the next start |
-//! | full or stalled | reports it as offline while that lasts, if `storage::disk_fencing` agrees |
+//! | full or stalled | reports it as offline while that lasts, if `cluster::disk_fencing` agrees |
 //! | the last one, and full or stalled | asks to be fenced instead |
 //! | stalled, and has the metadata log | asks to be fenced, because it no longer learns what it leads |
 //! | the last one or the metadata directory, and failed | exits |

@@ -117,33 +117,33 @@ async fn apply(
         let found = resolve(context, memory, (requester, deadline), query, result).await;
         set_result(&mut topics[topic].partitions[partition], found, request_ctx.version);
     }
-
-    fn set_result(
-        response: &mut ListOffsetsPartitionResponse,
-        found: Result<Option<FoundOffset>, ErrorCode>,
-        version: i16,
-    ) {
-        response.error_code = ErrorCode::None as i16;
-        match found {
-            Ok(Some(found)) => {
-                response.offset = found.offset.0;
-                response.timestamp = found.timestamp.0;
-                // The field exists from version 4 on, and is not ignorable in earlier versions.
-                if version >= 4 {
-                    response.leader_epoch = found.epoch.0;
-                }
-            }
-            // No record matches: the fields keep their default of -1.
-            Ok(None) => {}
-            // Older clients don't know that code.
-            Err(ErrorCode::OffsetNotAvailable) if version < 5 => {
-                response.error_code = ErrorCode::LeaderNotAvailable as i16;
-            }
-            Err(code) => response.error_code = code as i16,
-        }
-    }
     let response = ListOffsetsResponse { topics, ..ListOffsetsResponse::default() };
     Ok(Outcome::Ready(encode(&request_ctx, &response, Vec::new())))
+}
+
+fn set_result(
+    response: &mut ListOffsetsPartitionResponse,
+    found: Result<Option<FoundOffset>, ErrorCode>,
+    version: i16,
+) {
+    response.error_code = ErrorCode::None as i16;
+    match found {
+        Ok(Some(found)) => {
+            response.offset = found.offset.0;
+            response.timestamp = found.timestamp.0;
+            // The field exists from version 4 on, and is not ignorable in earlier versions.
+            if version >= 4 {
+                response.leader_epoch = found.epoch.0;
+            }
+        }
+        // No record matches: the fields keep their default of -1.
+        Ok(None) => {}
+        // Older clients don't know that code.
+        Err(ErrorCode::OffsetNotAvailable) if version < 5 => {
+            response.error_code = ErrorCode::LeaderNotAvailable as i16;
+        }
+        Err(code) => response.error_code = code as i16,
+    }
 }
 
 /// Completes a shard's result. If compaction or retention has removed a segment since the shard planned its

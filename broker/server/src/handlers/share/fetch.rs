@@ -102,7 +102,8 @@ pub(crate) async fn handle(
         let (mut applied, mut results) = match applied {
             Ok(applied) => applied,
             Err(failure) => {
-                return encode(&request_ctx, &rejection(&context, failure, limits.deadline).await, Vec::new());
+                let response = rejection(&context, failure, limits.deadline).await;
+                return encode(&request_ctx, &response, Vec::new());
             }
         };
         // A member that only waits for its write should hold no locks, which other members could use. With

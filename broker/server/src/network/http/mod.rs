@@ -14,7 +14,7 @@ use super::connection::Port;
 use super::login::LoginClient;
 use super::login::pending::PendingLogin;
 use crate::context::Context;
-use http::{AllowedHosts, Config, Duplex, Service, Socket};
+use http::{AllowedHosts, Config, Duplex, Frontend, Service, Socket};
 use kraft::node_security::NodeSecurity;
 use model::time::Duration;
 use node::HttpNode;
@@ -74,6 +74,7 @@ impl HttpServer {
         security: NodeSecurity,
         permits: ConnectionPermits,
         force_close: Arc<SetOnce<()>>,
+        console: Option<Arc<dyn Frontend>>,
     ) -> HttpServer {
         let (settings, http) = (&context.settings, context.settings.http());
         let own = settings.listeners.iter().chain(&settings.advertised_listeners).chain(&http.listeners);
@@ -88,10 +89,9 @@ impl HttpServer {
         let sessions = Sessions::new(rt.clone(), context.clone(), security.clone(), permits, force_close);
         let node = HttpNode::new(rt.clone(), context.clone(), sessions, security, running.clone());
         let service = Service::new(Arc::new(node), config);
-        #[cfg(feature = "console")]
-        let service = match http.has_console {
-            true => service.with_frontend(Arc::new(console::Console::default())),
-            false => service,
+        let service = match console.filter(|_| http.has_console) {
+            Some(console) => service.with_frontend(console),
+            None => service,
         };
         HttpServer { context: context.clone(), service: Arc::new(service), running }
     }

@@ -234,7 +234,7 @@ async fn apply(
 fn reserve_session(
     context: &Context,
     is_follower: bool,
-    resolved: ResolvedFetch,
+    mut resolved: ResolvedFetch,
     mut reserved: Reserved,
 ) -> (ResolvedFetch, Reserved) {
     if matches!(resolved.session_action, SessionAction::Create(_)) {
