@@ -4,6 +4,7 @@ producers with acks=all and acks=1. Each step takes one command or none. A consu
 usage: cluster_life.py BINARY DIRECTORY PORT…     (two ports for each of the six nodes)
 """
 
+import contextlib
 import json
 import subprocess
 import sys
@@ -11,6 +12,7 @@ import threading
 import time
 from pathlib import Path
 
+import launcher
 import librdkafka
 from confluent_kafka import Producer
 
@@ -24,7 +26,9 @@ SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"
 binary, home, ports = sys.argv[1], Path(sys.argv[2]), sys.argv[3:]
 address = {node: f"localhost:{ports[2 * node - 2]}" for node in NODES}
 controller = {node: f"localhost:{ports[2 * node - 1]}" for node in NODES}
-processes: dict[int, subprocess.Popen[bytes]] = {}
+brokers = {node: launcher.Node(binary, home / f"{node}.log", home) for node in NODES}
+# In the order of their starts.
+running: list[int] = []
 CLIENT = {
     "security.protocol": "SASL_SSL",
     "sasl.mechanism": "SCRAM-SHA-512",
@@ -45,7 +49,7 @@ def succeed(*command):
 
 
 def client_command(line, user="admin"):
-    servers = ",".join(address[node] for node in processes)
+    servers = ",".join(address[node] for node in running)
     return binary, *line.split(), "-b", servers, "--command-config", f"{user}.properties"
 
 
@@ -88,14 +92,9 @@ def write_settings():
         jaas = f'{SCRAM} username="{user}" password="{user}-secret";'
         (home / f"{user}.properties").write_text(f"{login}sasl.jaas.config={jaas}\n")
     for node in NODES:
-        is_controller = node in CONTROLLERS
-        (home / f"{node}.properties").write_text(f"""
-            process.roles=broker{",controller" if is_controller else ""}
-            node.id={node}
+        own = launcher.member(node, f"SASL_SSL://{address[node]}", {one: controller[one] for one in CONTROLLERS}, is_dynamic=True)
+        (home / f"{node}.properties").write_text("\n".join(own) + f"""
             log.dirs=data{node}
-            controller.quorum.bootstrap.servers={",".join(controller[other] for other in CONTROLLERS)}
-            controller.listener.names=CONTROLLER
-            listeners=SASL_SSL://{address[node]}{f",CONTROLLER://{controller[node]}" if is_controller else ""}
             listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SSL
             inter.broker.listener.name=SASL_SSL
             ssl.keystore.location=node{node}.pem
@@ -120,19 +119,23 @@ def format_nodes():
     users = [f"--add-scram=SCRAM-SHA-512=[name={user},password={user}-secret]" for user in ("node", "admin", "viewer")]
     for node in NODES:
         options = [f"--initial-controllers={voters}", *users] if node in FIRST_VOTERS else ["--no-initial-controllers"]
-        succeed(binary, "format", f"--cluster-id={cluster_id}", f"--config={node}.properties", *options)
+        brokers[node].format(f"--config={node}.properties", *options, cluster_id=cluster_id)
 
 
-def start(*nodes):
-    for node in nodes:
-        with (home / f"{node}.log").open("a") as log:
-            processes[node] = subprocess.Popen([binary, f"--config={node}.properties"], cwd=home, stdout=log, stderr=log)
+def start(*ids):
+    for node in ids:
+        brokers[node].launch(f"--config={node}.properties")
+        running.append(node)
 
 
 def stop(node):
-    process = processes.pop(node)
-    process.terminate()
-    assert process.wait(TIMEOUT_S) == 0
+    running.remove(node)
+    launcher.stop(brokers[node])
+
+
+def kill(node):
+    running.remove(node)
+    brokers[node].kill()
 
 
 class Load(threading.Thread):
@@ -165,7 +168,7 @@ class Load(threading.Thread):
 
     def check(self):
         assert not self.errors and len(self.acknowledged) > 100, f"{self.topic}: {self.errors[:3]}"
-        servers = ",".join(address[node] for node in processes)
+        servers = ",".join(address[node] for node in running)
         stored = set()
         for partition in range(PARTITIONS):
             for record in librdkafka.read(servers, self.topic, partition, **CLIENT):
@@ -238,9 +241,7 @@ def replace_a_voter_and_shrink():
 
 def lose_a_broker():
     tidemark("configs set --broker-defaults tidemark.balancer.rebuild.delay.ms=1000")
-    process = processes.pop(6)
-    process.kill()
-    process.wait()
+    kill(6)
     wait_until("the replicas are rebuilt", lambda: is_balanced([2, 3, 4]))
     assert "broker 6 is empty and unregistered" in tidemark("cluster decommission 6 --execute")
     wait_until("the stopped brokers are unregistered", lambda: sorted(loads()) == [2, 3, 4] and is_healthy())
@@ -256,14 +257,14 @@ def warn_of_a_skipped_check():
 def keep_the_majority_just_after_a_kill():
     """The quorum's leader still reports the killed voter as caught up."""
     killed, other = (node["node"] for node in query("cluster voters")["nodes"] if node["role"] == "follower")
-    process = processes.pop(killed)
-    process.kill()
-    process.wait()
+    kill(killed)
     refused(f"cluster remove-voter {other}", "would lose its majority")
     assert len(voters()) == 3
 
 
-try:
+with contextlib.ExitStack() as stack:
+    for one in brokers.values():
+        stack.enter_context(one)
     make_certificates()
     write_settings()
     format_nodes()
@@ -284,6 +285,3 @@ try:
     fast.check()
     warn_of_a_skipped_check()
     keep_the_majority_just_after_a_kill()
-finally:
-    for running in processes.values():
-        running.kill()

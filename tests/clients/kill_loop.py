@@ -10,18 +10,20 @@ whoever reads a record compares all of it. At the end three unrelated clients re
 """
 
 import argparse
+import contextlib
 import random
 import re
-import socket
 import subprocess
 import sys
 import threading
 import time
+from pathlib import Path
 
 import kafka
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+import launcher
 from history import History
 
 TOPIC = "tide"
@@ -34,40 +36,25 @@ UNANSWERED_MAX = 300
 """Records of one producer that wait for an answer: what a kill may leave in doubt."""
 
 
-class Broker:
-    """The process under test, on one port and one directory for all of its lives."""
+class Broker(launcher.Node):
+    """The node under test, whose starts and ends go to the history."""
 
-    def __init__(self, binary, port, directory, history):
-        self.command = [binary, "--set", f"listeners=PLAINTEXT://127.0.0.1:{port}", "--set", f"log.dirs={directory}"]
-        self.port, self.directory, self.history = port, directory, history
-        self.process = None
+    def __init__(self, binary, port, data, history):
+        super().__init__(binary, Path(f"{data}.out"))
+        self.port, self.data, self.history = port, data, history
 
     def start(self):
         self.history.note({"starting": {"broker": BROKER}})
-        with open(f"{self.directory}.out", "ab") as out:
-            self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=out, stderr=out)
-        end = time.monotonic() + DEADLINE_S
-        while time.monotonic() < end:
-            if self.process.poll() is not None:
-                raise SystemExit(f"the broker ended by itself, exit code {self.process.returncode}; see its output")
-            try:
-                socket.create_connection(("127.0.0.1", self.port), 1).close()
-                return
-            except OSError:
-                time.sleep(0.01)
-        raise SystemExit(f"the broker doesn't listen after {DEADLINE_S:.0f} s")
+        self.launch(*launcher.arguments(launcher.single(self.port, self.data)))
+        self.wait_until_serving(self.port)
 
-    def kill(self):
-        if self.process.poll() is not None:
-            raise SystemExit(f"the broker ended by itself, exit code {self.process.returncode}; see its output")
-        self.process.kill()
-        self.process.wait()
+    def crash(self):
+        self.assert_running()
+        self.kill()
         self.history.note({"killed": {"broker": BROKER}})
 
     def stop(self):
-        self.process.terminate()
-        if self.process.wait(DEADLINE_S) != 0:
-            raise SystemExit(f"SIGTERM ended the broker with exit code {self.process.returncode}")
+        launcher.stop(self)
         self.history.note({"stopped": {"broker": BROKER}})
 
 
@@ -355,8 +342,7 @@ def main():
 
     history, count, values = History(options.history), Count(), Values(options.value_bytes)
     bootstrap = f"127.0.0.1:{options.port}"
-    broker = Broker(options.binary, options.port, options.directory, history)
-    try:
+    with contextlib.closing(history), Broker(options.binary, options.port, options.directory, history) as broker:
         broker.start()
         create(bootstrap, history, options.partitions)
         shared = (history, count, values, options.partitions)
@@ -371,7 +357,7 @@ def main():
             for _ in range(options.kills):
                 goal = count.records + options.records_per_life + random.randrange(options.records_per_life)
                 wait_for(lambda: count.records >= goal, "acknowledgements")
-                broker.kill()
+                broker.crash()
                 broker.start()
             goal = count.records + options.records_per_life
             wait_for(lambda: count.records >= goal, "acknowledgements after the last kill")
@@ -393,11 +379,6 @@ def main():
         if options.kcat:
             read_round(4, *round_of, lambda reading: read_with_kcat(options.kcat, bootstrap, reading))
         broker.stop()
-    finally:
-        if broker.process is not None and broker.process.poll() is None:
-            broker.process.kill()
-            broker.process.wait()
-        history.close()
     sent = sum(sender.counter for sender in senders)
     print(f"{options.kills} kills, {sent} records sent, {count.records} acknowledged")
 

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cluster_clients import Bootstrap, ClusterProducer, Committer
-from loop_mount import private_mount, run
-from node import SMALL_FILES, UNBUFFERED, Node, buffered
+from loop_mount import LoopMount, private_mount, run
+from node import SMALL_FILES, UNBUFFERED, Node, buffered, launcher
 from wire import HOST, TOPIC, Connection, UnavailableError
 from workload import PARTITIONS, Ledger
 
@@ -48,15 +48,20 @@ class Layout(NamedTuple):
 class Member(Node):
     """A node of the cluster."""
 
-    id = 0
     # When the cluster starts the node. None while it runs, and while a fault keeps it stopped.
     starts_at: float | None = None
-    is_running = False
     # While a fault may end the process: a pattern for the cause, which the process must log.
     exit_cause: str | None = None
     exits = 0
     # The length of the output when the process started, and when the current fault began.
     process_mark = fault_mark = 0
+
+    def __init__(self, number: int, binary: Path, disk: LoopMount) -> None:
+        """The node runs the binary through a link named `tidemark`, so that a shell can find it."""
+        super().__init__(disk.path.with_name("tidemark"), CLIENT_PORTS + number, disk)
+        self.id = number
+        self.binary.symlink_to(binary.resolve())
+        self.output.touch()
 
     def output_since(self, mark: int) -> str:
         with self.output.open("rb") as output:
@@ -104,13 +109,10 @@ class Cluster:
 
     def settings(self, node: Member) -> list[str]:
         count = len(self.nodes)
+        controllers = {one.id: f"{HOST}:{CONTROLLER_PORTS + one.id}" for one in self.nodes}
         return [
             *SETTINGS,
-            f"node.id={node.id}",
-            "process.roles=broker,controller",
-            "controller.listener.names=CONTROLLER",
-            "controller.quorum.voters=" + ",".join(f"{one.id}@{HOST}:{CONTROLLER_PORTS + one.id}" for one in self.nodes),
-            f"listeners=PLAINTEXT://{HOST}:{node.port},CONTROLLER://{HOST}:{CONTROLLER_PORTS + node.id}",
+            *launcher.member(node.id, f"PLAINTEXT://{HOST}:{node.port}", controllers),
             "default.replication.factor=1",
             f"offsets.topic.replication.factor={count}",
             f"min.insync.replicas={count // 2 + 1}",
@@ -118,7 +120,7 @@ class Cluster:
 
     def form(self) -> None:
         for node in self.nodes:
-            run(node.binary, "format", "--cluster-id", "MkU3OEVBNTcwNTJENDM2Qk", *node.arguments(self.settings(node)))
+            node.format(*node.arguments(self.settings(node)))
             self.start(node)
 
         def create() -> None:
@@ -138,7 +140,7 @@ class Cluster:
         self.note(f"node {node.id} starts with {write_buffer[-1]}")
         node.process_mark = node.output.stat().st_size
         node.spawn(self.settings(node) + write_buffer, self.layout.shards, FILES_MAX)
-        node.is_running, node.starts_at = True, None
+        node.starts_at = None
 
     def stop(self, node: Member, how: str) -> None:
         """Stops the node until `start`. `how` is "clean", "kill" or "power"."""
@@ -150,7 +152,7 @@ class Cluster:
             node.kill()
         elif node.terminate() != 0:
             self.check_exit(node)
-        node.is_running, node.starts_at = False, None
+        node.starts_at = None
 
     def check_exit(self, node: Member) -> None:
         code, output = node.process.returncode, node.output_since(node.process_mark)
@@ -296,9 +298,6 @@ class Cluster:
 def cluster_of(binary: Path, layout: Layout, seed: str, bytes_per_second: int) -> Iterator[Cluster]:
     """Yields a cluster that is not formed yet."""
     with contextlib.ExitStack() as stack:
-        nodes = []
-        for number in range(1, layout.nodes + 1):
-            node = Member(binary, CLIENT_PORTS + number, stack.enter_context(private_mount(layout.file_system, DISK_MEBIBYTES)))
-            node.id = number
-            nodes.append(node)
+        disks = [stack.enter_context(private_mount(layout.file_system, DISK_MEBIBYTES)) for _ in range(layout.nodes)]
+        nodes = [Member(number, binary, disk) for number, disk in enumerate(disks, 1)]
         yield stack.enter_context(contextlib.closing(Cluster(layout, nodes, seed, bytes_per_second)))

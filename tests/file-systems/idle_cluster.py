@@ -2,23 +2,20 @@
 
 import contextlib
 import json
-import re
 import subprocess
-import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from cluster import CLIENT_PORTS, CONTROLLER_PORTS, RECOVERY_TIMEOUT_SECONDS, Member
+from cluster import CONTROLLER_PORTS, RECOVERY_TIMEOUT_SECONDS, Member
 from loop_mount import ENVIRONMENT, private_ext4
-from node import SMALL_FILES
+from node import SMALL_FILES, launcher
 from numbered_records import eventually, served, write
 from wire import HOST, TOPIC, Connection, Partition
 
 DISK_MEBIBYTES = 128
 SETTINGS = [
     *SMALL_FILES,
-    "controller.listener.names=CONTROLLER",
     "inter.broker.listener.name=PLAINTEXT",
     "default.replication.factor=1",
     "min.insync.replicas=1",
@@ -44,18 +41,11 @@ class IdleCluster:
         return f"{HOST}:{self.controller_ports + node_id}"
 
     def settings(self, node: Member) -> list[str]:
-        listeners, voters = {}, self.roles.controllers
-        if node in self.brokers:
-            listeners["broker"] = f"PLAINTEXT://{HOST}:{node.port}"
-        if node.id in voters:
-            listeners["controller"] = f"CONTROLLER://{self.controller_address(node.id)}"
-        if self.roles.is_dynamic:
-            servers = ",".join(map(self.controller_address, voters))
-            quorum = [f"controller.quorum.bootstrap.servers={servers}", "controller.quorum.auto.join.enable=true"]
-        else:
-            quorum = ["controller.quorum.voters=" + ",".join(f"{one}@{self.controller_address(one)}" for one in voters)]
-        own = [f"node.id={node.id}", f"process.roles={','.join(listeners)}", f"listeners={','.join(listeners.values())}"]
-        return [*SETTINGS, *quorum, *own, f"log.dirs={node.data}"]
+        listener = f"PLAINTEXT://{HOST}:{node.port}" if node in self.brokers else None
+        controllers = {one: self.controller_address(one) for one in self.roles.controllers}
+        own = launcher.member(node.id, listener, controllers, self.roles.is_dynamic)
+        auto_join = ["controller.quorum.auto.join.enable=true"] if self.roles.is_dynamic else []
+        return [*SETTINGS, *own, *auto_join, f"log.dirs={node.data}"]
 
     def form(self) -> None:
         def new_id() -> str:
@@ -105,19 +95,16 @@ class IdleCluster:
         for node in nodes:
             node.fault_mark = node.output.stat().st_size
             node.spawn(self.settings(node), shards=1)
-            node.is_running = True
 
     def stop(self, *nodes: Member) -> None:
         for node in nodes:
             assert node.terminate() == 0, f"node {node.id} exits with {node.process.returncode}"
-            node.is_running = False
 
     def cut_power(self, *nodes: Member) -> None:
         for node in nodes:
             node.process.kill()
         for node in nodes:
             node.lose_power()
-            node.is_running = False
 
     def partition(self) -> Partition:
         """The metadata of partition 0. The running brokers must agree."""
@@ -192,24 +179,8 @@ def expect_logged(node: Member, pattern: str) -> None:
 def idle_cluster(binary: Path, roles: Roles) -> Iterator[IdleCluster]:
     """Yields a running cluster. Its ports are fixed, so it needs its own network namespace."""
     with contextlib.ExitStack() as stack:
-        nodes = []
-        for number in sorted({*roles.brokers, *roles.controllers}):
-            disk = stack.enter_context(private_ext4(DISK_MEBIBYTES))
-            node = Member(disk.path.with_name("tidemark"), CLIENT_PORTS + number, disk)
-            node.id = number
-            node.binary.symlink_to(binary.resolve())
-            node.output.touch()
-            nodes.append(node)
-        cluster = IdleCluster(roles, nodes)
-        try:
-            cluster.form()
-            yield cluster
-        except BaseException:
-            for node in nodes:
-                lines = re.findall(r"^.{1,500}", node.output_since(0), re.MULTILINE)
-                print(f"── output of node {node.id} ──", *lines[-40:], sep="\n", file=sys.stderr)
-            raise
-        finally:
-            for node in nodes:
-                if node.is_running:
-                    node.kill()
+        numbers = sorted({*roles.brokers, *roles.controllers})
+        disks = {number: stack.enter_context(private_ext4(DISK_MEBIBYTES)) for number in numbers}
+        cluster = IdleCluster(roles, [stack.enter_context(Member(number, binary, disk)) for number, disk in disks.items()])
+        cluster.form()
+        yield cluster

@@ -16,7 +16,7 @@ from pathlib import Path
 from loop_mount import BLOCK_BYTES, run
 from lossy_device import SECTOR_BYTES, WRITE_BYTES_MAX, Cut
 from lossy_mount import LossyMount, lossy_mount
-from node import SMALL_FILES, UNBUFFERED, Node, buffered, node_on
+from node import SMALL_FILES, UNBUFFERED, Node, buffered
 from segment_files import acknowledged_but_not_in_segments, journal_files, segments
 from transactions import TRANSACTION_PARTITIONS, Transactions
 from wire import TIMEOUT_SECONDS, Connection
@@ -202,7 +202,7 @@ def main() -> None:
     def new_fixture(seed: int) -> Iterator[Fixture]:
         with lossy_mount(args.file_system, DISK_MEBIBYTES, seed) as disk:
             try:
-                with node_on(disk, args.binary, args.port) as node:
+                with Node(args.binary, args.port, disk) as node:
                     yield Fixture(node, disk, seed, args.set)
             except Exception:
                 print(f"This file system's faults are those of --seed {seed}.", file=sys.stderr)

@@ -16,7 +16,7 @@ from pathlib import Path
 from full_disk import cli, page, wait_until
 from loop_mount import LoopMount, private_ext4, private_mount, run
 from lossy_mount import LossyMount, lossy_mount
-from node import SMALL_FILES, UNBUFFERED, Node, node_on
+from node import SMALL_FILES, UNBUFFERED, Node
 from numbered_records import (
     assert_read_fails,
     change_bit,
@@ -284,7 +284,7 @@ def main() -> None:
     # Unmounts the file system and kills the broker also after SIGTERM.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     case, mount = CASES[args.case]
-    with mount() as disk, node_on(disk, args.binary, args.port) as node:
+    with mount() as disk, Node(args.binary, args.port, disk) as node:
         case(node)
 
 

@@ -15,13 +15,12 @@ from collections.abc import Callable
 from pathlib import Path
 
 from loop_mount import private_mount, run
-from node import Node
+from node import Node, launcher
 from wire import HOST
 
 STORE_REQUEST = "kill or start the store"
 CLIENT = Path(__file__).parents[1] / "clients" / "tiered_bulk.py"
 TOPIC = "bulk"
-CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qk"
 TRANSACTION_MEGABYTES = 10
 # A smaller disk has no space for the open transactions beside the journal and the reserve.
 DISK_MEGABYTES_MIN = 250
@@ -29,8 +28,6 @@ DOWN_SECONDS = 3
 # Long, because it should detect hangs, not slowness.
 TIMEOUT_SECONDS = 180
 SETTINGS = [
-    "process.roles=broker,controller",
-    "controller.listener.names=CONTROLLER",
     "min.insync.replicas=2",
     "transaction.state.log.num.partitions=3",
     "offsets.topic.num.partitions=3",
@@ -41,20 +38,13 @@ SETTINGS = [
 class Run:
     def __init__(self, nodes: list[Node], controller_ports: list[int], store_settings: list[str]) -> None:
         self.nodes = nodes
-        voters = ",".join(f"{at}@{HOST}:{port}" for at, port in enumerate(controller_ports, 1))
+        controllers = {at: f"{HOST}:{port}" for at, port in enumerate(controller_ports, 1)}
         self.settings = {
-            node: [
-                *SETTINGS,
-                *store_settings,
-                f"node.id={at}",
-                f"controller.quorum.voters={voters}",
-                f"listeners=PLAINTEXT://{HOST}:{node.port},CONTROLLER://{HOST}:{port}",
-            ]
-            for at, (node, port) in enumerate(zip(nodes, controller_ports, strict=True), 1)
+            node: [*SETTINGS, *store_settings, *launcher.member(at, f"PLAINTEXT://{HOST}:{node.port}", controllers)]
+            for at, node in enumerate(nodes, 1)
         }
         self.bootstrap = ",".join(f"{HOST}:{node.port}" for node in nodes)
         self.client = [sys.executable, "-B", str(CLIENT)]
-        self.running: set[Node] = set()
         self.began = time.monotonic()
         # Whether each transaction that has ended was committed.
         self.outcomes: dict[int, bool] = {}
@@ -70,8 +60,9 @@ class Run:
 
     def step(self) -> None:
         """Waits briefly for the end of a transaction. Fails if a process has exited by itself."""
-        for node in self.running:
-            node.assert_running()
+        for node in self.nodes:
+            if node.is_running:
+                node.assert_running()
         if not self.writer or not self.writer.stdout:
             time.sleep(0.1)
         elif select.select([self.writer.stdout], [], [], 0.1)[0]:
@@ -98,15 +89,13 @@ class Run:
             self.step()
 
     def format(self, node: Node, *options: str) -> None:
-        run(node.binary, "format", "--cluster-id", CLUSTER_ID, *options, *node.arguments(self.settings[node]))
+        node.format(*options, *node.arguments(self.settings[node]))
 
     def start(self, node: Node) -> None:
         node.spawn(self.settings[node], shards=2)
-        self.running.add(node)
 
     def kill(self, node: Node) -> None:
         self.note(f"node {self.nodes.index(node) + 1} is killed")
-        self.running.remove(node)
         node.kill()
 
     def wait_until_in_sync(self) -> None:
@@ -202,8 +191,6 @@ class Run:
     def close(self) -> None:
         if self.writer:
             self.writer.kill()
-        for node in self.running:
-            node.kill()
 
 
 def main() -> None:
@@ -217,7 +204,7 @@ def main() -> None:
     disk_bytes = max(options.megabytes // 10, DISK_MEGABYTES_MIN) * 10**6
     with contextlib.ExitStack() as stack:
         disks = [stack.enter_context(private_mount("ext4", disk_bytes >> 20)) for _ in range(3)]
-        nodes = [Node(options.binary, port, disk) for port, disk in zip(options.ports[:3], disks, strict=True)]
+        nodes = [stack.enter_context(Node(options.binary, port, disk)) for port, disk in zip(options.ports[:3], disks, strict=True)]
         for at, node in enumerate(nodes, 1):
             node.output = options.logs / f"node-{at}.log"
             node.output.write_bytes(b"")

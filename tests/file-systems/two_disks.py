@@ -6,7 +6,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from cluster import CLIENT_PORTS, LAG_SECONDS, Member
+from cluster import LAG_SECONDS, Member
 from idle_cluster import IdleCluster, Roles
 from loop_mount import LoopMount, private_mount
 from numbered_records import eventually
@@ -21,9 +21,8 @@ LOAD = Path(__file__).resolve().parents[1] / "clients" / "acknowledged_load.py"
 class TwoDiskNode(Member):
     """`disk` has the metadata log and the first log directory."""
 
-    def __init__(self, number: int, disk: LoopMount, second: LoopMount) -> None:
-        super().__init__(disk.path.with_name("tidemark"), CLIENT_PORTS + number, disk)
-        self.id = number
+    def __init__(self, number: int, binary: Path, disk: LoopMount, second: LoopMount) -> None:
+        super().__init__(number, binary, disk)
         self.second = second
         # The second directory is the mount point itself.
         self.directories = [self.data, second.path]
@@ -126,31 +125,17 @@ class TwoDiskCluster(IdleCluster):
         if self.load:
             self.load.kill()
             self.load.wait()
-        for node in self.nodes:
-            if node.is_running:
-                node.kill()
 
 
 @contextlib.contextmanager
 def two_disk_cluster(binary: Path, file_system: str) -> Iterator[TwoDiskCluster]:
     """Yields a cluster under load. Its ports are fixed, so it needs its own network namespace."""
     with contextlib.ExitStack() as stack:
-        nodes = []
-        for number in NODES:
-            disks = [stack.enter_context(private_mount(file_system, DISK_MEBIBYTES)) for _ in range(2)]
-            node = TwoDiskNode(number, *disks)
-            node.binary.symlink_to(binary.resolve())
-            node.output.touch()
-            nodes.append(node)
+        disks = {number: [stack.enter_context(private_mount(file_system, DISK_MEBIBYTES)) for _ in range(2)] for number in NODES}
+        nodes = [stack.enter_context(TwoDiskNode(number, binary, *pair)) for number, pair in disks.items()]
         cluster = stack.enter_context(contextlib.closing(TwoDiskCluster(nodes)))
-        try:
-            cluster.form()
-            cluster.start_load()
-            cluster.progress("the load runs")
-            cluster.wait_until_in_sync()
-            yield cluster
-        except BaseException:
-            for node in nodes:
-                lines = [line[:400] for line in node.output_since(0).splitlines()]
-                print(f"── output of node {node.id} ──", *lines[-40:], sep="\n", file=sys.stderr)
-            raise
+        cluster.form()
+        cluster.start_load()
+        cluster.progress("the load runs")
+        cluster.wait_until_in_sync()
+        yield cluster

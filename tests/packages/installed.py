@@ -2,7 +2,7 @@
 
 import os
 import re
-import subprocess
+import sys
 import tempfile
 import unittest
 from collections.abc import Callable, Iterator
@@ -10,6 +10,9 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from containers import eventually, run
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "clients"))
+import launcher
 
 # What NOTICES.txt must have, one example of each kind.
 NOTICES = {
@@ -41,14 +44,11 @@ def broker(program: Path, directory: Path) -> Iterator[str]:
         assert found, log.read_text()
         return found[1]
 
-    command = [os.fspath(program), "--set", "listeners=PLAINTEXT://127.0.0.1:0"]
-    with log.open("w") as output, subprocess.Popen(command, cwd=directory, stdout=output, stderr=output) as process:
-        try:
-            yield eventually(address)
-            process.terminate()
-            assert process.wait(90) == 0, log.read_text()
-        finally:
-            process.kill()
+    log.write_text("")
+    with launcher.Node(program, log, directory) as node:
+        node.launch("--set", "listeners=PLAINTEXT://127.0.0.1:0")
+        yield eventually(address)
+        launcher.stop(node)
 
 
 def assert_stores_a_record(test: unittest.TestCase, program: Path) -> None:

@@ -32,8 +32,8 @@ def disk_use(directories: list[Path]) -> Counter[str]:
 def resources(cluster: Cluster) -> Iterator[Event]:
     """One sample of each resource of each running node."""
     cluster.check_running()
-    for node, process in cluster.processes.items():
-        name, proc = f"node-{node}", Path(f"/proc/{process.pid}")
+    for node, server in cluster.running.items():
+        name, proc = f"node-{node}", Path(f"/proc/{server.process.pid}")
         status = dict(line.split(":", 1) for line in (proc / "status").read_text().splitlines())
         kib = sum(int(status[field].split()[0]) for field in ("RssAnon", "VmSwap"))
         yield Event(name, "memory", number=kib * 1024)
@@ -45,14 +45,14 @@ def resources(cluster: Cluster) -> Iterator[Event]:
 
 def allocations(cluster: Cluster) -> Iterator[Event]:
     """The heap of the node that is never killed. The detail has the bytes of each block size."""
-    if sizes := heap.allocated(cluster.processes[NEVER_KILLED].pid):
+    if sizes := heap.allocated(cluster.running[NEVER_KILLED].process.pid):
         detail = json.dumps(sizes, sort_keys=True)
         yield Event(f"node-{NEVER_KILLED}", "heap", number=sizes.total(), detail=detail)
 
 
 def metrics(cluster: Cluster) -> Iterator[Event]:
     """Each node's metrics, summed over all labels except that of a memory pool."""
-    for node in cluster.processes:
+    for node in cluster.running:
         totals: dict[str, float] = defaultdict(float)
         page = cluster.get(node, "/metrics")
         for name, value in re.findall(r'^(tidemark_\w+(?:{pool="\w+"})?).* (\S+)$', page, re.MULTILINE):

@@ -4,6 +4,7 @@ import json
 import secrets
 import ssl
 import subprocess
+import sys
 import time
 from base64 import b64encode
 from collections.abc import Callable
@@ -26,6 +27,9 @@ from events import (
 )
 from record_rules import SHARE
 from run_rules import MIB
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "clients"))
+import launcher
 
 T = TypeVar("T")
 USER = "soak"
@@ -99,7 +103,7 @@ class Cluster:
     def __init__(self, binary: Path, directory: Path, plan: Plan) -> None:
         self.binary, self.directory, self.data, self.plan = binary, directory, directory / "cluster", plan
         self.security = self.data / "security"
-        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.running: dict[int, launcher.Node] = {}
         self.format()
         self.start(*NODES)
 
@@ -114,7 +118,7 @@ class Cluster:
         store = self.directory / "store"
         store.mkdir()
         common = {**settings(self.plan), "tidemark.remote.storage.url": f"file://{store}"}
-        overrides = [f"--set={key}={value}" for key, value in common.items()]
+        overrides = launcher.arguments(f"{key}={value}" for key, value in common.items())
         local = self.spawn("local", "local", "--secure", f"--data={self.data}", *overrides)
         for node, pid in retry(self.local_pids).items():
             arguments = Path(f"/proc/{pid}/cmdline").read_text().split("\0")
@@ -122,14 +126,13 @@ class Cluster:
             properties["log.dirs"] = ",".join(map(str, self.log_dirs(node)))
             write_properties(self.config(node), properties)
         local.terminate()
-        local.wait(TIMEOUT_S)
         for node in NODES:
             self.run("format", "--ignore-formatted", f"--config={self.config(node)}")
 
-    def spawn(self, log_name: str, *arguments: str) -> subprocess.Popen[bytes]:
-        with (self.directory / f"{log_name}.log").open("a") as log:
-            environment = {"TIDEMARK_LOG": "info"}
-            return subprocess.Popen([self.binary, *arguments], stdout=log, stderr=log, env=environment)
+    def spawn(self, log_name: str, *arguments: str) -> launcher.Node:
+        node = launcher.Node(self.binary, self.directory / f"{log_name}.log", environment={"TIDEMARK_LOG": "info"})
+        node.launch(*arguments)
+        return node
 
     def run(self, *arguments: str, stdin: str = "") -> str:
         """Runs a command of `tidemark` as the super user."""
@@ -189,28 +192,21 @@ class Cluster:
         retry(lambda: self.run("configs", "set", f"--topic={topic}", "tidemark.balancer.exclude=true"))
 
     def check_running(self) -> None:
-        for node, process in self.processes.items():
-            if process.poll() is not None:
-                raise RuntimeError(f"node {node} exited by itself; see node-{node}.log")
+        for node in self.running.values():
+            node.assert_running()
 
     def kill(self, node: int) -> None:
         self.check_running()
-        process = self.processes.pop(node)
-        process.kill()
-        process.wait()
+        self.running.pop(node).kill()
 
     def start(self, *nodes: int) -> None:
         for node in nodes:
-            self.processes[node] = self.spawn(f"node-{node}", f"--config={self.config(node)}")
+            self.running[node] = self.spawn(f"node-{node}", f"--config={self.config(node)}")
         retry(lambda: [self.get(node, "/ready") for node in nodes])
 
     def stop(self) -> None:
         self.check_running()
-        for process in self.processes.values():
-            process.terminate()
-        for node, process in self.processes.items():
-            if code := process.wait(TIMEOUT_S):
-                raise RuntimeError(f"node {node} exited with code {code}")
+        launcher.stop(*self.running.values())
 
     def get(self, node: int, path: str) -> str:
         """Sends an HTTP request as the super user."""

@@ -1,8 +1,7 @@
 //! Runs the broker under test as a child process, on a free loopback port and in its own directory.
 
 use crate::tools::root;
-use launcher::storage::CLUSTER_ID;
-use launcher::{Process, Signal, free_port, read_log, serves, settings};
+use launcher::{CLUSTER_ID, Node, Process, Program, Signal, free_port, settings};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 use std::sync::OnceLock;
@@ -14,44 +13,43 @@ pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
 
 /// A broker process with its port and directory. Dropping it kills the process and removes the directory.
 pub struct Broker {
-    /// The process. None for an external Apache Kafka (`TIDEMARK_PEER`) and while the broker is stopped.
-    process: Option<Process>,
-    port: u16,
-    settings: Vec<String>,
-    directory: TempDir,
+    /// It stays down for an external Apache Kafka (`TIDEMARK_PEER`).
+    pub(crate) node: Node,
+    pub(crate) directory: TempDir,
 }
 
 impl Broker {
     /// Starts the binary with these settings (`key=value`) in addition to its address and directory. `{port}`
     /// is replaced by its listener port.
     pub fn start(settings: &[&str]) -> Broker {
-        let directory = directory();
         let settings = settings.iter().map(|setting| setting.to_string()).collect();
-        if let Some(peer) = peer() {
-            let port = peer.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
-            let port = port.expect("TIDEMARK_PEER must be 127.0.0.1:PORT");
-            return Broker { process: None, port, settings, directory };
-        }
-        let mut broker = Broker { process: None, port: free_port(), settings, directory };
-        broker.restart();
-        broker
+        let Some(peer) = peer() else { return Broker::start_on(directory(), free_port(), settings) };
+        let port = peer.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
+        let (port, directory) = (port.expect("TIDEMARK_PEER must be 127.0.0.1:PORT"), directory());
+        let node = Node::new(Program::Kafka(Vec::new()), directory.path().join("data"), port, settings);
+        Broker { node, directory }
     }
 
     /// A broker that has not started yet, and has no data directory.
     pub fn stopped(settings: Vec<String>) -> Broker {
-        Broker { process: None, port: free_port(), settings, directory: directory() }
+        Broker::new(directory(), free_port(), settings)
+    }
+
+    fn new(directory: TempDir, port: u16, settings: Vec<String>) -> Broker {
+        let (program, data) = (Program::Tidemark(binary().to_owned()), directory.path().join("data"));
+        let mut broker = Broker { node: Node::new(program, data, port, settings::single(port)), directory };
+        broker.add_settings(settings);
+        broker
     }
 
     /// Runs `tidemark format` with the broker's settings and these options.
-    pub fn format(&self, options: &[&str]) {
-        let mut command = Command::new(binary());
-        self.configure(command.arg("format").args(options), &[]);
-        crate::run(&mut command, b"").expect("format");
+    pub fn format(&self, cluster_id: &str, options: &[&str]) {
+        self.node.format_for(cluster_id, options).expect("formatting");
     }
 
     /// Starts the binary on an existing data directory.
     pub(crate) fn start_on(directory: TempDir, port: u16, settings: Vec<String>) -> Broker {
-        let mut broker = Broker { process: None, port, settings, directory };
+        let mut broker = Broker::new(directory, port, settings);
         broker.restart();
         broker
     }
@@ -81,100 +79,85 @@ impl Broker {
             let mut all = settings::loopback_member(id, port, &controllers);
             all.push(format!("tidemark.cluster.id={CLUSTER_ID}"));
             all.extend(settings.iter().map(|setting| setting.replace("{id}", &id.to_string())));
-            let mut broker = Broker { process: None, port, settings: all, directory: directory() };
-            broker.spawn();
-            broker
+            Broker::new(directory(), port, all)
         };
         let mut nodes: Vec<Broker> = (1..=nodes).map(node).collect();
-        nodes.iter_mut().for_each(Broker::wait_until_serving);
+        Broker::restart_all(&mut nodes);
         Some(nodes)
     }
 
     /// Restarts the broker on the same port and directory, and waits until it serves requests.
     pub fn restart(&mut self) {
-        self.spawn();
-        self.wait_until_serving();
+        Broker::restart_all(std::slice::from_mut(self));
     }
 
     /// Restarts the nodes of a cluster together, because none serves requests without a quorum.
     pub fn restart_all(nodes: &mut [Broker]) {
-        nodes.iter_mut().for_each(Broker::spawn);
-        nodes.iter_mut().for_each(Broker::wait_until_serving);
+        for Broker { node, directory } in nodes.iter_mut() {
+            node.start_with(|command, log| Process::spawn("the broker", command.current_dir(directory), log))
+                .expect("starting");
+        }
+        nodes.iter_mut().try_for_each(|broker| broker.node.wait_until_serving()).expect("starting");
     }
 
     /// Adds settings from the next start on.
     pub fn add_settings(&mut self, settings: Vec<String>) {
-        self.settings.extend(settings);
+        let port = self.port().to_string();
+        self.node.settings.extend(settings.iter().map(|setting| setting.replace("{port}", &port)));
     }
 
     /// Leaves a setting out from the next start on.
     pub fn remove_setting(&mut self, key: &str) {
-        self.settings.retain(|setting| setting.split('=').next() != Some(key));
-    }
-
-    fn spawn(&mut self) {
-        assert!(self.process.is_none(), "the broker is already running");
-        self.process = Some(self.launch(&[]));
-    }
-
-    fn wait_until_serving(&mut self) {
-        wait_until_serving(self.process.as_mut().expect("the broker is running"), self.port);
+        self.node.settings.retain(|setting| setting.split('=').next() != Some(key));
     }
 
     /// Runs a second process with the same settings, overridden by `settings`, and waits for it to exit.
     pub fn run_second_process(&self, settings: &[&str]) -> (ExitStatus, String) {
-        let status = self.launch(settings).wait(DEADLINE).expect("the start must fail");
-        (status, self.output())
+        let mut command = self.node.command().expect("the command");
+        command.args(settings.iter().flat_map(|setting| ["--set", setting])).current_dir(self.scratch());
+        let mut second =
+            Process::spawn("the second process", &mut command, &self.node.log()).expect("starting");
+        (second.wait(DEADLINE).expect("the start must fail"), self.output())
     }
 
     /// Sends SIGKILL. Unsynced writes survive in the page cache.
     pub fn kill(&mut self) {
-        self.process.take().expect("the broker is running").kill().expect("killing");
+        self.node.kill().expect("killing");
     }
 
     /// Sends SIGSTOP. The process is suspended, but its connections stay open.
     pub fn pause(&self) {
-        self.signal(Signal::STOP);
+        self.node.signal(Signal::STOP).expect("pausing");
     }
 
     /// Sends SIGCONT.
     pub fn resume(&self) {
-        self.signal(Signal::CONT);
-    }
-
-    fn signal(&self, signal: Signal) {
-        self.process.as_ref().expect("the broker is running").signal(signal).expect("sending a signal");
+        self.node.signal(Signal::CONT).expect("resuming");
     }
 
     /// Sends SIGTERM and waits for a clean shutdown.
     pub fn stop(&mut self) {
-        self.process.take().expect("the broker is running").stop(DEADLINE).expect("stopping");
-    }
-
-    /// Stops the broker as [`Broker::stop`] does, and returns its directory.
-    pub(crate) fn into_directory(mut self) -> TempDir {
-        self.stop();
-        std::mem::replace(&mut self.directory, directory())
+        self.node.stop().expect("stopping");
     }
 
     /// Whether the broker is a running child process, which the test may stop.
     pub fn is_own(&self) -> bool {
-        self.process.is_some()
+        self.node.is_up()
     }
 
     /// `127.0.0.1:PORT`.
     pub fn address(&self) -> String {
-        format!("127.0.0.1:{}", self.port)
+        self.node.addr().to_string()
     }
 
     /// The listener port.
     pub fn port(&self) -> u16 {
-        self.port
+        self.node.addr().port()
     }
 
     /// The data directory.
     pub fn data(&self) -> PathBuf {
-        self.directory.path().join("data")
+        self.node.data()
     }
 
     /// A directory for the test's own files.
@@ -184,38 +167,17 @@ impl Broker {
 
     /// The broker's stdout and stderr, across all restarts.
     pub fn output(&self) -> String {
-        read_log(&self.log())
-    }
-
-    fn log(&self) -> PathBuf {
-        self.directory.path().join("printed")
-    }
-
-    fn configure(&self, command: &mut Command, settings: &[&str]) {
-        command.args(["--set", &format!("listeners=PLAINTEXT://127.0.0.1:{}", self.port)]);
-        command.args(["--set", &format!("log.dirs={}", self.data().display())]);
-        for setting in self.settings.iter().map(String::as_str).chain(settings.iter().copied()) {
-            command.args(["--set", &setting.replace("{port}", &self.port.to_string())]);
-        }
-    }
-
-    fn launch(&self, settings: &[&str]) -> Process {
-        let mut command = Command::new(binary());
-        self.configure(&mut command, settings);
-        Process::spawn("the broker", command.current_dir(self.directory.path()), &self.log())
-            .expect("starting")
+        self.node.output()
     }
 }
 
-impl Drop for Broker {
-    fn drop(&mut self) {
-        self.process = None;
-        if std::thread::panicking() && peer().is_none() {
-            let printed = self.output();
-            let from = printed.char_indices().nth_back(4000).map_or(0, |(at, _)| at);
-            eprintln!("── broker output ──\n{}", &printed[from..]);
-        }
-    }
+/// Starts `tidemark local` in `directory`, with a new log.
+pub fn local(directory: &Path, arguments: &[&str]) -> Process {
+    let (mut command, log) = (Command::new(binary()), directory.join("printed"));
+    command.arg("local").args(arguments).current_dir(directory);
+    // A restarted cluster has other addresses than those in the old log.
+    std::fs::write(&log, "").expect("truncating the log");
+    Process::spawn("tidemark local", &mut command, &log).expect("starting")
 }
 
 /// Creates a directory for a broker, which is removed on drop. It is on the build's file system because the
@@ -247,9 +209,4 @@ pub fn binary() -> &'static Path {
 
 fn peer() -> Option<String> {
     std::env::var("TIDEMARK_PEER").ok()
-}
-
-/// Waits until a node responds on its port. Panics if it exits, and on timeout.
-pub(crate) fn wait_until_serving(node: &mut Process, port: u16) {
-    node.wait_until_ready(DEADLINE, || serves(port)).expect("starting");
 }

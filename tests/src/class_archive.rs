@@ -4,7 +4,7 @@
 
 use crate::broker::directory;
 use crate::tools::{lock_directory, root};
-use launcher::{Process, free_port, settings};
+use launcher::{Node, Process, Program, free_port, settings};
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
@@ -29,10 +29,9 @@ pub(crate) fn options(java: Command, cache_dir: &Path) -> Vec<String> {
 
 fn create(mut java: Command, archive: &Path) -> Result<(), String> {
     let (scratch, port) = (directory(), free_port());
-    let config = scratch.path().join("server.properties");
-    let mut settings = settings::loopback_member(1, port, &[free_port()]);
-    settings.push(format!("log.dirs={}", scratch.path().join("data").display()));
-    settings::write(&config, &settings)?;
+    let (data, settings) = (scratch.path().join("data"), settings::loopback_member(1, port, &[free_port()]));
+    // LoadClasses.java formats and starts the node in its own JVM.
+    let config = Node::new(Program::Kafka(Vec::new()), data, port, settings).settings_file()?;
     let (partial, log) = (archive.with_extension("partial"), archive.with_extension("log"));
     java.arg(format!("-XX:ArchiveClassesAtExit={}", partial.display()));
     java.arg(root().join("tests/kafka-tools/LoadClasses.java")).arg(config).arg(format!("127.0.0.1:{port}"));

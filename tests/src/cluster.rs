@@ -2,7 +2,7 @@
 
 use crate::broker::{Broker, DEADLINE};
 use crate::tools::{Output, kafka_tools, run};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -19,15 +19,13 @@ const CLUSTER: &str = "org.apache.kafka.tools.ClusterTool";
 /// Three combined broker and controller nodes with IDs 1, 2 and 3. Some may be down.
 pub struct ThreeNodeCluster {
     nodes: Vec<Broker>,
-    /// The IDs of the nodes that are down.
-    down: BTreeSet<usize>,
 }
 
 impl ThreeNodeCluster {
     /// Starts the nodes. Returns None if `TIDEMARK_PEER` is set or Java is missing.
     pub fn start(settings: &[&str]) -> Option<ThreeNodeCluster> {
         kafka_tools()?;
-        Some(ThreeNodeCluster { nodes: Broker::start_cluster(3, settings)?, down: BTreeSet::new() })
+        Some(ThreeNodeCluster { nodes: Broker::start_cluster(3, settings)? })
     }
 
     /// The node with this id.
@@ -37,18 +35,16 @@ impl ThreeNodeCluster {
 
     /// The IDs of the nodes that are up.
     pub fn up(&self) -> impl Iterator<Item = usize> {
-        (1..=self.nodes.len()).filter(|id| !self.down.contains(id))
+        (1..=self.nodes.len()).filter(|id| self.node(*id).is_own())
     }
 
     /// Sends SIGKILL to one node.
     pub fn kill(&mut self, id: usize) {
-        assert!(self.down.insert(id), "the node is already down");
         self.nodes[id - 1].kill();
     }
 
     /// Sends SIGTERM to one node.
     pub fn stop(&mut self, id: usize) {
-        assert!(self.down.insert(id), "the node is already down");
         self.nodes[id - 1].stop();
     }
 
@@ -59,15 +55,13 @@ impl ThreeNodeCluster {
 
     /// Restarts the nodes that are down, one at a time.
     pub fn restart_down_nodes(&mut self) {
-        assert!(!self.down.is_empty(), "all nodes are already up");
-        while let Some(id) = self.down.first().copied() {
-            self.restart_node(id);
-        }
+        let down: Vec<usize> = (1..=self.nodes.len()).filter(|id| !self.node(*id).is_own()).collect();
+        assert!(!down.is_empty(), "all nodes are already up");
+        down.into_iter().for_each(|id| self.restart_node(id));
     }
 
     /// Restarts one node that is down.
     pub fn restart_node(&mut self, id: usize) {
-        assert!(self.down.remove(&id), "the node is already up");
         self.nodes[id - 1].restart();
     }
 

@@ -33,7 +33,7 @@ mod storage;
 mod tools;
 
 pub use as_root::{file_system_script, has_fuse, has_xfs};
-pub use broker::{Broker, binary, directory};
+pub use broker::{Broker, binary, directory, local};
 pub use bucket_server::{BucketServer, Emulator, Options};
 pub use cluster::{ELECTION, QUORUM, REASSIGN, TOPICS, ThreeNodeCluster, wait_until};
 pub use mixed_cluster::{MixedCluster, Software};

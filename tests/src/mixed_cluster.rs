@@ -1,9 +1,9 @@
 //! A cluster whose nodes each run Apache Kafka or Tidemark, from the same `server.properties` and directory.
 
-use crate::broker::{DEADLINE, binary, directory, wait_until_serving};
+use crate::broker::{binary, directory};
 use crate::cluster::QUORUM;
 use crate::tools::{Output, kafka_release, kafka_tools, run};
-use launcher::{Process, free_port, read_log, settings, storage};
+use launcher::{Node, Program, bootstrap, free_port, settings, words};
 use std::path::PathBuf;
 use std::process::Command;
 use tempfile::TempDir;
@@ -20,47 +20,48 @@ pub enum Software {
 /// Combined broker and controller nodes, with IDs from 1. Dropping this kills the processes.
 pub struct MixedCluster {
     nodes: Vec<Node>,
+    controller_ports: Vec<u16>,
     settings: Vec<String>,
-    directory: TempDir,
-}
-
-struct Node {
-    process: Option<Process>,
-    port: u16,
-    controller_port: u16,
+    _directory: TempDir,
 }
 
 impl MixedCluster {
-    /// Writes the settings of `count` nodes that list each other in `controller.quorum.bootstrap.servers`.
+    /// Creates `count` nodes that list each other in `controller.quorum.bootstrap.servers`.
     /// `{voters}` in a setting is replaced by a value for `controller.quorum.voters`. Returns None if Java is
     /// missing.
     pub fn new(count: usize, settings: &[&str]) -> Option<MixedCluster> {
         kafka_tools()?;
-        let nodes =
-            (0..count).map(|_| Node { process: None, port: free_port(), controller_port: free_port() });
-        let mut cluster =
-            MixedCluster { nodes: nodes.collect(), settings: Vec::new(), directory: directory() };
+        let directory = directory();
+        let data = |id| directory.path().join(format!("node-{id}.data"));
+        let node = |id| Node::new(Software::Tidemark.program(), data(id), free_port(), Vec::new());
+        let mut cluster = MixedCluster {
+            nodes: (1..=count).map(node).collect(),
+            controller_ports: (0..count).map(|_| free_port()).collect(),
+            settings: Vec::new(),
+            _directory: directory,
+        };
         cluster.configure(settings);
         Some(cluster)
     }
 
-    /// Rewrites the settings of all nodes, for their next start.
+    /// Replaces the settings of all nodes, for their next start.
     pub fn configure(&mut self, settings: &[&str]) {
         self.settings = settings.iter().map(|setting| setting.to_string()).collect();
-        self.write_settings();
+        self.update_settings();
     }
 
     /// Gives a node another controller port, from its next start on.
     pub fn move_controller(&mut self, id: usize) {
-        self.nodes[id - 1].controller_port = free_port();
-        self.write_settings();
+        self.controller_ports[id - 1] = free_port();
+        self.update_settings();
     }
 
-    fn write_settings(&self) {
+    fn update_settings(&mut self) {
         let servers: Vec<String> = self.ids().map(|id| self.controller_address(id)).collect();
         let voters = settings::voters(&servers);
         for id in self.ids() {
-            let listeners = format!("CLIENT://{},CONTROLLER://{}", self.address(id), servers[id - 1]);
+            let listeners =
+                format!("CLIENT://{},CONTROLLER://{}", self.nodes[id - 1].addr(), servers[id - 1]);
             let text = format!(
                 "process.roles=broker,controller\nnode.id={id}\nlog.dirs={}\n\
                  controller.quorum.bootstrap.servers={}\ncontroller.listener.names=CONTROLLER\n\
@@ -71,14 +72,14 @@ impl MixedCluster {
                 servers.join(","),
                 self.settings.join("\n").replace("{voters}", &voters),
             );
-            std::fs::write(self.settings_file(id), text).expect("writing server.properties");
+            self.nodes[id - 1].settings = text.lines().map(str::to_owned).collect();
         }
     }
 
     /// Formats a node's directory with these options of `kafka-storage format`.
-    pub fn format(&self, id: usize, software: Software, options: &[&str]) {
-        let mut tool = command(software, "kafka.tools.StorageTool");
-        storage::format(&mut tool, &self.settings_file(id), options).expect("formatting");
+    pub fn format(&mut self, id: usize, software: Software, options: &[&str]) {
+        self.nodes[id - 1].program = software.program();
+        self.nodes[id - 1].format(options).expect("formatting");
     }
 
     /// A value for `--initial-controllers` that has all nodes.
@@ -90,28 +91,20 @@ impl MixedCluster {
     /// Starts nodes, and waits until they serve clients.
     pub fn start(&mut self, ids: &[usize], software: Software) {
         for &id in ids {
-            let (name, mut node) = (format!("node {id} with {software:?}"), command(software, "kafka.Kafka"));
-            let process = Process::spawn(&name, node.arg(self.settings_file(id)), &self.path(id, "log"));
-            assert!(self.nodes[id - 1].process.replace(process.expect("starting")).is_none());
+            self.nodes[id - 1].program = software.program();
+            self.nodes[id - 1].start().expect("starting");
         }
-        for &id in ids {
-            let Node { process, port, .. } = &mut self.nodes[id - 1];
-            wait_until_serving(process.as_mut().expect("started above"), *port);
-        }
+        ids.iter().try_for_each(|id| self.nodes[id - 1].wait_until_serving()).expect("starting");
     }
 
     /// Sends SIGTERM, and waits for the process to exit.
     pub fn stop(&mut self, id: usize) {
-        self.take_process(id).terminate(DEADLINE).expect("stopping");
+        self.nodes[id - 1].terminate().expect("stopping");
     }
 
     /// Sends SIGKILL.
     pub fn kill(&mut self, id: usize) {
-        self.take_process(id).kill().expect("killing");
-    }
-
-    fn take_process(&mut self, id: usize) -> Process {
-        self.nodes[id - 1].process.take().expect("the node was started")
+        self.nodes[id - 1].kill().expect("killing");
     }
 
     /// Runs a class of Kafka's tools against the running nodes.
@@ -140,31 +133,22 @@ impl MixedCluster {
 
     /// The client addresses of the running nodes, separated by commas.
     pub fn bootstrap(&self) -> String {
-        let running = self.ids().filter(|id| self.nodes[id - 1].process.is_some());
-        running.map(|id| self.address(id)).collect::<Vec<_>>().join(",")
+        bootstrap(self.nodes.iter().filter(|node| node.is_up()))
     }
 
     /// The address of a node's controller listener.
     pub fn controller_address(&self, id: usize) -> String {
-        format!("127.0.0.1:{}", self.nodes[id - 1].controller_port)
+        format!("127.0.0.1:{}", self.controller_ports[id - 1])
     }
 
     /// A node's `server.properties`.
     pub fn settings_file(&self, id: usize) -> PathBuf {
-        self.path(id, "properties")
+        self.nodes[id - 1].settings_file().expect("writing the settings")
     }
 
     /// A node's data directory.
     pub fn data(&self, id: usize) -> PathBuf {
-        self.path(id, "data")
-    }
-
-    fn address(&self, id: usize) -> String {
-        format!("127.0.0.1:{}", self.nodes[id - 1].port)
-    }
-
-    fn path(&self, id: usize, extension: &str) -> PathBuf {
-        self.directory.path().join(format!("node-{id}.{extension}"))
+        self.nodes[id - 1].data()
     }
 
     fn ids(&self) -> std::ops::RangeInclusive<usize> {
@@ -172,23 +156,10 @@ impl MixedCluster {
     }
 }
 
-impl Drop for MixedCluster {
-    fn drop(&mut self) {
-        for id in self.ids() {
-            self.nodes[id - 1].process = None;
-            if std::thread::panicking() {
-                let log = read_log(&self.path(id, "log"));
-                let lines: Vec<&str> = log.lines().collect();
-                eprintln!("── node {id} ──\n{}", lines[lines.len().saturating_sub(40)..].join("\n"));
-            }
-        }
+impl Software {
+    fn program(self) -> Program {
+        let Software::Kafka(version) = self else { return Program::TidemarkWithFile(binary().to_owned()) };
+        let options = ["-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"];
+        Program::Kafka(words(kafka_release(version).args(options)))
     }
-}
-
-/// The binary, or Kafka's main `class`.
-fn command(software: Software, class: &str) -> Command {
-    let Software::Kafka(version) = software else { return Command::new(binary()) };
-    let mut java = kafka_release(version);
-    java.args(["-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", class]);
-    java
 }

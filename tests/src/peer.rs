@@ -1,15 +1,13 @@
 //! Runs one Apache Kafka node from its jars, as the reference for Tidemark's responses.
 
-use crate::broker::{Broker, DEADLINE, directory, wait_until_serving};
+use crate::broker::{Broker, directory};
 use crate::tools::kafka_tools;
-use launcher::storage::{self, CLUSTER_ID};
-use launcher::{Process, free_port, settings};
+use launcher::{CLUSTER_ID, Node, Program, free_port, settings, words};
 use tempfile::TempDir;
 
 /// One combined broker and controller node of Apache Kafka. Dropping it kills the process.
 pub struct Peer {
-    process: Process,
-    port: u16,
+    node: Node,
     /// The controller listener port.
     quorum: u16,
     directory: TempDir,
@@ -29,40 +27,37 @@ impl Peer {
     /// Like [`Peer::start_with`], with additional broker settings (`key=value`).
     pub fn start_configured(features: &[&str], settings: &[&str]) -> Option<Peer> {
         let (port, quorum, directory) = (free_port(), free_port(), directory());
-        let (data, file) = (directory.path().join("data"), directory.path().join("server.properties"));
         let mut all = node_settings(port, quorum);
-        all.extend([format!("log.dirs={}", data.display()), "group.initial.rebalance.delay.ms=0".to_owned()]);
+        all.push("group.initial.rebalance.delay.ms=0".to_owned());
         all.extend(settings.iter().map(|setting| setting.to_string()));
-        settings::write(&file, &all).expect("writing server.properties");
+        let node =
+            Node::new(Program::Kafka(words(&kafka_tools()?)), directory.path().join("data"), port, all);
         let options: Vec<&str> = features.iter().flat_map(|feature| ["--feature", feature]).collect();
-        storage::format(kafka_tools()?.arg("kafka.tools.StorageTool"), &file, &options).expect("formatting");
-        Peer::start_on(directory, port, quorum)
+        node.format(&options).expect("formatting");
+        Some(Peer::run(node, quorum, directory))
     }
 
     /// Stops a broker from [`Peer::replace_with_tidemark`], and starts Kafka on its address and directory.
-    pub fn replace_tidemark(broker: Broker) -> Option<Peer> {
-        let (port, directory) = (broker.port(), broker.into_directory());
-        let properties = std::fs::read_to_string(directory.path().join("server.properties"));
+    pub fn replace_tidemark(mut broker: Broker) -> Option<Peer> {
+        broker.stop();
+        let Broker { mut node, directory } = broker;
+        let properties = std::fs::read_to_string(node.data().with_extension("properties"));
         let properties = properties.expect("the settings of the Kafka node that the broker replaced");
         let voters = properties.lines().find(|line| line.starts_with("controller.quorum.voters="));
         let quorum = voters.and_then(|line| line.rsplit(':').next()?.parse().ok()).expect("the voter's port");
-        Peer::start_on(directory, port, quorum)
+        node.settings = properties.lines().map(str::to_owned).collect();
+        node.program = Program::Kafka(words(&kafka_tools()?));
+        Some(Peer::run(node, quorum, directory))
     }
 
-    /// Starts Kafka on a formatted directory that holds its `server.properties`.
-    fn start_on(directory: TempDir, port: u16, quorum: u16) -> Option<Peer> {
-        let file = directory.path().join("server.properties");
-        let mut kafka = kafka_tools()?;
-        kafka.arg("kafka.Kafka").arg(&file);
-        let log = directory.path().join("kafka.log");
-        let mut process = Process::spawn("Apache Kafka", &mut kafka, &log).expect("starting");
-        wait_until_serving(&mut process, port);
-        Some(Peer { process, port, quorum, directory })
+    fn run(mut node: Node, quorum: u16, directory: TempDir) -> Peer {
+        node.start().and_then(|()| node.wait_until_serving()).expect("starting");
+        Peer { node, quorum, directory }
     }
 
     /// `127.0.0.1:PORT`.
     pub fn address(&self) -> String {
-        format!("127.0.0.1:{}", self.port)
+        self.node.addr().to_string()
     }
 
     /// Stops Kafka, with a clean shutdown or SIGKILL, and starts Tidemark on the same address and directory.
@@ -73,13 +68,16 @@ impl Peer {
     /// Like [`Peer::replace_with_tidemark`], with additional settings (`key=value`).
     pub fn replace_configured(mut self, clean_shutdown: bool, more: &[&str]) -> Broker {
         if clean_shutdown {
-            self.process.terminate(DEADLINE).expect("stopping");
+            self.node.terminate().expect("stopping");
         } else {
-            self.process.kill().expect("killing");
+            self.node.kill().expect("killing");
         }
-        let mut settings = node_settings(self.port, self.quorum);
+        // The broker's output must not begin with Kafka's.
+        std::fs::remove_file(self.node.log()).expect("removing Kafka's log");
+        let port = self.node.addr().port();
+        let mut settings = node_settings(port, self.quorum);
         settings.extend(more.iter().map(|setting| setting.to_string()));
-        Broker::start_on(self.directory, self.port, settings)
+        Broker::start_on(self.directory, port, settings)
     }
 
     /// Starts a Tidemark broker, node 2, whose controller is this node.
@@ -92,7 +90,7 @@ impl Peer {
 
     /// The data directory.
     pub fn data(&self) -> std::path::PathBuf {
-        self.directory.path().join("data")
+        self.node.data()
     }
 }
 

@@ -2,11 +2,9 @@
 //! Tidemark with the same settings. The brokers authenticate as a super user, because a test may set ACLs
 //! that deny everything.
 
-use crate::broker::{binary, directory, wait_until_serving};
+use crate::broker::{binary, directory};
 use crate::tools::kafka_tools;
-use launcher::{Process, free_port, storage};
-use std::path::Path;
-use std::process::Command;
+use launcher::{Node, Program, bootstrap, free_port, words};
 use tempfile::TempDir;
 
 /// Settings common to all nodes. The brokers, and clients that log in as `admin`, are super users.
@@ -34,9 +32,9 @@ const SCRAM_USER: &str = "SCRAM-SHA-256=[name=tester,password=tester-secret]";
 /// Combined broker and controller nodes. IDs start at 1, but a single node has ID 0, which single-node suites
 /// assume. Dropping this kills the processes.
 pub struct Peers {
-    nodes: Vec<Process>,
+    nodes: Vec<Node>,
     ports: Vec<Ports>,
-    directory: TempDir,
+    _directory: TempDir,
 }
 
 /// The listener ports of a node.
@@ -52,60 +50,38 @@ impl Peers {
     /// Starts the nodes with settings (`key=value`) that override Kafka's defaults. `{id}` is replaced by the
     /// node ID. Returns None if the JDK or Maven is missing.
     pub fn start(nodes: usize, settings: &[&str]) -> Option<Peers> {
-        let java = |class: &str| {
-            let mut java = kafka_tools()?;
-            java.args(["-Xmx1g", class]);
-            Some(java)
-        };
-        Peers::launch(nodes, settings, || java("kafka.tools.StorageTool"), || java("kafka.Kafka"))
+        Some(Peers::launch(nodes, settings, &Program::Kafka(words(kafka_tools()?.arg("-Xmx1g")))))
     }
 
     /// Like [`Peers::start`], but starts Tidemark from the same `server.properties`.
-    pub fn start_tidemark(nodes: usize, settings: &[&str]) -> Option<Peers> {
-        let server = || {
-            let mut server = Command::new(binary());
-            server.arg("--config");
-            Some(server)
-        };
-        Peers::launch(nodes, settings, || Some(Command::new(binary())), server)
+    pub fn start_tidemark(nodes: usize, settings: &[&str]) -> Peers {
+        Peers::launch(nodes, settings, &Program::TidemarkWithFile(binary().to_owned()))
     }
 
-    fn launch(
-        nodes: usize,
-        settings: &[&str],
-        storage_tool: impl Fn() -> Option<Command>,
-        server: impl Fn() -> Option<Command>,
-    ) -> Option<Peers> {
+    fn launch(count: usize, settings: &[&str], program: &Program) -> Peers {
         let allocate = |_| Ports { open: free_port(), secured: free_port(), quorum: free_port() };
-        let ports: Vec<Ports> = (0..nodes).map(allocate).collect();
-        let mut peers = Peers { nodes: Vec::new(), ports, directory: directory() };
-        for index in 0..nodes {
-            let home = peers.directory.path().join(id(index, nodes).to_string());
-            std::fs::create_dir(&home).expect("a directory for each node");
-            let file = home.join("server.properties");
-            let text = properties(&peers.ports, index, &home, settings);
-            std::fs::write(&file, text).expect("writing server.properties");
-            storage::format(&mut storage_tool()?, &file, &["--add-scram", SCRAM_USER]).expect("formatting");
-            let name = format!("node {}", id(index, nodes));
-            peers
-                .nodes
-                .push(Process::spawn(&name, server()?.arg(&file), &home.join("printed")).expect("starting"));
-        }
-        for (node, ports) in peers.nodes.iter_mut().zip(&peers.ports) {
-            wait_until_serving(node, ports.open);
-        }
-        Some(peers)
+        let (ports, directory) = (Vec::from_iter((0..count).map(allocate)), directory());
+        let start = |index: usize| {
+            let data = directory.path().join(format!("node-{}", id(index, count)));
+            let settings = properties(&ports, index, settings).lines().map(str::to_owned).collect();
+            let mut node = Node::new(program.clone(), data, ports[index].open, settings);
+            node.format(&["--add-scram", SCRAM_USER]).and_then(|()| node.start()).expect("starting");
+            node
+        };
+        let mut nodes: Vec<Node> = (0..count).map(start).collect();
+        nodes.iter_mut().try_for_each(Node::wait_until_serving).expect("starting");
+        Peers { nodes, ports, _directory: directory }
     }
 
-    /// `127.0.0.1:PORT` of each node.
-    pub fn addresses(&self) -> Vec<String> {
-        self.ports.iter().map(|ports| format!("127.0.0.1:{}", ports.open)).collect()
+    /// `bootstrap.servers`.
+    pub fn bootstrap(&self) -> String {
+        bootstrap(&self.nodes)
     }
 
-    /// The addresses of the SASL listeners. The credentials are `admin` and `admin-secret` for PLAIN, and
+    /// `bootstrap.servers` for SASL clients. The credentials are `admin` and `admin-secret` for PLAIN, and
     /// `tester` and `tester-secret` for SCRAM-SHA-256.
-    pub fn secured_addresses(&self) -> Vec<String> {
-        self.ports.iter().map(|ports| format!("127.0.0.1:{}", ports.secured)).collect()
+    pub fn secured(&self) -> String {
+        Vec::from_iter(self.ports.iter().map(|ports| format!("127.0.0.1:{}", ports.secured))).join(",")
     }
 }
 
@@ -115,7 +91,7 @@ fn id(index: usize, nodes: usize) -> usize {
 }
 
 /// The `server.properties` of a node.
-fn properties(ports: &[Ports], index: usize, home: &Path, settings: &[&str]) -> String {
+fn properties(ports: &[Ports], index: usize, settings: &[&str]) -> String {
     let voter =
         |(index, voter): (usize, &Ports)| format!("{}@127.0.0.1:{}", id(index, ports.len()), voter.quorum);
     let voters: Vec<String> = ports.iter().enumerate().map(voter).collect();
@@ -125,14 +101,13 @@ fn properties(ports: &[Ports], index: usize, home: &Path, settings: &[&str]) -> 
     let min_isr = replication_factor.div_ceil(2);
     let mut text = SETTINGS.replace("PLAIN_LOGIN", PLAIN_LOGIN);
     text += &format!(
-        "node.id={id}\ncontroller.quorum.voters={}\nlog.dirs={}\n\
+        "node.id={id}\ncontroller.quorum.voters={}\n\
          listeners=PLAINTEXT://127.0.0.1:{open},SASL_PLAINTEXT://127.0.0.1:{secured},CONTROLLER://127.0.0.1:{quorum}\n\
          advertised.listeners=PLAINTEXT://127.0.0.1:{open},SASL_PLAINTEXT://127.0.0.1:{secured}\n\
          offsets.topic.replication.factor={replication_factor}\n\
          transaction.state.log.replication.factor={replication_factor}\ntransaction.state.log.min.isr={min_isr}\n\
          share.coordinator.state.topic.replication.factor={replication_factor}\nshare.coordinator.state.topic.min.isr={min_isr}\n",
-        voters.join(","),
-        home.join("data").display()
+        voters.join(",")
     );
     if ports.len() > 1 {
         text += "default.replication.factor=1\nmin.insync.replicas=1\n";

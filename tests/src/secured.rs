@@ -2,10 +2,10 @@
 //!
 //! `admin` is a super user. `alice` may use the topics and groups whose names start with `alice-`.
 
-use crate::broker::{Broker, DEADLINE, binary, directory, wait_until_serving};
+use crate::broker::{Broker, DEADLINE, binary, directory};
 use crate::cluster::wait_until;
 use crate::tools::{Output, kafka_tools, python, root, run};
-use launcher::{Process, free_port, read_log, settings, storage};
+use launcher::{Node, Process, Program, free_port, settings, words};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -42,17 +42,12 @@ fn lock_stores(number: u32) -> Option<(PathBuf, File)> {
     lock.try_lock().is_ok().then_some((folder, lock))
 }
 
-struct Node {
-    process: Option<Process>,
-    /// The ports of [`LISTENERS`].
-    ports: [u16; 4],
-    home: TempDir,
-}
-
 /// Combined broker and controller nodes, with IDs from 1. Dropping the cluster kills them.
 pub struct SecuredCluster {
     nodes: Vec<Node>,
-    is_kafka: bool,
+    /// The ports of each node's [`LISTENERS`].
+    ports: Vec<[u16; 4]>,
+    homes: Vec<TempDir>,
     python: PathBuf,
 }
 
@@ -70,7 +65,9 @@ impl SecuredCluster {
     /// Starts one Tidemark node with a setting that must prevent the start, and returns its output.
     pub fn start_error(setting: &str) -> Option<String> {
         let cluster = SecuredCluster::format(1, false)?;
-        let status = cluster.launch(1, &["--set", setting]).wait(DEADLINE).expect("the start must fail");
+        let mut command = cluster.nodes[0].command().expect("the command");
+        let mut process = spawn(command.args(["--set", setting]), &cluster.nodes[0].log()).expect("starting");
+        let status = process.wait(DEADLINE).expect("the start must fail");
         assert!(!status.success());
         Some(cluster.output(1))
     }
@@ -79,16 +76,20 @@ impl SecuredCluster {
         if Broker::skips_own() {
             return None;
         }
-        kafka_tools()?;
-        let node = |_| Node { process: None, ports: LISTENERS.map(|_| free_port()), home: directory() };
-        let cluster = SecuredCluster { python: python()?, nodes: (0..count).map(node).collect(), is_kafka };
+        let mut java = kafka_tools()?;
+        let jwks = stores().join("jwks.json");
+        java.arg(format!("-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file://{}", jwks.display()));
+        let program =
+            if is_kafka { Program::Kafka(words(&java)) } else { Program::TidemarkWithFile(binary().into()) };
+        let ports = (0..count).map(|_| LISTENERS.map(|_| free_port())).collect();
+        let homes = (0..count).map(|_| directory()).collect();
+        let mut cluster = SecuredCluster { nodes: Vec::new(), ports, homes, python: python()? };
         for id in cluster.ids() {
-            let file = cluster.home(id).join("server.properties");
-            fs::write(&file, cluster.properties(id)).expect("writing server.properties");
             fs::copy(stores().join("broker.jks"), cluster.keystore(id)).expect("copying the keystore");
-            let users = SCRAM_USERS.map(|user| ["--add-scram", user]).concat();
-            storage::format(&mut cluster.program("kafka.tools.StorageTool"), &file, &users)
-                .expect("formatting");
+            let (data, [_, _, sasl_plaintext, _]) = (cluster.home(id).join("data"), cluster.ports[id - 1]);
+            let node = Node::new(program.clone(), data, sasl_plaintext, vec![cluster.properties(id)]);
+            node.format(&SCRAM_USERS.map(|user| ["--add-scram", user]).concat()).expect("formatting");
+            cluster.nodes.push(node);
         }
         Some(cluster)
     }
@@ -102,7 +103,7 @@ impl SecuredCluster {
     fn properties(&self, id: usize) -> String {
         let values = [
             ("id", id.to_string()),
-            ("nodes", self.nodes.len().to_string()),
+            ("nodes", self.ports.len().to_string()),
             ("voters", settings::voters(self.ids().map(|id| self.address(id, "CONTROLLER")))),
             ("home", self.home(id).display().to_string()),
             ("stores", stores().display().to_string()),
@@ -113,49 +114,25 @@ impl SecuredCluster {
         values.fold(template, |text, (name, value)| text.replace(&format!("{{{name}}}"), &value))
     }
 
-    /// Kafka's `class`, or the Tidemark binary.
-    fn program(&self, class: &str) -> Command {
-        if !self.is_kafka {
-            return Command::new(binary());
-        }
-        let mut java = kafka_tools().expect("checked earlier");
-        let jwks = stores().join("jwks.json");
-        java.arg(format!("-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file://{}", jwks.display()));
-        java.arg(class);
-        java
-    }
-
-    fn launch(&self, id: usize, arguments: &[&str]) -> Process {
-        let mut command = self.program("kafka.Kafka");
-        command.args((!self.is_kafka).then_some("--config")).arg(self.home(id).join("server.properties"));
-        // No level of the log may contain a secret.
-        command.env("TIDEMARK_LOG", "trace").args(arguments);
-        Process::spawn(&format!("node {id}"), &mut command, &self.home(id).join("printed")).expect("starting")
-    }
-
     /// Starts the nodes that are down, and waits until all nodes serve clients.
     pub fn restart(&mut self) {
-        for id in self.ids() {
-            if self.nodes[id - 1].process.is_none() {
-                self.nodes[id - 1].process = Some(self.launch(id, &[]));
-            }
+        for node in self.nodes.iter_mut().filter(|node| !node.is_up()) {
+            node.start_with(spawn).expect("starting");
         }
-        for Node { process, ports: [_, _, sasl_plaintext, _], .. } in &mut self.nodes {
-            wait_until_serving(process.as_mut().expect("started above"), *sasl_plaintext);
-        }
+        self.nodes.iter_mut().try_for_each(Node::wait_until_serving).expect("starting");
     }
 
     /// Sends SIGKILL to a node that is up.
     pub fn kill(&mut self, id: usize) {
-        self.nodes[id - 1].process.take().expect("the node is up").kill().expect("killing");
+        self.nodes[id - 1].kill().expect("killing");
     }
 
     fn ids(&self) -> std::ops::RangeInclusive<usize> {
-        1..=self.nodes.len()
+        1..=self.ports.len()
     }
 
     fn home(&self, id: usize) -> &Path {
-        self.nodes[id - 1].home.path()
+        self.homes[id - 1].path()
     }
 
     /// The node's own copy of the broker's keystore.
@@ -166,14 +143,14 @@ impl SecuredCluster {
     /// `127.0.0.1:PORT` of a node's listener: `SASL_SSL`, `SSL`, `SASL_PLAINTEXT` or `CONTROLLER`.
     pub fn address(&self, id: usize, listener: &str) -> String {
         let index = LISTENERS.iter().position(|name| *name == listener).expect("one of the listeners");
-        format!("127.0.0.1:{}", self.nodes[id - 1].ports[index])
+        format!("127.0.0.1:{}", self.ports[id - 1][index])
     }
 
     /// Runs a client in the directory of [`stores`]. An environment variable with the name of each listener
     /// has its addresses on the nodes that are up.
     pub fn run(&self, client: &mut Command) -> Output {
         for listener in LISTENERS {
-            let up = self.ids().filter(|id| self.nodes[id - 1].process.is_some());
+            let up = self.ids().filter(|id| self.nodes[id - 1].is_up());
             client.env(listener, up.map(|id| self.address(id, listener)).collect::<Vec<_>>().join(","));
         }
         run(client.current_dir(stores()), b"")
@@ -189,7 +166,7 @@ impl SecuredCluster {
 
     /// A node's log, across all restarts.
     pub fn output(&self, id: usize) -> String {
-        read_log(&self.home(id).join("printed"))
+        self.nodes[id - 1].output()
     }
 
     /// Waits until one line of node 1's log contains all these texts.
@@ -215,14 +192,7 @@ pub fn assert_no_secret(text: &str) {
     assert_eq!(leak, None, "a line contains a secret");
 }
 
-impl Drop for SecuredCluster {
-    fn drop(&mut self) {
-        self.nodes.iter_mut().for_each(|node| node.process = None);
-        for id in self.ids().filter(|_| std::thread::panicking()) {
-            let output = self.output(id);
-            let lines: Vec<&str> =
-                output.lines().filter(|line| !line.contains("TRACE") && !line.contains("DEBUG")).collect();
-            eprintln!("── output of node {id} ──\n{}", lines[lines.len().saturating_sub(25)..].join("\n"));
-        }
-    }
+/// Logs at the level `trace`, because no level may contain a secret.
+fn spawn(command: &mut Command, log: &Path) -> Result<Process, launcher::Error> {
+    Process::spawn("the node", command.env("TIDEMARK_LOG", "trace"), log)
 }

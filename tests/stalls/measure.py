@@ -41,6 +41,9 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from memory_cgroup import MemoryCgroup, memory_cgroup
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "clients"))
+import launcher
+
 HOST = "127.0.0.1"
 BACKLOG_BATCHES = 60
 RECORD_BYTES = 900_000
@@ -198,32 +201,25 @@ def running(target: Callable[..., None], *args: object) -> Iterator[Callable[[],
 @contextlib.contextmanager
 def broker(binary: str, port: int, cgroup: MemoryCgroup | None = None) -> Iterator[subprocess.Popen[bytes]]:
     """Starts a broker with a backlog."""
-    with tempfile.TemporaryDirectory() as directory:
-        settings = Path(directory, "server.properties")
-        settings.write_text(f"listeners=PLAINTEXT://{HOST}:{port}\nlog.dirs={directory}/data\n")
-        command = [binary, "--config", str(settings)]
-        process = subprocess.Popen(cgroup.command(command) if cgroup else command, stdout=subprocess.DEVNULL)
-        try:
-            config: dict[str, str | int | float | bool] = {"bootstrap.servers": f"{HOST}:{port}", "log_level": 0}
-            admin = AdminClient(config)
-            topics = {"backlog": 1, "load": LOAD_PARTITIONS} if cgroup else {"backlog": 1, "sink": 1}
-            for created in admin.create_topics([NewTopic(name, count, 1) for name, count in topics.items()]).values():
-                created.result(30)
-            producer = Producer(config)
-            for _ in range(BACKLOG_BATCHES):
-                producer.produce("backlog", bytes(RECORD_BYTES))
-            if cgroup:
-                producer.produce("load", bytes(LOAD_RECORD_BYTES), partition=0)
-            assert producer.flush(60) == 0
-            with socket.create_connection((HOST, port)) as connection:
-                # FindCoordinator creates __consumer_offsets.
-                while call(connection, frame(10, 0, string("g")))[4:6] != b"\0\0":
-                    time.sleep(0.1)
-            del admin, producer
-            yield process
-        finally:
-            process.kill()
-            process.wait()
+    with tempfile.TemporaryDirectory() as directory, launcher.Node(binary, Path(directory, "log")) as node:
+        node.launch(*launcher.arguments(launcher.single(port, f"{directory}/data")), wrapper=cgroup.wrapper() if cgroup else [])
+        config: dict[str, str | int | float | bool] = {"bootstrap.servers": f"{HOST}:{port}", "log_level": 0}
+        admin = AdminClient(config)
+        topics = {"backlog": 1, "load": LOAD_PARTITIONS} if cgroup else {"backlog": 1, "sink": 1}
+        for created in admin.create_topics([NewTopic(name, count, 1) for name, count in topics.items()]).values():
+            created.result(30)
+        producer = Producer(config)
+        for _ in range(BACKLOG_BATCHES):
+            producer.produce("backlog", bytes(RECORD_BYTES))
+        if cgroup:
+            producer.produce("load", bytes(LOAD_RECORD_BYTES), partition=0)
+        assert producer.flush(60) == 0
+        with socket.create_connection((HOST, port)) as connection:
+            # FindCoordinator creates __consumer_offsets.
+            while call(connection, frame(10, 0, string("g")))[4:6] != b"\0\0":
+                time.sleep(0.1)
+        del admin, producer
+        yield node.process
 
 
 def timed(port: int, handshake: bool, work: Callable[[socket.socket], None]) -> float:

@@ -26,9 +26,9 @@ class MemoryCgroup:
             if (self.path / name).exists():
                 (self.path / name).write_text(str(value))
 
-    def command(self, command: list[str]) -> list[str]:
-        """Wraps a command so that it starts in the cgroup, because the broker reads its limit at the start."""
-        return ["sh", "-c", 'echo $$ > "$0" && exec "$@"', str(self.path / "cgroup.procs"), *command]
+    def wrapper(self) -> list[str]:
+        """The words that start a command in the cgroup, because the broker reads its limit at the start."""
+        return ["sh", "-c", 'echo $$ > "$0" && exec "$@"', str(self.path / "cgroup.procs")]
 
     def counter(self, file: str, name: str) -> int:
         return int(dict(line.split() for line in (self.path / file).read_text().splitlines())[name])

@@ -2,7 +2,7 @@
 //!
 //! The client of both is the baseline's `tidemark perf`, so the comparison needs neither librdkafka nor Java.
 
-use super::broker::{Broker, Implementation, LaunchSpec};
+use super::broker::{self, Implementation};
 use super::options::Options;
 use super::report::{self, Line};
 use super::rows::Mode;
@@ -10,6 +10,7 @@ use super::run::make_ready;
 use super::sample::{Metric, Sample, Spread};
 use super::usage::{SECONDS_PER_TICK, Usage};
 use super::{Outcome, Programs};
+use launcher::Node;
 use serde_json::{Value, json};
 use std::num::NonZeroUsize;
 use std::path::Path;
@@ -40,7 +41,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
         eprint!("pair {pair} of {pairs}\r");
         for (implementation, runs) in &mut order {
             // With fsync, the disk would hide a difference between the binaries.
-            let broker = Broker::start(LaunchSpec::new(*implementation, Mode::PageCache, programs)?)?;
+            let broker = broker::start(*implementation, Mode::PageCache, programs)?;
             make_ready(programs);
             runs.produce.push(perf(client, &broker, &["produce", "-s", "1024"], records)?);
             runs.consume.push(perf(client, &broker, &["consume"], records)?);
@@ -57,7 +58,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
 }
 
 /// Runs `tidemark perf`, and adds the broker's CPU time to its result.
-fn perf(client: &Path, broker: &Broker, arguments: &[&str], records: u64) -> Result<Sample, String> {
+fn perf(client: &Path, broker: &Node, arguments: &[&str], records: u64) -> Result<Sample, String> {
     let mut command = Command::new(client);
     command.args(["perf", "--output", "json"]).args(arguments);
     command.args(["bench", "-n", &records.to_string(), "-b", &broker.addr().to_string()]);

@@ -4,12 +4,12 @@
 //! clusters both stay up and their runs alternate. Otherwise each run gets a new cluster.
 
 use super::Programs;
-use super::broker::{Broker, Implementation, LaunchSpec, NodeConfig};
+use super::broker::{self, Implementation};
 use super::machine::{back_page_cache, settle, wait_until_quiet};
 use super::rows::{Load, Loss, Mode};
 use super::run::{Measured, WARMUP, bounds, generate};
 use super::sample::Sample;
-use launcher::{Signal, free_port};
+use launcher::{Node, Signal, free_port};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -110,7 +110,8 @@ fn run_on_new_cluster(
             std::thread::sleep(SETTLE_TIME);
             wait_until_quiet();
             // The node is killed, so there is no controlled shutdown.
-            cluster.nodes[NODES - 1].respawn()?;
+            cluster.nodes[NODES - 1].ensure_killed();
+            cluster.nodes[NODES - 1].start()?;
             cluster.generate("rejoined", &[], programs)
         }
         _ => unreachable!("this load does not use a new cluster per run"),
@@ -119,13 +120,13 @@ fn run_on_new_cluster(
 
 /// A cluster. Its first three nodes are also controllers.
 pub(super) struct Cluster {
-    nodes: Vec<Broker>,
+    nodes: Vec<Node>,
 }
 
 impl Drop for Cluster {
     /// Kills all nodes before it waits for any. Beside hundreds of busy brokers, each exit takes seconds.
     fn drop(&mut self) {
-        self.nodes.iter_mut().for_each(Broker::send_kill);
+        self.nodes.iter_mut().for_each(Node::send_kill);
     }
 }
 
@@ -140,7 +141,7 @@ impl Cluster {
         implementation: Implementation,
         mode: Mode,
         programs: &Programs,
-        configure: impl Fn(&mut LaunchSpec),
+        configure: impl Fn(&mut Node),
     ) -> Result<Cluster, String> {
         let cluster = Cluster::launch(count, implementation, mode, programs, configure)?;
         cluster.ready(0, 1, programs)?;
@@ -153,7 +154,7 @@ impl Cluster {
         implementation: Implementation,
         mode: Mode,
         programs: &Programs,
-        configure: impl Fn(&mut LaunchSpec),
+        configure: impl Fn(&mut Node),
     ) -> Result<Cluster, String> {
         Cluster::launch_in(&vec![programs.scratch.clone(); count], implementation, mode, programs, configure)
     }
@@ -164,18 +165,18 @@ impl Cluster {
         implementation: Implementation,
         mode: Mode,
         programs: &Programs,
-        configure: impl Fn(&mut LaunchSpec),
+        configure: impl Fn(&mut Node),
     ) -> Result<Cluster, String> {
         let controllers: Vec<u16> = (0..dirs.len().min(NODES)).map(|_| free_port()).collect();
         let mut nodes = Vec::new();
         for (id, dir) in (1..).zip(dirs) {
-            let config = NodeConfig { id, port: free_port(), controllers: controllers.clone() };
-            let mut spec = LaunchSpec::for_node(&config, dir, implementation, mode, programs)?;
-            configure(&mut spec);
-            nodes.push(Broker::spawn(spec)?);
+            let mut node = broker::member(id, &controllers, dir, implementation, mode, programs)?;
+            configure(&mut node);
+            node.start()?;
+            nodes.push(node);
         }
         let mut cluster = Cluster { nodes };
-        cluster.nodes.iter_mut().try_for_each(Broker::wait)?;
+        cluster.nodes.iter_mut().try_for_each(Node::wait_until_listening)?;
         Ok(cluster)
     }
 
@@ -246,9 +247,10 @@ impl Cluster {
         let victim = sample.0["victim"].as_u64().ok_or("the result names no victim")? as usize;
         let node = &mut self.nodes[victim - 1];
         if killed {
-            node.respawn()?;
+            node.ensure_killed();
+            node.start()?;
         }
-        node.wait()
+        Ok(node.wait_until_listening()?)
     }
 
     pub(super) fn generate(
@@ -257,7 +259,7 @@ impl Cluster {
         options: &[(&str, &str)],
         programs: &Programs,
     ) -> Result<Sample, String> {
-        let node = |(at, node): (usize, &Broker)| format!("{}={}={}", at + 1, node.addr(), node.pid());
+        let node = |(at, node): (usize, &Node)| format!("{}={}={}", at + 1, node.addr(), node.pid());
         let nodes: Vec<String> = self.nodes.iter().enumerate().map(node).collect();
         let mut words = vec![command.to_string(), "--nodes".to_string(), nodes.join(",")];
         for (name, value) in options {
@@ -289,7 +291,10 @@ impl Cluster {
 
     /// Whether a node has a partition of the topic, including one that is being deleted.
     pub(super) fn has_files_of(&self, topic: &str) -> bool {
-        self.nodes.iter().any(|node| node.has_files_of(topic))
+        let prefix = format!("{topic}-");
+        let mut entries =
+            self.nodes.iter().flat_map(|node| std::fs::read_dir(node.data())).flatten().flatten();
+        entries.any(|entry| entry.file_name().to_string_lossy().starts_with(&prefix))
     }
 
     /// Resumes the nodes after SIGSTOP, and waits until all replicas are in sync.
@@ -304,7 +309,7 @@ impl Cluster {
 
     /// Returns an error if a node has exited.
     pub(super) fn check(&mut self) -> Result<(), String> {
-        self.nodes.iter_mut().try_for_each(Broker::check)
+        Ok(self.nodes.iter_mut().try_for_each(Node::check)?)
     }
 
     /// Deletes a topic, and waits until the brokers have deleted its files.
@@ -321,28 +326,28 @@ impl Cluster {
     }
 
     pub(super) fn signal(&self, signal: Signal) -> Result<(), String> {
-        self.nodes.iter().try_for_each(|node| node.signal(signal))
+        Ok(self.nodes.iter().try_for_each(|node| node.signal(signal))?)
     }
 
     /// The log directory of the first node.
     pub(super) fn log_dir(&self) -> PathBuf {
-        self.nodes[0].log_dir()
+        self.nodes[0].data()
     }
 
-    pub(super) fn node(&mut self, index: usize) -> &mut Broker {
+    pub(super) fn node(&mut self, index: usize) -> &mut Node {
         &mut self.nodes[index]
     }
 
-    pub(super) fn controllers(&self) -> &[Broker] {
+    pub(super) fn controllers(&self) -> &[Node] {
         &self.nodes[..self.nodes.len().min(NODES)]
     }
 
     /// The value of `bootstrap.servers`.
     pub(super) fn bootstrap(&self) -> String {
-        self.nodes.iter().map(|node| node.addr().to_string()).collect::<Vec<_>>().join(",")
+        launcher::bootstrap(&self.nodes)
     }
 
     pub(super) fn pids(&self) -> Vec<u32> {
-        self.nodes.iter().map(Broker::pid).collect()
+        self.nodes.iter().map(Node::pid).collect()
     }
 }

@@ -9,7 +9,7 @@
 mod fixture;
 
 use super::Programs;
-use super::broker::Broker;
+use super::broker::client;
 use super::options::Options;
 use super::registry::loads::Measurement;
 use super::report::{self, Line};
@@ -20,7 +20,7 @@ use super::usage::{SECONDS_PER_TICK, Usage};
 use super::wire::{Connection, Request};
 use crate::Outcome;
 use fixture::{Content, Size};
-use std::process::Command;
+use launcher::Node;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -134,13 +134,9 @@ fn milliseconds(run: impl FnOnce() -> Measurement<()>) -> Measurement<f64> {
     run().map(|()| began.elapsed().as_secs_f64() * 1e3)
 }
 
-fn status(broker: &Broker, programs: &Programs) -> Measurement<()> {
-    let output =
-        Command::new(&programs.tidemark).args(["status", "-b", &broker.addr().to_string()]).output()?;
-    match output.status.success() {
-        true => Ok(()),
-        false => Err(format!("tidemark status: {}", String::from_utf8_lossy(&output.stderr)).into()),
-    }
+fn status(broker: &Node, programs: &Programs) -> Measurement<()> {
+    crate::run::output(&mut client(&programs.tidemark, broker, ["status"]))?;
+    Ok(())
 }
 
 /// The CPU of each process in percent of a core, over the same time.

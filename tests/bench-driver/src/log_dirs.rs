@@ -3,7 +3,7 @@
 //!
 //! The client is the binary's own `tidemark perf`, so these rows need neither librdkafka nor Java.
 
-use super::broker::{Broker, Implementation, LaunchSpec};
+use super::broker::{self, Implementation};
 use super::options::Options;
 use super::registry::loads::{Measurement, wait_until_ready};
 use super::report::{self, Line};
@@ -13,11 +13,11 @@ use super::summary::Group;
 use super::targets::{self, Limit};
 use super::volume::{Model, Volume};
 use super::{Outcome, Programs, usage};
+use launcher::Node;
 use serde_json::Value;
 use std::fs;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
@@ -135,7 +135,7 @@ impl Bench<'_> {
     /// The resident MB of two idle nodes with the same records: one with one directory, and one with more.
     fn idle_megabytes(&self) -> Measurement<[f64; 2]> {
         let partitions = 1 + FURTHER_DIRECTORIES;
-        let start = |count: usize| -> Measurement<Node> {
+        let start = |count: usize| -> Measurement<Subject> {
             let path = |at| self.programs.scratch.join(format!("idle-{at}-of-{count}"));
             let node = self.start((0..count).map(path))?;
             node.create("bench", partitions)?;
@@ -148,31 +148,27 @@ impl Bench<'_> {
         Ok([one?, more?].map(|bytes| bytes as f64 / 1e6))
     }
 
-    fn start(&self, directories: impl Iterator<Item = PathBuf>) -> Measurement<Node> {
+    fn start(&self, directories: impl Iterator<Item = PathBuf>) -> Measurement<Subject> {
         let directories: Vec<PathBuf> = directories.collect();
         let list: Vec<String> = directories.iter().map(|path| path.display().to_string()).collect();
-        let mut spec = LaunchSpec::new(Implementation::Tidemark, Mode::Durable, self.programs)?;
-        spec.set(&format!("log.dirs={}", list.join(",")));
-        let node = Node { broker: Broker::start(spec)?, directories, client: self.programs.tidemark.clone() };
+        let broker = broker::start_with(Implementation::Tidemark, Mode::Durable, self.programs, |node| {
+            node.set(&format!("log.dirs={}", list.join(",")));
+        })?;
+        let node = Subject { broker, directories, client: self.programs.tidemark.clone() };
         wait_until_ready(node.broker.addr()).map(|()| node)
     }
 }
 
 /// A single node. Dropping it kills the process and removes the directories.
-struct Node {
-    broker: Broker,
+struct Subject {
+    broker: Node,
     directories: Vec<PathBuf>,
     client: PathBuf,
 }
 
-impl Node {
-    fn command(&self, arguments: &[&str]) -> Measurement<Vec<u8>> {
-        let mut command = Command::new(&self.client);
-        let output = command.args(arguments).args(["-b", &self.broker.addr().to_string()]).output()?;
-        if !output.status.success() {
-            return Err(format!("{command:?}: {}", String::from_utf8_lossy(&output.stderr)).into());
-        }
-        Ok(output.stdout)
+impl Subject {
+    fn command(&self, arguments: &[&str]) -> Measurement<String> {
+        Ok(super::run::output(&mut broker::client(&self.client, &self.broker, arguments.iter().copied()))?)
     }
 
     /// Creates a topic, and writes to it so that its logs exist.
@@ -184,7 +180,7 @@ impl Node {
     fn produce(&self, topic: &str, options: &str) -> Measurement<Value> {
         let mut arguments = vec!["perf", "produce", topic, "--keys", "1000", "--output", "json"];
         arguments.extend(options.split(' '));
-        Ok(serde_json::from_slice(&self.command(&arguments)?)?)
+        Ok(serde_json::from_str(&self.command(&arguments)?)?)
     }
 
     /// Fails unless the directories have these numbers of the topic's partitions.
@@ -204,9 +200,9 @@ impl Node {
     }
 }
 
-impl Drop for Node {
+impl Drop for Subject {
     fn drop(&mut self) {
-        self.broker.kill();
+        self.broker.ensure_killed();
         for directory in &self.directories {
             let _ = fs::remove_dir_all(directory);
         }

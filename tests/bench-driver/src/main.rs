@@ -43,7 +43,6 @@ mod device;
 mod everyday;
 mod files;
 mod groups;
-mod kafka;
 mod log_dirs;
 mod machine;
 mod options;

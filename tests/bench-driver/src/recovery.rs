@@ -4,17 +4,18 @@
 pub(super) mod files;
 mod journal;
 
-use super::broker::{Broker, LaunchSpec};
+use super::broker;
 use super::machine::{settle, wait_until_quiet};
 use super::options::Options;
 use super::report::{self, Line};
-use super::restart::Node;
+use super::restart::Subject;
 use super::run::Measured;
 use super::sample::{Sample, Spread};
 use super::summary::Group;
 use super::targets::{self, Limit};
 use super::workloads::System;
 use super::{Outcome, Programs, scale, usage};
+use launcher::Node;
 use serde_json::json;
 use std::num::NonZeroUsize;
 use std::time::Duration;
@@ -139,11 +140,11 @@ fn killed_with_data(
     delay: Duration,
     programs: &Programs,
 ) -> Result<Sample, String> {
-    let mut node = Node::new(start(system, programs)?, size.partitions);
+    let mut node = Subject::new(start(system, programs)?, size.partitions);
     node.fill(programs, size.records() / node.topics(), RECORD_BYTES)?;
     std::thread::sleep(delay);
-    node.broker.kill();
-    let stored: u64 = files::segment_sizes(&node.broker.log_dir())?.values().sum();
+    node.broker.ensure_killed();
+    let stored: u64 = files::segment_sizes(&node.broker.data())?.values().sum();
     let (seconds, read) = restart_cold(&mut node, programs)?;
     Ok(Sample(json!({ "seconds": seconds, "read_percent": 100.0 * read as f64 / stored as f64 })))
 }
@@ -153,14 +154,14 @@ fn restart_growth(partitions: u64, restarts: usize, programs: &Programs, tables:
     let mut seconds = kinds.map(|_| Vec::new());
     for count in [partitions.div_ceil(10), partitions] {
         println!("\n── restarts with {count} partitions ──");
-        let mut node = Node::with_partitions(start(System::Tidemark, programs)?, count, programs)?;
+        let mut node = Subject::with_partitions(start(System::Tidemark, programs)?, count, programs)?;
         for (kind, seconds) in kinds.into_iter().zip(&mut seconds) {
             let mut runs = Vec::new();
             for _ in 0..restarts {
                 if kind == "kill" {
-                    node.broker.kill()
+                    node.broker.ensure_killed();
                 } else {
-                    node.broker.stop()?
+                    node.broker.terminate()?;
                 }
                 runs.push(restart_cold(&mut node, programs)?);
             }
@@ -178,19 +179,18 @@ fn restart_growth(partitions: u64, restarts: usize, programs: &Programs, tables:
     Ok(())
 }
 
-fn start(system: System, programs: &Programs) -> Result<Broker, String> {
+fn start(system: System, programs: &Programs) -> Result<Node, String> {
     let (implementation, mode) = system.launch();
-    let mut spec = LaunchSpec::new(implementation, mode, programs)?;
-    spec.limit_connections();
-    spec.limit_open_files(scale::OPEN_FILES_MAX);
-    Broker::start(spec)
+    broker::start_with(implementation, mode, programs, |node| {
+        broker::limit_open_files(node, scale::OPEN_FILES_MAX)
+    })
 }
 
 /// Restarts a stopped node with none of its files in the page cache. Returns the seconds until it serves all
 /// partitions, and the bytes that it has read from the device by then.
-fn restart_cold(node: &mut Node, programs: &Programs) -> Result<(f64, u64), String> {
+fn restart_cold(node: &mut Subject, programs: &Programs) -> Result<(f64, u64), String> {
     settle();
-    files::evict(&node.broker.log_dir())?;
+    files::evict(&node.broker.data())?;
     wait_until_quiet();
     let time = node.restart(programs)?;
     Ok((time.as_secs_f64(), usage::device_bytes_read(node.broker.pid())?))

@@ -2,11 +2,12 @@
 //! after a kill or a clean shutdown, its idle cost, and its recovery time after writing gigabytes.
 
 use super::Programs;
-use super::broker::{Broker, Implementation, LaunchSpec};
+use super::broker::{self, Implementation};
 use super::machine::{settle, wait_until_quiet};
 use super::rows::{Load, Mode};
 use super::run::{Measured, generate};
 use super::sample::Sample;
+use launcher::Node;
 use serde_json::json;
 use std::time::{Duration, Instant};
 
@@ -47,12 +48,11 @@ fn recovered(
     mode: Mode,
     programs: &Programs,
 ) -> Result<Sample, String> {
-    let mut node =
-        Node { broker: Broker::start(LaunchSpec::new(implementation, mode, programs)?)?, topics: 1, each };
+    let mut node = Subject { broker: broker::start(implementation, mode, programs)?, topics: 1, each };
     settle();
     wait_until_quiet();
     node.fill(programs, count, 1024)?;
-    node.broker.kill();
+    node.broker.ensure_killed();
     Ok(Sample(json!({ "killed_ms": node.restart(programs)?.as_secs_f64() * 1e3 })))
 }
 
@@ -62,18 +62,17 @@ fn restarted(
     mode: Mode,
     programs: &Programs,
 ) -> Result<Sample, String> {
-    let mut spec = LaunchSpec::new(implementation, mode, programs)?;
-    spec.limit_connections();
-    let mut node = Node::with_partitions(Broker::start(spec)?, partitions, programs)?;
+    let broker = broker::start_with(implementation, mode, programs, broker::limit_connections)?;
+    let mut node = Subject::with_partitions(broker, partitions, programs)?;
     std::thread::sleep(SETTLE_TIME);
     settle();
     wait_until_quiet();
-    node.broker.kill();
+    node.broker.ensure_killed();
     let killed = node.restart(programs)?;
     std::thread::sleep(SETTLE_TIME);
     wait_until_quiet();
     let mut sample = node.generate("idle", &[("seconds", 10)], programs)?;
-    node.broker.stop()?;
+    node.broker.terminate()?;
     settle();
     wait_until_quiet();
     let stopped = node.restart(programs)?;
@@ -83,18 +82,18 @@ fn restarted(
 }
 
 /// The node and its topics.
-pub(super) struct Node {
-    pub(super) broker: Broker,
+pub(super) struct Subject {
+    pub(super) broker: Node,
     topics: u64,
     /// The number of partitions per topic.
     each: u64,
 }
 
-impl Node {
+impl Subject {
     /// A node whose partitions do not exist yet.
-    pub(super) fn new(broker: Broker, partitions: u64) -> Node {
+    pub(super) fn new(broker: Node, partitions: u64) -> Subject {
         let topics = partitions.div_ceil(TOPIC_PARTITIONS).max(1);
-        Node { broker, topics, each: partitions / topics }
+        Subject { broker, topics, each: partitions / topics }
     }
 
     pub(super) fn topics(&self) -> u64 {
@@ -103,11 +102,11 @@ impl Node {
 
     /// Creates the partitions on a broker, and writes one small record to each.
     pub(super) fn with_partitions(
-        broker: Broker,
+        broker: Node,
         partitions: u64,
         programs: &Programs,
-    ) -> Result<Node, String> {
-        let node = Node::new(broker, partitions);
+    ) -> Result<Subject, String> {
+        let node = Subject::new(broker, partitions);
         node.fill(programs, node.each, 100)?;
         Ok(node)
     }
@@ -115,7 +114,7 @@ impl Node {
     /// Creates the topics, and produces `count` messages of `size` bytes to each, round-robin over its
     /// partitions.
     pub(super) fn fill(&self, programs: &Programs, count: u64, size: u64) -> Result<(), String> {
-        let Node { topics, each, .. } = *self;
+        let Subject { topics, each, .. } = *self;
         self.generate("ready", &[("topics", topics), ("partitions", each)], programs)?;
         let (addr, each) = (self.broker.addr().to_string(), each.to_string());
         let (count, size) = (count.to_string(), size.to_string());
@@ -131,7 +130,7 @@ impl Node {
     /// Restarts the stopped broker, and returns the time until it serves all partitions as leader.
     pub(super) fn restart(&mut self, programs: &Programs) -> Result<Duration, String> {
         let began = Instant::now();
-        self.broker.respawn()?;
+        self.broker.start()?;
         self.generate("led", &[("topics", self.topics), ("partitions", self.each)], programs)?;
         Ok(began.elapsed())
     }

@@ -1,11 +1,12 @@
 //! Measures one row (one benchmark): starts the brokers, warms them up, and runs pairs. A pair is one
 //! Tidemark run followed by one Kafka run.
 
-use super::broker::{Broker, Implementation, LaunchSpec};
+use super::broker::{self, Implementation};
 use super::machine::{back_page_cache, settle, wait_until_quiet};
 use super::rows::{Load, Mode, Row};
 use super::sample::Sample;
 use super::{Programs, cluster, restart};
+use launcher::Node;
 use std::net::SocketAddr;
 use std::process::{Command, Stdio};
 
@@ -60,16 +61,16 @@ pub(super) fn row(row: &Row, programs: &Programs, pairs: usize, quick: u64) -> R
         }
         return Ok(measured);
     }
-    let tidemark = Broker::start(LaunchSpec::new(Implementation::Tidemark, row.mode, programs)?)?;
+    let tidemark = broker::start(Implementation::Tidemark, row.mode, programs)?;
     let kafka = match &programs.kafka {
-        Some(_) => Some(Broker::start(LaunchSpec::new(Implementation::Kafka, row.mode, programs)?)?),
+        Some(_) => Some(broker::start(Implementation::Kafka, row.mode, programs)?),
         None => None,
     };
     let baseline = match (&programs.baseline, load) {
         (None, _) | (_, Load::Latency { .. }) => None,
-        _ => Some(Broker::start(LaunchSpec::new(Implementation::Baseline, row.mode, programs)?)?),
+        _ => Some(broker::start(Implementation::Baseline, row.mode, programs)?),
     };
-    let brokers: Vec<&Broker> = std::iter::once(&tidemark).chain(&baseline).chain(&kafka).collect();
+    let brokers: Vec<&Node> = std::iter::once(&tidemark).chain(&baseline).chain(&kafka).collect();
     for broker in &brokers {
         warm(broker, load, row.mode, programs, quick)?;
     }
@@ -152,7 +153,7 @@ pub(super) fn bounds(
 }
 
 /// Fills and warms up the broker before the measurement.
-fn warm(broker: &Broker, load: Load, mode: Mode, programs: &Programs, quick: u64) -> Result<(), String> {
+fn warm(broker: &Node, load: Load, mode: Mode, programs: &Programs, quick: u64) -> Result<(), String> {
     let produce = match load {
         // Produce the messages that will be consumed.
         Load::Consume { size, count } => Load::Produce { size, count },
@@ -176,14 +177,14 @@ fn load_new(
     mode: Mode,
     programs: &Programs,
 ) -> Result<Sample, String> {
-    let broker = Broker::start(LaunchSpec::new(implementation, mode, programs)?)?;
+    let broker = broker::start(implementation, mode, programs)?;
     let Load::WrittenAndRead { size, count } = load else { return load_once(&broker, load, programs) };
     load_once(&broker, Load::Produce { size, count }, programs)?;
     // The reported peak memory covers the whole life of the process.
     load_once(&broker, Load::Consume { size, count }, programs)
 }
 
-fn load_once(broker: &Broker, load: Load, programs: &Programs) -> Result<Sample, String> {
+fn load_once(broker: &Node, load: Load, programs: &Programs) -> Result<Sample, String> {
     make_ready(programs);
     generate(programs, &words(broker.addr(), broker.pid(), load))
 }
@@ -220,12 +221,12 @@ pub(super) fn words(addr: SocketAddr, pid: u32, load: Load) -> Vec<String> {
 }
 
 fn start(implementation: Implementation, mode: Mode, programs: &Programs) -> Result<Sample, String> {
-    let spec = LaunchSpec::new(implementation, mode, programs)?;
+    let node = broker::single(implementation, mode, programs)?;
     settle();
     wait_until_quiet();
     let mut words =
-        vec!["start".to_string(), "--brokers".to_string(), spec.addr.to_string(), "--".to_string()];
-    words.extend(spec.command.iter().cloned());
+        vec!["start".to_string(), "--brokers".to_string(), node.addr().to_string(), "--".to_string()];
+    words.extend(launcher::words(&node.command()?));
     generate(programs, &words)
 }
 

@@ -1,14 +1,15 @@
 //! The workloads without traffic: hundreds of idle brokers, and one node with very many partitions.
 
 use super::Programs;
-use super::broker::{Broker, LaunchSpec};
+use super::broker;
 use super::cluster::Cluster;
 use super::machine::settle;
 use super::options::Options;
-use super::restart::Node;
+use super::restart::Subject;
 use super::sample::Sample;
 use super::usage::{Usage, resident_peak};
 use super::workloads::{Case, Kind, System};
+use launcher::Node;
 use serde_json::json;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -79,12 +80,11 @@ fn many_partitions(
     programs: &Programs,
 ) -> Result<Sample, String> {
     let (implementation, mode) = system.launch();
-    let mut spec = LaunchSpec::new(implementation, mode, programs)?;
-    spec.limit_connections();
-    spec.limit_open_files(OPEN_FILES_MAX);
-    let mut node = Node::with_partitions(Broker::start(spec)?, partitions, programs)?;
+    let limit = |node: &mut Node| broker::limit_open_files(node, OPEN_FILES_MAX);
+    let broker = broker::start_with(implementation, mode, programs, limit)?;
+    let mut node = Subject::with_partitions(broker, partitions, programs)?;
     let peak_before_restart = resident_peak(node.broker.pid())?;
-    node.broker.stop()?;
+    node.broker.terminate()?;
     settle();
     let restart = node.restart(programs)?;
     std::thread::sleep(Duration::from_secs(idle_seconds));

@@ -8,7 +8,7 @@
 //! the client is not a super user.
 
 use super::Programs;
-use super::broker::{Broker, Implementation, LaunchSpec};
+use super::broker::{self, Implementation};
 use super::machine::{settle, wait_until_quiet};
 use super::options::Options;
 use super::report::{self, Line};
@@ -18,7 +18,7 @@ use super::sample::{Metric, Sample, Spread};
 use super::summary::Group;
 use super::targets::{self, Limit};
 use crate::{Outcome, tls};
-use launcher::free_port;
+use launcher::{Node, free_port};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::num::NonZeroUsize;
 use std::process::Command;
@@ -56,7 +56,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Outcome {
 
 /// A broker, and how the load generator connects to it.
 struct Subject {
-    broker: Broker,
+    broker: Node,
     addr: SocketAddr,
     options: [String; 2],
 }
@@ -111,20 +111,21 @@ fn tls_rows(options: &Options, programs: &Programs) -> Result<[Pairs; 2], String
 }
 
 fn tls_broker(implementation: Implementation, programs: &Programs) -> Result<Subject, String> {
-    let (mut spec, port) = (LaunchSpec::new(implementation, Mode::PageCache, programs)?, free_port());
-    spec.add_tls_listener(port, &tls::keystore(&programs.scratch));
+    let (port, keystore) = (free_port(), tls::keystore(&programs.scratch));
+    let add_tls = |node: &mut Node| broker::add_tls_listener(node, port, &keystore);
+    let broker = broker::start_with(implementation, Mode::PageCache, programs, add_tls)?;
     let options = ["--ca-file".to_string(), tls::certificate(&programs.scratch).display().to_string()];
-    Ok(Subject { broker: Broker::start(spec)?, addr: (Ipv4Addr::LOCALHOST, port).into(), options })
+    Ok(Subject { broker, addr: (Ipv4Addr::LOCALHOST, port).into(), options })
 }
 
 /// The row `produce-acls`: a broker with ACLs, and one without an authorizer.
 fn acl_row(options: &Options, programs: &Programs) -> Result<Pairs, String> {
     println!("\n── ACLs ──");
     let start = |settings: &[&str]| {
-        let mut spec = LaunchSpec::new(Implementation::Tidemark, Mode::PageCache, programs)?;
-        settings.iter().for_each(|setting| spec.set(setting));
+        let configure = |node: &mut Node| settings.iter().for_each(|setting| node.set(setting));
+        let broker = broker::start_with(Implementation::Tidemark, Mode::PageCache, programs, configure)?;
         let options = ["--batch-records", ACL_BATCH_RECORDS].map(str::to_string);
-        Ok::<_, String>(Subject { addr: spec.addr, broker: Broker::start(spec)?, options })
+        Ok::<_, String>(Subject { addr: broker.addr(), broker, options })
     };
     // The cluster has no ACLs, so the client may create them. The topic has some, so the client needs one.
     let with_acls = start(&[

@@ -44,10 +44,10 @@ pub(super) fn measure(
     results: &mut Results,
 ) -> Result<(), String> {
     let (implementation, mode) = system.launch();
-    let cluster = Cluster::start_with(cases[0].nodes, implementation, mode, programs, |spec| {
+    let cluster = Cluster::start_with(cases[0].nodes, implementation, mode, programs, |node| {
         // Without this, the files of a deleted topic would be deleted a minute later, during another run.
-        spec.set("log.segment.delete.delay.ms=1000");
-        spec.limit_connections();
+        node.set("log.segment.delete.delay.ms=1000");
+        crate::broker::limit_connections(node);
     })?;
     let mut runner = Runner { system, cluster, options, programs, clients, results };
     runner.warm_up(cases)?;

@@ -170,7 +170,7 @@ impl Cluster {
     pub fn save_disks(&self, directory: &Path) -> Result<(), String> {
         for id in self.ids() {
             let mut node = self.node(id);
-            if node.is_up() {
+            if node.pid().is_some() {
                 let _ = node.kill(&self.events);
             }
             node.disk.save(directory)?;
@@ -189,7 +189,7 @@ impl Cluster {
     pub fn start(&self) -> Result<(), String> {
         for id in self.ids() {
             let mut node = self.node(id);
-            if !node.is_up() {
+            if node.pid().is_none() {
                 node.start(&self.events)?;
             }
         }

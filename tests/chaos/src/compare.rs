@@ -16,9 +16,9 @@ mod verdict;
 use crate::interrupt::Interrupt;
 use crate::tools::{path_error, run};
 use clap::{Parser, ValueEnum};
-use cluster::{Cluster, Software};
+use cluster::Cluster;
 use faults::Fault;
-use launcher::{Kafka, hardware};
+use launcher::{Kafka, Program, hardware};
 use load::Programs;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -75,11 +75,14 @@ pub fn execute(arguments: &Arguments) -> Result<(), String> {
     let (mut on_tidemark, mut on_kafka) = (Trials::new(), Trials::new());
     if let Some(binary) = &arguments.binary {
         versions.push(run(Command::new(binary).arg("--version"))?.trim().to_string());
-        on_tidemark = run_trials(Software::Tidemark(binary), &faults, &keep.join("tidemark"), &context)?;
+        let program = Program::TidemarkWithFile(binary.clone());
+        on_tidemark = run_trials("Tidemark", &program, &faults, &keep, &context)?;
     }
     if arguments.kafka {
         versions.push(format!("Apache Kafka {}", kafka.version));
-        on_kafka = run_trials(Software::Kafka(&kafka), &faults, &keep.join("kafka"), &context)?;
+        // The optimizing compilers of three new JVMs would take the CPU from Kafka's requests.
+        let program = kafka.program(&["-XX:TieredStopAtLevel=1"]);
+        on_kafka = run_trials("Kafka", &program, &faults, &keep, &context)?;
     }
 
     let mut problems = Vec::new();
@@ -107,11 +110,13 @@ pub fn execute(arguments: &Arguments) -> Result<(), String> {
 /// Runs each fault on one broker. Consecutive faults share a cluster, unless they need different nodes or a
 /// trial has failed.
 fn run_trials(
-    software: Software,
+    software: &str,
+    program: &Program,
     faults: &[Fault],
-    files: &Path,
+    keep: &Path,
     context: &trial::Context,
 ) -> Result<Trials, String> {
+    let files = &keep.join(software.to_lowercase());
     if files.exists() {
         std::fs::remove_dir_all(files).map_err(|why| path_error(files, why))?;
     }
@@ -121,7 +126,7 @@ fn run_trials(
         println!("{software}: {fault}");
         let cluster = match running.take().filter(|cluster| cluster.layout == fault.layout()) {
             Some(cluster) => Ok(cluster),
-            None => Cluster::start(software, fault.layout(), &files.join(format!("nodes-from-{fault}"))),
+            None => Cluster::start(program, fault.layout(), &files.join(format!("nodes-from-{fault}"))),
         };
         let trial = cluster.and_then(|mut cluster| {
             let results = trial::run(&mut cluster, fault, &files.join(fault.to_string()), context);

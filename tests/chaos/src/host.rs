@@ -43,8 +43,14 @@ impl Host {
     /// A command that runs on this host. `nsenter` execs the program, so the child process is the program
     /// itself.
     pub fn command(&self, program: &Path) -> Command {
-        let mut command = Command::new("nsenter");
-        command.arg(format!("--net=/run/netns/{}", self.namespace)).arg("--").arg(program);
+        let [nsenter, arguments @ ..] = self.wrapper();
+        let mut command = Command::new(nsenter);
+        command.args(arguments).arg(program);
         command
+    }
+
+    /// The words that precede the program in such a command.
+    pub fn wrapper(&self) -> [String; 3] {
+        ["nsenter".to_owned(), format!("--net=/run/netns/{}", self.namespace), "--".to_owned()]
     }
 }

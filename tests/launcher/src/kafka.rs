@@ -1,6 +1,6 @@
-//! Finds or fetches the release of Apache Kafka with which Tidemark is compared, and builds its commands.
+//! Finds or fetches the release of Apache Kafka with which Tidemark is compared, and builds its command.
 
-use crate::{Error, storage};
+use crate::Program;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -40,19 +40,11 @@ impl Kafka {
         format!("{}/*", self.libs.display())
     }
 
-    /// Formats the directory of the node whose `server.properties` is `config`.
-    pub fn format(&self, config: &Path) -> Result<(), Error> {
-        let mut tool = Command::new("java");
-        storage::format(tool.args(["-cp", &self.class_path(), "kafka.tools.StorageTool"]), config, &[])
-    }
-
-    /// The program and the arguments that start the node whose `server.properties` is `config`.
-    pub fn server(&self, config: &Path) -> Vec<String> {
-        let mut command = vec!["java".to_string()];
-        command.extend(HEAP.iter().map(|word| word.to_string()));
-        command.extend(["-cp".to_string(), self.class_path(), "kafka.Kafka".to_string()]);
-        command.push(config.display().to_string());
-        command
+    /// The broker, with these further options of the JVM.
+    pub fn program(&self, options: &[&str]) -> Program {
+        let class_path = self.class_path();
+        let words = [&["java"], options, HEAP, &["-cp", &class_path]].concat();
+        Program::Kafka(words.into_iter().map(str::to_owned).collect())
     }
 }
 

@@ -11,7 +11,7 @@ pub fn listens(port: u16) -> bool {
 
 /// Whether a broker responds on this port. A broker binds the port early in startup and responds only once
 /// startup is complete.
-pub fn serves(port: u16) -> bool {
+pub(crate) fn serves(port: u16) -> bool {
     // ApiVersions (18) version 0, correlation id 1, no client id.
     const REQUEST: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff];
     let probe = || -> io::Result<[u8; 4]> {

@@ -11,9 +11,10 @@ use std::time::{Duration, Instant};
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The number of lines that an error quotes from the end of the log.
-const QUOTED_LINES: usize = 25;
+const QUOTED_LINES: usize = 40;
 
-/// A child process. Dropping it kills the process. Every error quotes the end of its log.
+/// A child process. Dropping it kills the process. Every error quotes the end of its log,
+/// and so does the drop during a panic.
 pub struct Process {
     child: Child,
     /// The subject of error messages, such as `node 2`.
@@ -52,6 +53,11 @@ impl Process {
     /// The process ID.
     pub fn id(&self) -> u32 {
         self.child.id()
+    }
+
+    /// The text of the log.
+    pub fn output(&self) -> String {
+        read_log(&self.log)
     }
 
     /// Fails if the process has exited.
@@ -131,8 +137,9 @@ impl Process {
     }
 
     fn failure(&self, what: &str) -> Error {
-        let log = read_log(&self.log);
-        let lines: Vec<&str> = log.lines().collect();
+        let log = self.output();
+        let is_verbose = |line: &str| line.contains(" TRACE ") || line.contains(" DEBUG ");
+        let lines: Vec<&str> = log.lines().filter(|line| !is_verbose(line)).collect();
         let end = lines[lines.len().saturating_sub(QUOTED_LINES)..].join("\n");
         Error(format!("{} {what}; the end of {}:\n{end}", self.name, self.log.display()))
     }
@@ -141,6 +148,9 @@ impl Process {
 impl Drop for Process {
     fn drop(&mut self) {
         self.ensure_killed();
+        if std::thread::panicking() {
+            eprintln!("── {}", self.failure("has run in the failed test"));
+        }
     }
 }
 

@@ -1,8 +1,9 @@
-//! Builds a node's settings as `key=value` strings, and passes them as a file or as arguments.
+//! Builds a node's settings as `key=value` strings.
 
-use crate::Error;
 use std::fmt::Display;
-use std::path::Path;
+
+/// The defaults in which a cluster of Kafka differs. With them, a test has the same topics on both.
+pub const KAFKA_DEFAULTS: [&str; 2] = ["default.replication.factor=1", "min.insync.replicas=1"];
 
 /// The value of `controller.quorum.voters` for controllers at these addresses, with IDs from 1.
 pub fn voters(addresses: impl IntoIterator<Item = impl Display>) -> String {
@@ -21,9 +22,8 @@ pub fn member(id: usize, voters: &str) -> Vec<String> {
         format!("node.id={id}"),
         format!("controller.quorum.voters={voters}"),
         "controller.listener.names=CONTROLLER".to_owned(),
-        // Kafka's defaults, so that a test has the same topics on both.
-        "default.replication.factor=1".to_owned(),
-        "min.insync.replicas=1".to_owned(),
+        KAFKA_DEFAULTS[0].to_owned(),
+        KAFKA_DEFAULTS[1].to_owned(),
     ]
 }
 
@@ -40,12 +40,18 @@ pub fn loopback_member(id: usize, port: u16, controllers: &[u16]) -> Vec<String>
     settings
 }
 
-/// The settings as arguments of Tidemark. A later setting overrides an earlier one.
-pub fn arguments(settings: &[String]) -> impl Iterator<Item = &str> {
-    settings.iter().flat_map(|setting| ["--set", setting])
+/// The settings of a node that is only a controller, and the only voter, on this loopback port.
+pub fn only_controller(id: usize, port: u16) -> Vec<String> {
+    vec![
+        format!("node.id={id}"),
+        "process.roles=controller".to_owned(),
+        format!("controller.quorum.voters={id}@127.0.0.1:{port}"),
+        "controller.listener.names=CONTROLLER".to_owned(),
+        format!("listeners=CONTROLLER://127.0.0.1:{port}"),
+    ]
 }
 
-/// Writes the settings as a `server.properties`.
-pub fn write(file: &Path, settings: &[String]) -> Result<(), Error> {
-    std::fs::write(file, settings.join("\n") + "\n").map_err(|why| Error::file(file, why))
+/// The only setting of a Tidemark node that is a cluster by itself.
+pub fn single(port: u16) -> Vec<String> {
+    vec![format!("listeners=PLAINTEXT://127.0.0.1:{port}")]
 }

@@ -19,27 +19,13 @@ impl fmt::Display for Implementation {
     }
 }
 
-/// A running cluster. Dropping it kills the nodes and removes their directories.
-pub(crate) struct Cluster(Peers);
-
-impl Cluster {
-    /// Starts the cluster. `{id}` in a setting is replaced by the node ID.
-    pub(crate) fn start(side: Implementation, nodes: usize, settings: &[&str]) -> Result<Cluster, String> {
-        let started = match side {
-            Implementation::Kafka => Peers::start(nodes, settings),
-            Implementation::Tidemark => Peers::start_tidemark(nodes, settings),
-        };
-        started.map(Cluster).ok_or_else(|| format!("cannot start {side}"))
-    }
-
-    /// `bootstrap.servers`.
-    pub(crate) fn bootstrap(&self) -> String {
-        self.0.addresses().join(",")
-    }
-
-    /// `bootstrap.servers` for SASL clients.
-    pub(crate) fn secured(&self) -> String {
-        self.0.secured_addresses().join(",")
+impl Implementation {
+    /// Starts a cluster. `{id}` in a setting is replaced by the node ID.
+    pub(crate) fn start(self, nodes: usize, settings: &[&str]) -> Result<Peers, String> {
+        match self {
+            Implementation::Kafka => Peers::start(nodes, settings).ok_or(format!("cannot start {self}")),
+            Implementation::Tidemark => Ok(Peers::start_tidemark(nodes, settings)),
+        }
     }
 }
 

@@ -4,7 +4,7 @@
 //! Tests that need no broker, or that are known to fail upstream, are excluded. Each test number runs in its
 //! own process, because a failing test can abort the whole runner.
 
-use crate::cluster::{Cluster, kafka_version};
+use crate::cluster::kafka_version;
 use crate::crates;
 use crate::process::{ProcessResult, run_checked};
 use crate::suite::{Case, Outcome, Outcomes, Part, Suite};
@@ -14,6 +14,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
+use tidemark_tests::Peers;
 use tidemark_tests::{kafka_tools, root};
 
 pub(crate) const SUITE: Suite =
@@ -127,7 +128,7 @@ fn case(number: &str, scenario: &'static str, tests: &Path, kafka: &Path) -> Cas
     }
 }
 
-fn command(number: &str, scenario: &str, tests: &Path, kafka: &Path, cluster: &Cluster) -> Command {
+fn command(number: &str, scenario: &str, tests: &Path, kafka: &Path, cluster: &Peers) -> Command {
     let settings = kafka.join("test.conf");
     let text = format!(
         "broker.address.family=v4\ntest.timeout.multiplier=2\nbootstrap.servers={}\n",

@@ -1,18 +1,18 @@
 //! Runs a crate's integration tests, each in its own process, so a hang or crash affects only one test.
 
-use crate::cluster::Cluster;
 use crate::crates::{self, cargo};
 use crate::process::{ProcessResult, run_checked};
 use crate::suite::{Case, Outcome, Outcomes};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
+use tidemark_tests::Peers;
 
 /// Timeout per test.
 const LIMIT: Duration = Duration::from_secs(180);
 
 /// Returns the environment variables for the tests.
-pub(crate) type Environment = fn(&Cluster) -> Vec<(&'static str, String)>;
+pub(crate) type Environment = fn(&Peers) -> Vec<(&'static str, String)>;
 
 /// Fetches and builds a crate's tests, and lists those that `wanted` accepts.
 pub(crate) fn cases(

@@ -1,6 +1,6 @@
 //! Defines a suite: its programs, the clusters they need, and how to parse their output.
 
-use crate::cluster::{Cluster, Implementation};
+use crate::cluster::Implementation;
 use crate::process::{self, ProcessResult};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,6 +8,7 @@ use std::path::Path;
 use std::process::Command;
 use std::str::FromStr;
 use std::time::{Duration, Instant};
+use tidemark_tests::Peers;
 
 /// A third-party test suite.
 pub(crate) struct Suite {
@@ -33,7 +34,7 @@ pub(crate) struct Part {
 /// A program that runs one test or several.
 pub(crate) struct Case {
     pub(crate) name: String,
-    pub(crate) command: Box<dyn Fn(&Cluster) -> Command>,
+    pub(crate) command: Box<dyn Fn(&Peers) -> Command>,
     /// The timeout.
     pub(crate) timeout: Duration,
     /// Parses the test outcomes from the output. A test that other runs reported counts as failed if it is
@@ -91,7 +92,7 @@ pub(crate) fn round(
         if cases.peek().is_none() {
             continue;
         }
-        let cluster = Cluster::start(side, part.nodes, part.settings)?;
+        let cluster = side.start(part.nodes, part.settings)?;
         for case in cases {
             let began = Instant::now();
             let file = output_dir.join(case.name.replace('/', "-"));

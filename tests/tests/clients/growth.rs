@@ -52,7 +52,7 @@ fn grow(mut first: Broker) -> (Vec<Broker>, String) {
     let mut nodes = vec![first];
     for id in [2, 3] {
         let mut node = Broker::stopped(settings(id));
-        node.format(&[&format!("--cluster-id={cluster}"), "--no-initial-controllers"]);
+        node.format(&cluster, &["--no-initial-controllers"]);
         node.restart();
         text(&nodes[0], &format!("cluster add-voter {id}"));
         nodes.push(node);
@@ -114,7 +114,7 @@ fn serial_grown_cluster_loses_any_one_disk_and_keeps_records_offsets_and_schemas
         });
         wait_until("the offset", || offset(&nodes[other]) == committed);
         wait_until("the schema", || attempt(&nodes[other], "schemas show kept-value", "").text() == schema);
-        nodes[lost].format(&[&format!("--cluster-id={cluster}"), "--replacement"]);
+        nodes[lost].format(&cluster, &["--replacement"]);
         nodes[lost].restart();
         wait_until("the new voter", || {
             attempt(&nodes[other], &format!("cluster add-voter {}", lost + 1), "").success

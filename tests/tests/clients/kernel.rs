@@ -1,7 +1,7 @@
 //! The real binary under conditions that only the kernel creates: a limit on threads, sockets without IPv4,
 //! and full pipes.
 
-use launcher::{Process, Signal, read_log};
+use launcher::{Node, Program, Signal, settings, words};
 use std::io::{PipeWriter, Write};
 use std::net::{Ipv4Addr, Ipv6Addr, TcpStream};
 use std::os::unix::fs::MetadataExt;
@@ -24,9 +24,8 @@ fn tidemark(address: &str, arguments: &str) -> Command {
     command
 }
 
-fn add_node_settings<'a>(command: &'a mut Command, port: u16, home: &Path) -> &'a mut Command {
-    command.args(["--set", &format!("listeners=PLAINTEXT://127.0.0.1:{port}")]);
-    command.args(["--set", &format!("log.dirs={}", home.join("data").display())]).current_dir(home)
+fn single_node(home: &Path, port: u16) -> Node {
+    Node::new(Program::Tidemark(binary().to_owned()), home.join("data"), port, settings::single(port))
 }
 
 /// `program` as a user to whom `ulimit -u` applies. Root changes its ID, and keeps its access to files.
@@ -46,15 +45,14 @@ fn idle_broker_serves_requests_while_it_may_start_no_thread() {
         return;
     }
     let (home, port) = (directory(), free_port());
-    let (log, address) = (home.path().join("log"), format!("127.0.0.1:{port}"));
-    let mut command = unprivileged(binary());
-    let mut broker = Process::spawn("the broker", add_node_settings(&mut command, port, home.path()), &log)
-        .expect("a start");
-    wait_until("the broker serves", || read_log(&log).contains("listening on"));
+    let (mut broker, address) = (single_node(home.path(), port), format!("127.0.0.1:{port}"));
+    broker.wrapper = words(&unprivileged(Path::new("env")));
+    broker.start().expect("a start");
+    wait_until("the broker serves", || broker.output().contains("listening on"));
     run(&mut tidemark(&address, "produce old"), b"first\n").expect("produce");
     // An idle thread exits after 10 s.
     sleep(Duration::from_secs(12));
-    let limit = [format!("--pid={}", broker.id()), "--nproc=1:".to_owned()];
+    let limit = [format!("--pid={}", broker.pid()), "--nproc=1:".to_owned()];
     run(unprivileged(Path::new("prlimit")).args(limit), b"").expect("prlimit");
 
     run(&mut tidemark(&address, "produce old"), b"second\n").expect("produce");
@@ -66,7 +64,7 @@ fn idle_broker_serves_requests_while_it_may_start_no_thread() {
     curl.args(["--silent", "--fail", "--noproxy", "*", "--header", "Content-Type: application/json"]);
     curl.args(["--data", r#"{"schema":"\"int\""}"#, &format!("http://{address}/subjects/s/versions")]);
     run(&mut curl, b"").expect("registering a schema");
-    broker.stop(Duration::from_secs(60)).expect("a clean shutdown");
+    broker.stop().expect("a clean shutdown");
 }
 
 #[test]
@@ -163,8 +161,8 @@ fn node_whose_log_is_not_read_ends_after_the_second_signal() {
         return;
     }
     let (home, port, (_reader, pipe)) = (directory(), free_port(), std::io::pipe().expect("a pipe"));
-    let mut command = Command::new(binary());
-    add_node_settings(&mut command, port, home.path()).stderr(pipe.try_clone().expect("a descriptor"));
+    let mut command = single_node(home.path(), port).command().expect("the command");
+    command.stderr(pipe.try_clone().expect("a descriptor"));
     let running = Running(command.spawn().expect("a start"));
     run(&mut tidemark(&format!("127.0.0.1:{port}"), "probe ready --wait 60"), b"").expect("probe");
     fill(pipe);

@@ -1,12 +1,12 @@
 //! Tests `tidemark local`, which runs a cluster in one terminal, survives a node failure and leaves no
 //! process running.
 
-use launcher::{Process, read_log};
+use launcher::Process;
 use std::path::Path;
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
-use tidemark_tests::{binary, directory, kcat, run};
+use tidemark_tests::{binary, directory, kcat, local, run};
 
 /// Timeout for every wait.
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -18,24 +18,14 @@ struct LocalCluster {
 
 impl LocalCluster {
     fn start(directory: TempDir, arguments: &[&str]) -> LocalCluster {
-        let mut command = Command::new(binary());
-        command.arg("local").args(arguments).current_dir(directory.path());
-        let log = directory.path().join("printed");
-        // A restarted cluster has other addresses than those in the old log.
-        std::fs::write(&log, "").expect("truncating the log");
-        let process = Process::spawn("tidemark local", &mut command, &log).expect("starting");
-        LocalCluster { process, directory }
-    }
-
-    fn output(&self) -> String {
-        read_log(&self.directory.path().join("printed"))
+        LocalCluster { process: local(directory.path(), arguments), directory }
     }
 
     /// Waits for the ready message and returns the bootstrap addresses.
     fn ready(&mut self) -> String {
         wait_until("the cluster is ready", || {
             self.process.check().expect("starting");
-            let printed = self.output();
+            let printed = self.process.output();
             let (_, rest) = printed.split_once("nodes are ready: connect to ")?;
             rest.split_once(';').map(|(addresses, _)| addresses.to_owned())
         })
@@ -54,14 +44,6 @@ impl LocalCluster {
 
     fn wait_for_exit(&mut self) -> ExitStatus {
         self.process.wait(DEADLINE).expect("waiting for the exit")
-    }
-}
-
-impl Drop for LocalCluster {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            eprintln!("── tidemark local output ──\n{}", self.output());
-        }
     }
 }
 
@@ -114,14 +96,16 @@ fn cluster_survives_node_kill_and_leaves_no_processes() {
         "the default replication factor must be 3: {described}"
     );
     signal("-KILL", nodes[0]);
-    wait_until("the node's exit is reported", || local.output().contains("exited (signal: 9").then_some(()));
+    wait_until("the node's exit is reported", || {
+        local.process.output().contains("exited (signal: 9").then_some(())
+    });
     // Until the node is fenced, it may be chosen as a new topic's leader. It must be fenced because its
     // process is dead, not because its nine-second session expired.
     let fenced = "fenced a broker: it failed a liveness probe id=1";
-    wait_until("the killed node is fenced", || local.output().contains(fenced).then_some(()));
+    wait_until("the killed node is fenced", || local.process.output().contains(fenced).then_some(()));
     topic_works(&addresses, "after");
     local.signal("-INT");
-    assert_eq!(local.wait_for_exit().code(), Some(7), "a node has failed: {}", local.output());
+    assert_eq!(local.wait_for_exit().code(), Some(7), "a node has failed: {}", local.process.output());
     assert!(!nodes.iter().any(|node| is_running(*node)), "a node is still running");
 
     // Restart the same cluster with all its nodes, and shut it down cleanly this time.
@@ -130,7 +114,7 @@ fn cluster_survives_node_kill_and_leaves_no_processes() {
     topic_works(&local.ready(), "again");
     let nodes = local.nodes();
     local.signal("-TERM");
-    assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.output());
+    assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.process.output());
     assert!(!nodes.iter().any(|node| is_running(*node)), "a node is still running");
 }
 
@@ -150,14 +134,18 @@ fn nodes_are_killed_stopped_and_started_again() {
     let pids = local.nodes();
     let status = control("status --output json").text();
     for ((id, pid), address) in (1..).zip(&pids).zip(addresses.split(',')) {
-        assert!(local.output().contains(&format!("node {id} has pid {pid} and listens on {address}")));
+        assert!(
+            local.process.output().contains(&format!("node {id} has pid {pid} and listens on {address}"))
+        );
         let expected = format!(r#"{{"node":{id},"state":"running","pid":{pid},"address":"{address}"}}"#);
         assert!(status.contains(&expected), "{status}");
     }
     tidemark(&format!("produce tide -b {addresses}"), "before\n").expect("producing");
 
     signal("-KILL", pids[0]);
-    wait_until("the exit is reported", || local.output().contains("`tidemark local start 1").then_some(()));
+    wait_until("the exit is reported", || {
+        local.process.output().contains("`tidemark local start 1").then_some(())
+    });
     assert!(control("start 1").expect("starting").text().starts_with("node 1 is running with pid "));
     control("kill 2").expect("killing");
     assert!(!is_running(pids[1]) && control("status").text().contains("2     stopped  -"));
@@ -173,7 +161,7 @@ fn nodes_are_killed_stopped_and_started_again() {
     }
     control("status").expect("the supervisor waits for a start");
     local.signal("-TERM");
-    assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.output());
+    assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.process.output());
     assert!(control("status").stderr.contains("no local cluster is ready"));
 }
 
@@ -185,7 +173,7 @@ fn added_broker_keeps_its_replicas_when_the_cluster_is_restored_from_a_backup() 
     let start = |directory| LocalCluster::start(directory, &["--port", "0"]);
     let stop = |mut local: LocalCluster| {
         local.signal("-TERM");
-        assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.output());
+        assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.process.output());
         std::mem::replace(&mut local.directory, directory())
     };
     let mut local = start(directory());
@@ -198,7 +186,11 @@ fn added_broker_keeps_its_replicas_when_the_cluster_is_restored_from_a_backup() 
     tidemark(&format!("topics create tide -p 1 -r 4 -b {address}"), "").expect("creating");
     tidemark(&format!("produce tide -b {address}"), "kept\n").expect("producing");
     let first = addresses.split(',').next().expect("an address");
-    assert!(local.output().contains(&format!("the console is at http://{first}")), "{}", local.output());
+    assert!(
+        local.process.output().contains(&format!("the console is at http://{first}")),
+        "{}",
+        local.process.output()
+    );
 
     let directory = stop(local);
     run(Command::new("cp").args(["-a", "tidemark-cluster", "backup"]).current_dir(&dir), b"").expect("cp");
@@ -258,8 +250,8 @@ fn port_in_use_is_reported_before_any_node_starts() {
     let taken = std::net::TcpListener::bind(("127.0.0.1", 0)).expect("a port");
     let port = taken.local_addr().expect("the listener is bound").port().to_string();
     let mut local = LocalCluster::start(directory(), &["--nodes", "2", "--port", &port]);
-    assert_eq!(local.wait_for_exit().code(), Some(3), "{}", local.output());
-    assert!(local.output().contains("choose other ports with --port"), "{}", local.output());
+    assert_eq!(local.wait_for_exit().code(), Some(3), "{}", local.process.output());
+    assert!(local.process.output().contains("choose other ports with --port"), "{}", local.process.output());
 }
 
 #[test]
@@ -271,13 +263,13 @@ fn restart_with_different_node_count_is_rejected() {
         LocalCluster::start(tempfile::tempdir().expect("a directory"), &["--nodes", "3", "--port", "0"]);
     local.ready();
     local.signal("-TERM");
-    assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.output());
+    assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.process.output());
     for nodes in ["1", "4"] {
         let directory = std::mem::replace(&mut local.directory, tempfile::tempdir().expect("another"));
         local = LocalCluster::start(directory, &["--nodes", nodes, "--port", "0"]);
-        assert_eq!(local.wait_for_exit().code(), Some(4), "{}", local.output());
+        assert_eq!(local.wait_for_exit().code(), Some(4), "{}", local.process.output());
         let expected = "tidemark-cluster: it holds a cluster of 3 nodes";
-        assert!(local.output().contains(expected), "{}", local.output());
+        assert!(local.process.output().contains(expected), "{}", local.process.output());
         assert!(
             !local.directory.path().join("tidemark-cluster/node-4").exists(),
             "no node directory may be created"
@@ -299,7 +291,7 @@ fn restart_with_different_node_count_is_rejected() {
     let mut local = LocalCluster::start(directory, &["--nodes", "3", "--port", "0"]);
     local.ready();
     local.signal("-TERM");
-    assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.output());
+    assert_eq!(local.wait_for_exit().code(), Some(0), "{}", local.process.output());
 }
 
 #[test]

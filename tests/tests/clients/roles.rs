@@ -1,23 +1,17 @@
 //! Tests dedicated roles: a controller-only node and a broker-only node.
 
-use launcher::{Process, settings, storage};
+use launcher::{Node, Program, settings};
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::path::Path;
-use std::process::Command;
-use std::time::{Duration, Instant};
+use std::path::PathBuf;
+use std::time::Duration;
 use tidemark_tests::{binary, directory, free_port, kafka_tools, kcat, run, wait_until};
 
-/// Timeout for every wait.
-const DEADLINE: Duration = Duration::from_secs(60);
-
 /// Formats a directory and starts a node on it.
-fn start(dir: &Path, name: &str, settings: &[String]) -> Process {
-    let (config, log) = (dir.join(format!("{name}.properties")), dir.join(format!("{name}.log")));
-    let data = format!("log.dirs={}", dir.join(name).display());
-    settings::write(&config, &[settings, &[data]].concat()).expect("writing the config file");
-    storage::format(&mut Command::new(binary()), &config, &[]).expect("formatting");
-    Process::spawn(name, Command::new(binary()).arg("--config").arg(&config), &log).expect("starting")
+fn start(data: PathBuf, port: u16, settings: Vec<String>) -> Node {
+    let mut node = Node::new(Program::TidemarkWithFile(binary().to_owned()), data, port, settings);
+    node.format(&[]).and_then(|()| node.start()).expect("starting");
+    node
 }
 
 /// Sends an HTTP GET request to a node and returns the response.
@@ -38,21 +32,14 @@ fn serial_separate_controller_and_broker_serve_clients() {
     }
     let (controllers, clients) = (free_port(), free_port());
     let dir = directory();
-    let settings = |id: u16, role: &str, listener: &str, port: u16| {
-        vec![
-            format!("node.id={id}"),
-            format!("process.roles={role}"),
-            format!("controller.quorum.voters=1@127.0.0.1:{controllers}"),
-            "controller.listener.names=CONTROLLER".to_owned(),
-            format!("listeners={listener}://127.0.0.1:{port}"),
-        ]
-    };
     let mut controller =
-        start(dir.path(), "controller", &settings(1, "controller", "CONTROLLER", controllers));
-    let mut broker = start(dir.path(), "broker", &settings(2, "broker", "PLAINTEXT", clients));
+        start(dir.path().join("controller"), controllers, settings::only_controller(1, controllers));
+    let mut settings = settings::loopback_member(2, clients, &[controllers]);
+    settings.retain(|setting| !settings::KAFKA_DEFAULTS.contains(&setting.as_str()));
+    let mut broker = start(dir.path().join("broker"), clients, settings);
     let address = format!("127.0.0.1:{clients}");
     // kcat exits if its first connection is refused.
-    wait_until("the broker listens", || TcpStream::connect(&address).is_ok());
+    broker.wait_until_listening().expect("starting");
     let write = ["-P", "-t", "apart", "-p", "0", "-X", "message.timeout.ms=30000"];
     run(&mut kcat(&address, &write).expect("checked earlier"), b"far\n").expect("kcat");
     let read = ["-C", "-t", "apart", "-p", "0", "-e", "-q"];
@@ -71,8 +58,8 @@ fn serial_separate_controller_and_broker_serve_clients() {
         let status = run(&mut describe, b"").expect("describing the quorum").text();
         assert!(status.contains("LeaderId:               1\n"), "{status}");
     }
-    broker.stop(DEADLINE).expect("stopping");
-    controller.stop(DEADLINE).expect("stopping");
+    broker.stop().expect("stopping");
+    controller.stop().expect("stopping");
 }
 
 #[test]
@@ -83,19 +70,13 @@ fn broker_without_controller_logs_it_and_is_not_ready() {
     let (controllers, clients) = (free_port(), free_port());
     let dir = directory();
     let settings = settings::loopback_member(2, clients, &[controllers]);
-    let mut broker = start(dir.path(), "broker", &settings);
-    let deadline = Instant::now() + DEADLINE;
-    loop {
-        let log = std::fs::read_to_string(dir.path().join("broker.log")).unwrap_or_default();
-        if log.contains("a majority of the controllers must be running") {
-            break;
-        }
-        assert!(Instant::now() < deadline, "the broker did not log the missing controller:\n{log}");
-        std::thread::sleep(Duration::from_millis(50));
-    }
+    let mut broker = start(dir.path().join("broker"), clients, settings);
+    wait_until("the broker logs the missing controller", || {
+        broker.output().contains("a majority of the controllers must be running")
+    });
     // The broker is live, so a supervisor should not restart it, but it is not ready.
     assert!(http_get(clients, "/health").starts_with("HTTP/1.1 200"));
     let ready = http_get(clients, "/ready");
     assert!(ready.starts_with("HTTP/1.1 503") && ready.contains("no active controller"), "{ready}");
-    broker.stop(DEADLINE).expect("stopping");
+    broker.stop().expect("stopping");
 }

@@ -1,11 +1,11 @@
 //! Follows a new user through `tidemark local --secure`: its files, users, ACLs and the usual mistakes.
 
-use launcher::{Process, read_log};
+use launcher::Process;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
-use tidemark_tests::{Output, TOPICS, binary, directory, kafka_tools, kcat, run, wait_until};
+use tidemark_tests::{Output, TOPICS, binary, directory, kafka_tools, kcat, local, run, wait_until};
 
 /// A mistake must be reported well before the commands' request timeout of 30 s.
 const PROMPTLY: Duration = Duration::from_secs(20);
@@ -20,29 +20,21 @@ struct SecureCluster {
 
 impl SecureCluster {
     fn start(dir: &Path) -> SecureCluster {
-        let log = dir.join("printed");
-        std::fs::write(&log, "").expect("truncating the log");
-        let mut command = Command::new(binary());
-        command.args(["local", "--secure", "--port", "0", "--set", "offsets.topic.num.partitions=1"]);
-        command.args(["--set", "transaction.state.log.num.partitions=1"]);
-        let process = Process::spawn("tidemark local", command.current_dir(dir), &log);
-        let (process, dir) = (process.expect("the binary under test"), dir.to_owned());
+        let arguments = "--secure --port 0 --set offsets.topic.num.partitions=1 \
+                         --set transaction.state.log.num.partitions=1";
+        let (process, dir) = (local(dir, &Vec::from_iter(arguments.split(' '))), dir.to_owned());
         let mut cluster = SecureCluster { process, dir, brokers: String::new(), admin: String::new() };
         wait_until("the cluster prints how to use it", || {
             cluster.process.check().expect("starting");
-            cluster.output().contains("admin.kcat.conf\n")
+            cluster.process.output().contains("admin.kcat.conf\n")
         });
         cluster.brokers = cluster.printed_after("connect to ").trim_end_matches(';').to_owned();
         cluster.admin = cluster.printed_after("--command-config ");
         cluster
     }
 
-    fn output(&self) -> String {
-        read_log(&self.dir.join("printed"))
-    }
-
     fn printed_after(&self, text: &str) -> String {
-        let output = self.output();
+        let output = self.process.output();
         let word = output.rsplit_once(text).and_then(|(_, rest)| rest.split_whitespace().next());
         word.unwrap_or_else(|| panic!("{text} is not printed")).to_owned()
     }
@@ -67,14 +59,6 @@ impl SecureCluster {
 
     fn stop(mut self) {
         self.process.stop(Duration::from_secs(60)).expect("stopping");
-    }
-}
-
-impl Drop for SecureCluster {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            eprintln!("── tidemark local output ──\n{}", self.output());
-        }
     }
 }
 
@@ -200,14 +184,14 @@ fn admin_revokes_access(cluster: &SecureCluster, alice: &str) {
 fn changes_are_audited(cluster: &SecureCluster) {
     let count = |event: &str, change: &str| {
         let start = format!("{event} principal=\"User:admin\" address=127.0.0.1 ");
-        cluster.output().lines().filter(|line| line.contains(&start) && line.contains(change)).count()
+        cluster.process.output().lines().filter(|line| line.contains(&start) && line.contains(change)).count()
     };
     wait_until("the last change is logged", || count("replaced SCRAM credential", "user=\"alice\"") == 1);
     assert_eq!(count("created SCRAM credential", "user=\"alice\" mechanism=SCRAM-SHA-512"), 1);
     let denial =
         r#"DENY acl_principal="User:alice" host="*" operation=READ pattern=LITERAL resource=TOPIC:"orders""#;
     assert_eq!((count("created ACL", denial), count("deleted ACL", denial)), (1, 1));
-    assert!(!cluster.output().contains("user=\"mallory\" mechanism"));
+    assert!(!cluster.process.output().contains("user=\"mallory\" mechanism"));
     for command in [
         "topics create doomed",
         "produce doomed",
@@ -245,7 +229,7 @@ fn secrets_stay_private(cluster: &SecureCluster) {
     let id = cluster.process.id();
     let nodes = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children")).expect("on Linux");
     let arguments = |node| std::fs::read_to_string(format!("/proc/{node}/cmdline")).expect("a running node");
-    let visible = cluster.output() + &nodes.split_whitespace().map(arguments).collect::<String>();
+    let visible = cluster.process.output() + &nodes.split_whitespace().map(arguments).collect::<String>();
     assert!(visible.contains("--supervised"));
     let (admin, jaas) = (cluster.security_file("admin.password"), cluster.security_file("node-jaas.conf"));
     for password in [admin.trim(), jaas.split('"').nth(3).expect("the nodes' password")] {

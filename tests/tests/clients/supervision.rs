@@ -1,6 +1,6 @@
 //! Tests what a supervisor sees of a node: the notifications for systemd, and `tidemark probe`.
 
-use launcher::{Process, settings, storage};
+use launcher::{Node, Process, Program, settings};
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::linux::net::SocketAddrExt;
@@ -18,7 +18,7 @@ const API_VERSIONS: &[u8] = b"\0\0\0\x0a\0\x12\0\0\0\0\0\x01\0\0";
 
 /// A node of a cluster, and the socket on which it notifies systemd.
 struct Service {
-    process: Process,
+    node: Node,
     socket: UnixDatagram,
     port: u16,
 }
@@ -27,10 +27,9 @@ impl Service {
     /// Node 1 gets a socket in the file system, and any other node an abstract one.
     fn start(dir: &Path, id: usize, controllers: &[u16]) -> Service {
         let (port, file) = (free_port(), |extension| dir.join(format!("{id}.{extension}")));
-        let mut settings = settings::loopback_member(id, port, controllers);
-        settings.push(format!("log.dirs={}", file("data").display()));
-        settings::write(&file("properties"), &settings).unwrap();
-        storage::format(&mut Command::new(binary()), &file("properties"), &[]).unwrap();
+        let settings = settings::loopback_member(id, port, controllers);
+        let mut node = Node::new(Program::TidemarkWithFile(binary().into()), file("data"), port, settings);
+        node.format(&[]).unwrap();
         let name = format!("tidemark-test-{port}");
         let (address, variable) = match id {
             1 => (SocketAddr::from_pathname(file("socket")), file("socket").display().to_string()),
@@ -38,9 +37,9 @@ impl Service {
         };
         let socket = UnixDatagram::bind_addr(&address.unwrap()).unwrap();
         socket.set_read_timeout(Some(DEADLINE)).unwrap();
-        let mut command = Command::new(binary());
-        command.arg("--config").arg(file("properties")).env("NOTIFY_SOCKET", variable);
-        Service { process: Process::spawn("node", &mut command, &file("log")).unwrap(), socket, port }
+        node.start_with(|command, log| Process::spawn("node", command.env("NOTIFY_SOCKET", variable), log))
+            .unwrap();
+        Service { node, socket, port }
     }
 
     fn next_message(&self) -> String {
@@ -81,10 +80,10 @@ fn nodes_start_one_after_another_and_report_their_own_state() {
         assert_eq!(result, (0, "caught up\n".to_owned()), "the third node is not needed");
     }
 
-    first.process.stop(DEADLINE).unwrap();
+    first.node.stop().unwrap();
     assert!(first.next_message().starts_with("STOPPING=1\n"));
     assert_eq!(probe(first.port, &[]).0, 8);
-    second.process.ensure_killed();
+    second.node.ensure_killed();
 }
 
 #[test]

@@ -8,7 +8,7 @@ use crate::registry::loads::Measurement;
 use crate::targets::Limit;
 use crate::{Programs, usage};
 use bytes::Bytes;
-use launcher::{Process, free_port, settings};
+use launcher::{Node, Program, free_port, settings};
 use model::Uuid;
 use protocol::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
@@ -23,7 +23,6 @@ use protocol::messages::incremental_alter_configs::{
 use protocol::{ApiKey, Frame, Request, RequestHeader};
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
-use std::process::Command;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -42,7 +41,7 @@ const DESCRIBE_VERSION: i16 = 4;
 
 pub(super) fn measure(programs: &Programs) -> Measurement<Vec<Figure>> {
     let addr = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
-    let process = start_controller(programs, addr)?;
+    let controller = start_controller(programs, addr)?;
     let mut brokers = Brokers::register(addr)?;
     let mut admin = Link(TcpStream::connect(addr)?);
     for topic in 0..TOPICS {
@@ -52,8 +51,8 @@ pub(super) fn measure(programs: &Programs) -> Measurement<Vec<Figure>> {
         check("CreateTopics", admin.call(7, &request)?.topics[0].error_code)?;
     }
     // The controller takes a snapshot of the new topics, which is no cost of the balancer.
-    brokers.send_heartbeats(process.id(), || Ok(()))?;
-    let (usual_ms, usual_bytes) = brokers.send_heartbeats(process.id(), || Ok(()))?;
+    brokers.send_heartbeats(controller.pid(), || Ok(()))?;
+    let (usual_ms, usual_bytes) = brokers.send_heartbeats(controller.pid(), || Ok(()))?;
     let config = AlterableConfig {
         name: "tidemark.balancer.enable".into(),
         config_operation: 0,
@@ -64,7 +63,7 @@ pub(super) fn measure(programs: &Programs) -> Measurement<Vec<Figure>> {
     let response = admin.call(1, &IncrementalAlterConfigsRequest { resources, validate_only: false })?;
     check("IncrementalAlterConfigs", response.responses[0].error_code)?;
     let (mut seconds, mut moves) = (0.0_f64, 0.0_f64);
-    let (planning_ms, planning_bytes) = brokers.send_heartbeats(process.id(), || {
+    let (planning_ms, planning_bytes) = brokers.send_heartbeats(controller.pid(), || {
         seconds = seconds.max(metric(addr, "plan_seconds")?);
         moves = moves.max(metric(addr, "planned_moves")?);
         Ok(())
@@ -82,33 +81,24 @@ pub(super) fn measure(programs: &Programs) -> Measurement<Vec<Figure>> {
     ])
 }
 
-fn start_controller(programs: &Programs, addr: SocketAddr) -> Measurement<Process> {
-    let (data, log) = (programs.scratch.join("large-plan"), programs.scratch.join("large-plan.log"));
-    // An earlier run has left its topics and its log.
-    if data.exists() {
-        std::fs::remove_dir_all(&data)?;
-        std::fs::remove_file(&log)?;
-    }
-    let settings = [
-        "process.roles=controller".to_owned(),
-        format!("node.id={}", 2 * BROKERS),
-        format!("controller.quorum.voters={}@{addr}", 2 * BROKERS),
-        "controller.listener.names=CONTROLLER".to_owned(),
-        format!("listeners=CONTROLLER://{addr}"),
-        format!("log.dirs={}", data.display()),
-        format!("tidemark.cluster.id={CLUSTER_ID}"),
-        "broker.session.timeout.ms=60000".to_owned(),
-    ];
-    let mut command = Command::new(&programs.tidemark);
-    command.args(settings::arguments(&settings));
-    let mut process = Process::spawn("the controller", &mut command, &log)?;
+fn start_controller(programs: &Programs, addr: SocketAddr) -> Measurement<Node> {
+    let (dir, port) = (programs.scratch.join("large-plan"), addr.port());
+    // An interrupted run has left its topics and its log.
+    let _ = std::fs::remove_dir_all(&dir);
+    std::fs::create_dir_all(&dir)?;
+    let settings = settings::only_controller(2 * BROKERS as usize, port);
+    let mut node = Node::new(Program::Tidemark(programs.tidemark.clone()), dir.join("data"), port, settings);
+    node.temporary.push(dir);
+    node.set(&format!("tidemark.cluster.id={CLUSTER_ID}"));
+    node.set("broker.session.timeout.ms=60000");
+    node.start()?;
     while metric(addr, "plan_seconds").is_err() {
-        process.check()?;
+        node.check()?;
         thread::sleep(Duration::from_millis(100));
     }
     // The only voter elects itself within this time.
     thread::sleep(Duration::from_secs(2));
-    Ok(process)
+    Ok(node)
 }
 
 /// The brokers of a partition, which are in three racks.

@@ -2,11 +2,11 @@
 
 use super::{Figure, metric};
 use crate::Programs;
-use crate::broker::{Broker, Implementation, LaunchSpec, NodeConfig};
+use crate::broker::{self, Implementation};
 use crate::registry::loads::Measurement;
 use crate::rows::Mode;
 use crate::targets::Limit;
-use launcher::{Process, Signal, free_port};
+use launcher::{Node, Process, Signal, free_port};
 use serde_json::Value;
 use std::process::Command;
 use std::thread;
@@ -28,7 +28,7 @@ const REBUILD_DELAY: Duration = Duration::from_secs(10);
 struct Nodes<'a> {
     programs: &'a Programs,
     controllers: Vec<u16>,
-    running: Vec<Broker>,
+    running: Vec<Node>,
 }
 
 pub(super) fn three_to_six(programs: &Programs) -> Measurement<Vec<Figure>> {
@@ -51,7 +51,7 @@ pub(super) fn three_to_six(programs: &Programs) -> Measurement<Vec<Figure>> {
     load.signal(Signal::INT)?;
     // The command fails if a record was not acknowledged.
     let has_failed = !load.wait(TIMEOUT)?.success();
-    let printed = launcher::read_log(&output);
+    let printed = load.output();
     // The next run would append to the file.
     std::fs::remove_file(&output)?;
     let during = p99(&serde_json::from_str(&printed[printed.find('{').ok_or_else(|| printed.clone())?..])?)?;
@@ -119,41 +119,35 @@ impl<'a> Nodes<'a> {
     /// Starts further nodes until there are `count`, and waits until all are online.
     fn grow(&mut self, count: usize) -> Measurement<()> {
         for id in self.running.len() + 1..=count {
-            let config = NodeConfig { id, port: free_port(), controllers: self.controllers.clone() };
-            let (parent, mode) = (&self.programs.scratch, Mode::Durable);
-            let mut spec =
-                LaunchSpec::for_node(&config, parent, Implementation::Tidemark, mode, self.programs)?;
+            let (programs, of) = (self.programs, Implementation::Tidemark);
+            let mut node =
+                broker::member(id, &self.controllers, &programs.scratch, of, Mode::Durable, programs)?;
             // All nodes share one disk, which other files may have filled beyond the usual limit.
             for setting in [
                 "min.insync.replicas=2",
                 "tidemark.balancer.disk.limit.percent=100",
                 "tidemark.disk.reserve.bytes=8388608",
             ] {
-                spec.set(setting);
+                node.set(setting);
             }
             if id > self.controllers.len() && count > PEERS_MAX {
-                spec.command.splice(0..0, ["nice", "-n", "19"].map(str::to_string));
+                node.wrapper = ["nice", "-n", "19"].map(String::from).into();
             }
-            self.running.push(Broker::spawn(spec)?);
+            node.start()?;
+            self.running.push(node);
         }
-        self.running.iter_mut().try_for_each(Broker::wait)?;
+        self.running.iter_mut().try_for_each(Node::wait_until_listening)?;
         self.wait_until("all brokers", |nodes| {
             Ok(nodes.run("cluster brokers").is_ok_and(|table| table.matches("online").count() == count))
         })
     }
 
     fn command(&self, line: &str) -> Command {
-        let mut command = Command::new(&self.programs.tidemark);
-        command.args(line.split(' ')).args(["-b", &self.running[0].addr().to_string()]);
-        command
+        broker::client(&self.programs.tidemark, &self.running[0], line.split(' '))
     }
 
     fn run(&self, line: &str) -> Measurement<String> {
-        let output = self.command(line).output()?;
-        if !output.status.success() {
-            return Err(format!("tidemark {line}: {}", String::from_utf8_lossy(&output.stderr)).into());
-        }
-        Ok(String::from_utf8(output.stdout)?)
+        Ok(crate::run::output(&mut self.command(line))?)
     }
 
     /// The `bytes`, `replicas` or `leaders` of each broker.

@@ -33,10 +33,10 @@ impl Subject {
         programs: &Programs,
     ) -> Result<Subject, String> {
         let ((implementation, mode), tls_port) = (system.launch(), free_port());
-        let cluster = Cluster::start_with(nodes, implementation, mode, programs, |spec| {
-            SETTINGS.iter().for_each(|setting| spec.set(setting));
+        let cluster = Cluster::start_with(nodes, implementation, mode, programs, |node| {
+            SETTINGS.iter().for_each(|setting| node.set(setting));
             if has_tls {
-                spec.add_tls_listener(tls_port, &tls::keystore(&programs.scratch));
+                crate::broker::add_tls_listener(node, tls_port, &tls::keystore(&programs.scratch));
             }
         })?;
         cluster.signal(Signal::STOP)?;

@@ -1,13 +1,14 @@
 //! Starts a node, and fills it with topics, groups, subjects and records.
 
 use crate::Programs;
-use crate::broker::{Broker, Implementation, LaunchSpec};
+use crate::broker::{self, Implementation};
 use crate::machine::back_page_cache_of;
 use crate::registry::loads::{
     Measurement, append_schemas, avro_value, json_value, register, wait_until_ready,
 };
 use crate::rows::Mode;
 use crate::wire::{Connection, Request};
+use launcher::Node;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -55,11 +56,11 @@ impl Content {
 }
 
 /// Each topic has one partition, and each group has committed an offset of one topic.
-pub(super) fn start(programs: &Programs, size: Size, has_console: bool) -> Measurement<Broker> {
-    let mut spec = LaunchSpec::new(Implementation::Tidemark, Mode::PageCache, programs)?;
-    spec.limit_connections();
-    spec.set(&format!("tidemark.http.console.enable={has_console}"));
-    let broker = Broker::start(spec)?;
+pub(super) fn start(programs: &Programs, size: Size, has_console: bool) -> Measurement<Node> {
+    let broker = broker::start_with(Implementation::Tidemark, Mode::PageCache, programs, |node| {
+        broker::limit_connections(node);
+        node.set(&format!("tidemark.http.console.enable={has_console}"));
+    })?;
     wait_until_ready(broker.addr())?;
     let mut connection = Connection::open(broker.addr())?;
     let topics: Vec<String> = (0..size.topics).map(|number| format!("topic-{number}")).collect();
@@ -75,7 +76,7 @@ pub(super) fn start(programs: &Programs, size: Size, has_console: bool) -> Measu
 }
 
 /// Creates the topic of `content` with about `bytes` of values, and returns the number of its records.
-pub(super) fn fill(broker: &Broker, content: Content, bytes: u64, programs: &Programs) -> Measurement<u64> {
+pub(super) fn fill(broker: &Node, content: Content, bytes: u64, programs: &Programs) -> Measurement<u64> {
     let mut connection = Connection::open(broker.addr())?;
     create_topics(&mut connection, &[content.topic().to_owned()])?;
     let value = match content {

@@ -41,10 +41,10 @@ impl Subject {
         programs: &Programs,
     ) -> Result<Subject, String> {
         let (implementation, mode) = system.launch();
-        let cluster = Cluster::launch_in(dirs, implementation, mode, programs, |spec| {
-            SETTINGS.iter().for_each(|setting| spec.set(setting));
+        let cluster = Cluster::launch_in(dirs, implementation, mode, programs, |node| {
+            SETTINGS.iter().for_each(|setting| node.set(setting));
             if matches!(system, System::Tidemark | System::NoFsync) {
-                settings.iter().for_each(|setting| spec.set(setting));
+                settings.iter().for_each(|setting| node.set(setting));
             }
         })?;
         cluster.ready(0, 1, programs)?;

@@ -47,8 +47,7 @@ fn run(size: Size, programs: &Programs) -> Result<Vec<Repair>, String> {
     println!("\n── a corrupt journal with {} partitions ──", size.partitions);
     let (implementation, mode) = System::Tidemark.launch();
     let mut cluster = Cluster::start_with(NODES, implementation, mode, programs, |node| {
-        node.limit_connections();
-        node.limit_open_files(scale::OPEN_FILES_MAX);
+        crate::broker::limit_open_files(node, scale::OPEN_FILES_MAX);
     })?;
     cluster.ready(size.partitions, NODES as u64, programs)?;
     let topics = size.partitions.div_ceil(TOPIC_PARTITIONS);
@@ -65,17 +64,17 @@ fn run(size: Size, programs: &Programs) -> Result<Vec<Repair>, String> {
         Ok(())
     };
     produce(&cluster, size.records() / topics, RECORD_BYTES)?;
-    let dir = cluster.node(VICTIM).log_dir();
+    let dir = cluster.node(VICTIM).data();
     let mut repairs = Vec::new();
     for (_, part) in PARTS {
         // After a clean restart the first append of each log fsyncs its segment, and later ones use the
         // journal.
-        cluster.node(VICTIM).stop()?;
+        cluster.node(VICTIM).terminate()?;
         restart(&mut cluster, programs)?;
         produce(&cluster, each, SMALL_BYTES)?;
         let fsynced = files::segment_sizes(&dir)?;
         (0..JOURNAL_ROUNDS).try_for_each(|_| produce(&cluster, each, SMALL_BYTES))?;
-        cluster.node(VICTIM).kill();
+        cluster.node(VICTIM).ensure_killed();
         // These are acknowledged once the node has left every ISR.
         produce(&cluster, each, SMALL_BYTES)?;
         files::lose_power(&dir, &fsynced)?;
@@ -94,7 +93,7 @@ fn run(size: Size, programs: &Programs) -> Result<Vec<Repair>, String> {
 /// Starts the stopped node, and returns the seconds until all replicas are in sync.
 fn restart(cluster: &mut Cluster, programs: &Programs) -> Result<f64, String> {
     let began = Instant::now();
-    cluster.node(VICTIM).respawn()?;
+    cluster.node(VICTIM).start()?;
     let rejoined = cluster.generate("rejoined", &[], programs);
     cluster.check()?;
     rejoined.map(|_| began.elapsed().as_secs_f64())

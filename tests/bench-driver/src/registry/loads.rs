@@ -1,16 +1,15 @@
 //! The loads of the registry's benchmark. Each starts its own brokers.
 
 use crate::Programs;
-use crate::broker::{Broker, Implementation, LaunchSpec, NodeConfig};
+use crate::broker::{self, Implementation};
 use crate::machine::back_page_cache_of;
 use crate::rows::Mode;
 use crate::usage::{SECONDS_PER_TICK, Usage, resident_peak};
 use crate::wire::{Connection, Request, varint};
-use launcher::free_port;
+use launcher::{Node, free_port};
 use serde_json::{Value, json};
 use std::error::Error;
 use std::net::SocketAddr;
-use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -37,21 +36,17 @@ pub(super) struct Lookups {
 
 /// Measures the leader of `_schemas` and then another node, in a cluster of three.
 pub(super) fn lookups(programs: &Programs, duration: Duration) -> Measurement<[Lookups; 2]> {
-    let controllers = vec![free_port(), free_port(), free_port()];
+    let controllers = [free_port(), free_port(), free_port()];
     let mut nodes = Vec::new();
     for id in 1..=3 {
-        let config = NodeConfig { id, port: free_port(), controllers: controllers.clone() };
-        nodes.push(Broker::spawn(LaunchSpec::for_node(
-            &config,
-            &programs.scratch,
-            Implementation::Tidemark,
-            Mode::Durable,
-            programs,
-        )?)?);
+        let of = Implementation::Tidemark;
+        let mut node = broker::member(id, &controllers, &programs.scratch, of, Mode::Durable, programs)?;
+        node.start()?;
+        nodes.push(node);
     }
     nodes.iter().try_for_each(|node| wait_until_ready(node.addr()))?;
     register(nodes[0].addr(), "first")?;
-    let is_leader = |node: &Broker| {
+    let is_leader = |node: &Node| {
         let metrics = Connection::open(node.addr()).and_then(|mut it| it.call(&Request::get("/metrics")));
         metrics.is_ok_and(|page| String::from_utf8_lossy(&page).contains("\ntidemark_registry_loaded 1"))
     };
@@ -101,9 +96,9 @@ pub(super) fn starts(programs: &Programs, schemas: u32, count: usize) -> Measure
     register(broker.addr(), "first")?;
     append_schemas(broker.addr(), schemas)?;
     let restart = |_| {
-        broker.stop()?;
+        broker.terminate()?;
         let began = Instant::now();
-        broker.respawn()?;
+        broker.start()?;
         wait_until_ready(broker.addr())?;
         let ready = began.elapsed().as_secs_f64();
         Connection::open(broker.addr())?.call(&Request::get(&format!("/schemas/ids/{schemas}")))?;
@@ -134,12 +129,9 @@ pub(super) struct Produced {
 pub(super) fn produce(programs: &Programs, producer: Producer, records: u64) -> Measurement<Produced> {
     let broker = start(programs, Mode::PageCache)?;
     let mode = if let Producer::Avro(mode) = producer { mode } else { "none" };
-    let mut create = Command::new(&programs.tidemark);
-    create.args(["topics", "create", "bench", "-b", &broker.addr().to_string()]);
-    let created = create.args(["--set", &format!("tidemark.value.schema.validation={mode}")]).output()?;
-    if !created.status.success() {
-        return Err(String::from_utf8_lossy(&created.stderr).into_owned().into());
-    }
+    let validation = format!("tidemark.value.schema.validation={mode}");
+    let create = ["topics", "create", "bench", "--set", &validation];
+    crate::run::output(&mut broker::client(&programs.tidemark, &broker, create))?;
     let native =
         |value: Vec<u8>| Request::produce("bench", &vec![(Vec::new(), value); BATCH_RECORDS as usize]);
     let request = match producer {
@@ -189,8 +181,8 @@ fn on_each_connection<T: Send>(
     })
 }
 
-pub(crate) fn start(programs: &Programs, mode: Mode) -> Measurement<Broker> {
-    let broker = Broker::start(LaunchSpec::new(Implementation::Tidemark, mode, programs)?)?;
+pub(crate) fn start(programs: &Programs, mode: Mode) -> Measurement<Node> {
+    let broker = broker::start(Implementation::Tidemark, mode, programs)?;
     wait_until_ready(broker.addr()).map(|()| broker)
 }
 

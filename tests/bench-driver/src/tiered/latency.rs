@@ -1,7 +1,7 @@
 //! Measures the produce p99 on the model volume: without tiering, during uploads, and with a dead bucket.
 
 use super::bucket::Bucket;
-use super::node::{Node, SLOW_POLL, poll, require};
+use super::node::{SLOW_POLL, Subject, poll, require};
 use super::{Figure, rounds};
 use crate::Programs;
 use crate::broker::Implementation;
@@ -37,7 +37,7 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Measurement<Vec
     settings.push(format!("log.dirs={}", data.display()));
     settings.push(format!("log.flush.interval.messages={}", Mode::Durable.flush_interval()));
     settings.push("remote.log.manager.task.interval.ms=1000".to_string());
-    let node = Node::start(Implementation::Tidemark, &settings, programs)?;
+    let node = Subject::start(Implementation::Tidemark, &settings, programs)?;
     node.command("topics create measured -p 3")?;
     let segment_bytes = SEGMENT_MEBIBYTES << 20;
     node.command(&format!("topics create backlog -p {BACKLOG_PARTITIONS} -c segment.bytes={segment_bytes}"))?;

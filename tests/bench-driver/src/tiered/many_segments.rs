@@ -3,7 +3,7 @@
 //! The first segment of each partition is real. The others have one offset each, and only their records in
 //! `__remote_log_metadata` exist.
 
-use super::node::{Directory, Node, file_names, poll, require};
+use super::node::{Directory, Subject, file_names, poll, require};
 use super::segment_records::Partition;
 use super::{Figure, rounds};
 use crate::broker::Implementation;
@@ -35,13 +35,13 @@ const READ_POLL: Duration = Duration::from_millis(20);
 pub(super) fn measure(options: &Options, programs: &Programs) -> Measurement<Vec<Figure>> {
     let end = (SEGMENTS_PER_PARTITION / options.divisor()) as i64;
     let store = Directory::create("store", programs)?;
-    let mut node = Node::start(Implementation::Tidemark, &[store.setting()], programs)?;
+    let mut node = Subject::start(Implementation::Tidemark, &[store.setting()], programs)?;
     let configs = "-c remote.storage.enable=true -c retention.ms=-1 -c file.delete.delay.ms=0";
     node.command(&format!("topics create {TOPIC} -p {PARTITIONS} {configs} -c local.retention.ms=1"))?;
     let mut connection = Connection::open(node.broker.addr())?;
     produce(&mut connection, TOPIC, (0..PARTITIONS).map(|index| (index, vec![b"first".to_vec()])))?;
     node.offload(TOPIC, PARTITIONS, 1)?;
-    add_segments(&mut connection, topic_id(&node.broker.log_dir())?, end)?;
+    add_segments(&mut connection, topic_id(&node.broker.data())?, end)?;
     node.restart(|logs| move_local_start(logs, end))?;
     let mut all = Vec::new();
     for _ in 0..rounds(options) {

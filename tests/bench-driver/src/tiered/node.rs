@@ -1,15 +1,15 @@
 //! A single node of Tidemark or Kafka, and the commands that the rows for tiered storage send to it.
 
-use crate::broker::{Broker, Implementation, LaunchSpec};
+use crate::broker::{self, Implementation};
 use crate::registry::loads::Measurement;
 use crate::rows::Mode;
 use crate::run::output;
 use crate::wire::{Connection, Request};
 use crate::{Programs, usage};
+use launcher::Node;
 use serde_json::Value;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -20,17 +20,22 @@ pub(super) const SLOW_POLL: Duration = Duration::from_millis(100);
 pub(super) const FAST_POLL: Duration = Duration::from_micros(200);
 
 /// Dropping it kills the process and removes its data.
-pub(super) struct Node {
-    pub(super) broker: Broker,
+pub(super) struct Subject {
+    pub(super) broker: Node,
     client: PathBuf,
 }
 
-impl Node {
+impl Subject {
     /// Starts a node that does not fsync, unless `settings` say so, and waits until it responds.
-    pub(super) fn start(of: Implementation, settings: &[String], programs: &Programs) -> Measurement<Node> {
-        let mut spec = LaunchSpec::new(of, Mode::PageCache, programs)?;
-        settings.iter().for_each(|setting| spec.set(setting));
-        let node = Node { broker: Broker::start(spec)?, client: programs.tidemark.clone() };
+    pub(super) fn start(
+        of: Implementation,
+        settings: &[String],
+        programs: &Programs,
+    ) -> Measurement<Subject> {
+        let broker = broker::start_with(of, Mode::PageCache, programs, |node| {
+            node.settings.extend_from_slice(settings)
+        })?;
+        let node = Subject { broker, client: programs.tidemark.clone() };
         poll(SLOW_POLL, || node.command("topics list")).map(|_| node)
     }
 
@@ -39,17 +44,16 @@ impl Node {
         &mut self,
         meanwhile: impl FnOnce(&Path) -> Measurement<()>,
     ) -> Measurement<Instant> {
-        self.broker.stop()?;
-        meanwhile(&self.broker.log_dir())?;
+        self.broker.terminate()?;
+        meanwhile(&self.broker.data())?;
         let began = Instant::now();
-        self.broker.respawn()?;
+        self.broker.start()?;
         wait_until_ready(&self.broker).map(|()| began)
     }
 
     /// Runs `tidemark` with these words against the node.
     pub(super) fn command(&self, words: &str) -> Measurement<String> {
-        let mut command = Command::new(&self.client);
-        Ok(output(command.args(words.split_whitespace()).args(["-b", &self.broker.addr().to_string()]))?)
+        Ok(output(&mut broker::client(&self.client, &self.broker, words.split_whitespace()))?)
     }
 
     /// Runs `tidemark perf`, and returns the figure at `pointer`. Fails unless it had this many records.
@@ -66,7 +70,7 @@ impl Node {
         let expected = [format!("{end:020}.log")];
         (0..partitions).try_for_each(|partition| {
             poll(SLOW_POLL, || {
-                let mut names = file_names(&self.broker.log_dir().join(format!("{topic}-{partition}")))?;
+                let mut names = file_names(&self.broker.data().join(format!("{topic}-{partition}")))?;
                 names.retain(|name| name.ends_with(".log"));
                 require(names == expected, &format!("{topic}-{partition} has the local segments {names:?}"))
             })
@@ -102,7 +106,7 @@ impl Drop for Directory {
     }
 }
 
-pub(super) fn wait_until_ready(broker: &Broker) -> Measurement<()> {
+pub(super) fn wait_until_ready(broker: &Node) -> Measurement<()> {
     poll(FAST_POLL, || Ok(Connection::open(broker.addr())?.call(&Request::get("/ready"))?)).map(drop)
 }
 

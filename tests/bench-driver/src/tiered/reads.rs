@@ -2,7 +2,7 @@
 //! beside Kafka's `LocalTieredStorage`.
 
 use super::bucket::{self, Bucket};
-use super::node::{Directory, Node, require};
+use super::node::{Directory, Subject, require};
 use super::{Figure, rounds};
 use crate::broker::Implementation;
 use crate::machine::settle;
@@ -82,7 +82,7 @@ pub(super) fn bucket(options: &Options, programs: &Programs) -> Measurement<Vec<
 }
 
 /// The consumer's own limit: its rates for records in the page cache.
-fn local_rates(node: &Node, records: u64, rounds: usize) -> Measurement<Vec<f64>> {
+fn local_rates(node: &Subject, records: u64, rounds: usize) -> Measurement<Vec<f64>> {
     node.command(&format!("topics create {LOCAL_TOPIC} -p 1"))?;
     node.perf(&format!("produce {LOCAL_TOPIC} --record-size {RECORD_BYTES}"), records, "/seconds")?;
     settle();
@@ -122,9 +122,9 @@ fn with_remote_records(
     mut settings: Vec<String>,
     records: u64,
     programs: &Programs,
-) -> Measurement<Node> {
+) -> Measurement<Subject> {
     settings.extend(SHORT_INTERVALS.map(str::to_string));
-    let node = Node::start(implementation, &settings, programs)?;
+    let node = Subject::start(implementation, &settings, programs)?;
     let configs = format!("-c segment.bytes={SEGMENT_BYTES} -c retention.ms=-1 -c file.delete.delay.ms=0");
     node.command(&format!("topics create {TOPIC} -p 1 -c remote.storage.enable=true {configs}"))?;
     node.perf(&format!("produce {TOPIC} --record-size {RECORD_BYTES}"), records, "/seconds")?;
@@ -132,7 +132,7 @@ fn with_remote_records(
 }
 
 /// The MB/s of a consumer that starts at the first record, and the broker's CPU seconds per GB.
-fn consume(node: &Node, topic: &str, records: u64) -> Measurement<[f64; 2]> {
+fn consume(node: &Subject, topic: &str, records: u64) -> Measurement<[f64; 2]> {
     let ticks = || Usage::of(&[node.broker.pid()]).map(|usage| usage.ticks);
     let before = ticks()?;
     let rate = node.perf(&format!("consume {topic}"), records, "/mb_per_second")?;
@@ -140,7 +140,7 @@ fn consume(node: &Node, topic: &str, records: u64) -> Measurement<[f64; 2]> {
 }
 
 /// Reads the topic until the broker's JIT compilers are almost idle. One read is enough for Tidemark.
-fn warm_up(node: &Node, records: u64, timeout: Duration) -> Measurement<()> {
+fn warm_up(node: &Subject, records: u64, timeout: Duration) -> Measurement<()> {
     let (first, ticks) = (Instant::now(), || usage::compiler_ticks(node.broker.pid()));
     loop {
         let (began, before) = (Instant::now(), ticks());

@@ -2,7 +2,7 @@
 
 use super::node::wait_until_ready;
 use super::{Figure, rounds};
-use crate::broker::{Broker, Implementation, LaunchSpec};
+use crate::broker::{self, Implementation};
 use crate::machine::settle;
 use crate::options::Options;
 use crate::recovery::files::evict_file;
@@ -11,6 +11,7 @@ use crate::rows::Mode;
 use crate::sample::Spread;
 use crate::targets::Limit;
 use crate::{Programs, usage};
+use launcher::Node;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -58,10 +59,10 @@ pub(super) fn measure(options: &Options, programs: &Programs) -> Measurement<Vec
 }
 
 /// Starts a node on an empty directory, and returns it with the milliseconds until it was ready.
-fn start(binary: Implementation, programs: &Programs) -> Measurement<(Broker, f64)> {
-    let spec = LaunchSpec::new(binary, Mode::Durable, programs)?;
+fn start(binary: Implementation, programs: &Programs) -> Measurement<(Node, f64)> {
+    let mut broker = broker::single(binary, Mode::Durable, programs)?;
     let began = Instant::now();
-    let broker = Broker::spawn(spec)?;
+    broker.start()?;
     wait_until_ready(&broker)?;
     Ok((broker, began.elapsed().as_secs_f64() * 1000.0))
 }

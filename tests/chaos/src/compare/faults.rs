@@ -94,8 +94,8 @@ impl Roles {
 }
 
 /// Injects one fault and records its times.
-pub struct Injector<'a, 'b> {
-    pub cluster: &'a mut Cluster<'b>,
+pub struct Injector<'a> {
+    pub cluster: &'a mut Cluster,
     pub admin: &'a Admin<'a>,
     pub load: &'a Load,
     pub roles: Roles,
@@ -104,7 +104,7 @@ pub struct Injector<'a, 'b> {
     pub timeline: &'a mut Timeline,
 }
 
-impl Injector<'_, '_> {
+impl Injector<'_> {
     /// Injects the fault, ends it, and waits until all replicas are in sync.
     pub fn inject(mut self, fault: Fault) -> Result<(), String> {
         let Roles { controller, replicas } = self.roles;
@@ -141,13 +141,13 @@ impl Injector<'_, '_> {
     }
 
     fn kill(&mut self, id: NodeId) -> Result<(), String> {
-        self.disrupt(|this| this.cluster.kill(id))?;
+        self.disrupt(|this| Ok(this.cluster.node(id).kill()?))?;
         self.sleep(OUTAGE)?;
         self.cluster.restart(id)
     }
 
     fn restart(&mut self, id: NodeId) -> Result<(), String> {
-        self.disrupt(|this| this.cluster.stop(id))?;
+        self.disrupt(|this| Ok(this.cluster.node(id).terminate().map(drop)?))?;
         self.cluster.restart(id)?;
         self.admin.wait_until_in_sync(self.topics)?;
         self.sleep(BETWEEN_STEPS)
