@@ -125,8 +125,8 @@ pub fn failure(step: ServerStep) -> Failure {
 
 pub fn rules() -> JwtRules {
     JwtRules {
-        issuer: "https://issuer.example".to_owned(),
-        audiences: vec!["other".to_owned(), "kafka".to_owned()],
+        issuer: Some("https://issuer.example".to_owned()),
+        audiences: Some(vec!["other".to_owned(), "kafka".to_owned()]),
         subject_claim: "sub".to_owned(),
         clock_skew_ms: 30_000,
     }

@@ -119,11 +119,6 @@ impl JaasConfig {
         self.entries_of(module).find_map(|entry| entry.options.get(key))
     }
 
-    /// The names of a module's options.
-    pub fn option_names(&self, module: LoginModule) -> impl Iterator<Item = &str> {
-        self.entries_of(module).flat_map(|entry| entry.options.keys().map(String::as_str))
-    }
-
     /// The password with which a server's PLAIN user logs in: the option `user_NAME`.
     pub fn plain_password(&self, user: &str) -> Option<&Secret> {
         self.option(LoginModule::Plain, &format!("user_{user}"))

@@ -78,7 +78,7 @@ fn only_the_plain_module_defines_users() {
 fn listener_uses_its_own_section_before_the_common_one() {
     let file = JaasFile::parse(FILE.as_bytes()).unwrap();
     let external = file.server_section("EXTERNAL").unwrap().unwrap();
-    assert_eq!(external.option_names(LoginModule::Plain).collect::<Vec<_>>(), ["user_bob"]);
+    assert!(external.plain_password("bob").is_some() && external.plain_password("alice").is_none());
     let common = file.server_section("INTERNAL").unwrap().unwrap();
     assert_eq!(common.plain_password("alice"), Some(&secret("sécret // of /* alice */")));
     assert!(common.has(LoginModule::Scram) && !common.has(LoginModule::OAuthBearer));

@@ -1,4 +1,6 @@
 //! Validates JSON Web Tokens (RFC 7519) that an identity provider has signed (RFC 7515).
+//!
+//! The jsonwebtoken crate rejects a JWKS key with base64 padding, which Kafka accepts, so it is not used.
 
 mod keys;
 
@@ -53,55 +55,28 @@ pub struct ValidJwt {
     pub expires_ms: i64,
 }
 
-/// The claims that a listener requires. [`JwtRules::validate`] checks all of them.
+/// The claims that a listener requires.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JwtRules {
-    /// `sasl.oauthbearer.expected.issuer`.
-    pub issuer: String,
-    /// `sasl.oauthbearer.expected.audience`. A token must name one of them.
-    pub audiences: Vec<String>,
+    /// `sasl.oauthbearer.expected.issuer`. `None` admits any `iss`, or none.
+    pub issuer: Option<String>,
+    /// `sasl.oauthbearer.expected.audience`. A token must name one of them. `None` admits any `aud`, or none.
+    pub audiences: Option<Vec<String>>,
     /// `sasl.oauthbearer.sub.claim.name`.
     pub subject_claim: String,
     /// `sasl.oauthbearer.clock.skew.seconds`, in milliseconds.
     pub clock_skew_ms: i64,
 }
 
-/// The claims whose checks the operator has turned off with `sasl.oauthbearer.allow.unverified.*`.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug, Default)]
-pub struct UnverifiedClaims {
-    /// Whether a token may have any `iss`, or none.
-    pub issuer: bool,
-    /// Whether a token may have any `aud`, or none.
-    pub audience: bool,
-}
-
 impl JwtRules {
     /// Checks a token's signature and then its claims. `now_ms` counts from the Unix epoch.
     pub fn validate(&self, token: &str, jwks: &Jwks, now_ms: i64) -> Result<ValidJwt, JwtError> {
-        self.validate_except(UnverifiedClaims::default(), token, jwks, now_ms)
-    }
-
-    /// Like [`JwtRules::validate`], without the checks of the `unverified` claims.
-    #[doc(hidden)]
-    pub fn validate_except(
-        &self,
-        unverified: UnverifiedClaims,
-        token: &str,
-        jwks: &Jwks,
-        now_ms: i64,
-    ) -> Result<ValidJwt, JwtError> {
         let claims = json_object(verified_payload(token, jwks)?);
         let claims = claims.ok_or(JwtError::Malformed("its payload is not a JSON object"))?;
-        self.check_claims(unverified, &claims, now_ms)
+        self.check_claims(&claims, now_ms)
     }
 
-    fn check_claims(
-        &self,
-        unverified: UnverifiedClaims,
-        claims: &Map<String, Value>,
-        now_ms: i64,
-    ) -> Result<ValidJwt, JwtError> {
+    fn check_claims(&self, claims: &Map<String, Value>, now_ms: i64) -> Result<ValidJwt, JwtError> {
         let invalid = |name: &str| JwtError::Claim(name.to_owned());
         let text = |name: &str| {
             let text = claims.get(name).and_then(Value::as_str).map(str::trim);
@@ -113,18 +88,18 @@ impl JwtRules {
             seconds.map(|seconds| (seconds * 1000.0) as i64).ok_or_else(|| invalid(name))
         };
 
-        if !unverified.issuer {
+        if let Some(expected) = &self.issuer {
             let issuer = claims.get("iss").and_then(Value::as_str).ok_or_else(|| invalid("iss"))?;
-            if issuer != self.issuer {
+            if issuer != expected {
                 return Err(JwtError::Issuer(shortened(issuer)));
             }
         }
-        if !unverified.audience {
+        if let Some(expected) = &self.audiences {
             let audiences = match claims.get("aud").ok_or_else(|| invalid("aud"))? {
                 Value::Array(audiences) => &audiences[..],
                 audience => std::slice::from_ref(audience),
             };
-            if !audiences.iter().any(|audience| self.audiences.iter().any(|expected| audience == expected)) {
+            if !audiences.iter().any(|audience| expected.iter().any(|expected| audience == expected)) {
                 return Err(JwtError::Audience);
             }
         }

@@ -23,7 +23,7 @@ fn fuzz_claims() {
     let valid = r#"{"iss":"https://issuer.example","aud":["a","kafka"],"sub":"alice","exp":2e3,"nbf":-1}"#;
     fuzz(&[valid], |payload| {
         let Some(claims) = json_object(&base64_url(payload)) else { return };
-        if let Ok(jwt) = rules().check_claims(UnverifiedClaims::default(), &claims, NOW_MS) {
+        if let Ok(jwt) = rules().check_claims(&claims, NOW_MS) {
             assert_eq!(claims["iss"], "https://issuer.example");
             assert!(claims["aud"].to_string().contains("\"kafka\""));
             assert!(jwt.expires_ms > NOW_MS - rules().clock_skew_ms && !jwt.subject.is_empty());

@@ -89,25 +89,25 @@ fn cve_2026_110985_and_110952_issuer_and_audience_are_always_checked() {
     }
     assert_eq!(with_claim("aud", Value::Null), invalid("aud"));
     assert!(with_claim("aud", json!(["a", "kafka"])).is_ok());
-    let no_audiences = JwtRules { audiences: Vec::new(), ..rules() };
+    let no_audiences = JwtRules { audiences: Some(Vec::new()), ..rules() };
     assert_eq!(no_audiences.validate(&sign(&claims()), &jwks(), NOW_MS), Err(JwtError::Audience));
 }
 
 #[test]
 fn each_opt_out_skips_only_its_own_claim() {
-    let issuer = UnverifiedClaims { issuer: true, audience: false };
-    let audience = UnverifiedClaims { issuer: false, audience: true };
+    let issuer = JwtRules { issuer: None, ..rules() };
+    let audience = JwtRules { audiences: None, ..rules() };
     for name in ["iss", "aud", "exp", "sub"] {
         let (mut other, mut absent) = (claims(), claims());
         other[name] = json!(" ");
         absent.as_object_mut().unwrap().remove(name);
         for token in [sign(&other), sign(&absent)] {
-            let accepts = |unverified| rules().validate_except(unverified, &token, &jwks(), NOW_MS).is_ok();
-            assert_eq!((accepts(issuer), accepts(audience)), (name == "iss", name == "aud"), "{name}");
+            let accepts = |rules: &JwtRules| rules.validate(&token, &jwks(), NOW_MS).is_ok();
+            assert_eq!((accepts(&issuer), accepts(&audience)), (name == "iss", name == "aud"), "{name}");
         }
     }
-    let both = UnverifiedClaims { issuer: true, audience: true };
-    assert!(rules().validate_except(both, &sign(&claims()), &Jwks::default(), NOW_MS).is_err());
+    let both = JwtRules { audiences: None, ..issuer };
+    assert!(both.validate(&sign(&claims()), &Jwks::default(), NOW_MS).is_err());
 }
 
 #[test]
@@ -148,6 +148,13 @@ fn key_verifies_only_its_own_algorithm() {
     let jwks = parse(json!([key])).unwrap();
     let valid = |line: &&str| rules().validate(&line[6..], &jwks, NOW_MS).is_ok();
     assert_eq!(TOKENS.lines().filter(valid).map(|line| &line[..5]).collect::<Vec<_>>(), ["PS256"]);
+}
+
+#[test]
+fn a_key_may_have_base64_padding() {
+    let mut key = jwk();
+    key["x"] = json!(format!("{}=", key["x"].as_str().unwrap()));
+    assert_eq!(parse(json!([key])), Ok(jwks()));
 }
 
 #[test]

@@ -29,8 +29,6 @@ mod server;
 pub use client::{ClientCredentials, ClientError, ClientStep, SaslClient};
 pub use failure::{Cause, Failure};
 pub use jaas::{JaasConfig, JaasError, JaasFile, LoginModule};
-#[doc(hidden)]
-pub use jwt::UnverifiedClaims;
 pub use jwt::{Jwks, JwksError, JwtError, JwtRules, ValidJwt};
 pub use mapping::{MappingError, PrincipalMapper};
 pub use server::{Credentials, Login, SaslServer, ServerStep, TokenLogin};

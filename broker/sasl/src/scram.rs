@@ -12,7 +12,7 @@ pub use argument::{ArgumentError, ScramUser, parse_add_scram};
 pub use client::SaltedPassword;
 pub use keys::{ITERATIONS_DEFAULT, credential_from_password, credential_from_salted_password};
 pub use keys::{new_salt, salted_password, verify_password};
-pub use keys::{token_credential, token_hmac, token_hmac_matches, token_password};
+pub use keys::{token_hmac, token_hmac_matches, token_password};
 
 #[cfg(test)]
 #[path = "scram_test.rs"]

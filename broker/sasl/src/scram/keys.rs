@@ -151,6 +151,6 @@ pub fn token_password(hmac: &[u8]) -> Secret {
 }
 
 /// The SCRAM credential of a delegation token.
-pub fn token_credential(mechanism: ScramMechanism, hmac: &[u8], salt: &[u8]) -> ScramCredential {
+pub(super) fn token_credential(mechanism: ScramMechanism, hmac: &[u8], salt: &[u8]) -> ScramCredential {
     credential_from_password(mechanism, token_password(hmac).expose(), salt, ITERATIONS_DEFAULT)
 }

@@ -8,7 +8,7 @@ use client::http::HttpEndpoint;
 use model::config::{ListenerSecurity, OAuthBearerSettings};
 use model::time::Duration;
 use runtime::Runtime;
-use sasl::{JaasConfig, Jwks, JwtError, JwtRules, LoginModule, UnverifiedClaims, ValidJwt};
+use sasl::{JaasConfig, Jwks, JwtError, JwtRules, LoginModule, ValidJwt};
 use std::sync::Arc;
 use sync::Snapshot;
 use tokio::sync::{mpsc, oneshot};
@@ -35,7 +35,6 @@ struct Keys {
 /// Validates the bearer tokens of one listener.
 pub struct BearerTokens {
     rules: JwtRules,
-    unverified: UnverifiedClaims,
     keys: Arc<Snapshot<Keys>>,
     refreshes: mpsc::Sender<oneshot::Sender<()>>,
 }
@@ -65,28 +64,28 @@ impl BearerTokens {
         let (jwks, keys) = (source.read(rt).await.map_err(failed)?, Arc::new(Snapshot::default()));
         let (refreshes, requests) = mpsc::channel(WAITING_MAX);
         let interval = Duration::from_millis(settings.jwks_refresh_ms).max(REFRESH_INTERVAL_MIN);
-        let unverified =
-            UnverifiedClaims { issuer: settings.issuer.is_empty(), audience: settings.audiences.is_empty() };
-        for (claim, is_unverified) in [("issuer", unverified.issuer), ("audience", unverified.audience)] {
+        for (claim, is_unverified) in
+            [("issuer", settings.issuer.is_empty()), ("audience", settings.audiences.is_empty())]
+        {
             if is_unverified {
                 warn!(listener, "accepting tokens with any {claim}: set sasl.oauthbearer.expected.{claim}");
             }
         }
         let rules = JwtRules {
-            issuer: settings.issuer,
-            audiences: settings.audiences,
+            issuer: Some(settings.issuer).filter(|issuer| !issuer.is_empty()),
+            audiences: Some(settings.audiences).filter(|audiences| !audiences.is_empty()),
             subject_claim: settings.subject_claim,
             clock_skew_ms: i64::from(settings.clock_skew_seconds) * 1000,
         };
         let task =
             JwksRefresher { listener: listener.to_owned(), source, interval, keys: keys.clone(), requests };
         task.publish(jwks);
-        Ok((BearerTokens { rules, unverified, keys, refreshes }, task))
+        Ok((BearerTokens { rules, keys, refreshes }, task))
     }
 
     /// Checks a token's signature, issuer, audience and times.
     pub fn validate(&self, token: &str, now_ms: i64) -> Result<ValidJwt, JwtError> {
-        self.rules.validate_except(self.unverified, token, &self.keys.load().jwks, now_ms)
+        self.rules.validate(token, &self.keys.load().jwks, now_ms)
     }
 
     /// A number that changes with the keys.
