@@ -23,7 +23,6 @@ mod index;
 mod index_match;
 mod indexed_time;
 mod inspect;
-mod join_all;
 mod journal;
 mod log;
 mod log_start;

@@ -17,11 +17,11 @@
 use crate::Log;
 use crate::checkpoint::non_retriable;
 use crate::epochs::{self, LeaderEpochCache};
-use crate::join_all::join_all;
 use crate::journal::{self, JournalState};
 use crate::recovery::snapshot::{self, SnapshotJob, SnapshotState};
 use crate::write_buffer::WriteTicket;
 use bytes::Bytes;
+use futures_util::future::join_all;
 use model::{DurableEnd, LogEnd, Offset};
 use runtime::{AfterWrite, Disk, DiskError, File, FileWrite};
 use std::path::Path;

@@ -1,4 +1,6 @@
 //! An `http://` or `https://` URL, and the targets of its redirects.
+//!
+//! The url crate rejects a host whose last label is a number, such as `kafka.0`, so hyper parses the URL.
 
 use super::HttpError;
 use crate::endpoint::Endpoint;

@@ -1,10 +1,11 @@
 //! The `meta.properties` file, version 1, which identifies the cluster and node that own a data directory.
 
-use super::properties;
 use crate::checkpoint::{CheckpointError, malformed, read_text, replace};
 use bytes::Bytes;
+use model::config::properties;
 use model::{BrokerId, ClusterId, DirectoryId};
 use runtime::{Disk, DiskError};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 /// The file's name in the data directory.
@@ -52,11 +53,11 @@ fn encode(meta: &MetaProperties) -> String {
     if let Some(directory) = meta.directory {
         entries.push(("directory.id", directory.to_string()));
     }
-    properties::encode(&entries)
+    entries.iter().map(|(key, value)| format!("{key}={}\n", properties::escape(value))).collect()
 }
 
 fn decode(text: &str) -> Result<MetaProperties, String> {
-    let mut entries = properties::decode(text);
+    let mut entries: BTreeMap<_, _> = properties::parse_lenient(text).into_iter().collect();
     let mut take = |key: &str| entries.remove(key);
     match take("version").as_deref() {
         Some("1") => {}

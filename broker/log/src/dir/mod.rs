@@ -5,7 +5,6 @@ pub(crate) mod clean_shutdown;
 pub(crate) mod clock_file;
 pub(crate) mod incomplete;
 pub(crate) mod meta_properties;
-pub(crate) mod properties;
 pub(crate) mod registrations;
 
 use crate::checkpoint::{

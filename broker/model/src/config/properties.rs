@@ -57,6 +57,23 @@ pub fn parse_lenient(text: &str) -> Vec<(String, String)> {
     pairs.collect()
 }
 
+/// A value as Java's `Properties` stores it.
+pub fn escape(value: &str) -> String {
+    let mut text = String::new();
+    for (index, c) in value.chars().enumerate() {
+        match c {
+            '\t' => text.push_str("\\t"),
+            '\n' => text.push_str("\\n"),
+            '\r' => text.push_str("\\r"),
+            '\u{c}' => text.push_str("\\f"),
+            '\\' | '=' | ':' | '#' | '!' => text.extend(['\\', c]),
+            ' ' if index == 0 => text.push_str("\\ "),
+            _ => text.push(c),
+        }
+    }
+    text
+}
+
 /// The lines of the file, without a byte order mark and without their terminators (`\n`, `\r` or both).
 fn natural_lines(text: &str) -> impl Iterator<Item = &str> {
     text.strip_prefix('\u{feff}').unwrap_or(text).lines().flat_map(|line| line.split('\r'))

@@ -54,7 +54,32 @@ fn oversized_file_is_rejected() {
     assert_eq!(parse(&"#".repeat(BYTES_MAX)), Ok(Vec::new()));
 }
 
+#[test]
+fn text_that_the_strict_parser_rejects_or_splits_is_read_leniently() {
+    let long = format!("#{}\na=1", "x".repeat(BYTES_MAX));
+    for (text, value) in [
+        ("a=\\u12zz!", "\u{fffd}!"),
+        ("a=\\ud83d!", "\u{fffd}!"),
+        ("a=1\nb=C:\\users", "1"),
+        ("a=1\r\n#\ra=2", "1"),
+        ("a=2\na=1", "1"),
+        (&long, "1"),
+    ] {
+        assert_eq!(parse_lenient(text).into_iter().rfind(|(key, _)| key == "a").unwrap().1, value);
+    }
+}
+
 proptest! {
+    #[test]
+    fn an_escaped_value_is_read_back(value in "[ -~\t\n\ré]{0,24}") {
+        prop_assert_eq!(parse_lenient(&format!("a={}", escape(&value))), [("a".to_owned(), value)]);
+    }
+
+    #[test]
+    fn lenient_parsing_never_panics(text in "\\PC{0,64}") {
+        parse_lenient(&text);
+    }
+
     #[test]
     fn escaped_pairs_round_trip(key in "[ -~é😀\t\n\\\\]{1,20}", value in "[ -~é😀\t\n\\\\]{0,20}") {
         // Letters are not escaped, because a backslash changes the meaning of some.
