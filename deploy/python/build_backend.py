@@ -71,7 +71,7 @@ def _find_cargo() -> str:
     needed = _workspace_field("rust-version")
     cargo = shutil.which(os.environ.get("CARGO") or "cargo")
     if cargo is None:
-        _fail(f"cargo is not on PATH. Install Rust {needed} or later, for example with rustup, and a C compiler.")
+        _fail(f"cargo is not on PATH. Install Rust {needed} or later (with rustup), a C compiler, make and perl.")
     done = subprocess.run([cargo, "--version"], cwd=ROOT, capture_output=True, text=True, check=False)
     found = re.match(r"cargo (\d+(\.\d+)+)", done.stdout)
     if found is None:

@@ -7,16 +7,18 @@ use crate::handshake;
 use crate::handshake_error::{Cause, HandshakeError};
 use crate::identity::Identity;
 use crate::settings::{ClientAuth, TlsSettings};
+use crate::socket::BATCH_BYTES;
 use crate::store::{Files, LoadError, LoadedFiles, StoreError};
 use crate::stream::MaybeTls;
 use crate::verify::{PeerVerifier, Role, Trust};
 use runtime::{Runtime, Stream};
 use rustls::pki_types::CertificateDer;
 use rustls::server::NoServerSessionStorage;
-use rustls::{CertificateError, ConfigBuilder, ServerConfig, ServerConnection, WantsVerifier};
+use rustls::{CertificateError, ConfigBuilder, ServerConfig, WantsVerifier};
 use std::fmt;
 use std::future::Future;
 use std::sync::Arc;
+use tokio_rustls::TlsAcceptor;
 
 /// Accepts TLS connections with one version of a listener's stores. Cheap to clone.
 #[derive(Clone)]
@@ -48,10 +50,8 @@ impl ClientCertificate {
     /// Returns `None` for an empty chain.
     fn of(chain: Vec<CertificateDer<'static>>) -> Result<Option<ClientCertificate>, CertificateError> {
         let Some(leaf) = chain.first() else { return Ok(None) };
-        let (subject, not_after) = {
-            let leaf = Certificate::parse(leaf)?;
-            (leaf.subject()?, leaf.not_after())
-        };
+        let Certificate { subject, not_after, .. } =
+            Certificate::parse(leaf).ok_or(CertificateError::BadEncoding)?;
         // A certificate is valid throughout its last second.
         let expired_ms = (not_after.as_secs() as i64 + 1) * 1000;
         Ok(Some(ClientCertificate { subject, expired_ms, chain }))
@@ -136,12 +136,15 @@ impl Acceptor {
     ) -> Result<(MaybeTls<S>, Option<ClientCertificate>), HandshakeError> {
         let failed = |error| HandshakeError::new(Role::Client, Cause::Tls(error));
         let verifier = self.0.trust.as_ref().map(|trust| PeerVerifier::of_client(trust, self.0.client_auth));
-        let connection =
-            Box::new(ServerConnection::new(self.config(verifier.clone())).map_err(failed)?.into());
-        let stream = handshake::run(connection, stream, linger).await.map_err(|error| match verifier {
-            Some(verifier) => verifier.explain(error),
-            None => error,
-        })?;
+        let acceptor = TlsAcceptor::from(self.config(verifier.clone()));
+        let start = |socket| {
+            acceptor.accept_with(socket, |it| it.set_buffer_limit(Some(BATCH_BYTES))).into_fallible()
+        };
+        let stream =
+            handshake::run(Role::Client, stream, start, linger).await.map_err(|error| match verifier {
+                Some(verifier) => verifier.explain(error),
+                None => error,
+            })?;
         let certificate = ClientCertificate::of(stream.peer_chain()).map_err(|error| failed(error.into()))?;
         Ok((MaybeTls::Tls(Box::new(stream)), certificate))
     }

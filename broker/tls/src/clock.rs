@@ -28,7 +28,7 @@ pub(crate) fn unix_time(seconds: i64) -> UnixTime {
 
 /// Formats a time for a message.
 pub(crate) fn display(time: UnixTime) -> String {
-    let parsed = x509_parser::time::ASN1Time::from_timestamp(time.as_secs() as i64);
+    let parsed = openssl::asn1::Asn1Time::from_unix(time.as_secs() as _);
     parsed.map_or_else(|_| time.as_secs().to_string(), |parsed| parsed.to_string())
 }
 

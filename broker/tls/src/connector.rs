@@ -4,17 +4,19 @@ use crate::clock::Clock;
 use crate::handshake;
 use crate::handshake_error::{Cause, HandshakeError};
 use crate::settings::TlsSettings;
+use crate::socket::BATCH_BYTES;
 use crate::store::{Files, LoadError, LoadedFiles};
 use crate::stream::MaybeTls;
 use crate::verify::{Host, PeerVerifier, Role, Trust};
 use runtime::{Runtime, Stream};
+use rustls::ClientConfig;
 use rustls::client::Resumption;
 use rustls::pki_types::ServerName;
-use rustls::{ClientConfig, ClientConnection};
 use std::fmt;
 use std::future::Future;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use tokio_rustls::TlsConnector;
 
 /// Opens TLS connections with one version of a client's stores. Cheap to clone.
 #[derive(Clone)]
@@ -83,10 +85,13 @@ impl Connector {
         config.dangerous().set_certificate_verifier(verifier.clone());
         // rustls needs the name only for SNI, and sends none for an address. It cannot send `kafka.0`.
         let name = ServerName::try_from(host.to_owned()).unwrap_or(Ipv4Addr::UNSPECIFIED.into());
-        let connection = ClientConnection::new(Arc::new(config), name).map(|client| Box::new(client.into()));
-        let connection = connection.map_err(|error| failed(Cause::Tls(error)))?;
-        let stream =
-            handshake::run(connection, stream, linger).await.map_err(|error| verifier.explain(error))?;
+        let connector = TlsConnector::from(Arc::new(config));
+        let start = |socket| {
+            connector.connect_with(name, socket, |it| it.set_buffer_limit(Some(BATCH_BYTES))).into_fallible()
+        };
+        let stream = handshake::run(Role::Server, stream, start, linger)
+            .await
+            .map_err(|error| verifier.explain(error))?;
         Ok(MaybeTls::Tls(Box::new(stream)))
     }
 

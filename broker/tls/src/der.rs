@@ -7,8 +7,6 @@ pub(crate) const OCTET_STRING: u8 = 0x04;
 pub(crate) const OID: u8 = 0x06;
 pub(crate) const SEQUENCE: u8 = 0x30;
 pub(crate) const SET: u8 = 0x31;
-pub(crate) const EXPLICIT_0: u8 = 0xa0;
-pub(crate) const EXPLICIT_1: u8 = 0xa1;
 
 /// One element with a tag of one byte.
 #[derive(Clone, Copy)]
@@ -25,31 +23,23 @@ impl<'a> Element<'a> {
         (self.tag == tag).then_some(self.contents)
     }
 
-    /// The contents, if the element is an OBJECT IDENTIFIER in its only valid encoding.
-    pub fn oid(&self) -> Option<&'a [u8]> {
-        let contents = self.of(OID)?;
-        let is_padded = contents.split_inclusive(|byte| *byte < 0x80).any(|arc| arc[0] == 0x80);
-        (*contents.last()? < 0x80 && !is_padded).then_some(contents)
+    /// The text, such as `2.5.4.3`, if the element is an OBJECT IDENTIFIER in its only valid encoding.
+    pub fn oid(&self) -> Option<String> {
+        let contents = self.of(OID).filter(|contents| contents.last().is_some_and(|last| *last < 0x80))?;
+        let append = |number: u128, digit: &u8| Some(number.checked_mul(128)? | u128::from(digit & 0x7f));
+        let mut arcs = contents
+            .split_inclusive(|byte| *byte < 0x80)
+            .map(|digits| digits.iter().try_fold(0, append).filter(|_| digits[0] != 0x80));
+        let both = arcs.next()??;
+        let first = both.min(80) / 40;
+        arcs.try_fold(format!("{first}.{}", both - first * 40), |text, arc| {
+            Some(text + &format!(".{}", arc?))
+        })
     }
 }
 
-/// The limit on the bytes of an OBJECT IDENTIFIER that is converted to text.
-pub(crate) const OID_BYTES_MAX: usize = 64;
-
-/// The contents of an OBJECT IDENTIFIER as text, such as `2.5.4.3`. One that is too large has `…` in it.
-pub(crate) fn dotted(oid: &[u8]) -> String {
-    let number = |digits: &[u8]| {
-        digits
-            .iter()
-            .try_fold(0u128, |number, digit| Some(number.checked_mul(128)? | u128::from(digit & 0x7f)))
-    };
-    let arcs = oid[..oid.len().min(OID_BYTES_MAX)].split_inclusive(|byte| *byte < 0x80).map(number);
-    let texts = arcs.enumerate().map(|(at, arc)| match arc {
-        Some(both) if at == 0 => format!("{}.{}", both.min(80) / 40, both - both.min(80) / 40 * 40),
-        Some(arc) => arc.to_string(),
-        None => "…".to_owned(),
-    });
-    texts.chain((oid.len() > OID_BYTES_MAX).then(|| "…".to_owned())).collect::<Vec<_>>().join(".")
+pub(crate) fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// All elements of `input`, or `None` if one is malformed.

@@ -28,7 +28,7 @@ const FILES: &[(&str, &[u8])] = files! {
     "cn-only.pem" "dsa.jks" "ed25519.pem" "keytool.p12" "openssl-legacy.p12" "openssl-trust.p12"
     "openssl.p12" "other-name.pem" "pkcs1-encrypted.key" "pkcs1.key" "pkcs8-aes.key" "pkcs8-des3.key"
     "pkcs8-pbes1.key" "pkcs8.key" "rsa.crt" "rsa1024.pem" "sec1.pem" "self-signed.p12" "self-signed.pem"
-    "sha1.pem" "subject.pem" "trust.jks" "trust.p12" "v1-constrained.pem" "v1-critical.pem"
+    "several.p12" "sha1.pem" "subject.pem" "trust.jks" "trust.p12" "v1-constrained.pem" "v1-critical.pem"
     "v1-email-only.pem" "v1-expired.pem" "v1-forged.pem" "v1-intermediate.pem" "v1-no-cert-sign.pem"
     "v1-not-ca.pem" "v1-too-deep.pem" "v1-v1.pem" "v1.jks"
 };

@@ -1,16 +1,15 @@
 //! Runs a TLS handshake within a byte limit, and makes sure that the peer learns why it failed.
 
 use crate::handshake_error::{Cause, HandshakeError};
-use crate::session::{TlsStream, peer_role, poll_send};
+use crate::session::{Session, TlsStream};
+use crate::socket::Socket;
 use crate::verify::Role;
 use model::time::Duration;
 use runtime::{Runtime, Stream};
-use rustls::Connection;
-use std::future::{Future, poll_fn};
-use std::io;
-use std::pin::Pin;
-use std::task::{Context, Poll, ready};
-use tokio::io::{AsyncRead, AsyncWriteExt, ReadBuf};
+use std::collections::VecDeque;
+use std::task::{Context, Poll};
+use std::{io, mem};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// The bytes that a client may send before its handshake is complete. Java limits a handshake message to
 /// this.
@@ -18,9 +17,6 @@ const CLIENT_BYTES_MAX: usize = 32 * 1024;
 
 /// The same for a server, which also sends the names of the CAs that it trusts.
 const SERVER_BYTES_MAX: usize = 128 * 1024;
-
-/// The size of one read.
-const READ_BYTES: usize = 4096;
 
 /// How long the peer has to read an alert. Closing a socket with unread input resets the connection, and the
 /// peer may then report the reset instead of the alert.
@@ -40,99 +36,104 @@ pub(crate) async fn linger<R: Runtime>(rt: &R) {
     rt.sleep_until(rt.now() + LINGER).await;
 }
 
-/// Completes the handshake. After a failure it sends the alert, and waits until the peer closes the
-/// connection or `linger` completes.
-pub(crate) async fn run<S: Stream>(
-    connection: Box<Connection>,
+/// Completes the handshake that `start` begins. After a failure it waits until the peer closes the connection
+/// or `linger` completes.
+pub(crate) async fn run<
+    S: Stream,
+    T: Into<Session<S>>,
+    F: Future<Output = Result<T, (io::Error, Socket<S>)>>,
+>(
+    peer: Role,
     stream: S,
+    start: impl FnOnce(Socket<S>) -> F,
     linger: impl Future<Output = ()>,
 ) -> Result<TlsStream<S>, HandshakeError> {
-    let peer = peer_role(&connection);
     let address = stream.peer_addr().map_err(|error| error.kind());
     let (reader, writer) = stream.into_split();
-    let mut handshake = Handshake::<S> { connection, reader, writer, peer, received: 0, prefix: Vec::new() };
-    let Err(cause) = poll_fn(|cx| handshake.poll_complete(cx)).await else {
-        return Ok(TlsStream::new(*handshake.connection, handshake.reader, handshake.writer, address));
+    let handshake = Some(Received { peer, bytes: 0, prefix: Vec::new(), reached_limit: false });
+    let socket = Socket { reader, writer: Some(writer), unread: VecDeque::new(), wanted: 0, handshake };
+    let (error, mut socket) = match start(socket).await.map(T::into) {
+        Ok(mut session) => {
+            session.get_mut().0.handshake = None;
+            return Ok(TlsStream::new(session, peer, address));
+        }
+        Err(failure) => failure,
+    };
+    let cause = socket.handshake.take().expect("it ends only with a success").explain(error);
+    let is_http = matches!(cause, Cause::Http);
+    let close = async {
+        if is_http {
+            socket.write_all(HTTP_RESPONSE).await?;
+        }
+        socket.shutdown().await?;
+        tokio::io::copy(&mut socket.reader.take(CLIENT_BYTES_MAX as u64), &mut tokio::io::sink()).await
     };
     if matches!(cause, Cause::Tls(_) | Cause::NotTls | Cause::Http) {
         tokio::select! {
             biased;
-            _ = handshake.reject(&cause) => {}
+            _ = close => {}
             () = linger => {}
         }
     }
     Err(HandshakeError::new(peer, cause))
 }
 
-struct Handshake<S: Stream> {
-    connection: Box<Connection>,
-    reader: S::Reader,
-    writer: S::Writer,
+/// What the peer has sent during the handshake.
+pub(crate) struct Received {
     peer: Role,
-    received: usize,
-    /// The first four bytes received.
+    bytes: usize,
+    /// The first four bytes.
     prefix: Vec<u8>,
+    reached_limit: bool,
 }
 
-impl<S: Stream> Handshake<S> {
-    fn poll_complete(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Cause>> {
-        loop {
-            ready!(poll_send(&mut self.connection, &mut self.writer, cx)).map_err(Cause::Io)?;
-            if !self.connection.is_handshaking() {
-                return Poll::Ready(Ok(()));
-            }
-            let mut scratch = [0; READ_BYTES];
-            let mut input = ready!(self.poll_receive(cx, &mut scratch))?;
-            self.prefix.extend(input.iter().take(4 - self.prefix.len()));
-            // rustls reads nothing after the peer's close_notify.
-            while !input.is_empty() && self.connection.read_tls(&mut input).map_err(Cause::Io)? > 0 {
-                self.connection.process_new_packets().map_err(|error| self.classify(error))?;
-            }
+impl Received {
+    /// Precedes each read. tokio-rustls reads beyond the end of a handshake until a read is pending, so the
+    /// first read at the limit is pending, and only the next one fails.
+    pub fn poll_limit(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if self.bytes < self.bytes_max() {
+            return Poll::Ready(Ok(()));
         }
+        if mem::replace(&mut self.reached_limit, true) {
+            return Poll::Ready(Err(io::ErrorKind::QuotaExceeded.into()));
+        }
+        cx.waker().wake_by_ref();
+        Poll::Pending
     }
 
-    /// Reads at least one byte, within the limit.
-    fn poll_receive<'a>(
-        &mut self,
-        cx: &mut Context<'_>,
-        scratch: &'a mut [u8],
-    ) -> Poll<Result<&'a [u8], Cause>> {
-        let bytes_max = if self.peer == Role::Client { CLIENT_BYTES_MAX } else { SERVER_BYTES_MAX };
-        if self.received >= bytes_max {
-            return Poll::Ready(Err(Cause::TooLarge(bytes_max)));
-        }
-        let mut buffer = ReadBuf::new(scratch);
-        let read = ready!(Pin::new(&mut self.reader).poll_read(cx, &mut buffer));
-        let bytes = buffer.filled().len();
-        self.received += bytes;
-        Poll::Ready(match read {
-            Ok(()) if bytes > 0 => Ok(&scratch[..bytes]),
-            Err(error) if error.kind() != io::ErrorKind::ConnectionReset => Err(Cause::Io(error)),
-            _ if self.received == 0 => Err(Cause::ClosedAtStart),
-            _ => Err(Cause::Closed),
-        })
+    /// Fails for HTTP, so that rustls sends no alert before the response.
+    pub fn add(&mut self, input: &[u8]) -> io::Result<()> {
+        self.bytes += input.len();
+        self.prefix.extend(input.iter().take(4 - self.prefix.len()));
+        if self.is_http() { Err(io::ErrorKind::InvalidData.into()) } else { Ok(()) }
     }
 
-    fn classify(&self, error: rustls::Error) -> Cause {
-        match &self.prefix[..] {
-            prefix if is_tls_record(prefix) => Cause::Tls(error),
-            b"GET " | b"HEAD" | b"POST" | b"PUT " | b"DELE" | b"OPTI" | b"PATC"
-                if self.peer == Role::Client =>
-            {
-                Cause::Http
-            }
-            _ => Cause::NotTls,
-        }
+    fn bytes_max(&self) -> usize {
+        if self.peer == Role::Client { CLIENT_BYTES_MAX } else { SERVER_BYTES_MAX }
     }
 
-    async fn reject(&mut self, cause: &Cause) -> io::Result<()> {
-        match cause {
-            Cause::Http => self.writer.write_all(HTTP_RESPONSE).await?,
-            _ => poll_fn(|cx| poll_send(&mut self.connection, &mut self.writer, cx)).await?,
+    fn is_http(&self) -> bool {
+        self.peer == Role::Client
+            && matches!(&self.prefix[..], b"GET " | b"HEAD" | b"POST" | b"PUT " | b"DELE" | b"OPTI" | b"PATC")
+    }
+
+    fn explain(&self, error: io::Error) -> Cause {
+        match error.downcast::<rustls::Error>() {
+            _ if self.is_http() => Cause::Http,
+            Ok(error) if self.bytes == 0 || is_tls_record(&self.prefix) => Cause::Tls(error),
+            Ok(_) => Cause::NotTls,
+            Err(error) => match error.kind() {
+                io::ErrorKind::QuotaExceeded => Cause::TooLarge(self.bytes_max()),
+                io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
+                    if self.bytes == 0 {
+                        Cause::ClosedAtStart
+                    } else {
+                        Cause::Closed
+                    }
+                }
+                _ => Cause::Io(error),
+            },
         }
-        self.writer.shutdown().await?;
-        while poll_fn(|cx| self.poll_receive(cx, &mut [0; READ_BYTES]).map(|read| read.is_ok())).await {}
-        Ok(())
     }
 }
 

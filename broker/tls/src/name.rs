@@ -1,14 +1,9 @@
 //! Formats a distinguished name as Java's `X500Principal.getName()` does (RFC 2253). ACLs and principal
-//! mapping rules that were written for Kafka depend on this exact form. Names are also compared as in Java.
+//! mapping rules that were written for Kafka depend on this exact form.
 
 use crate::der::{self, Element, SEQUENCE, SET};
-use std::borrow::Cow;
-use std::fmt::Write;
-use unicode_normalization::UnicodeNormalization;
-use x509_parser::der_parser::oid::Oid;
 
 const COMMON_NAME: &str = "2.5.4.3";
-const EMAIL_ADDRESS: &str = "1.2.840.113549.1.9.1";
 
 /// The attribute types that RFC 2253 names. Others are written as an OID with a hexadecimal value.
 const KEYWORDS: [(&str, &str); 9] = [
@@ -35,28 +30,6 @@ pub(crate) fn common_name(name: &[u8]) -> Option<String> {
     rdns.iter().rev().flatten().find(|attribute| attribute.oid == COMMON_NAME)?.any_text()
 }
 
-/// The values of all emailAddress attributes.
-pub(crate) fn email_addresses(name: &[u8]) -> Vec<String> {
-    let attributes = parse(name).into_iter().flatten().flatten();
-    let addresses = attributes.filter(|attribute| attribute.oid == EMAIL_ADDRESS);
-    let lossy = |address: &Attribute| String::from_utf8_lossy(address.value.contents).into_owned();
-    addresses.map(|address| address.any_text().unwrap_or_else(|| lossy(&address))).collect()
-}
-
-/// The sorted attributes of each relative distinguished name, in the order of the encoding. Two names are
-/// equal here if they are in Java.
-pub(crate) type CanonicalName = Vec<Vec<String>>;
-
-/// The canonical form of a DER-encoded name, or `None` if it is malformed.
-pub(crate) fn canonical(name: &[u8]) -> Option<CanonicalName> {
-    let sorted = |rdn: &Vec<Attribute>| {
-        let mut attributes: Vec<_> = rdn.iter().map(Attribute::canonical).collect();
-        attributes.sort();
-        attributes
-    };
-    Some(parse(name)?.iter().map(sorted).collect())
-}
-
 struct Attribute<'a> {
     oid: String,
     value: Element<'a>,
@@ -67,28 +40,13 @@ struct Attribute<'a> {
 fn parse(name: &[u8]) -> Option<Vec<Vec<Attribute<'_>>>> {
     fn attribute(pair: Element<'_>) -> Option<Attribute<'_>> {
         let [oid, value] = der::children(pair.of(SEQUENCE)?)?[..] else { return None };
-        let oid = oid.oid().filter(|oid| oid.len() <= der::OID_BYTES_MAX)?;
-        Some(Attribute { oid: Oid::new(Cow::Borrowed(oid)).to_id_string(), value })
+        Some(Attribute { oid: oid.oid()?, value })
     }
     let rdns = der::children(der::only(name, SEQUENCE)?)?;
     rdns.into_iter().map(|rdn| der::children(rdn.of(SET)?)?.into_iter().map(attribute).collect()).collect()
 }
 
 impl Attribute<'_> {
-    /// A PrintableString or UTF8String of a type with a keyword is compared without regard to case, repeated
-    /// spaces and Unicode compatibility forms. Any other value is compared by its encoding.
-    fn canonical(&self) -> String {
-        let has_keyword = KEYWORDS.iter().any(|(oid, _)| *oid == self.oid);
-        let text = match self.value.tag {
-            0x0c if has_keyword => String::from_utf8_lossy(self.value.contents).into_owned(),
-            0x13 if has_keyword => self.value.contents.iter().copied().map(char::from).collect(),
-            _ => return format!("{}#{:x?}", self.oid, self.value.encoded),
-        };
-        let words: Vec<_> =
-            text.trim_matches(|c| c <= ' ').split(' ').filter(|word| !word.is_empty()).collect();
-        format!("{}={}", self.oid, words.join(" ").to_uppercase().to_lowercase().nfkd().collect::<String>())
-    }
-
     /// The value, if it is a valid string or a UniversalString, which a principal has in hexadecimal.
     fn any_text(&self) -> Option<String> {
         let (0x1c, (units, [])) = (self.value.tag, self.value.contents.as_chunks()) else {
@@ -102,11 +60,7 @@ impl Attribute<'_> {
         if let (Some(keyword), Some(text)) = (keyword, self.text()) {
             return format!("{keyword}={}", escape(&text));
         }
-        let mut formatted = format!("{}=#", keyword.unwrap_or(&self.oid));
-        for byte in self.value.encoded {
-            write!(formatted, "{byte:02x}").expect("a string accepts every write");
-        }
-        formatted
+        format!("{}=#{}", keyword.unwrap_or(&self.oid), der::hex(self.value.encoded))
     }
 
     /// The value, if it is a valid string. Nothing is replaced, so different texts stay different.

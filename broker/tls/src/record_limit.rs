@@ -3,7 +3,7 @@
 //! One AES-GCM key may encrypt 2^24 records. TLS 1.3 then changes its keys, but TLS 1.2 cannot, and rustls
 //! fails the write. The count lets a server close the connection earlier, between two responses.
 
-use rustls::{Connection, SupportedCipherSuite};
+use rustls::{CommonState, SupportedCipherSuite};
 use std::io;
 use std::sync::Arc;
 use sync::Counter;
@@ -23,10 +23,9 @@ pub(crate) struct RecordLimit {
 }
 
 impl RecordLimit {
-    /// `None` for a client, and for a connection that changes its keys.
-    pub(crate) fn of(connection: &Connection) -> Option<Arc<RecordLimit>> {
-        let Connection::Server(server) = connection else { return None };
-        let SupportedCipherSuite::Tls12(suite) = server.negotiated_cipher_suite()? else { return None };
+    /// `None` for a connection that changes its keys.
+    pub(crate) fn of(connection: &CommonState) -> Option<Arc<RecordLimit>> {
+        let SupportedCipherSuite::Tls12(suite) = connection.negotiated_cipher_suite()? else { return None };
         let limit = suite.common.confidentiality_limit;
         Some(Arc::new(RecordLimit {
             sent: Counter::default(),

@@ -2,9 +2,10 @@
 
 use super::*;
 use crate::fixtures::{Pipe, connected, run};
+use crate::socket::RECORD_BYTES;
 use crate::{MaybeTls, Reader};
 use proptest::prelude::*;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
 fn pattern(bytes: usize) -> Vec<u8> {
     (0..bytes).map(|at| (at % 251) as u8).collect()
@@ -13,6 +14,20 @@ fn pattern(bytes: usize) -> Vec<u8> {
 fn inner(stream: MaybeTls<Pipe>) -> TlsStream<Pipe> {
     let MaybeTls::Tls(stream) = stream else { panic!("a plain stream") };
     *stream
+}
+
+/// Takes the write half of the socket, so that the session sends nothing more.
+fn take_socket(writer: &TlsWriter<Pipe>) -> DuplexStream {
+    writer.session.with(|session| session.get_mut().0.writer.take()).unwrap()
+}
+
+/// The ciphertext that has arrived.
+fn read_socket(stream: MaybeTls<Pipe>) -> usize {
+    inner(stream)
+        .reader
+        .session
+        .with(|session| run(session.get_mut().0.reader.read(&mut vec![0; 1 << 20])))
+        .unwrap()
 }
 
 proptest! {
@@ -38,7 +53,8 @@ proptest! {
             let mut buffer = vec![0; read];
             while let bytes @ 1.. = reader.read(&mut buffer).await.unwrap() {
                 received.extend(&buffer[..bytes]);
-                assert!(matches!(&reader, Reader::Tls(tls) if tls.unread.len() <= RECORD_BYTES));
+                let Reader::Tls(tls) = &reader else { panic!("a plain stream") };
+                assert!(tls.session.with(|session| session.get_ref().0.unread.capacity()) <= 2 * RECORD_BYTES);
             }
         };
         run(async { tokio::join!(send, receive) });
@@ -49,14 +65,11 @@ proptest! {
 #[test]
 fn small_buffers_of_one_write_become_full_records() {
     let (mut client, server) = connected("", 1 << 20);
-    let (bytes, mut ciphertext) = (pattern(2 * BATCH_BYTES), vec![0; 1 << 20]);
+    let bytes = pattern(2 * BATCH_BYTES);
     let buffers: Vec<_> = bytes.chunks(1000).map(IoSlice::new).collect();
     assert_eq!(run(client.write_vectored(&buffers)).unwrap(), BATCH_BYTES);
     // Each of the eight records has a header, a content type and a tag.
-    assert_eq!(
-        run(inner(server).reader.socket.read(&mut ciphertext)).unwrap(),
-        BATCH_BYTES + 8 * (5 + 1 + 16)
-    );
+    assert_eq!(read_socket(server), BATCH_BYTES + 8 * (5 + 1 + 16));
 }
 
 #[test]
@@ -72,10 +85,10 @@ fn a_writer_holds_one_batch_while_the_peer_does_not_read() {
 fn the_peer_responds_after_a_half_close_with_or_without_close_notify() {
     for (protocol, notify) in [("TLSv1.2", true), ("TLSv1.3", true), ("TLSv1.3", false)] {
         let (client, mut server) = connected(&format!("enabled.protocols={protocol}"), 4096);
-        let TlsStream { reader, mut writer, .. } = inner(client);
+        let TlsStream { reader, writer, .. } = inner(client);
         run(async {
             if !notify {
-                writer.socket.as_mut().unwrap().shutdown().await.unwrap();
+                take_socket(&writer).shutdown().await.unwrap();
             }
             drop(writer);
             assert_eq!(server.read(&mut [0; 1]).await.unwrap(), 0);
@@ -89,14 +102,13 @@ fn the_peer_responds_after_a_half_close_with_or_without_close_notify() {
 fn writer_that_is_dropped_without_fin_sends_no_close_notify() {
     let (client, server) = connected("", 4096);
     MaybeTls::<Pipe>::drop_without_fin(server.into_split().1);
-    assert_eq!(run(inner(client).reader.socket.read(&mut [0; 64])).unwrap(), 0);
+    assert_eq!(read_socket(client), 0);
 }
 
 #[test]
 fn a_corrupt_record_fails_the_read() {
     let (client, mut server) = connected("", 4096);
-    let mut client = inner(client);
-    let socket = client.writer.socket.as_mut().unwrap();
+    let mut socket = take_socket(&inner(client).writer);
     run(socket.write_all(&[&[0x17, 3, 3, 0, 32][..], &[0; 32]].concat())).unwrap();
     assert!(HandshakeError::of(&run(server.read_u8()).unwrap_err()).is_some());
 }

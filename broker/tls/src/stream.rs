@@ -20,24 +20,24 @@ pub enum MaybeTls<S: Stream> {
 }
 
 /// The read half of a [`MaybeTls`].
-pub enum Reader<R> {
+pub enum Reader<S: Stream> {
     /// Not encrypted.
-    Plain(R),
+    Plain(S::Reader),
     /// Encrypted.
-    Tls(Box<TlsReader<R>>),
+    Tls(Box<TlsReader<S>>),
 }
 
 /// The write half of a [`MaybeTls`]. The caller must flush after the last write of a request or response.
-pub enum Writer<W: AsyncWrite + Unpin> {
+pub enum Writer<S: Stream> {
     /// Not encrypted.
-    Plain(W),
+    Plain(S::Writer),
     /// Encrypted.
-    Tls(Box<TlsWriter<W>>),
+    Tls(Box<TlsWriter<S>>),
 }
 
 impl<S: Stream> Stream for MaybeTls<S> {
-    type Reader = Reader<S::Reader>;
-    type Writer = Writer<S::Writer>;
+    type Reader = Reader<S>;
+    type Writer = Writer<S>;
 
     fn into_split(self) -> (Self::Reader, Self::Writer) {
         match self {
@@ -67,15 +67,15 @@ impl<S: Stream> Stream for MaybeTls<S> {
     fn set_reset_on_close(writer: &Self::Writer, resets: bool) -> io::Result<()> {
         match writer {
             Writer::Plain(plain) => S::set_reset_on_close(plain, resets),
-            Writer::Tls(tls) => S::set_reset_on_close(tls.socket(), resets),
+            Writer::Tls(tls) => tls.set_reset_on_close(resets),
         }
     }
 
     fn drop_without_fin(writer: Self::Writer) {
-        S::drop_without_fin(match writer {
-            Writer::Plain(plain) => plain,
-            Writer::Tls(tls) => tls.into_socket(),
-        });
+        match writer {
+            Writer::Plain(plain) => S::drop_without_fin(plain),
+            Writer::Tls(tls) => tls.drop_without_fin(),
+        }
     }
 
     async fn send_range(writer: &mut Self::Writer, range: &FileRange) -> io::Result<usize> {
@@ -85,7 +85,7 @@ impl<S: Stream> Stream for MaybeTls<S> {
                 // The pages may be evicted while the socket is full, so they are loaded after that wait.
                 poll_fn(|cx| tls.poll_flush(cx)).await?;
                 S::load_range(range).await;
-                poll_fn(|cx| tls.poll_write_range::<S>(cx, range)).await
+                poll_fn(|cx| tls.poll_write_range(cx, range)).await
             }
         }
     }
@@ -153,7 +153,7 @@ impl<S: Stream> AsyncWrite for MaybeTls<S> {
     }
 }
 
-impl<R: AsyncRead + Unpin> AsyncRead for Reader<R> {
+impl<S: Stream> AsyncRead for Reader<S> {
     fn poll_read(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -166,7 +166,7 @@ impl<R: AsyncRead + Unpin> AsyncRead for Reader<R> {
     }
 }
 
-impl<W: AsyncWrite + Unpin> AsyncWrite for Writer<W> {
+impl<S: Stream> AsyncWrite for Writer<S> {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &[u8]) -> Poll<io::Result<usize>> {
         match self.get_mut() {
             Self::Plain(plain) => Pin::new(plain).poll_write(cx, buffer),

@@ -55,10 +55,12 @@ pub(crate) enum StoreError {
     #[error("the key's encryption is not supported; convert it with `openssl pkcs8 -topk8 -v2 aes256`")]
     KeyEncryption,
     #[error(
-        "not a PKCS12 store in DER with supported encryption; if it is PKCS12, write it again with `keytool \
+        "not a PKCS12 store with supported encryption; if it is PKCS12, write it again with `keytool \
          -importkeystore -deststoretype PKCS12`"
     )]
     Pkcs12Encoding,
+    #[error("it is corrupt, or its password takes more than {0} iterations")]
+    Iterations(u64),
     #[error("it contains no private key")]
     NoKey,
     #[error("it contains no certificate")]
@@ -71,10 +73,10 @@ pub(crate) enum StoreError {
     #[error("the private key does not match the certificate")]
     KeyMismatch,
     #[error(
-        "{0} is not supported; reissue the certificate with an RSA key of 2048 to 4096 bits or an EC key on \
-         P-256 or P-384 (`keytool -genkeypair -keyalg RSA -keysize 2048`, `openssl req -newkey rsa:2048`)"
+        "{0} is not supported; reissue the certificate with an RSA key of 2048 to 8192 bits or an EC key on \
+         P-256, P-384 or P-521 (`keytool -genkeypair -keyalg RSA -keysize 2048`, `openssl req -newkey rsa:2048`)"
     )]
-    UnsupportedKey(&'static str),
+    UnsupportedKey(String),
     #[error("the certificate {subject:?} expired on {date}")]
     Expired { subject: String, date: String },
     #[error(

@@ -1,10 +1,11 @@
 //! Reads Java's JKS stores. The jks crate decrypts the keys. The entries are parsed here, because that crate
 //! allocates whatever a length field claims, and a corrupt file must not end a running broker.
 
-use super::{Contents, KeyEntry, Password, StoreError};
+use super::{Contents, KeyEntry, Password, StoreError, plain_key};
 use crate::der::{self, OCTET_STRING, OID, SEQUENCE};
+use openssl::pkey::{PKey, Private};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN, digest};
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::pki_types::CertificateDer;
 
 const CORRUPT: StoreError = StoreError::Corrupt("JKS store");
 
@@ -39,13 +40,13 @@ fn utf16(text: &str) -> Vec<u8> {
     text.encode_utf16().flat_map(u16::to_be_bytes).collect()
 }
 
-fn decrypt(encrypted: &[u8], password: Password) -> Result<PrivateKeyDer<'static>, StoreError> {
+fn decrypt(encrypted: &[u8], password: Password) -> Result<PKey<Private>, StoreError> {
     // The library panics on malformed DER, so it gets a new encoding.
     let ciphertext = der::nth(encrypted, 0).and_then(|fields| der::nth(fields, 1)).ok_or(CORRUPT)?;
     let algorithm = der::encode(SEQUENCE, &[&der::encode(OID, &[KEY_PROTECTOR]), &[5, 0]]);
     let encoded = der::encode(SEQUENCE, &[&algorithm, &der::encode(OCTET_STRING, &[ciphertext])]);
     match ::jks::keyprotector::decrypt(&encoded, &utf16(password.value.unwrap_or("")), <[u8]>::to_vec) {
-        Ok(key) => Ok(PrivateKeyDer::Pkcs8(key.into())),
+        Ok(key) => plain_key(&key),
         Err(_) if password.setting == "ssl.key.password" => Err(password.rejected()),
         // The store's password opened the store, so the key has its own.
         Err(_) => Err(StoreError::MissingPassword("ssl.key.password")),

@@ -9,12 +9,15 @@ mod pkcs12;
 pub use error::LoadError;
 pub(crate) use error::StoreError;
 
+use crate::certificate::Certificate;
 use crate::identity::Identity;
+use crate::libcrypto;
 use crate::settings::{Source, TlsSettings};
 use crate::verify::Trust;
 use model::security::Secret;
+use openssl::pkey::{PKey, Private};
 use ring::digest::{Digest, SHA256, digest};
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::pki_types::{CertificateDer, UnixTime};
 use std::future::Future;
 use std::io;
 
@@ -42,7 +45,7 @@ impl<R: runtime::Runtime> Files for R {
 
 /// A private key, and the certificates that are stored with it.
 pub(crate) struct KeyEntry {
-    pub key: PrivateKeyDer<'static>,
+    pub key: PKey<Private>,
     pub chain: Vec<CertificateDer<'static>>,
 }
 
@@ -80,11 +83,12 @@ impl<'a> Password<'a> {
 
 /// Keys are decoded only if there is a `key_password`, so a truststore needs none.
 fn decode(bytes: &[u8], password: Password, key_password: Option<Password>) -> Result<Contents, StoreError> {
+    libcrypto::init();
     match bytes {
         [] => Err(StoreError::Empty),
         [0xfe, 0xed, 0xfe, 0xed, ..] => jks::decode(bytes, password, key_password),
         [0xce, 0xce, 0xce, 0xce, ..] => Err(StoreError::Jceks),
-        [0x30, 0x80..=0x84, ..] if crate::certificate::Certificate::parse(bytes).is_ok() => {
+        [0x30, 0x80..=0x84, ..] if Certificate::parse(bytes).is_some() => {
             Ok(Contents { keys: Vec::new(), certificates: vec![bytes.to_vec().into()] })
         }
         [0x30, 0x80..=0x84, ..] => {
@@ -92,6 +96,11 @@ fn decode(bytes: &[u8], password: Password, key_password: Option<Password>) -> R
         }
         _ => pem::decode(bytes, key_password),
     }
+}
+
+/// Reads an unencrypted key in PKCS#8, PKCS#1 or SEC1.
+fn plain_key(der: &[u8]) -> Result<PKey<Private>, StoreError> {
+    PKey::private_key_from_der(der).map_err(|_| StoreError::Corrupt("private key"))
 }
 
 /// The files that were loaded, with a digest of each.

@@ -28,6 +28,42 @@ fn each_format_of_truststore_completes_a_handshake() {
 }
 
 #[test]
+fn a_pkcs12_store_gives_its_first_usable_key() {
+    for protocol in ["TLSv1.2", "TLSv1.3"] {
+        let stores = "keystore.location=several.p12;truststore.location=several.p12";
+        let pairs = format!("{stores};client.auth=required;enabled.protocols={protocol}");
+        assert_eq!(
+            connect(&acceptor(&pairs), &connector(&pairs), "localhost"),
+            Ok(Some("CN=localhost".to_owned()))
+        );
+    }
+}
+
+#[test]
+fn a_pkcs12_store_with_a_key_trusts_only_the_cas_that_it_marks() {
+    let server = acceptor("keystore.location=sec1.pem");
+    for (store, is_trusted) in [("several.p12", true), ("keytool.p12", false), ("openssl.p12", false)] {
+        let client = connector(&format!("truststore.location={store}"));
+        assert_eq!(connect(&server, &client, "localhost").is_ok(), is_trusted, "{store}");
+    }
+}
+
+#[test]
+fn a_store_with_too_many_iterations_is_rejected_before_they_run() {
+    use crate::der::{self, INTEGER, OCTET_STRING, SEQUENCE};
+    let [version, safes, mac] = der::children(der::nth(file("openssl.p12"), 0).unwrap()).unwrap()[..] else {
+        panic!()
+    };
+    let digest = der::elements(mac.contents).next().unwrap().encoded;
+    let mac = der::encode(SEQUENCE, &[digest, &[OCTET_STRING, 1, 0], &[INTEGER, 4, 0x7f, 0, 0, 0]]);
+    let store = der::encode(SEQUENCE, &[version.encoded, safes.encoded, &mac]);
+    assert_contains(
+        try_acceptor("keystore.location=other", &store).unwrap_err(),
+        "more than 5000000 iterations",
+    );
+}
+
+#[test]
 fn pem_is_read_as_editors_and_properties_files_leave_it() {
     let pem = text("sec1.pem");
     let utf16: Vec<u8> = format!("\u{feff}{pem}").encode_utf16().flat_map(u16::to_le_bytes).collect();
@@ -65,7 +101,7 @@ fn an_error_names_the_setting_the_file_and_the_cause_but_no_secret() {
         ("key.location=pkcs8.key;certificate.location=ca.pem", "does not match the certificate"),
         ("key.location=sec1.pem;certificate.location=cn-only.pem", "does not match the certificate"),
         ("keystore.location=dsa.jks", "a DSA key is not supported; reissue"),
-        ("keystore.location=rsa1024.pem", "RSA key of this size or form is not supported; reissue"),
+        ("keystore.location=rsa1024.pem", "an RSA key of 1024 bits is not supported; reissue"),
         (
             "keystore.location=sec1.pem;truststore.location=pkcs8.key",
             "ssl.truststore.location (pkcs8.key): it",

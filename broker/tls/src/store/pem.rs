@@ -1,10 +1,10 @@
 //! Reads PEM. Line breaks carry no meaning here, because a properties file joins continued lines. Text
 //! outside the blocks, such as openssl's bag attributes, is ignored.
 
-use super::{Contents, KeyEntry, Password, StoreError, pkcs12};
+use super::{Contents, KeyEntry, Password, StoreError, pkcs12, plain_key};
 use crate::der;
 use base64::Engine;
-use rustls::pki_types::PrivateKeyDer;
+use openssl::pkey::{PKey, Private};
 
 const CORRUPT: StoreError = StoreError::Corrupt("PEM text");
 
@@ -34,17 +34,14 @@ pub(super) fn decode(bytes: &[u8], key_password: Option<Password>) -> Result<Con
     Ok(Contents { keys, certificates })
 }
 
-fn key(label: &str, body: &str, password: Password) -> Result<PrivateKeyDer<'static>, StoreError> {
+fn key(label: &str, body: &str, password: Password) -> Result<PKey<Private>, StoreError> {
     if body.contains("Proc-Type:") {
         return Err(StoreError::KeyEncryption);
     }
     match label {
-        "PRIVATE KEY" => Ok(PrivateKeyDer::Pkcs8(base64(body)?.into())),
-        "RSA PRIVATE KEY" => Ok(PrivateKeyDer::Pkcs1(base64(body)?.into())),
-        "EC PRIVATE KEY" => Ok(PrivateKeyDer::Sec1(base64(body)?.into())),
         "ENCRYPTED PRIVATE KEY" => pkcs12::decrypt_key(&base64(body)?, password),
-        "DSA PRIVATE KEY" => Err(StoreError::UnsupportedKey("a DSA key")),
-        _ => Err(StoreError::UnsupportedKey("this type of key")),
+        "PRIVATE KEY" | "RSA PRIVATE KEY" | "EC PRIVATE KEY" | "DSA PRIVATE KEY" => plain_key(&base64(body)?),
+        _ => Err(StoreError::UnsupportedKey("this type of key".to_owned())),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Generates chains that mix the features of X.509, for the comparison with Java.
 //!
-//! It leaves out the few names on which updates of Java 17 disagree. `rules_test.rs` has those.
+//! It leaves out the names on which updates of Java 17 disagree, which `rules_test.rs` has, and the names
+//! and extensions that `docs/operate/tls.md` lists because OpenSSL reads them differently.
 
 use super::Role;
 use super::issuer::*;
@@ -22,7 +23,7 @@ pub const FEATURES: &[Feature] = &[
     ("extendedKeyUsage", |plan| {
         plan.change_any(|r, it| it.purposes(&r.some(&PURPOSES, 2)).critical(r.one_in(3)))
     }),
-    ("nsCertType", |plan| plan.change_any(|r, it| it.netscape_type(r.next() as u8).critical(r.one_in(6)))),
+    ("nsCertType", |plan| plan.change_any(|r, it| it.netscape_type(r.next() as u8))),
     ("basicConstraints", |plan| {
         plan.change_any(|r, it| it.basic_constraints(r.one_in(2), None).critical(r.one_in(2)))
     }),
@@ -56,37 +57,35 @@ const DNS: Form = (
 );
 #[rustfmt::skip]
 const DIRECTORY: Form = (
-    &["dir:O=Acme", "dir:O=printable~ACME", "dir:O=Acme/OU=Team", "dir:O=Other", "dir:O=bmp~Acme", "dir:"],
-    &["dir:O=Acme/CN=a", "dir:O=acme/OU=team/CN=a", "dir:O=Other", "dir:CN=a/O=Acme", "dir:O=Ａcme"],
+    &["dir:O=Acme", "dir:O=printable~ACME", "dir:O=Acme/OU=Team", "dir:O=Other", "dir:"],
+    &["dir:O=Acme/CN=a", "dir:O=acme/OU=team/CN=a", "dir:O=Other", "dir:CN=a/O=Acme"],
 );
 #[rustfmt::skip]
 const IP: Form = (
-    &["IP:10.0.0.0/255.0.0.0", "IP:10.1.0.0/255.255.0.0", "IP:0.0.0.0/128.0.0.0", "IP:10.1.2.3/255.0.0.0",
-      "IP:192.168.0.0/255.255.0.0", "IP:fd00::/ff00::", "IP:10.1.2.3"],
-    &["IP:10.1.2.3", "IP:10.2.0.1", "IP:192.168.0.1", "IP:fd00::1", "IP:fe80::1", "IP:10.1.0.0/255.255.0.0"],
+    &["IP:10.0.0.0/255.0.0.0", "IP:10.1.0.0/255.255.0.0", "IP:0.0.0.0/128.0.0.0",
+      "IP:192.168.0.0/255.255.0.0", "IP:fd00::/ff00::"],
+    &["IP:10.1.2.3", "IP:10.2.0.1", "IP:192.168.0.1", "IP:fd00::1", "IP:fe80::1"],
 );
 #[rustfmt::skip]
 const EMAIL: Form = (
     &["email:team.example", "email:.team.example", "email:.example", "email:a@team.example", "email:prod.example"],
-    &["email:a@team.example", "email:A@TEAM.example", "email:ba@team.example", "email:a@x.team.example",
-      "email:a@prod.example", "email:a@myteam.example", "email:a@"],
+    &["email:a@team.example", "email:a@TEAM.example", "email:ba@team.example", "email:a@x.team.example",
+      "email:a@prod.example", "email:a@myteam.example"],
 );
 #[rustfmt::skip]
 const URI: Form = (
-    &["URI:team.example", "URI:.team.example", "URI:.example", "URI:prod.example", "URI:spiffe://team.example"],
-    &["URI:spiffe://team.example/a", "URI:https://u@a.TEAM.example:1/?q#f", "URI:spiffe://prod.example", "URI:urn:a",
-      "URI:https://team.example@prod.example", "URI:https://a_b.team.example", "URI:https://10.0.0.1",
-      "URI:https://[::1]/", "URI:team.example", "URI:https://team.example/a b", "URI:https://team.example./"],
+    &["URI:team.example", "URI:.team.example", "URI:.example", "URI:prod.example"],
+    &["URI:spiffe://team.example/a", "URI:https://a.TEAM.example:1/?q#f", "URI:spiffe://prod.example"],
 );
 const OTHER: Form = (&["other:a"], &["other:a", "other:b"]);
 
 #[rustfmt::skip]
-const SUBJECTS: [&str; 22] = [
+const SUBJECTS: [&str; 17] = [
     "O=Acme/CN=a.team.example", "O=Acme/OU=Team/CN=prod.example", "O=Other/CN=app", "O=Acme/CN=An App",
     "O=Acme/CN=a_b.prod.example", "CN=bmp~prod.example", "CN=t61~prod.example", "CN=universal~prod.example",
     "CN=prod.example/CN=team.example", "CN=team.example/CN=prod.example", "CN=team.example+CN=prod.example",
-    "CN=prod.example.", "CN=1a.prod.example", "CN=10.1.2.3", "CN=192.168.0.1", "CN=10.1", "CN=1234", "CN=fd00::1",
-    "O=Acme/E=ia5~a@team.example", "CN=A b/E=ia5~a@prod.example", "O= acme /OU=TEAM", "",
+    "CN=prod.example.", "CN=1a.prod.example", "CN=1234",
+    "O=Acme/E=ia5~a@team.example", "CN=A b/E=ia5~a@prod.example", "O= acme /OU=TEAM",
 ];
 const KEY_USAGES: [u8; 8] = [0x80, 0xa0, 0x20, 0x08, 0x06, 0x86, 0x82, 0x40];
 const PURPOSES: [&str; 6] = [
@@ -155,6 +154,7 @@ pub fn generate(seed: u64) -> (Case, Vec<&'static str>) {
     drafts.push(leaf("O=Acme/OU=Team/CN=An App"));
     let mut plan = Plan { random, drafts, host: None, corruptions: 0, steps: Vec::new() };
     features.iter().for_each(|(_, apply)| apply(&mut plan));
+    plan.drafts.iter_mut().zip(1..).for_each(|(draft, serial)| draft.serial = serial);
     // A truststore with a corrupt certificate does not load.
     for _ in 0..plan.corruptions {
         let at = 1 + plan.random.below(plan.drafts.len() - 1);
@@ -250,14 +250,18 @@ impl Plan {
     fn add_policies(&mut self) {
         self.intermediates(1);
         for at in 1..self.drafts.len() {
+            let is_ca = at + 1 < self.drafts.len();
             self.change(at, |random, mut it| {
                 if !random.one_in(8) {
-                    it = it.policies(&random.some(&POLICIES, 2), random.one_in(8)).critical(random.one_in(2));
+                    let mut policies = random.some(&POLICIES, 2);
+                    policies.dedup();
+                    it = it.policies(&policies, random.one_in(8)).critical(random.one_in(2));
                 }
-                if random.one_in(2) {
-                    it = it.policy_constraints(random.small(), random.small());
+                let limits = (random.small(), random.small());
+                if random.one_in(2) && limits != (None, None) {
+                    it = it.policy_constraints(limits.0, limits.1);
                 }
-                if random.one_in(3) {
+                if random.one_in(3) && is_ca {
                     let policies = &POLICIES[..if random.one_in(8) { 4 } else { 2 }];
                     let pairs: Vec<_> =
                         (0..2).map(|_| (random.pick(policies), random.pick(policies))).collect();
@@ -269,14 +273,7 @@ impl Plan {
     }
 
     fn add_extension(&mut self) {
-        self.change_any(|random, it| {
-            let it = match random.below(4) {
-                0 => it.key_id(9),
-                1 => it.with("2.5.29.31", false, sequence(&[])),
-                _ => it.with("1.3.6.1.4.1.99999.1", false, vec![5, 0]),
-            };
-            it.critical(!random.one_in(3))
-        });
+        self.change_any(|random, it| it.with("1.3.6.1.4.1.99999.1", !random.one_in(3), vec![5, 0]));
     }
 
     /// The slow keys are rare.
@@ -309,9 +306,11 @@ impl Plan {
     fn roll_key(&mut self) {
         let at = self.random.below(self.drafts.len() - 1);
         for _ in 0..=self.random.below(2) {
-            let key = Key::Ed25519(self.random.next() as u8);
-            let new = Draft { key, is_v1: self.random.one_in(10), ..ca(&self.drafts[at].subject) };
+            let new = Draft { key: Key::P256(100 + self.drafts.len() as u8), ..ca(&self.drafts[at].subject) };
             self.drafts.insert(at + 1, if self.random.one_in(5) { new.key_usage(0x80) } else { new });
+        }
+        for at in 0..self.drafts.len() as u8 {
+            self.change(at.into(), |_, it| it.key_id(at).issuer_id(at.saturating_sub(1), None));
         }
         if self.random.one_in(2) {
             self.change(at, |random, ca| ca.basic_constraints(true, random.small()));
@@ -320,11 +319,10 @@ impl Plan {
 
     fn respell_issuer(&mut self) {
         #[rustfmt::skip]
-        const SPELLINGS: [&[&str]; 4] = [
-            &["CN=Big CA", "CN=printable~BIG ca", "CN= Big  CA ", "CN=Ｂig CA", "CN=bmp~Big CA", "CN=ia5~Big CA", "CN=BigCA"],
+        const SPELLINGS: [&[&str]; 3] = [
+            &["CN=Big CA", "CN=printable~BIG ca", "CN= Big  CA ", "CN=BigCA"],
             &["O=a+CN=b", "CN=B+O=A", "O=a/CN=b"],
-            &["CN=Straße é", "CN=STRASSE e\u{301}", "CN=strasse É", "CN=Strase e"],
-            &["title=a", "title=A", "title=printable~a"],
+            &["CN=Straße é", "CN=STRAßE é", "CN=Strase e"],
         ];
         let (at, spellings) = (self.random.below(self.drafts.len() - 1), self.random.pick(&SPELLINGS));
         self.drafts[at].subject = self.random.pick(spellings).to_owned();
@@ -335,9 +333,9 @@ impl Plan {
         const HOSTS: [&str; 6] =
             ["a.team.example", "A.team.example", "ab.team.example", "kafka.0", "10.1.2.3", "fd00::1"];
         #[rustfmt::skip]
-        const NAMES: [&str; 9] = [
+        const NAMES: [&str; 8] = [
             "DNS:a.TEAM.example", "DNS:*.team.example", "DNS:a*.team.example", "DNS:*b.team.example", "DNS:kafka.0",
-            "DNS:10.1.2.3", "IP:10.1.2.3", "IP:fd00::1", "URI:no scheme",
+            "DNS:10.1.2.3", "IP:10.1.2.3", "IP:fd00::1",
         ];
         self.host = Some(self.random.pick(&HOSTS));
         self.change_leaf(|random, leaf| {
@@ -351,7 +349,7 @@ impl Plan {
     fn cross_sign(&mut self, case: &mut Case) {
         let (other, at) = (ca("CN=other root"), self.random.below(self.drafts.len() - 1));
         let years = self.random.pick(&[VALID, VALID, EXPIRED]);
-        let cross = Draft { years, issuer: None, serial: 2, ..self.drafts[at].clone() }.signed_by(&other);
+        let cross = Draft { years, issuer: None, serial: 100, ..self.drafts[at].clone() }.signed_by(&other);
         case.chain.insert(1 + self.random.below(case.chain.len()), cross);
         match self.random.below(3) {
             0 => case.truststore = vec![other.signed_by(&other)],
@@ -367,7 +365,7 @@ impl Plan {
             0 => case.truststore[0].clone(),
             1 => ca("CN=unrelated").signed_by(&ca("CN=unknown")),
             2 => Draft { years: EXPIRED, ..copied }.signed_by(issuer),
-            3 => Draft { key: Key::Ed25519(1), ..copied }.signed_by(issuer),
+            3 => Draft { key: Key::Ed25519(1), serial: 103, ..copied }.signed_by(issuer),
             _ => case.chain[self.random.below(case.chain.len())].clone(),
         };
         let at =
@@ -390,12 +388,12 @@ impl Plan {
     fn change_truststore(&mut self, case: &mut Case) {
         let root = &self.drafts[0];
         let added = match self.random.below(4) {
-            0 => Draft { key: Key::Ed25519(2), ..root.clone() }.signed_by(root),
-            1 => Draft { serial: 2, ..root.clone() }.signed_by(root),
+            0 => Draft { key: Key::Ed25519(2), serial: 102, ..root.clone() }.signed_by(root),
+            1 => Draft { serial: 101, ..root.clone() }.signed_by(root),
             _ => case.chain[self.random.below(case.chain.len())].clone(),
         };
         // Neither Java nor a node loads a truststore with a certificate that it cannot parse.
-        if super::parse_chain(&added, &[]).is_err() || self.corruptions > 0 {
+        if crate::certificate::Certificate::parse(&added).is_none() || self.corruptions > 0 {
             return;
         }
         if self.random.one_in(2) {

@@ -1,12 +1,15 @@
-//! Issues certificates for tests, valid or not. The same inputs give the same bytes.
+//! Issues certificates for tests, valid or not.
 
 use super::{Host, Rejection, Role, Trust};
 use crate::der::{self, BIT_STRING, INTEGER, OCTET_STRING, SEQUENCE, SET, encode};
 use crate::fixtures::{NOW_MS, clock, text};
-use base64::Engine;
-use p256::ecdsa::signature::hazmat::PrehashSigner;
+use openssl::bn::{BigNum, BigNumContext};
+use openssl::ec::{EcGroup, EcKey, EcPoint};
+use openssl::hash::MessageDigest;
+use openssl::nid::Nid;
+use openssl::pkey::{Id, PKey, Private};
+use openssl::sign::Signer;
 use ring::digest::{self, digest};
-use ring::signature::{Ed25519KeyPair, KeyPair, RsaKeyPair};
 use rustls::pki_types::{CertificateDer, UnixTime};
 use std::net::IpAddr;
 
@@ -84,82 +87,45 @@ pub enum Key {
     Rsa,
 }
 
-macro_rules! ec_key {
-    ($curve:ident, $bytes:literal, $number:expr) => {{
-        let mut scalar = [$number; $bytes];
-        scalar[..2].copy_from_slice(&[0, 1]);
-        $curve::ecdsa::SigningKey::from_slice(&scalar).unwrap()
-    }};
-}
-
-fn rsa_key() -> RsaKeyPair {
-    let digits: String = text("pkcs8.key").lines().filter(|line| !line.starts_with('-')).collect();
-    RsaKeyPair::from_pkcs8(&base64::engine::general_purpose::STANDARD.decode(digits).unwrap()).unwrap()
-}
-
 impl Key {
-    fn info(self) -> Vec<u8> {
-        macro_rules! ec {
-            ($id:literal, $key:expr) => {
-                (
-                    [oid("1.2.840.10045.2.1"), oid($id)],
-                    $key.verifying_key().to_sec1_point(false).as_bytes().to_vec(),
-                )
-            };
-        }
-        let (algorithm, key) = match self {
+    pub fn private(self) -> PKey<Private> {
+        crate::libcrypto::init();
+        let (curve, number) = match self {
             Key::Ed25519(number) => {
-                let pair = Ed25519KeyPair::from_seed_unchecked(&[number; 32]).unwrap();
-                ([oid("1.3.101.112"), Vec::new()], pair.public_key().as_ref().to_vec())
+                return PKey::private_key_from_raw_bytes(&[number; 32], Id::ED25519).unwrap();
             }
-            Key::P256(number) => ec!("1.2.840.10045.3.1.7", ec_key!(p256, 32, number)),
-            Key::P384(number) => ec!("1.3.132.0.34", ec_key!(p384, 48, number)),
-            Key::P521(number) => ec!("1.3.132.0.35", ec_key!(p521, 66, number)),
-            Key::Rsa => ([oid("1.2.840.113549.1.1.1"), vec![5, 0]], rsa_key().public_key().as_ref().to_vec()),
+            Key::Rsa => return PKey::private_key_from_pem(text("pkcs8.key").as_bytes()).unwrap(),
+            Key::P256(number) => (Nid::X9_62_PRIME256V1, number),
+            Key::P384(number) => (Nid::SECP384R1, number),
+            Key::P521(number) => (Nid::SECP521R1, number),
         };
-        sequence(&[sequence(&algorithm), encode(BIT_STRING, &[&[0], &key])])
+        let (group, scalar) =
+            (EcGroup::from_curve_name(curve).unwrap(), BigNum::from_slice(&[1, number]).unwrap());
+        let mut point = EcPoint::new(&group).unwrap();
+        point.mul_generator2(&group, &scalar, &mut BigNumContext::new().unwrap()).unwrap();
+        EcKey::from_private_components(&group, &scalar, &point).unwrap().try_into().unwrap()
     }
 
     fn algorithm(self, hash_bits: u32) -> Vec<u8> {
         let step = (hash_bits - 128) / 128;
         sequence(&match self {
             Key::Ed25519(_) => vec![oid("1.3.101.112")],
-            Key::Rsa => vec![oid(&format!("1.2.840.113549.1.1.{}", 10 + step.max(1))), vec![5, 0]],
+            Key::Rsa => {
+                vec![oid(&format!("1.2.840.113549.1.1.{}", [5, 11, 12, 13][step as usize])), vec![5, 0]]
+            }
             _ if step == 0 => vec![oid("1.2.840.10045.4.1")],
             _ => vec![oid(&format!("1.2.840.10045.4.3.{}", 1 + step))],
         })
     }
 
-    /// ring cannot sign with RSA and SHA-1, so that key then uses SHA-256.
-    pub fn sign(self, hash_bits: u32, message: &[u8]) -> Vec<u8> {
-        use ring::signature::{RSA_PKCS1_SHA256, RSA_PKCS1_SHA384, RSA_PKCS1_SHA512};
-        let (hash, padding) = match hash_bits {
-            160 => (&digest::SHA1_FOR_LEGACY_USE_ONLY, &RSA_PKCS1_SHA256),
-            256 => (&digest::SHA256, &RSA_PKCS1_SHA256),
-            384 => (&digest::SHA384, &RSA_PKCS1_SHA384),
-            _ => (&digest::SHA512, &RSA_PKCS1_SHA512),
+    fn sign(self, hash_bits: u32, message: &[u8]) -> Vec<u8> {
+        let key = self.private();
+        let signer = match (self, hash_bits) {
+            (Key::Ed25519(_), _) => Signer::new_without_digest(&key),
+            (_, 160) => Signer::new(MessageDigest::sha1(), &key),
+            _ => Signer::new(MessageDigest::from_name(&format!("sha{hash_bits}")).unwrap(), &key),
         };
-        macro_rules! ec {
-            ($curve:ident, $bytes:literal, $number:expr) => {{
-                let key = ec_key!($curve, $bytes, $number);
-                let signature: $curve::ecdsa::Signature =
-                    key.sign_prehash(digest(hash, message).as_ref()).unwrap();
-                signature.to_der().as_bytes().to_vec()
-            }};
-        }
-        match self {
-            Key::Ed25519(number) => {
-                Ed25519KeyPair::from_seed_unchecked(&[number; 32]).unwrap().sign(message).as_ref().to_vec()
-            }
-            Key::P256(number) => ec!(p256, 32, number),
-            Key::P384(number) => ec!(p384, 48, number),
-            Key::P521(number) => ec!(p521, 66, number),
-            Key::Rsa => {
-                let mut signature = vec![0; 256];
-                rsa_key().sign(padding, &ring::rand::SystemRandom::new(), message, &mut signature).unwrap();
-                signature
-            }
-        }
+        signer.unwrap().sign_oneshot_to_vec(message).unwrap()
     }
 }
 
@@ -300,7 +266,7 @@ impl Draft {
             name(self.issuer.as_ref().unwrap_or(&issuer.subject)),
             sequence(&[time(self.years.0), time(self.years.1)]),
             name(&self.subject),
-            self.key.info(),
+            self.key.private().public_key_to_der().unwrap(),
             if self.is_v1 || extensions.is_empty() {
                 Vec::new()
             } else {

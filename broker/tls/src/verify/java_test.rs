@@ -42,16 +42,43 @@ fn java_results(cases: impl Iterator<Item = Case>) -> Vec<String> {
 }
 
 /// Whether `docs/operate/tls.md` lists this rejection of a chain that Java admits.
-fn is_listed(case: &Case, rejection: &Rejection, is_corrupt: bool) -> bool {
+fn is_listed(case: &Case, rejection: &Rejection, features: &[&str]) -> bool {
+    let has = |feature| features.contains(&feature);
     match rejection.defect {
+        _ if has("corruption") => true,
         Defect::Expired(_) | Defect::NotYetValid(_) => case.truststore.contains(&case.chain[0]),
         Defect::Host { ref host, .. } => {
             host.parse::<IpAddr>().is_ok()
                 && rejection.peer.as_ref().is_some_and(|subject| subject.contains(host))
         }
-        Defect::Malformed(_) => is_corrupt,
-        ref defect => defect.is_stricter_than_java(),
+        Defect::UnsupportedSignature(_) | Defect::V1Issuer => true,
+        // The constraints of a trusted CA, or of several CAs.
+        Defect::NameConstraints(_) | Defect::NameOutsideConstraints { .. } => {
+            has("trusted CA") || has("truststore") || combines_constraints(features)
+        }
+        Defect::UnknownIssuer(_) | Defect::OtherIssuer(_) | Defect::BadSignature(_) => {
+            has("key identifiers") || (has("self-issued") && has("v1"))
+        }
+        _ => false,
     }
+}
+
+/// Whether that page lists why Java rejects a chain that Tidemark admits.
+fn is_listed_exception(exception: &str, features: &[&str]) -> bool {
+    let has = |feature| features.contains(&feature);
+    let has_other_path =
+        has("extra certificates") || has("cross-signed") || (has("self-issued") && has("order"));
+    let is_about_constraints =
+        ["name constraints", "Unexpected error", "is null"].iter().any(|part| exception.contains(part));
+    exception.contains("critical policy qualifiers")
+        || (has_other_path && exception.contains("PKIX path"))
+        || (has("corruption") && !exception.contains("PKIX path"))
+        || (is_about_constraints && combines_constraints(features))
+}
+
+fn combines_constraints(features: &[&str]) -> bool {
+    features.contains(&"nested constraints")
+        || features.iter().filter(|it| it.contains("constrain")).count() > 1
 }
 
 /// `TIDEMARK_CHAINS` sets another number of chains.
@@ -60,25 +87,24 @@ fn generated_chains_get_the_result_of_java() {
     let count = std::env::var("TIDEMARK_CHAINS").map_or(CHAINS, |count| count.parse().unwrap());
     let mut ours = Vec::new();
     let java = java_results((0..count).map(generate).map(|(case, features)| {
-        let result = case
-            .verify_at(UnixTime::now())
-            .map_err(|why| (is_listed(&case, &why, features.contains(&"corruption")), why));
-        ours.push((features, result));
+        let result = case.verify_at(UnixTime::now()).map_err(|why| (is_listed(&case, &why, &features), why));
+        ours.push((features, result, line(&case)));
         case
     }));
     assert_eq!(java.len(), ours.len());
     let (mut totals, mut alone) = (BTreeMap::<String, u32>::new(), BTreeMap::<_, u32>::new());
     let mut differences = Vec::new();
-    for (seed, ((features, ours), java)) in ours.iter().zip(java).enumerate() {
+    for (seed, ((features, ours, input), java)) in ours.iter().zip(java).enumerate() {
         let outcome = match (ours, java == "admitted") {
             (Ok(()), true) => "both admit".to_owned(),
             (Err(_), false) => "both reject".to_owned(),
+            (Ok(()), false) if is_listed_exception(&java, features) => "only Tidemark admits".to_owned(),
             (Err((true, why)), true) => {
                 format!("only Java admits: {}", format!("{:?}", why.defect).split(['(', ' ']).next().unwrap())
             }
             _ => {
                 let ours = ours.as_ref().map_err(|(_, why)| why.to_string());
-                differences.push(format!("seed {seed} {features:?}: {ours:?}, but Java: {java}"));
+                differences.push(format!("seed {seed} {features:?}: {ours:?}, but Java: {java}\n{input}"));
                 continue;
             }
         };
@@ -90,7 +116,9 @@ fn generated_chains_get_the_result_of_java() {
     println!("{totals:#?}");
     assert!(differences.is_empty(), "{} differences:\n{}", differences.len(), differences.join("\n"));
     for (feature, _) in FEATURES {
-        for outcome in ["both admit", "both reject"] {
+        // An extra certificate can only mislead Java's choice of a path.
+        let other = if *feature == "extra certificates" { "only Tidemark admits" } else { "both reject" };
+        for outcome in ["both admit", other] {
             assert!(
                 alone.contains_key(&(*feature, outcome.to_owned())),
                 "{feature} alone never gives: {outcome}"

@@ -4,6 +4,7 @@ use super::*;
 use crate::fixtures::*;
 use crate::settings::ring_provider;
 use crate::store::LoadedFiles;
+use openssl::nid::Nid;
 use rustls::pki_types::pem::PemObject;
 use std::sync::Arc;
 
@@ -57,7 +58,7 @@ fn an_invalid_chain_is_rejected_on_both_sides() {
         ("v1-expired.pem", "expired on"),
         ("v1-too-deep.pem", "path length"),
         ("v1-forged.pem", "unknown CA with the name"),
-        ("sha1.pem", "is signed with SHA-1"),
+        ("sha1.pem", "is signed with sha1WithRSA"),
         ("below-not-ca.pem", "is not a CA"),
         ("self-signed.pem", "unknown CA"),
     ] {
@@ -90,17 +91,17 @@ fn each_algorithm_of_openssl_is_verified_or_named() {
         ("pss-digest-salt", None),
         ("pss-longest-salt", None),
         ("pss-default-salt", None),
-        ("pss-other-mask", Some("is signed with RSASSA-PSS without")),
+        ("pss-other-mask", None),
         ("pss-key", Some("has a key for RSASSA-PSS")),
-        ("md5", Some("is signed with MD5")),
-        ("sha224", Some("is signed with SHA-224")),
+        ("md5", Some("is signed with md5")),
+        ("sha224", None),
         ("rsa1024", Some(r#""CN=rsa1024" in its chain has an RSA key of 1024 bits"#)),
         ("secp256k1", Some("has an EC key for secp256k1")),
-        ("ed448", Some("has a key for Ed448")),
+        ("ed448", Some("has a key for ED448")),
     ];
     assert_eq!(certificates.len(), 2 * expected.len());
     for (pair, (name, cause)) in certificates.chunks(2).zip(expected) {
-        assert_contains(quoted_subject(&pair[1]).unwrap(), name);
+        assert_contains(Certificate::parse(&pair[1]).unwrap().subject, name);
         let trust = Trust::new(vec![pair[1].clone()]).unwrap();
         let verify = |leaf: &[u8]| trust.verify(Role::Client, leaf, &[], None, clock(NOW_MS).now());
         if let Some(cause) = cause {
@@ -231,12 +232,10 @@ fn without_host_verification_the_chain_is_still_verified() {
 #[test]
 fn a_client_with_a_v1_certificate_but_another_key_is_rejected() {
     use rustls::sign::{CertifiedKey, SingleCertAndKey};
-    let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
-        .unwrap()
-        .serialize_der()
-        .try_into()
-        .unwrap();
-    let key = rustls::crypto::ring::sign::any_supported_type(&key).unwrap();
+    let key = Arc::new(crate::signature::OwnKey(
+        issuer::Key::P256(1).private(),
+        KeyType::Ec(Nid::X9_62_PRIME256V1),
+    ));
     let stolen = Arc::new(SingleCertAndKey::from(CertifiedKey::new(
         chain("keystore.location=v1-intermediate.pem"),
         key,
@@ -250,10 +249,8 @@ fn a_client_with_a_v1_certificate_but_another_key_is_rejected() {
                 .dangerous()
                 .with_custom_certificate_verifier(PeerVerifier::of_server(&Arc::new(trust("ca.pem")), None))
                 .with_client_cert_resolver(stolen.clone());
-        let client =
-            rustls::ClientConnection::new(Arc::new(config), "localhost".try_into().unwrap()).unwrap();
-        let (near, far) = pipe(1 << 16);
-        let client = async { drop(crate::handshake::run(Box::new(client.into()), near, async {}).await) };
+        let (client, (near, far)) = (tokio_rustls::TlsConnector::from(Arc::new(config)), pipe(1 << 16));
+        let client = async { drop(client.connect("localhost".try_into().unwrap(), near).await) };
         let (accepted, ()) = run(async { tokio::join!(server.accept_stream(far, async {}), client) });
         assert_contains(accepted.err().unwrap(), "invalid signature");
     }

@@ -1,11 +1,11 @@
 //! Connects [`Trust`] to rustls, and verifies the peer's signature of the handshake.
 
-use super::parsed::Parsed;
-use super::rejection::{Defect, Rejection};
-use super::signature::{Key, SCHEMES};
-use super::{Host, Role, Trust, quoted_subject};
+use super::rejection::{Defect, Rejection, quote};
+use super::{Host, Role, Trust, public_key};
+use crate::certificate::Certificate;
 use crate::handshake_error::HandshakeError;
 use crate::settings::ClientAuth;
+use crate::signature::SCHEMES;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
@@ -55,14 +55,13 @@ impl PeerVerifier {
         signed: &DigitallySignedStruct,
         is_tls13: bool,
     ) -> Signed {
-        let reject = |defect| self.reject(Rejection { peer: quoted_subject(leaf), other: None, defect });
-        let certificate = Parsed::new(leaf).map_err(reject)?;
-        let key = Key::parse(&certificate.key).map_err(reject)?;
-        let offered = SCHEMES.iter().find(|(scheme, _)| *scheme == signed.scheme);
-        let (_, algorithm) = offered
-            .filter(|(_, algorithm)| !is_tls13 || key.suits_tls13(*algorithm))
-            .ok_or(PeerMisbehaved::SignedHandshakeWithUnadvertisedSigScheme)?;
-        if !key.verifies(*algorithm, message, signed.signature()) {
+        let leaf = Certificate::parse(leaf).ok_or_else(|| self.reject(Defect::Malformed.into()))?;
+        let reject =
+            |defect| self.reject(Rejection { peer: Some(quote(&leaf.subject)), other: None, defect });
+        let (key, key_type) = public_key(&leaf).map_err(reject)?;
+        let scheme = SCHEMES.iter().find(|it| it.name == signed.scheme && it.suits(key_type, is_tls13));
+        let scheme = scheme.ok_or(PeerMisbehaved::SignedHandshakeWithUnadvertisedSigScheme)?;
+        if !scheme.verify(&key, message, signed.signature()).unwrap_or(false) {
             return Err(reject(Defect::BadHandshakeSignature));
         }
         Ok(HandshakeSignatureValid::assertion())
@@ -107,7 +106,7 @@ impl ServerCertVerifier for PeerVerifier {
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        SCHEMES.map(|(scheme, _)| scheme).to_vec()
+        SCHEMES.map(|scheme| scheme.name).to_vec()
     }
 }
 
@@ -153,6 +152,6 @@ impl ClientCertVerifier for PeerVerifier {
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        SCHEMES.map(|(scheme, _)| scheme).to_vec()
+        SCHEMES.map(|scheme| scheme.name).to_vec()
     }
 }

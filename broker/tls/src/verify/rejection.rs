@@ -18,19 +18,20 @@ pub(super) fn quote(text: &str) -> String {
 /// already safe to log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Defect {
-    #[error("is malformed: {0}")]
-    Malformed(&'static str),
-    #[error("has a malformed {0} extension")]
-    MalformedExtension(&'static str),
+    #[error("is malformed: it is not X.509 in DER")]
+    Malformed,
+    #[error("has a malformed extension; `openssl x509 -text` shows which")]
+    MalformedExtension,
+    /// With OpenSSL's words for the cause.
+    #[error("is invalid: {0}")]
+    Invalid(String),
     #[error("comes with more than {0} certificates; remove the unused ones from the keystore")]
     TooManyCertificates(usize),
-    #[error("needs too many {0} to verify; remove the unused certificates from the keystore")]
-    TooMuchWork(&'static str),
     #[error("is from an unknown CA, {0}; add the CA to the truststore (ssl.truststore.location)")]
     UnknownIssuer(String),
     #[error(
-        "is from an unknown CA with the name of a trusted one: its authorityKeyIdentifier has another key or \
-         serial number than the truststore's {0}"
+        "is from an unknown CA with the name of a trusted one: its signature or its authorityKeyIdentifier does not \
+         fit the truststore's {0}"
     )]
     OtherIssuer(String),
     #[error("has an invalid signature: it is from an unknown CA with the name {0}, or it was changed")]
@@ -54,56 +55,24 @@ pub(crate) enum Defect {
     V1Issuer,
     #[error("may not issue certificates: its keyUsage lacks keyCertSign")]
     NoCertSign,
-    /// A trusted certificate that is not a CA has signed one in a chain that is out of order.
-    #[error("{0}")]
-    TrustedNonCa(Box<Defect>),
     #[error("has more CAs below it than the path length in its basicConstraints allows")]
     PathLength,
-    #[error("is on a path that cannot be built from certificates out of order ({0}); send them in order")]
-    Unordered(&'static str),
-    #[error("has the unknown critical extension {0}; reissue it with that extension not critical")]
-    CriticalExtension(String),
+    #[error("has an unknown critical extension; reissue it with that extension not critical")]
+    CriticalExtension,
     #[error("is not for a TLS {role}: its {extension} lacks {needed}")]
     Purpose { role: Role, extension: &'static str, needed: &'static str },
-    #[error("has the name {name}, which the name constraints of {ca} do not allow")]
-    NameOutsideConstraints {
-        name: String,
-        ca: String,
-        /// Whether Java overlooks it, because it loses or ignores the constraint.
-        java_admits: bool,
-    },
-    #[error(
-        "is rejected as in Java, which fails to combine the name constraints of several CAs in this chain; give \
-         those CAs the same constraints"
-    )]
-    NestedConstraints,
-    #[error("has name constraints with a minimum or maximum, which are not supported")]
-    ConstraintDistance,
-    #[error("violates the certificate policies of its chain: {0}")]
-    Policy(&'static str),
+    #[error("has a name that the name constraints of its CAs do not allow ({0})")]
+    NameConstraints(&'static str),
+    #[error("is used for the name {name}, which the name constraints of {ca} do not allow")]
+    NameOutsideConstraints { name: String, ca: String },
+    #[error("lacks a policy that all certificates of its chain have, which policyConstraints requires")]
+    Policy,
     #[error(
         "is not valid for the host {host}, only for [{}]; connect by one of those names, or reissue it with \
          {host} as a subjectAltName",
         .presented.join(", ")
     )]
     Host { host: String, presented: Vec<String> },
-}
-
-impl Defect {
-    /// Whether Java may admit a chain with this defect. `docs/operate/tls.md` lists these.
-    pub fn is_stricter_than_java(&self) -> bool {
-        use Defect::*;
-        matches!(
-            self,
-            MalformedExtension(_)
-                | TooMuchWork(_)
-                | UnsupportedSignature(_)
-                | UnsupportedKey(_)
-                | V1Issuer
-                | TrustedNonCa(_)
-                | NameOutsideConstraints { java_admits: true, .. }
-        )
-    }
 }
 
 /// A defect, and the certificate that has it.

@@ -31,10 +31,12 @@ fn a_common_name_must_be_within_the_name_constraints() {
         admitted(case("CN=app.team.example").server("app.team.example"));
         rejected(
             case("CN=broker.prod.example"),
-            r#""CN=broker.prod.example" has the name "DNS:broker.prod.example", which the name constraints of "CN=team""#,
+            r#""CN=broker.prod.example" is used for the name "DNS:broker.prod.example", which the name constraints of "CN=team""#,
         );
         rejected(case("CN=*.prod.example"), "name constraints");
-        rejected(case("CN=a_b.prod.example").server("a_b.prod.example"), "not valid for the host");
+        rejected(case("CN=a_b.prod.example").server("a_b.prod.example"), "name constraints");
+        rejected(case("CN=kafka").server("kafka"), "name constraints");
+        admitted(case("CN=*.team.example").server("a.team.example"));
     }
 }
 
@@ -42,8 +44,8 @@ fn a_common_name_must_be_within_the_name_constraints() {
 fn a_malformed_alternative_name_hides_neither_the_common_name_nor_the_other_names() {
     let case = |subject, name| below_root(&[team(), leaf(subject).names(&[name, "URI:no scheme"])]);
     admitted(case("CN=a.team.example", "DNS:a.team.example"));
-    rejected(case("CN=prod.example", "DNS:a.team.example"), "DNS:prod.example");
-    rejected(case("CN=a.team.example", "DNS:prod.example"), "DNS:prod.example");
+    rejected(case("CN=prod.example", "DNS:a.team.example").server("prod.example"), "name constraints");
+    rejected(case("CN=a.team.example", "DNS:prod.example"), "name constraints");
 }
 
 #[test]
@@ -52,7 +54,7 @@ fn only_a_directory_constraint_limits_a_subject_that_has_a_dns_name() {
     admitted(below_root(&[team(), client("CN=broker.prod.example")]));
     let team = ca("CN=team").constraints(&["dir:O=Acme/OU=Team"], &[]);
     admitted(below_root(&[team.clone(), client("O=ACME/OU=printable~team/CN=app")]));
-    rejected(below_root(&[team, client("O=Acme/CN=broker")]), r#"the name "CN=broker,O=Acme""#);
+    rejected(below_root(&[team, client("O=Acme/CN=broker")]), "name constraints");
 }
 
 /// Updates of Java 17 disagree on these.
@@ -68,34 +70,76 @@ fn dots_wildcards_and_mapped_addresses_do_not_evade_constraints() {
         case(&["IP:0.0.0.0/0.0.0.0"], &[], "IP:fd00::1"),
         case(&["DNS:.team.example"], &[], "DNS:team.example"),
         case(&[], &["DNS:.team.example"], "DNS:a.team.example"),
-        case(&[], &["DNS:secret.team.example"], "DNS:*.team.example"),
-        case(&[], &["DNS:secret.team.example"], "DNS:s*t.team.example"),
+        case(&[], &["DNS:secret.team.example"], "DNS:*.team.example").server("secret.team.example"),
+        case(&[], &["DNS:secret.team.example"], "DNS:s*t.team.example").server("secret.team.example"),
         case(&[], &["DNS:"], "DNS:a.example"),
-        case(&[], &["IP:10.0.0.0/255.0.0.0"], "IP:::ffff:10.0.0.1"),
     ] {
         rejected(rejection, "name constraints");
     }
+    let mapped = case(&[], &["IP:10.0.0.0/255.0.0.0"], "IP:::ffff:10.0.0.1");
+    rejected(mapped.clone().server("10.0.0.1"), "not valid for the host");
+    rejected(mapped.server("::ffff:10.0.0.1"), "not valid for the host");
 }
 
 #[test]
 fn the_constraints_of_each_ca_apply_even_if_java_loses_them() {
     let lower = ca("CN=Lower CA").constraints(&[], &["DNS:team.example"]);
     let case = below_root(&[team(), lower, leaf("CN=prod.example")]);
-    assert!(case.verify().unwrap_err().defect.is_stricter_than_java());
     rejected(case, r#"the name constraints of "CN=team""#);
 }
 
 #[test]
-fn the_validity_of_a_trusted_ca_does_not_apply() {
-    admitted(Case::new(&[Draft { years: EXPIRED, ..team() }, leaf("CN=app.team.example")]));
+fn the_validity_path_length_and_critical_extensions_of_a_ca_apply_unless_it_is_trusted() {
+    for (limited, cause) in [
+        (Draft { years: EXPIRED, ..ca("CN=limited") }, "expired on"),
+        (Draft { years: FUTURE, ..ca("CN=limited") }, "is not valid before"),
+        (ca("CN=limited").basic_constraints(true, Some(0)), "has more CAs below it"),
+        (ca("CN=limited").with("2.999.7", true, vec![5, 0]), "has an unknown critical extension"),
+    ] {
+        let drafts = [limited, ca("CN=sub"), leaf("CN=app")];
+        admitted(Case::new(&drafts));
+        rejected(below_root(&drafts), &format!(r#""CN=limited" in its chain {cause}"#));
+    }
+    rejected(below_root(&[Draft { years: EXPIRED, ..leaf("CN=app") }]), "expired on");
+}
+
+#[test]
+fn each_trusted_ca_of_one_name_is_tried() {
+    let roots = [1, 2, 3].map(|number| Draft { key: Key::Ed25519(number), ..ca("CN=root") });
+    let truststore: Vec<_> = roots[..2].iter().map(|root| root.signed_by(root)).collect();
+    let case = |root: &Draft| Case {
+        truststore: truststore.clone(),
+        ..Case::new(&[root.clone(), Draft { is_v1: true, ..leaf("CN=app") }])
+    };
+    admitted(case(&roots[0]));
+    admitted(case(&roots[1]));
+    rejected(case(&roots[2]), "invalid signature");
+}
+
+#[test]
+fn a_certificate_may_have_the_subject_of_its_ca() {
+    let root = || Draft { key: Key::P256(1), ..ca("CN=same") };
+    let peer = || Draft { key: Key::P256(2), serial: 2, is_v1: true, ..leaf("CN=same") };
+    admitted(Case::new(&[root(), peer()]));
+    for invalid in [
+        Case { chain: vec![peer().signed_by(&peer())], ..Case::new(&[root(), peer()]) },
+        Case::new(&[root(), Draft { years: EXPIRED, ..peer() }]),
+        Case::new(&[root(), Draft { hash_bits: 160, ..peer() }]),
+        Case::new(&[root().basic_constraints(false, None), peer()]),
+        Case::new(&[root().key_usage(0x80), peer()]),
+        Case::new(&[root().constraints(&["dir:O=Other"], &[]), peer()]),
+    ] {
+        assert!(invalid.verify().is_err());
+    }
 }
 
 #[test]
 fn the_constraints_of_a_trusted_ca_apply_except_those_of_a_root_to_the_common_name_of_a_client() {
     let named = |name| Case::new(&[team(), leaf("CN=alice").names(&[name])]);
     admitted(named("DNS:a.team.example"));
-    rejected(named("DNS:broker.prod.example"), r#"the name constraints of "CN=team""#);
+    rejected(named("DNS:broker.prod.example"), "name constraints");
     admitted(Case::new(&[team(), leaf("CN=alice")]));
+    admitted(Case::new(&[team(), leaf("CN=alice.smith")]));
     let mut with_sub_ca = below_root(&[team(), leaf("CN=broker.prod.example")]);
     with_sub_ca.truststore.push(with_sub_ca.chain[1].clone());
     rejected(with_sub_ca, r#"the name constraints of "CN=team""#);
@@ -112,6 +156,7 @@ fn an_issuer_needs_key_cert_sign() {
     admitted(case(0x04));
     rejected(case(0x82), r#""CN=app" is invalid, because "CN=sub" in its chain may not issue certificates"#);
     rejected(Case::new(&[ca("CN=root").key_usage(0x82), leaf("CN=app")]), "keyCertSign");
+    rejected(Case::new(&[leaf("CN=root").key_usage(0x04), leaf("CN=app")]), "is not a CA");
 }
 
 #[test]
@@ -124,7 +169,11 @@ fn each_usage_extension_of_the_peer_must_allow_its_role_unless_it_is_trusted() {
         (peer().purposes(&[SERVER_AUTH]), Some("extendedKeyUsage lacks clientAuth"), None),
         (peer().purposes(&[CLIENT_AUTH]), None, Some("extendedKeyUsage lacks serverAuth")),
         (peer().purposes(&["2.5.29.37.0"]), None, None),
-        (peer().with("2.5.29.15", false, vec![5, 0]), Some("malformed keyUsage"), Some("malformed keyUsage")),
+        (
+            peer().with("2.5.29.15", false, vec![5, 0]),
+            Some("malformed extension"),
+            Some("malformed extension"),
+        ),
     ] {
         let issued = below_root(&[peer]);
         admitted(Case { truststore: issued.chain.clone(), ..issued.clone() });
@@ -153,13 +202,6 @@ fn the_extensions_of_company_cas_are_admitted() {
     }
     let strict = sub().policies(&["1.2.2"], false).policy_constraints(Some(0), None);
     rejected(below_root(&[strict, leaf("CN=app").policies(&["1.2.1"], false)]), "policyConstraints");
-    rejected(below_root(&[sub().policies(&["1.2.1"], true), leaf("CN=app")]), "qualifiers");
-}
-
-#[test]
-fn an_unknown_critical_extension_is_named() {
-    let case = below_root(&[ca("CN=sub").with("2.999.7", true, vec![5, 0]), leaf("CN=app")]);
-    rejected(case, r#""CN=sub" in its chain has the unknown critical extension 2.999.7"#);
 }
 
 #[test]
@@ -173,35 +215,15 @@ fn a_chain_may_be_out_of_order_but_not_longer_than_ten() {
 }
 
 #[test]
-fn a_search_fails_if_a_trusted_certificate_that_is_not_a_ca_has_signed() {
-    let (sub, other) = (ca("CN=sub"), leaf("CN=other").key_usage(0x80));
-    let mut case = below_root(&[sub.clone(), leaf("CN=app")]);
-    case.chain.push(sub.signed_by(&other));
-    admitted(case.clone());
-    case.truststore.push(other.signed_by(&other));
-    rejected(case, r#""CN=other" in its chain is not a CA"#);
-}
-
-#[test]
-fn the_work_for_one_chain_is_limited() {
-    // Each CA named a may have issued each one named b, and the reverse.
+fn cas_that_have_issued_each_other_lead_to_no_trusted_one() {
     let mut case = Case::new(&[ca("CN=a"), leaf("CN=app")]);
     case.truststore = below_root(&[]).truststore;
-    for number in 0..9 {
+    case.chain.push(ca("CN=other").signed_by(&ca("CN=root")));
+    for number in 0..8 {
         let [subject, issuer] = if number % 2 == 0 { ["CN=a", "CN=b"] } else { ["CN=b", "CN=a"] };
-        case.chain.insert(1, Draft { key: Key::Ed25519(number), ..ca(subject) }.signed_by(&ca(issuer)));
+        case.chain.push(Draft { key: Key::Ed25519(number), ..ca(subject) }.signed_by(&ca(issuer)));
     }
-    case.chain.swap(1, 2);
-    rejected(case, "too many attempts");
-
-    let mut case = below_root(&[leaf("CN=app")]);
-    let root = |number| Draft { key: Key::Ed25519(number), ..ca("CN=root") };
-    case.chain = vec![leaf("CN=app").signed_by(&root(200))];
-    case.truststore = (0..70).map(|number| root(number).signed_by(&root(number))).collect();
-    rejected(case, "too many signature checks");
-
-    let wide = ca("CN=sub").constraints(&[], &["DNS:a"; 1000]);
-    rejected(below_root(&[wide, leaf("CN=app").names(&["DNS:b"; 1000])]), "too many comparisons");
+    rejected(case, "unknown CA");
 }
 
 #[test]
