@@ -19,9 +19,9 @@
 //! libcrypto.rs    the `unsafe` calls of OpenSSL
 //! ```
 //!
-//! Files and the wall clock come from the runtime. Randomness comes from ring and OpenSSL, so the simulator does not run
-//! TLS. Sessions are never resumed: each connection is verified against the current stores and the current
-//! time.
+//! Files and the wall clock come from the runtime. Randomness comes from ring and OpenSSL, so the simulator
+//! does not run TLS. Sessions are never resumed: each connection is verified against the current stores and
+//! the current time.
 
 mod acceptor;
 mod authority;
