@@ -39,6 +39,7 @@ enum Call {
 impl Call {
     async fn succeeds(self, disk: TokioDisk, files: Vec<TokioFile>) -> bool {
         if matches!(self, Call::SyncAfterPacedWriteback | Call::SyncInBackground) {
+            crate::writeback::tests::Gate::attach(&disk);
             disk.io.pacing.journal_written(4096, std::time::Duration::ZERO);
         }
         match self {

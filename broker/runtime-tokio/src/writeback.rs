@@ -76,4 +76,4 @@ pub(crate) async fn sync_in_background(io: &DirIo, files: Vec<TokioFile>) -> Res
 
 #[cfg(test)]
 #[path = "writeback_test.rs"]
-mod tests;
+pub(crate) mod tests;

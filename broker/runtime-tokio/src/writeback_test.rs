@@ -15,7 +15,15 @@ use tokio::sync::Semaphore;
 const LEN: usize = (5 << 20) + 123;
 
 /// Lets every call start, unless the test holds the only permit.
-struct Gate(Semaphore);
+pub(crate) struct Gate(Semaphore);
+
+impl Gate {
+    pub(crate) fn attach(disk: &TokioDisk) -> Arc<Gate> {
+        let gate = Arc::new(Gate(Semaphore::new(1)));
+        disk.set_pacer(Some(gate.clone()));
+        gate
+    }
+}
 
 impl Pacer for Gate {
     fn start(&self, _bytes: u64) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
@@ -42,11 +50,7 @@ async fn write_journal(journal: &TokioFile) {
 }
 
 fn run<F: Future>(test: impl FnOnce(TokioDisk, Arc<Gate>) -> F) {
-    let paced = |rt: TokioRuntime| {
-        let gate = Arc::new(Gate(Semaphore::new(1)));
-        rt.disk().set_pacer(Some(gate.clone()));
-        test(rt.disk().clone(), gate)
-    };
+    let paced = |rt: TokioRuntime| test(rt.disk().clone(), Gate::attach(rt.disk()));
     Threads::default().run(directory().path(), paced).unwrap();
 }
 
