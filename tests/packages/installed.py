@@ -19,6 +19,7 @@ NOTICES = {
     "a crate of the broker": r"\ntokio \d",
     "a NOTICE file": r"Apache Avro.*\nCopyright",
     "the licence of C code": r"LZ4 Library\s+Copyright",
+    "C code of a build dependency": r"The OpenSSL Project Authors",
     "embedded data": r"JSON Schema Specification Authors",
     "the source of a crate under the MPL": r"\nimbl .*\n  Licence: MPL-2.0.*\n  Source: https://",
     "the text of the MPL": r"Mozilla Public License,? Version 2.0",

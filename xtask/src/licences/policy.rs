@@ -20,15 +20,8 @@ pub(super) const STANDARD_LIBRARY: &str = "(Apache-2.0 OR MIT) AND Unicode-3.0";
 
 /// The crates that are published without a licence file. The notices name their authors, and have the
 /// standard text of the licence that their manifests state.
-pub(super) const WITHOUT_LICENCE_FILE: &[&str] = &[
-    "jsonschema-graph",
-    "jsonschema-regex",
-    "jsonschema-value",
-    "madsim",
-    "p12-keystore",
-    "uuid-simd",
-    "vsimd",
-];
+pub(super) const WITHOUT_LICENCE_FILE: &[&str] =
+    &["jsonschema-graph", "jsonschema-regex", "jsonschema-value", "madsim", "uuid-simd", "vsimd"];
 
 /// The paths in crates that belong to no code in the programs. Some of them have the text of the GPL.
 pub(super) const NOT_LINKED: &[(&str, &str)] = &[
@@ -51,6 +44,13 @@ pub(super) struct Bundled {
 pub(super) const BUNDLED: &[Bundled] = &[
     Bundled { crates: &["libmimalloc-sys"], what: "mimalloc", licence: "MIT", copyright: None },
     Bundled { crates: &["lz4-sys"], what: "the LZ4 library", licence: "BSD-2-Clause", copyright: None },
+    // The sources and their licence file are in `openssl-src`, which is only a build dependency.
+    Bundled {
+        crates: &["openssl-sys"],
+        what: "OpenSSL",
+        licence: "Apache-2.0",
+        copyright: Some("Copyright 1995-2026 The OpenSSL Project Authors. All Rights Reserved."),
+    },
     Bundled {
         crates: &["ring"],
         what: "parts of BoringSSL and Fiat Cryptography",
